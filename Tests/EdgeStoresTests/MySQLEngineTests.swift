@@ -46,6 +46,8 @@ struct MySQLEngineTests {
     private static let hostile: [String] = [
         "", "'", "''", "\\", "\\'", "\"; DROP TABLE notes; --", "a\0b", "\n\r\t\u{1a}", "😀\u{301}é",
         "?", "`?`", "%_%", "\u{200b}", "-- ", "/*", String(repeating: "\\'", count: 100),
+        // Either side of the longest length that takes one byte.
+        String(repeating: "é", count: 125), String(repeating: "é", count: 125) + "a",
     ]
 
     @Test("Hostile text comes back as it was, however it is put", arguments: [true, false])
@@ -118,7 +120,7 @@ struct MySQLEngineTests {
 
     @Test(
         "Many rows go in many statements; the same again replaces them",
-        arguments: [1, 999, 1_000, 1_001, 12_345], [true, false])
+        arguments: [1, 999, 1_000, 1_001, 4_000, 4_001, 12_345], [true, false])
     func manyRows(_ rows: Int, _ bulk: Bool) throws {
         let (engine, _, _) = try engine(bulk: bulk)
         for amount in [5, 6] as [Int64] {

@@ -1,45 +1,40 @@
 import CMariaDB
+import EdgeMemory
 import EdgeReconciler
 import EdgeTypes
 
-/// Rows on their way into a prepared statement that takes many at once, column by column and in
-/// binary: MariaDB's `COM_STMT_BULK_EXECUTE`. The server parses nothing, and needs two thirds of the
-/// CPU of the same rows as text (`MySQLText`, for servers without it).
+/// Rows on their way into a prepared statement that takes many at once, in binary: MariaDB's
+/// `COM_STMT_BULK_EXECUTE` (https://mariadb.com/kb/en/com_stmt_bulk_execute/). The server parses nothing,
+/// and needs two thirds of the CPU of the same rows as text (`MySQLText`, for servers without it).
+///
+/// libmariadb prepares, sends and reads the answer. The values are put in their places here: its binding
+/// of arrays takes 40 ns for each, which was a third of all that a claim costs the reconciler.
 ///
 /// One for each connection, whose statements it keeps.
 final class MySQLBulk: SQLSink {
-    /// Rows of one execution: more are not faster.
-    static let rows = MySQLEngine.statementRows
+    /// Rows of one execution: each way there and back wakes two threads.
+    static let rows = 4_000
 
-    /// A column of the rows that are held. A text's values are places in `text`.
-    private struct Column {
-        let values = UnsafeMutablePointer<Int64>.allocate(capacity: MySQLBulk.rows)
-        let lengths = UnsafeMutablePointer<UInt>.allocate(capacity: MySQLBulk.rows)
-        let indicators = UnsafeMutablePointer<CChar>.allocate(capacity: MySQLBulk.rows)
-        /// nil: no row has had a value yet.
-        var kind: Kind?
-
-        func deallocate() {
-            values.deallocate()
-            lengths.deallocate()
-            indicators.deallocate()
-        }
+    /// A column's field type in the low byte, its flags in the high one.
+    private enum Kind: UInt16 {
+        case integer = 0x0008
+        case unsigned = 0x8008
+        case text = 0x00fe
     }
 
-    private enum Kind { case integer, unsigned, text }
+    /// What stands before each value, or in its place.
+    private enum Indicator: UInt8 { case value, null }
 
-    private static let isNull = CChar(STMT_INDICATOR_NULL.rawValue)
-    private static let isValue = CChar(STMT_INDICATOR_NONE.rawValue)
+    private static let sendsTypes: UInt16 = 128
 
     private let connection: UnsafeMutablePointer<MYSQL>
     /// With their tables, whose identities are theirs as long as they live.
     private var statements:
         [ObjectIdentifier: (table: SQLTable, statement: UnsafeMutablePointer<MYSQL_STMT>)] = [:]
-    private var held: [Column] = []
-    /// Starts with a byte of no text, so that an empty one has an address too.
-    private var text: [UInt8] = [0]
-    /// The last stable text: where it is, and where it lies in `text`.
-    private var repeated: (bytes: UnsafeBufferPointer<CChar>, place: Int64, length: UInt)?
+    /// By column; nil: no row has had a value yet.
+    private var kinds = InlineArray<32, Kind?>(repeating: nil)
+    private var values = ByteSink()
+    private var command = ByteSink()
     private var row = 0
     /// The next one of the row that is being put.
     private var column = 0
@@ -58,14 +53,13 @@ final class MySQLBulk: SQLSink {
     /// The connection is still there.
     deinit {
         for (_, statement) in statements.values { mysql_stmt_close(statement) }
-        for column in held { column.deallocate() }
     }
 
     // MARK: Rows
 
     var isFull: Bool { row == Self.rows }
     /// Of the rows that are held, about, on the wire.
-    var bytes: Int { text.count + row * held.count * 10 }
+    var bytes: Int { values.count + 8 + 2 * kinds.count }
 
     func endRow(of table: SQLTable) {
         precondition(column == table.columns.count, "a value for every column")
@@ -84,17 +78,7 @@ final class MySQLBulk: SQLSink {
         }
     }
 
-    /// The same text as in the row before is held once.
-    func put(stable text: UnsafeBufferPointer<CChar>) {
-        if let repeated, repeated.bytes.baseAddress == text.baseAddress {
-            let place = put(repeated.place, .text)
-            held[place].lengths[row] = repeated.length
-            return
-        }
-        put(bytes: UnsafeRawBufferPointer(text))
-        let place = column - 1
-        repeated = (text, held[place].values[row], held[place].lengths[row])
-    }
+    func put(stable text: UnsafeBufferPointer<CChar>) { put(bytes: UnsafeRawBufferPointer(text)) }
 
     func put(_ text: String) {
         var text = text
@@ -102,11 +86,8 @@ final class MySQLBulk: SQLSink {
     }
 
     func putNull() {
-        let place = next()
-        held[place].indicators[row] = Self.isNull
-        // Never read, but never what an earlier row has left.
-        held[place].values[row] = 0
-        held[place].lengths[row] = 0
+        values.extend(by: 1)[0] = Indicator.null.rawValue
+        column += 1
     }
 
     /// Bytes that are no UTF-8 are replaced: a strict server would refuse the whole batch for ever.
@@ -118,31 +99,31 @@ final class MySQLBulk: SQLSink {
         }
     }
 
+    /// Behind its length: one byte up to 250, else 0xfe and eight.
     private func put(utf8: UnsafeRawBufferPointer) {
-        let place = put(Int64(text.count), .text)
-        held[place].lengths[row] = UInt(utf8.count)
-        text.append(contentsOf: utf8)
-    }
-
-    @discardableResult
-    private func put(_ value: Int64, _ kind: Kind) -> Int {
-        let place = next()
-        // SAFETY: `row` is below `Self.rows`: whoever puts looks at `isFull`.
-        held[place].values[row] = value
-        held[place].indicators[row] = Self.isValue
-        // An integer must never be taken for a pointer.
-        if held[place].kind != kind {
-            precondition(held[place].kind == nil, "a column has one type")
-            held[place].kind = kind
+        if utf8.count <= 250 {
+            place(.text, bytes: 1)[0] = UInt8(utf8.count)
+        } else {
+            place(.text, bytes: 1)[0] = 0xfe
+            values.append(integer: UInt64(utf8.count))
         }
-        return place
+        values.append(utf8)
     }
 
-    private func next() -> Int {
-        precondition(row < Self.rows)
-        if column == held.count { held.append(Column()) }
-        defer { column += 1 }
-        return column
+    @inline(__always)
+    private func put(_ value: Int64, _ kind: Kind) {
+        place(kind, bytes: 8).storeBytes(of: value.littleEndian, as: Int64.self)
+    }
+
+    /// Where the next column's value goes: the caller writes all of it.
+    @inline(__always)
+    private func place(_ kind: Kind, bytes: Int) -> UnsafeMutableRawBufferPointer {
+        precondition(kinds[column] ?? kind == kind, "a column has one type")
+        kinds[column] = kind
+        column += 1
+        let room = values.extend(by: 1 + bytes)
+        room[0] = Indicator.value.rawValue
+        return UnsafeMutableRawBufferPointer(rebasing: room[1...])
     }
 
     // MARK: Statements
@@ -150,21 +131,22 @@ final class MySQLBulk: SQLSink {
     /// Writes the rows that are held; `clear` forgets them.
     func write(into table: SQLTable) throws(Failure) {
         guard row > 0 else { return }
-        let statement = try statement(for: table)
-        let isDone = text.withUnsafeMutableBytes { text in
-            var binds = held[..<table.columns.count].map { bind($0, text) }
-            var rows = UInt32(row)
-            return mysql_stmt_attr_set(statement, STMT_ATTR_ARRAY_SIZE, &rows) == 0
-                && mysql_stmt_bind_param(statement, &binds) == 0
-                && mysql_stmt_execute(statement) == 0
+        command.removeAll()
+        command.append(integer: UInt32(try statement(for: table).pointee.stmt_id))
+        command.append(integer: Self.sendsTypes)
+        for column in table.columns.indices {
+            command.append(integer: (kinds[column] ?? .integer).rawValue)
         }
-        guard isDone else { throw Failure(statement) }
+        command.append(values.bytes)
+        guard downpour_bulk_execute(connection, command.bytes.baseAddress, command.count) == 0
+        else {
+            throw Failure(connection)
+        }
         // Servers before 10.5.26 and its like lose rows where a trigger inserts, and say nothing
         // (MDEV-24411).
-        guard mysql_stmt_affected_rows(statement) >= row else {
-            throw Failure(
-                code: Self.unsupported,
-                message: "\(mysql_stmt_affected_rows(statement)) of \(row) rows were taken")
+        let taken = mysql_affected_rows(connection)
+        guard taken >= row else {
+            throw Failure(code: Self.unsupported, message: "\(taken) of \(row) rows were taken")
         }
     }
 
@@ -172,28 +154,13 @@ final class MySQLBulk: SQLSink {
     func clear() {
         row = 0
         column = 0
-        repeated = nil
-        for place in held.indices { held[place].kind = nil }
+        kinds = InlineArray(repeating: nil)
         // One enormous text must not keep its memory for ever.
-        if text.count > 8 << 20 { text = [0] } else { text.removeSubrange(1...) }
-    }
-
-    /// Texts want pointers, in the same place as integers.
-    private func bind(_ column: Column, _ text: UnsafeMutableRawBufferPointer) -> MYSQL_BIND {
-        var bind = MYSQL_BIND()
-        bind.buffer = UnsafeMutableRawPointer(column.values)
-        bind.u.indicator = column.indicators
-        switch column.kind {
-        case .integer, .unsigned, nil:
-            bind.buffer_type = MYSQL_TYPE_LONGLONG
-            bind.is_unsigned = column.kind == .unsigned ? 1 : 0
-        case .text:
-            bind.buffer_type = MYSQL_TYPE_STRING
-            bind.length = column.lengths
-            let start = Int(bitPattern: text.baseAddress)
-            for row in 0..<row { column.values[row] += Int64(start) }
+        if values.count > 8 << 20 {
+            values = ByteSink()
+            command = ByteSink()
         }
-        return bind
+        values.removeAll()
     }
 
     private func statement(for table: SQLTable) throws(Failure) -> UnsafeMutablePointer<MYSQL_STMT>
@@ -201,10 +168,7 @@ final class MySQLBulk: SQLSink {
         if let known = statements[ObjectIdentifier(table)] { return known.statement }
         let marks = Array(repeating: "?", count: table.columns.count).joined(separator: ",")
         let sql = "\(table.insertHead)(\(marks))\(table.insertTail)"
-        guard let made = mysql_stmt_init(connection) else {
-            throw Failure(
-                code: mysql_errno(connection), message: String(cString: mysql_error(connection)))
-        }
+        guard let made = mysql_stmt_init(connection) else { throw Failure(connection) }
         guard mysql_stmt_prepare(made, sql, UInt(sql.utf8.count)) == 0 else {
             defer { mysql_stmt_close(made) }
             throw Failure(made)
@@ -228,6 +192,11 @@ final class MySQLBulk: SQLSink {
 }
 
 extension MySQLBulk.Failure {
+    fileprivate init(_ connection: UnsafeMutablePointer<MYSQL>) {
+        code = mysql_errno(connection)
+        message = String(cString: mysql_error(connection))
+    }
+
     fileprivate init(_ statement: UnsafeMutablePointer<MYSQL_STMT>) {
         code = mysql_stmt_errno(statement)
         message = String(cString: mysql_stmt_error(statement))
