@@ -126,10 +126,15 @@ public struct WatermarkTable: Hashable, Sendable {
     @inlinable
     public subscript(shard: ShardID) -> Watermark {
         get { Int(shard) < marks.count ? marks[Int(shard)] : .origin }
-        set {
-            while marks.count <= Int(shard) { marks.append(.origin) }
+        @inline(__always) set {
+            if marks.count <= Int(shard) { grow(to: shard) }
             marks[Int(shard)] = newValue
         }
+    }
+
+    @usableFromInline @inline(never)
+    mutating func grow(to shard: ShardID) {
+        while marks.count <= Int(shard) { marks.append(.origin) }
     }
 
     /// Shards that have a mark, ascending.

@@ -106,7 +106,9 @@ public final class JournalSource: EntrySource {
                     frame throws(JournalError) in
                     guard refusal == nil else { return }
                     do {
-                        try self.offer(frame, to: &batch)
+                        if try !self.offer(claim: frame, to: &batch) {
+                            try self.offer(frame, to: &batch)
+                        }
                     } catch let error as WatermarkRefusal {
                         refusal = error
                     } catch let error as JournalDecodeError {
@@ -152,6 +154,21 @@ public final class JournalSource: EntrySource {
         }
     }
 
+    /// Nearly all entries: claims that are taken, or are none of this node's business.
+    ///
+    /// - Returns: false for all others; nothing has changed then.
+    @inline(__always)
+    private func offer(claim frame: JournalFrame, to batch: inout EntryBatch) throws -> Bool {
+        guard overflow.isEmpty, let claim = frame.claim else { return false }
+        let header = frame.header
+        switch verdict?(header) ?? .ship {
+        case .ship: return try batch.append(header, claim: claim) != .full
+        case .skip: return true
+        case .wait: return false
+        }
+    }
+
+    @inline(never)
     private func offer(_ frame: JournalFrame, to batch: inout EntryBatch) throws {
         let header = frame.header
         if overflow.isEmpty {
@@ -161,12 +178,6 @@ public final class JournalSource: EntrySource {
             case .wait:
                 isWaiting = true
                 overflow.append((header, try frame.entry()))
-                return
-            }
-            if let claim = frame.claim {
-                if case .full = try batch.append(header, claim: claim) {
-                    overflow.append((header, .claim(claim)))
-                }
                 return
             }
             let entry = try frame.entry()

@@ -74,7 +74,8 @@ public final class Reconciler: Sendable {
                 run()
                 signal.end()
             }
-            thread.name = "downpour.reconciler"
+            // Linux takes no more than 15 bytes.
+            thread.name = "downpour.store"
             thread.stackSize = 2 << 20
             shared.thread = thread
             shared.status.state = .running

@@ -50,6 +50,9 @@ enum LedgerTables {
     static let claims = SQLTable(
         "claims", key: ["grant_id"],
         ["pool", "user", "packet", "amount", "granted_at", "request_hash"], .refuse)
+    /// The same where none has a request id: a column costs both sides as much when it is null.
+    static let plainClaims = SQLTable(
+        "claims", key: ["grant_id"], ["pool", "user", "packet", "amount", "granted_at"], .refuse)
     static let payments = SQLTable(
         "payments", key: ["id"], ["order_id", "payment", "fen", "outcome", "at"], .refuse)
     static let refunds = SQLTable(

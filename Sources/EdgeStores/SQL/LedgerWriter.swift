@@ -13,9 +13,6 @@ import EdgeTypes
 final class LedgerWriter {
     private let engine: any SQLEngine
     private let books: BatchBooks
-    /// Claims of the batch in key order; kept for its storage.
-    private var sorted: [ClaimRecord] = []
-    private var starts: [Int] = []
 
     init(_ engine: any SQLEngine, _ extraEvents: ExtraEvents = []) {
         self.engine = engine
@@ -293,16 +290,25 @@ final class LedgerWriter {
     private static let duplicateKey: Int32 = 1062
 
     private func writeClaims(_ batch: EntryBatch) throws {
-        sortByKey(batch)
+        let claims = batch.claims
+        let order = Self.keyOrder(batch)
+        let hasRequests = claims.contains { $0.requestHash != 0 }
+        let table = hasRequests ? LedgerTables.claims : LedgerTables.plainClaims
+        var named: (pool: PoolKey, name: UnsafeBufferPointer<CChar>)?
         do {
-            try engine.write(LedgerTables.claims, rows: sorted.count) { index, sink in
-                sink.put(sorted[index].grantID)
-                sink.put(stable: try books.name(of: sorted[index]))
-                sink.put(user: sorted[index].user)
-                sink.put(sorted[index].packet)
-                sink.put(sorted[index].amountFen)
-                sink.put(sorted[index].timeMs)
-                sink.put(orNull: Int64(bitPattern: sorted[index].requestHash))
+            try engine.write(table, rows: claims.count) { index, sink in
+                let claim = claims[Int(order[index])]
+                let name =
+                    try named.flatMap { $0.pool == claim.pool ? $0.name : nil }
+                    ?? books.name(of: claim)
+                named = (claim.pool, name)
+                sink.put(claim.grantID)
+                sink.put(stable: name)
+                sink.put(user: claim.user)
+                sink.put(claim.packet)
+                sink.put(claim.amountFen)
+                sink.put(claim.timeMs)
+                if hasRequests { sink.put(orNull: Int64(bitPattern: claim.requestHash)) }
             }
         } catch StoreError.engine(code: Self.duplicateKey, let text) {
             throw StoreError.badRow(
@@ -338,20 +344,19 @@ final class LedgerWriter {
         }
     }
 
-    /// A counting sort by shard: within one, claims come in sequence already.
-    private func sortByKey(_ batch: EntryBatch) {
+    /// The places of a batch's claims by their keys. A counting sort by shard: within one, claims come in
+    /// sequence already.
+    private static func keyOrder(_ batch: EntryBatch) -> [UInt32] {
         let shards = (batch.ranges.map { Int($0.shard) }.max() ?? 0) + 1
-        starts.removeAll(keepingCapacity: true)
-        starts.append(contentsOf: repeatElement(0, count: shards + 1))
+        var starts = Array(repeating: 0, count: shards + 1)
         for claim in batch.claims { starts[Int(EntryID.shard(of: claim.grantID)) + 1] += 1 }
         for shard in 0..<shards { starts[shard + 1] += starts[shard] }
-        sorted.removeAll(keepingCapacity: true)
-        guard let any = batch.claims.first else { return }
-        sorted.append(contentsOf: repeatElement(any, count: batch.claims.count))
-        for claim in batch.claims {
+        var order = [UInt32](repeating: 0, count: batch.claims.count)
+        for (place, claim) in batch.claims.enumerated() {
             let shard = Int(EntryID.shard(of: claim.grantID))
-            sorted[starts[shard]] = claim
+            order[starts[shard]] = UInt32(place)
             starts[shard] += 1
         }
+        return order
     }
 }
