@@ -196,7 +196,8 @@ extension EdgeNode {
         }
         let todo = known.effects
         known.effects.removeAll(keepingCapacity: true)
-        replicas = known
+        // Were it still held here, the next change would copy the replicas of all shards.
+        replicas = consume known
         if after != before {
             configured(local)
         } else if isProposing, shards[local].isServing {
@@ -470,7 +471,7 @@ extension EdgeNode {
         known.recent.append(effects.journal.bytes)
         let dirty = known.dirty
         known.dirty.removeAll(keepingCapacity: true)
-        replicas = known
+        replicas = consume known
         for local in dirty {
             shards[local].isTouched = false
             shards[local].stepStart = shards[local].sequence
@@ -519,7 +520,7 @@ extension EdgeNode {
             }
         }
         known.streams.tidy()
-        replicas = known
+        replicas = consume known
     }
 
     private mutating func sendTails(now: Instant, into effects: inout EffectBuffer) {
@@ -570,6 +571,6 @@ extension EdgeNode {
                 .live(known.partners[partner].bytes, to: known.partners[partner].id))
             known.partners[partner].bytes.removeAll(keepingCapacity: true)
         }
-        replicas = known
+        replicas = consume known
     }
 }

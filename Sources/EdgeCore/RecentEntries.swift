@@ -32,21 +32,22 @@ struct RecentEntries {
 
     /// Fills in tails. One whose `first` does not follow `after` then is not here any more.
     ///
-    /// Complexity: O(bytes kept).
+    /// Complexity: O(entries kept), by their heads: the core's shards stand still meanwhile.
     func fill(_ tails: inout [Tail]) {
-        // Looked up only, never iterated.
-        var places: [ShardID: Int] = [:]
-        for (place, tail) in tails.enumerated() { places[tail.shard] = place }
+        var places = [Int?](repeating: nil, count: Int(tails.map(\.shard).max() ?? 0) + 1)
+        for (place, tail) in tails.enumerated() { places[Int(tail.shard)] = place }
         collect(older, places, &tails)
         collect(newer, places, &tails)
     }
 
-    private func collect(_ entries: [UInt8], _ places: [ShardID: Int], _ tails: inout [Tail]) {
+    private func collect(_ entries: [UInt8], _ places: [Int?], _ tails: inout [Tail]) {
         entries.withUnsafeBytes { bytes in
             var offset = 0
-            while offset < bytes.count, let frame = try? JournalFrame.parse(bytes, at: offset) {
-                offset += frame.length
-                guard let place = places[frame.shard], frame.sequence > tails[place].after else {
+            while let frame = EntryFrames.next(bytes, offset) {
+                defer { offset += frame.length }
+                guard Int(frame.shard) < places.count, let place = places[Int(frame.shard)],
+                    frame.sequence > tails[place].after
+                else {
                     continue
                 }
                 // An entry of a log that was dropped since is followed by one of its number.
@@ -54,7 +55,9 @@ struct RecentEntries {
                     tails[place].first = frame.sequence
                     tails[place].bytes = []
                 }
-                tails[place].bytes.append(contentsOf: frame.bytes)
+                tails[place].bytes.append(
+                    contentsOf: UnsafeRawBufferPointer(
+                        rebasing: bytes[offset..<offset + frame.length]))
             }
         }
     }

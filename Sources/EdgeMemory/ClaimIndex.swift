@@ -45,6 +45,14 @@ public struct ClaimIndex: ~Copyable {
         fullCount = Self.fullCount(bits: Self.smallestBits)
     }
 
+    /// An index that is about to be given so many entries. O(claims): its pages are written now, since one
+    /// that is read first costs two faults, and the second interrupts all threads of the process.
+    public init(filling claims: Int) {
+        self.init()
+        reserve(claims)
+        for slot in stride(from: 0, to: table.slotCount, by: 1_024) { table[slot] = 0 }
+    }
+
     deinit {
         table.deallocate()
         old.deallocate()

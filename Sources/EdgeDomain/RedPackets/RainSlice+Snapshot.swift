@@ -155,7 +155,8 @@ extension RainSlice {
 
     /// Later claims of a user replace earlier ones, as they did when they were granted.
     private mutating func rebuildIndex() throws(SnapshotReader.Truncated) {
-        index.reserve(users.count)
+        // Not the room for a herd to come: a few thousand claims would touch all of its pages at once.
+        if users.count > 0 { index = ClaimIndex(filling: users.count) }
         let window = 32
         var start = 0
         while start < users.count {

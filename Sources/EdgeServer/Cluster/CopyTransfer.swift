@@ -166,29 +166,6 @@ struct IncomingCopy {
     }
 }
 
-/// Walks through entries by their heads alone: whoever takes them checks them.
-enum EntryFrames {
-    struct Head {
-        var length: Int
-        var shard: ShardID
-        var sequence: UInt64
-    }
-
-    /// nil where no entry is.
-    static func next(_ bytes: UnsafeRawBufferPointer, _ offset: Int) -> Head? {
-        guard bytes.count - offset >= JournalFrame.headerBytes else { return nil }
-        let length = Int(
-            UInt32(littleEndian: bytes.loadUnaligned(fromByteOffset: offset + 4, as: UInt32.self)))
-        guard length >= JournalFrame.headerBytes, length & 7 == 0, length <= bytes.count - offset
-        else { return nil }
-        let shard = bytes.loadUnaligned(fromByteOffset: offset + 10, as: ShardID.self)
-        let sequence = bytes.loadUnaligned(fromByteOffset: offset + 16, as: UInt64.self)
-        return Head(
-            length: length, shard: ShardID(littleEndian: shard),
-            sequence: UInt64(littleEndian: sequence))
-    }
-}
-
 /// Threads that read copies, which takes 40 ms for a million claims. They yield to those who answer clients.
 enum CopyReaders {
     /// As old as the process.
