@@ -28,7 +28,8 @@ public struct Placement: Sendable {
     /// shards, so that a pool's slices meet on no shard before every shard has one.
     ///
     /// Each pool has its own permutation, and none is regular: nodes that have every third shard,
-    /// or a row of them, get their part of every pool.
+    /// or a row of them, get their part of every pool. Only the low bits of `slice` count: a branch
+    /// (`Holder`) has the shard of the slice that it lies beside.
     @inlinable
     public func shard(of pool: PoolKey, slice: UInt32) -> ShardID {
         if slice == 0 { return home(of: pool) }
@@ -196,6 +197,11 @@ public struct SliceMap: Sendable {
     /// regions apart.
     public var parts: [PartSlices] {
         regions.isEmpty ? [PartSlices(0..<sliceCount)] : regions.map(\.slices)
+    }
+
+    /// By part: beside whom its treasury lies. A branch, or 0: at the home.
+    public func seats(_ definition: PoolDefinition) -> [UInt32] {
+        parts.map { Holder.branch(beside: $0[0]) }.map { definition.has(branch: $0) ? $0 : 0 }
     }
 
     /// The units of a pool that go to each part, in order: by region's weight.

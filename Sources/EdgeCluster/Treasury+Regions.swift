@@ -6,10 +6,8 @@ public import EdgeTypes
 /// lies in their treasuries, then what their slices give back in a round. So nobody is told that
 /// nothing is left while a region whose crowd stayed away holds units.
 ///
-/// All of them are at the pool's home. Treasuries in their regions would be asked faster, but somebody
-/// has to know of a moment at which all were empty, and units on their way between them would be one
-/// more thing that a failover must not lose. So that no region needs the home's to be there, slices of
-/// others get all of their share at the opening (`firstLeases`).
+/// Somebody has to know of a moment at which all were empty, so all of it is decided at the pool's home.
+/// A part that has a branch has one holder there, and its treasury is only the way through.
 ///
 /// Moves are made at the home, between requests: no grab waits for another region's answer but at
 /// its very end. The pool is sold out only where rounds in all parts have met a moment at which all of
@@ -34,6 +32,7 @@ extension Treasury {
     /// Something has come to a part's treasury or left it: what was found out about it is void.
     mutating func stir(_ part: Int) {
         parts[part].round?.hasMoved = true
+        uplink.isUntouched = false
         parts[part].empty = nil
     }
 
@@ -49,10 +48,13 @@ extension Treasury {
         parts[part].isSought = false
     }
 
-    /// The parts that were found empty and where somebody waits all the same.
+    /// The parts that were found empty and where somebody waits all the same. A branch finds that out
+    /// before it asks.
     public var starving: [Int] {
-        guard parts.count > 1 else { return [] }
-        return parts.indices.filter { parts[$0].empty != nil && isAsked($0) }
+        guard parts.count > 1, !isBranch else { return [] }
+        return parts.indices.filter {
+            (parts[$0].empty != nil || parts[$0].branch != nil) && isAsked($0)
+        }
     }
 
     /// The parts that may have units: not the one, if any, whose slices serve nobody.
@@ -74,16 +76,8 @@ extension Treasury {
     public mutating func relief(of part: Int) -> Relief {
         let own = parts[part].unleased.count
         let all = unleased
-        // What the first of those who wait cannot do without; where nobody waits, one unit.
-        let waiting = parts[part].asks[parts[part].firstAsk...].filter {
-            slices[Int($0)].isAsking
-        }
-        let least = max(1, waiting.map { slices[Int($0)].least }.min() ?? 1)
-        if all >= least, all > own, !waiting.isEmpty {
-            let wanted = waiting.reduce(Int64(0)) { sum, slice in
-                min(Limits.unitsPerPool, sum + min(Limits.unitsPerPool, slices[Int(slice)].wanted))
-            }
-            // Whoever has most gives: what is wanted, or half, whatever is more.
+        if let (wanted, least) = demand(of: part), all >= least, all > own {
+            // Whoever has most gives: what is wanted, or half, whatever is more. A branch has kept its half.
             let others = parts.indices.filter { $0 != part }
             let giver = others.max { left, right in
                 let (a, b) = (parts[left].unleased.count, parts[right].unleased.count)
@@ -91,7 +85,8 @@ extension Treasury {
             }
             if let giver, parts[giver].unleased.count > 0 {
                 let count = parts[giver].unleased.count
-                let units = min(count, max(1, wanted - own, count / 2))
+                let spare = parts[giver].branch == nil ? count / 2 : count
+                let units = min(count, max(1, wanted - own, spare))
                 return .move(
                     UnitMove(
                         pool: pool, from: UInt16(giver), to: UInt16(part),
@@ -112,5 +107,6 @@ extension Treasury {
     /// Whether a part's units are wanted: by its own slices, or for the sake of another part.
     public func isWanted(_ part: Int) -> Bool {
         isAsked(part) || (parts[part].isSought && !starving.isEmpty)
+            || uplink.recall?.stage == .waiting
     }
 }

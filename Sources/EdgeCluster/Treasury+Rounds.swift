@@ -38,21 +38,21 @@ extension Treasury {
     ///
     /// - Returns: the lease that answers it at once where nobody waits there, if there is one.
     public mutating func note(_ asked: UnitsAsked) -> Transfer? {
-        guard !isClosed, !control.closing, Int(asked.slice) < slices.count else { return nil }
-        let slice = Int(asked.slice)
+        guard !isClosed, !control.closing, has(asked.slice) else { return nil }
+        let slice = asked.slice
         // Otherwise a lease is under way.
-        guard slices[slice].leaseNumber == asked.after, !slices[slice].isFinal else { return nil }
+        guard self[slice].leaseNumber == asked.after, !self[slice].isFinal else { return nil }
         let part = part(of: asked.slice)
         guard asked.wanted > 0 else {
-            let block = parts[part].unleased.count / Int64(parts[part].slices.count)
+            let block = parts[part].unleased.count / Int64(parts[part].holders.count)
             guard block >= Self.leastBlock, !isAsked(part) else { return nil }
             return lease(
                 asked.slice, parts[part].unleased.front(block, most: Limits.rangesPerSlice))
         }
-        slices[slice].wanted = asked.wanted
-        slices[slice].least = max(1, asked.least)
-        if !slices[slice].isAsking {
-            slices[slice].isAsking = true
+        self[slice].wanted = asked.wanted
+        self[slice].least = max(1, asked.least)
+        if !self[slice].isAsking {
+            self[slice].isAsking = true
             parts[part].asks.append(asked.slice)
         }
         return nil
@@ -60,8 +60,21 @@ extension Treasury {
 
     /// Whether slices wait for units of a part.
     public func isAsked(_ part: Int) -> Bool {
-        parts[part].asks[parts[part].firstAsk...].contains { slices[Int($0)].isAsking }
+        parts[part].asks[parts[part].firstAsk...].contains { self[$0].isAsking }
     }
+
+    /// What those who wait for a part want in all, and the least that helps one; nil: nobody waits.
+    func demand(of part: Int) -> (wanted: Int64, least: Int64)? {
+        let waiting = parts[part].asks[parts[part].firstAsk...].filter { self[$0].isAsking }
+        guard let least = waiting.map({ self[$0].least }).min() else { return nil }
+        let wanted = waiting.reduce(Int64(0)) { sum, slice in
+            min(Limits.unitsPerPool, sum + min(Limits.unitsPerPool, self[slice].wanted))
+        }
+        return (wanted, least)
+    }
+
+    /// What all who wait want.
+    public var wanted: Int64 { parts.indices.reduce(0) { $0 + (demand(of: $1)?.wanted ?? 0) } }
 
     /// The next lease of a part for whom it has enough, first come first served: what those who
     /// wait there want, or an even share of what is left, if that is more.
@@ -73,9 +86,9 @@ extension Treasury {
         while place < parts[part].asks.count {
             let slice = parts[part].asks[place]
             place += 1
-            let link = slices[Int(slice)]
+            let link = self[slice]
             guard link.isAsking, link.least <= count else { continue }
-            let block = max(link.wanted, count / Int64(parts[part].slices.count))
+            let block = max(link.wanted, count / Int64(parts[part].holders.count))
             return lease(
                 slice,
                 parts[part].unleased.front(min(count, block), most: Limits.rangesPerSlice))
@@ -85,7 +98,7 @@ extension Treasury {
 
     private mutating func skipServed(_ part: Int) {
         var first = parts[part].firstAsk
-        while first < parts[part].asks.count, !slices[Int(parts[part].asks[first])].isAsking {
+        while first < parts[part].asks.count, !self[parts[part].asks[first]].isAsking {
             first += 1
         }
         if first == parts[part].asks.count || first > 1_024 {
@@ -95,21 +108,21 @@ extension Treasury {
         parts[part].firstAsk = first
     }
 
-    /// Forgets those who cannot be helped: the certificate that stands says so.
+    /// Forgets those who cannot be helped: their part's certificate says so.
     ///
     /// - Returns: their slices.
-    public mutating func dropHopeless(_ part: Int) -> [UInt32] {
-        let soldOut = parts[part].soldOut
+    public mutating func dropHopeless(_ soldOut: SoldOut) -> [UInt32] {
+        let part = Int(soldOut.part)
         guard soldOut.stands else { return [] }
         var dropped: [UInt32] = []
         for slice in parts[part].asks[parts[part].firstAsk...]
-        where slices[Int(slice)].isAsking && slices[Int(slice)].least > soldOut.left {
-            slices[Int(slice)].isAsking = false
+        where self[slice].isAsking && self[slice].least > soldOut.left {
+            self[slice].isAsking = false
             dropped.append(slice)
         }
         // One that asks again comes at the end.
         parts[part].asks = parts[part].asks[parts[part].firstAsk...].filter {
-            slices[Int($0)].isAsking
+            self[$0].isAsking
         }
         parts[part].firstAsk = 0
         return dropped
@@ -120,8 +133,9 @@ extension Treasury {
     /// When the next round of a part may begin; nil: nobody needs one, or one is under way.
     public func roundDueNs(_ part: Int) -> UInt64? {
         guard parts[part].round == nil, isWanted(part) else { return nil }
-        let isFirst = parts[part].beganNs == 0
-        return parts[part].mayConfirm || isFirst ? 0 : parts[part].beganNs &+ Self.roundNs
+        // The home's rounds have their own pace.
+        let isUrgent = parts[part].mayConfirm || uplink.recall?.stage == .waiting
+        return isUrgent || parts[part].beganNs == 0 ? 0 : parts[part].beganNs &+ Self.roundNs
     }
 
     /// Begins a round.
@@ -131,11 +145,12 @@ extension Treasury {
         precondition(parts[part].round == nil && id != 0)
         let after = parts[part].lastRound
         parts[part].round = Round(
-            id: id, after: after, missing: parts[part].slices.count,
+            id: id, after: after, missing: parts[part].holders.count,
             hasMoved: parts[part].inFlight > 0, isConfirming: parts[part].mayConfirm,
             beganNs: nowNs, sentNs: nowNs)
         if !parts[part].mayConfirm { parts[part].beganNs = max(1, nowNs) }
         parts[part].mayConfirm = false
+        if uplink.recall?.stage == .waiting { uplink.recall?.stage = .sweeping }
         return Recall(pool: pool, part: UInt16(part), round: id, after: after)
     }
 
@@ -165,12 +180,12 @@ extension Treasury {
         guard part < parts.count, var round = parts[part].round, round.id == sweep.round else {
             return .goesOn
         }
-        for swept in sweep.slices where parts[part].slices.contains(swept.slice) {
-            let slice = Int(swept.slice)
-            guard slices[slice].sweptRound != round.id,
-                slices[slice].returnNumber == swept.returnNumber
+        for swept in sweep.slices where parts[part].holders.contains(swept.slice) {
+            let slice = swept.slice
+            guard self[slice].sweptRound != round.id,
+                self[slice].returnNumber == swept.returnNumber
             else { continue }
-            slices[slice].sweptRound = round.id
+            self[slice].sweptRound = round.id
             round.missing -= 1
             round.isQuiet = round.isQuiet && swept.isQuiet
             round.isFinal = round.isFinal && swept.isFinal
@@ -181,15 +196,17 @@ extension Treasury {
         }
         parts[part].round = nil
         parts[part].lastRound = round.id
+        if uplink.recall?.stage == .sweeping { uplink.recall?.stage = .swept }
         if round.isQuiet, !round.hasMoved, round.after != 0 {
             noteEmpty(part, atNs: round.beganNs)
             parts[part].isFinal = round.isFinal
             return .soldOut(left: parts[part].unleased.count)
         }
         parts[part].empty = nil
+        uplink.isUntouched = false
         // The only slice of a pool asks for nobody who waits: it asks again.
-        if slices.count == 1, round.isConfirming {
-            slices[0].isAsking = false
+        if links.count == 1, round.isConfirming {
+            links[0].isAsking = false
         }
         // One that confirmed nothing is not followed at once by another.
         parts[part].mayConfirm = !round.hasMoved && !round.isConfirming
@@ -239,6 +256,7 @@ extension Treasury {
     /// found is not true any more.
     public mutating func rest() {
         stopServing()
+        uplink = Uplink(creditNumber: uplink.creditNumber, lastReturn: uplink.lastReturn)
         for part in parts.indices {
             parts[part].lastRound = 0
             parts[part].mayConfirm = false
@@ -254,6 +272,7 @@ extension Treasury {
             parts[part].firstAsk = 0
             parts[part].round = nil
         }
-        for slice in slices.indices { slices[slice].isAsking = false }
+        for slice in links.indices { links[slice].isAsking = false }
+        uplink.recall = nil
     }
 }

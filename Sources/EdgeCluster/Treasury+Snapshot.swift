@@ -1,7 +1,7 @@
 import EdgeMemory
 import EdgeTypes
 
-/// A treasury as bytes, little-endian. The definition and the control travel beside it.
+/// A treasury as bytes, little-endian. The definition, the control and the seat travel beside it.
 extension Treasury {
     public func write(into sink: inout ByteSink) {
         sink.append(integer: createdMs)
@@ -19,7 +19,7 @@ extension Treasury {
             sink.append(integer: request.hash)
             sink.append(integer: request.value)
         }
-        for link in slices {
+        for link in links {
             sink.append(integer: link.leaseNumber)
             sink.append(integer: link.returnNumber)
             sink.append(integer: link.leased)
@@ -30,19 +30,23 @@ extension Treasury {
                 Self.write(transfer.ranges, into: &sink)
             }
         }
+        guard isBranch else { return }
+        sink.append(integer: uplink.creditNumber)
+        sink.append(integer: uplink.returnNumber)
+        Self.write(uplink.lastReturn?.ranges ?? [], into: &sink)
     }
 
     /// - Throws: where the bytes end early or hold more than a treasury may.
     public init(
         reading reader: inout SnapshotReader, _ definition: PoolDefinition, pool: PoolKey,
-        control: PoolControl
+        seat: UInt32, control: PoolControl
     ) throws(SnapshotReader.Truncated) {
-        self.init(definition, pool: pool, createdMs: try reader.integer())
+        self.init(definition, pool: pool, seat: seat, createdMs: try reader.integer())
         restore(control)
         let funded: Int64 = try reader.integer()
         let returned: Int64 = try reader.integer()
         let closed: UInt8 = try reader.integer()
-        guard funded >= definition.units, funded <= Limits.unitsPerPool, returned >= 0,
+        guard funded >= self.funded, funded <= Limits.unitsPerPool, returned >= 0,
             returned <= funded
         else { throw SnapshotReader.Truncated() }
         restore(funded: funded, returned: returned, isClosed: closed != 0)
@@ -62,7 +66,8 @@ extension Treasury {
             restore(OperatorRequest(hash: hash, value: try reader.integer()))
         }
         var links: [Link] = []
-        for index in 0..<slices.count {
+        for slice in 0..<definition.slices {
+            let holder = has(slice) ? slice : Holder.branch(beside: slice)
             var link = Link()
             link.leaseNumber = try reader.integer()
             link.returnNumber = try reader.integer()
@@ -77,12 +82,30 @@ extension Treasury {
                 let number: UInt32 = try reader.integer()
                 link.inFlight.append(
                     Transfer(
-                        pool: pool, slice: UInt32(index), number: number, final: false,
+                        pool: pool, slice: holder, number: number, final: false,
                         ranges: try Self.ranges(&reader)))
+            }
+            guard has(holder) || (!link.isFinal && count == 0) else {
+                throw SnapshotReader.Truncated()
             }
             links.append(link)
         }
         restore(links)
+        if isBranch { try restoreUplink(&reader) }
+    }
+
+    private mutating func restoreUplink(
+        _ reader: inout SnapshotReader
+    ) throws(SnapshotReader.Truncated) {
+        uplink.creditNumber = try reader.integer()
+        let last = Transfer(
+            pool: pool, slice: seat, number: try reader.integer(), final: isClosed,
+            ranges: try Self.ranges(&reader))
+        guard uplink.creditNumber < .max, last.number < .max,
+            unleased == parts[ownPart].unleased.count, !parts.contains(where: \.soldOut.stands),
+            !isClosed || holders.allSatisfy({ self[$0].isFinal })
+        else { throw SnapshotReader.Truncated() }
+        if last.number > 0 { uplink.lastReturn = last }
     }
 
     private static func write(_ ranges: [UnitRange], into sink: inout ByteSink) {

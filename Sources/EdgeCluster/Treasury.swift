@@ -6,21 +6,29 @@ import EdgeTypes
 ///
 /// What is journaled (`apply…`) and what is not are apart: confirmations are asked for again
 /// after a restart, since every frame may come twice. Who asks for units, and the rounds that call
-/// them back, are in `Treasury+Rounds.swift`.
+/// them back, are in `Treasury+Rounds.swift`. The treasury of another region is one of these, too:
+/// `Treasury+Branch.swift`.
 public struct Treasury: Sendable {
     public let definition: PoolDefinition
     public let pool: PoolKey
+    /// The `Holder` whose shard it lies on: a branch, or 0 for the home.
+    public let seat: UInt32
     public let createdMs: UnixMs
     public private(set) var control: PoolControl
-    /// Units ever put in.
-    public private(set) var funded: Int64
+    /// Units ever put in; of a branch, less what the home has called back.
+    public internal(set) var funded: Int64
     /// Units that came back when the pool closed.
     public private(set) var returned: Int64 = 0
     public private(set) var isClosed = false
     /// Operators' request ids and what they asked for.
     public private(set) var operatorRequests: [OperatorRequest] = []
-    public internal(set) var slices: [Link]
+    /// Whom it leases to: slices and branches, ascending.
+    public let holders: [UInt32]
+    /// By slice; a branch has that of the slice beside it.
+    var links: [Link]
     public internal(set) var parts: [Part]
+    /// Of a branch.
+    public internal(set) var uplink = Uplink()
 
     private let map: SliceMap
     // Counted, so that nobody looks through thousands of slices at each frame.
@@ -52,7 +60,8 @@ public struct Treasury: Sendable {
 
     /// A region's share of a pool; all of it where the pool tells no regions apart.
     public struct Part: Sendable {
-        public let slices: PartSlices
+        /// Its slices, or the branch that has them; in a branch, nobody but of its own part.
+        public let holders: PartSlices
         /// What no slice holds.
         public internal(set) var unleased: UnitStore
         /// The last certificate.
@@ -80,6 +89,8 @@ public struct Treasury: Sendable {
         public internal(set) var empty: ClosedRange<UInt64>?
         /// Another part wants what the slices of this one may give back.
         var isSought = false
+
+        public var branch: UInt32? { holders.first.flatMap { Holder.isBranch($0) ? $0 : nil } }
     }
 
     public struct OperatorRequest: Hashable, Sendable {
@@ -92,29 +103,44 @@ public struct Treasury: Sendable {
         }
     }
 
-    public init(_ definition: PoolDefinition, pool: PoolKey, createdMs: UnixMs) {
+    public init(_ definition: PoolDefinition, pool: PoolKey, seat: UInt32 = 0, createdMs: UnixMs) {
+        precondition(seat == 0 || definition.has(branch: seat))
+        self.seat = seat
         self.definition = definition
         self.pool = pool
         self.createdMs = createdMs
         control = PoolControl(version: 1, terms: definition.initial)
-        funded = definition.units
-        slices = Array(repeating: Link(), count: Int(definition.slices))
-        unsettled = slices.count
+        funded = seat == 0 ? definition.units : 0
+        links = Array(repeating: Link(), count: Int(definition.slices))
         map = SliceMap(definition, pool: pool)
-        let shares = map.shares(of: definition.units)
+        let shares = map.shares(of: funded)
+        let seats = map.seats(definition)
         parts = map.parts.enumerated().map { number, slices in
             var unleased = UnitStore(isStock: definition.kind == .stock)
             unleased.put(shares[number])
+            let instead = PartSlices(seat == 0 ? [seats[number]] : [])
             return Part(
-                slices: slices, unleased: unleased,
+                holders: seats[number] == seat ? slices : instead, unleased: unleased,
                 soldOut: SoldOut(part: UInt16(number), epoch: 0, generation: 0, left: -1))
         }
+        holders = parts.flatMap(\.holders).sorted()
+        unsettled = holders.count
     }
 
-    /// The number of a slice's part. O(regions), and O(1) where slices lie with their region.
-    public func part(of slice: UInt32) -> Int {
+    /// - Precondition: `has(holder)`.
+    public internal(set) subscript(holder: UInt32) -> Link {
+        _read { yield links[Int(Holder.slice(holder))] }
+        _modify { yield &links[Int(Holder.slice(holder))] }
+    }
+
+    /// Whether it leases to that slice or branch. O(regions · log slices).
+    public func has(_ holder: UInt32) -> Bool { parts.contains { $0.holders.contains(holder) } }
+
+    /// The number of a holder's part. O(regions), and O(1) where slices lie with their region.
+    public func part(of holder: UInt32) -> Int {
+        let slice = Holder.slice(holder)
         if !definition.sliceRegions.isEmpty { return Int(definition.sliceRegions[Int(slice)]) }
-        guard let part = parts.firstIndex(where: { $0.slices.contains(slice) }) else {
+        guard let part = parts.firstIndex(where: { $0.holders.contains(slice) }) else {
             preconditionFailure("a slice of no part")
         }
         return part
@@ -129,7 +155,15 @@ public struct Treasury: Sendable {
 
     /// Whether, beyond that, nothing is on its way.
     public var isConfirmed: Bool {
-        isSettled && (isClosed || parts.allSatisfy { $0.inFlight == 0 })
+        isSettled && (isClosed || parts.allSatisfy { $0.inFlight == 0 }) && openReturn == nil
+    }
+
+    /// Whether a holder is to be sent the control. One that closes takes no more leases, and frames get lost:
+    /// so it hears of that only once it has confirmed them all.
+    public func owesControl(to holder: UInt32) -> Bool {
+        let link = self[holder]
+        return (link.hasOpened || control.version > 1) && link.confirmedVersion < control.version
+            && (!control.closing || link.inFlight.isEmpty || link.isFinal)
     }
 
     public func request(_ hash: UInt64) -> OperatorRequest? {
@@ -145,8 +179,12 @@ public struct Treasury: Sendable {
 
     public mutating func apply(_ control: PoolControl, requestHash: UInt64, value: Int64) {
         precondition(control.version == self.control.version + 1)
-        self.control = control
         remember(requestHash, value)
+        follow(control)
+    }
+
+    mutating func follow(_ control: PoolControl) {
+        self.control = control
         if control.closing { stopServing() }
         recount()
     }
@@ -177,15 +215,15 @@ public struct Treasury: Sendable {
 
     /// A lease leaves the treasury: its ranges are cut off the front of what its part has.
     public mutating func applyLease(_ transfer: Transfer) {
-        let slice = Int(transfer.slice)
-        precondition(transfer.number == slices[slice].leaseNumber + 1)
+        let slice = transfer.slice
+        precondition(transfer.number == self[slice].leaseNumber + 1)
         let part = part(of: transfer.slice)
         let isTaken = parts[part].unleased.take(transfer.ranges)
         precondition(isTaken, "a lease exceeds the treasury")
         stir(part)
-        // Who asks for another lease has taken the one before.
-        let isAsked = slices.count > 1
-        if isAsked { parts[part].inFlight -= slices[slice].inFlight.count }
+        // Who asks for another lease has taken the one before; so has a branch that is sent one unasked.
+        let isAsked = links.count > 1
+        if isAsked { parts[part].inFlight -= self[slice].inFlight.count }
         parts[part].inFlight += 1
         change(transfer.slice) { link in
             if isAsked { link.inFlight = [] }
@@ -198,8 +236,8 @@ public struct Treasury: Sendable {
 
     /// Whether a lease follows from what is here: the next number, and units to cover it.
     public func canApplyLease(_ transfer: Transfer) -> Bool {
-        guard Int(transfer.slice) < slices.count,
-            transfer.number == slices[Int(transfer.slice)].leaseNumber + 1
+        guard has(transfer.slice),
+            transfer.number == self[transfer.slice].leaseNumber + 1
         else { return false }
         return parts[part(of: transfer.slice)].unleased.follows(transfer.ranges)
     }
@@ -209,16 +247,16 @@ public struct Treasury: Sendable {
     /// - Returns: false where the transfer came before and nothing changed.
     @discardableResult
     public mutating func applyReturn(_ transfer: Transfer) -> Bool {
-        let slice = Int(transfer.slice)
-        guard transfer.number == slices[slice].returnNumber + 1 else {
-            precondition(transfer.number <= slices[slice].returnNumber, "a return is missing")
+        let slice = transfer.slice
+        guard transfer.number == self[slice].returnNumber + 1 else {
+            precondition(transfer.number <= self[slice].returnNumber, "a return is missing")
             return false
         }
-        slices[slice].returnNumber = transfer.number
-        slices[slice].leased -= transfer.units
+        self[slice].returnNumber = transfer.number
+        self[slice].leased -= transfer.units
         if transfer.final {
-            if !slices[slice].isFinal { finals += 1 }
-            slices[slice].isFinal = true
+            if !self[slice].isFinal { finals += 1 }
+            self[slice].isFinal = true
             returned += transfer.units
         } else {
             let part = part(of: transfer.slice)
@@ -241,8 +279,8 @@ public struct Treasury: Sendable {
     /// Whether a return follows from what is here: the next number, and no more units than the
     /// slice was leased.
     public func canApplyReturn(_ transfer: Transfer) -> Bool {
-        guard Int(transfer.slice) < slices.count else { return false }
-        let link = slices[Int(transfer.slice)]
+        guard has(transfer.slice) else { return false }
+        let link = self[transfer.slice]
         guard !link.isFinal, transfer.number == link.returnNumber + 1 else { return false }
         var left = link.leased
         for range in transfer.ranges {
@@ -272,13 +310,13 @@ public struct Treasury: Sendable {
             && soldOut.epoch >= last.epoch
     }
 
-    public var canClose: Bool { control.closing && !isClosed && finals == slices.count }
+    public var canClose: Bool { control.closing && !isClosed && finals == holders.count }
 
     public mutating func applyClosed() {
         precondition(canClose)
         isClosed = true
         // Nothing is sent again: a slice's last return is its answer to every lease.
-        for slice in slices.indices { slices[slice].inFlight = [] }
+        for slice in links.indices { links[slice].inFlight = [] }
         for part in parts.indices { parts[part].inFlight = 0 }
     }
 
@@ -301,8 +339,8 @@ public struct Treasury: Sendable {
     mutating func restore(_ request: OperatorRequest) { operatorRequests.append(request) }
 
     mutating func restore(_ links: [Link]) {
-        precondition(links.count == slices.count)
-        slices = links
+        precondition(links.count == self.links.count)
+        self.links = links
         finals = links.count(where: \.isFinal)
         for (slice, link) in links.enumerated() {
             parts[part(of: UInt32(slice))].inFlight += link.inFlight.count
@@ -312,9 +350,15 @@ public struct Treasury: Sendable {
 
     // MARK: What is not
 
-    /// Operators' commands wait for all leases that were made so far.
+    /// Operators' commands wait for all leases that were made so far; of a branch for its first share: a region
+    /// that is cut off holds no refill up.
     public mutating func awaitLeases() {
-        for slice in slices.indices { slices[slice].awaited = slices[slice].leaseNumber }
+        let shares = map.shares(of: definition.units)
+        for holder in holders {
+            let most: UInt32 =
+                !Holder.isBranch(holder) ? .max : shares[part(of: holder)].count > 0 ? 1 : 0
+            self[holder].awaited = min(self[holder].leaseNumber, most)
+        }
         recount()
     }
 
@@ -327,15 +371,15 @@ public struct Treasury: Sendable {
     }
 
     public mutating func confirm(_ slice: UInt32, lease number: UInt32) {
-        let before = slices[Int(slice)].inFlight.count
+        let before = self[slice].inFlight.count
         change(slice) { $0.inFlight.removeAll { $0.number <= number } }
-        parts[part(of: slice)].inFlight -= before - slices[Int(slice)].inFlight.count
+        parts[part(of: slice)].inFlight -= before - self[slice].inFlight.count
     }
 
     private mutating func change(_ slice: UInt32, _ change: (inout Link) -> Void) {
-        let wasSettled = isSettled(slices[Int(slice)])
-        change(&slices[Int(slice)])
-        if wasSettled != isSettled(slices[Int(slice)]) { unsettled += wasSettled ? 1 : -1 }
+        let wasSettled = isSettled(self[slice])
+        change(&self[slice])
+        if wasSettled != isSettled(self[slice]) { unsettled += wasSettled ? 1 : -1 }
     }
 
     private func isSettled(_ link: Link) -> Bool {
@@ -343,25 +387,31 @@ public struct Treasury: Sendable {
             && (link.inFlight.first.map { $0.number > link.awaited } ?? true)
     }
 
-    private mutating func recount() { unsettled = slices.count { !isSettled($0) } }
+    private mutating func recount() { unsettled = holders.count { !isSettled(self[$0]) } }
 
     // MARK: Leases that nobody asked for
 
     /// The first leases: most of each part, evenly. What is kept back serves the slices whose
     /// users are more than the average: as many as differ by chance, and a little more.
     ///
-    /// Of what is for other regions nothing is kept: they have it where this one is cut off. The first
-    /// slice lies beside the treasury, so its region is the home's.
+    /// A treasury keeps nothing of what is for other regions than its own: they have it where this one is
+    /// cut off.
     public func firstLeases() -> [Transfer] {
-        let home = definition.sliceRegions.first.map(Int.init)
+        guard !control.closing else { return [] }
+        let firstShares = map.shares(of: definition.units)
         return parts.enumerated().flatMap { number, part -> [Transfer] in
             let units = part.unleased.count
-            let isHere = home.map { $0 == number } ?? true
-            let kept = isHere ? Self.kept(units, slices: part.slices.count) : 0
-            guard let first = part.unleased.all.first?.start else { return [] }
+            let isHere = definition.sliceRegions.isEmpty || number == ownPart
+            let kept = isHere ? Self.kept(units, slices: part.holders.count) : 0
+            // A branch whose share was nothing is given something else first: that goes to who asks.
+            guard units == firstShares[number].count, part.unleased.all.count == 1,
+                let first = part.unleased.all.first?.start
+            else {
+                return []
+            }
             let shares = SliceMap.split(
-                UnitRange(start: first, count: units - kept), into: part.slices.count)
-            return zip(part.slices, shares).compactMap { slice, share in
+                UnitRange(start: first, count: units - kept), into: part.holders.count)
+            return zip(part.holders, shares).compactMap { slice, share in
                 lease(
                     slice,
                     [
@@ -394,14 +444,26 @@ public struct Treasury: Sendable {
 
     /// Leases of all that a pool with a single slice has: nobody else can want it.
     public func dueLeases() -> [Transfer] {
-        guard !isClosed, !control.closing, slices.count == 1, unleased > 0 else { return [] }
+        guard !isClosed, !control.closing, links.count == 1, unleased > 0 else { return [] }
         let all = parts[0].unleased.front(unleased, most: Limits.rangesPerSlice)
         return lease(0, all).map { [$0] } ?? []
     }
 
+    /// Leases of what lies at the home for regions with a branch, where nobody waits for it: their shares of a
+    /// refill, and what was called back in vain. Each once its last lease is confirmed.
+    public func branchLeases() -> [Transfer] {
+        guard definition.hasBranches, !control.closing, !parts.indices.contains(where: isAsked),
+            !parts.contains(where: \.soldOut.stands)
+        else { return [] }
+        return parts.compactMap { part in
+            guard let branch = part.branch, part.inFlight == 0 else { return nil }
+            return lease(branch, part.unleased.front(.max, most: Limits.rangesPerSlice))
+        }
+    }
+
     func lease(_ slice: UInt32, _ ranges: [UnitRange]) -> Transfer? {
         let transfer = Transfer(
-            pool: pool, slice: slice, number: slices[Int(slice)].leaseNumber + 1, final: false,
+            pool: pool, slice: slice, number: self[slice].leaseNumber + 1, final: false,
             ranges: ranges)
         return transfer.units > 0 ? transfer : nil
     }

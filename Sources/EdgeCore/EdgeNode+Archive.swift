@@ -157,7 +157,11 @@ extension EdgeNode {
         unconfirmed.returnTaken(
             slices[slot].pool, slices[slot].slice, slices[slot].returnedNumber)
         unconfirmed.isStale = true
-        let tables = slices[slot].archive()
+        giveBack(slices[slot].archive())
+    }
+
+    /// Gives tables back to the system bit by bit: 32 MB at once hold a core up for milliseconds.
+    mutating func giveBack(_ tables: consuming ClaimTables) {
         // At a restart thousands may come at once: then nobody waits.
         guard archive.remains.count < Archive.mostRemains else { return }
         archive.remains.append(tables)

@@ -5,7 +5,25 @@ import EdgeTypes
 
 /// What a pool's home and its slices say to each other. Every frame may come twice.
 extension EdgeNode {
+    /// From a slice to the treasury that leases to it.
+    mutating func tellTreasury(_ frame: Frame, into effects: inout EffectBuffer) {
+        guard let shard = shard(of: frame) else { preconditionFailure("a frame for everyone") }
+        send(frame, to: shard, into: &effects)
+    }
+
+    /// From a treasury to one of its holders.
+    mutating func tellHolder(_ frame: Frame, _ treasury: Int, into effects: inout EffectBuffer) {
+        guard let holder = shard(of: frame) else { preconditionFailure("a frame for everyone") }
+        send(frame, from: shard(ofTreasury: treasury), to: holder, into: &effects)
+    }
+
     mutating func send(_ frame: Frame, to shard: ShardID, into effects: inout EffectBuffer) {
+        send(frame, from: source(of: frame), to: shard, into: &effects)
+    }
+
+    private mutating func send(
+        _ frame: Frame, from source: ShardID?, to shard: ShardID, into effects: inout EffectBuffer
+    ) {
         guard configuration.replica != nil else {
             if isLocal(shard) {
                 localFrames.append(frame)
@@ -14,7 +32,6 @@ extension EdgeNode {
             }
             return
         }
-        let source = source(of: frame)
         if source == shard || (has(.framesOfOneCoreEarly) && isLocal(shard)) {
             localFrames.append(frame)
         } else if let route = route(to: shard) {
@@ -43,6 +60,9 @@ extension EdgeNode {
     mutating func receive(_ frame: Frame, now: Instant, into effects: inout EffectBuffer) {
         // Sent when somebody else had the shard: it is sent again.
         if let shard = shard(of: frame), !isLocal(shard) { return }
+        if let branch = frame.branch {
+            return receive(frame, atBranch: branch, now: now, into: &effects)
+        }
         switch frame {
         case .open(let definition, let slice, let control):
             opened(definition, slice, control, now: now, into: &effects)
@@ -66,6 +86,7 @@ extension EdgeNode {
         case .resolve(let key, let slice, let told):
             resolve(key, slice, told, now: now, into: &effects)
         case .recall(let recall): sweep(recall, now: now, into: &effects)
+        case .recallBranch: refuseFrame()
         case .soldOut(let key, let soldOut): learn(key, soldOut, into: &effects)
         case .askWinners(let asked): tellWinners(asked, into: &effects)
         case .winners(let winners): learn(winners)
@@ -78,9 +99,13 @@ extension EdgeNode {
             show(index)
             if control.version >= pools[index].control.version { pools[index].control = control }
             pools[index].isClosed = pools[index].isClosed || closed
-        case .opened, .controlled, .leaseTaken, .returned, .report, .resolved, .ask, .swept,
-            .freed:
-            receiveAtHome(frame, now: now, into: &effects)
+        case .opened(_, let holder), .controlled(_, let holder, _), .leaseTaken(_, let holder, _):
+            receive(frame, from: holder, now: now, into: &effects)
+        case .returned(let transfer): receive(frame, from: transfer.slice, now: now, into: &effects)
+        case .ask(let asked): receive(frame, from: asked.slice, now: now, into: &effects)
+        case .swept(let sweep):
+            receive(frame, from: sweep.slices.first?.slice ?? 0, now: now, into: &effects)
+        case .report, .resolved, .freed: receiveAtHome(frame, now: now, into: &effects)
         }
     }
 
@@ -131,7 +156,7 @@ extension EdgeNode {
             let header = journal(entry, shard, now: now, into: &effects)
             openSlice(definition, key, slice, control, header)
         }
-        send(.opened(key, slice: slice), to: placement.home(of: key), into: &effects)
+        tellTreasury(.opened(key, slice: slice), into: &effects)
         controlled(key, slice, control, now: now, into: &effects)
     }
 
@@ -195,9 +220,7 @@ extension EdgeNode {
             release(SliceName(pool: key, slice: slice), into: &effects)
         }
         let version = max(control.version, known.version)
-        send(
-            .controlled(key, slice: slice, version: version), to: placement.home(of: key),
-            into: &effects)
+        tellTreasury(.controlled(key, slice: slice, version: version), into: &effects)
         guard control.closing || known.closing else { return }
         if place.isStock {
             sealStock(place.local, place.slot, now: now, into: &effects)
@@ -240,9 +263,9 @@ extension EdgeNode {
                 slices[place.slot].creditAgain(transfer)
             }
         }
-        send(
+        tellTreasury(
             .leaseTaken(transfer.pool, slice: transfer.slice, number: transfer.number),
-            to: placement.home(of: transfer.pool), into: &effects)
+            into: &effects)
         serve(SliceName(pool: transfer.pool, slice: transfer.slice), into: &effects)
         deny(place.pool, transfer.slice, into: &effects)
     }
@@ -267,7 +290,6 @@ extension EdgeNode {
     mutating func sealRain(
         _ slot: Int, now: Instant, into effects: inout EffectBuffer
     ) {
-        let home = placement.home(of: slices[slot].pool)
         if slices[slot].canSeal {
             let transfer = slices[slot].finalReturn
             let header = journal(
@@ -277,13 +299,12 @@ extension EdgeNode {
         guard let transfer = slices[slot].unacknowledgedReturn else { return }
         unconfirmed.returned(transfer)
         isUnconfirmed = true
-        send(.returned(transfer), to: home, into: &effects)
+        tellTreasury(.returned(transfer), into: &effects)
     }
 
     mutating func sealStock(
         _ local: Int, _ slot: Int, now: Instant, into effects: inout EffectBuffer
     ) {
-        let home = placement.home(of: books[local].poolKey(slot: slot))
         if let transfer = books[local].sealing(slot: slot) {
             let entry = Entry.sliceReturned(transfer)
             let header = journal(entry, shards[local].id, now: now, into: &effects)
@@ -293,7 +314,7 @@ extension EdgeNode {
         if let transfer = books[local].unacknowledgedReturn(slot: slot) {
             unconfirmed.returned(transfer)
             isUnconfirmed = true
-            send(.returned(transfer), to: home, into: &effects)
+            tellTreasury(.returned(transfer), into: &effects)
         }
     }
 
@@ -307,7 +328,7 @@ extension EdgeNode {
             ? books[place.local].unacknowledgedReturn(slot: place.slot)
             : slices[place.slot].unacknowledgedReturn
         guard let transfer else { return }
-        send(.returned(transfer), to: placement.home(of: key), into: &effects)
+        tellTreasury(.returned(transfer), into: &effects)
     }
 
     private mutating func report(
@@ -329,32 +350,48 @@ extension EdgeNode {
             to: placement.home(of: key), into: &effects)
     }
 
-    // MARK: At home
+    // MARK: At a treasury
+
+    private mutating func receive(
+        _ frame: Frame, from holder: UInt32, now: Instant, into effects: inout EffectBuffer
+    ) {
+        unconfirmed.isStale = true
+        let key = pool(of: frame)
+        guard let (_, treasury) = pools.treasury(key, seat: seat(key, for: holder)),
+            treasuries[treasury].has(holder)
+        else { return }
+        switch frame {
+        case .opened: treasuries[treasury].confirmOpened(holder)
+        case .controlled(_, _, let version): treasuries[treasury].confirm(holder, version: version)
+        case .leaseTaken(_, _, let number):
+            let wasOwed = treasuries[treasury].owesControl(to: holder)
+            treasuries[treasury].confirm(holder, lease: number)
+            guard !wasOwed, treasuries[treasury].owesControl(to: holder) else { break }
+            tellHolder(
+                .control(key, slice: holder, treasuries[treasury].control), treasury, into: &effects
+            )
+        case .returned(let transfer): takeBack(transfer, treasury, now: now, into: &effects)
+        case .ask(let wish): asked(wish, treasury, now: now, into: &effects)
+        case .swept(let sweep): swept(sweep, treasury, now: now, into: &effects)
+        default: preconditionFailure("not a frame for a treasury")
+        }
+        if treasuries[treasury].isBranch {
+            tendBranch(treasury, now: now, into: &effects)
+        } else {
+            leaseToBranches(treasury, now: now, into: &effects)
+        }
+    }
 
     private mutating func receiveAtHome(
         _ frame: Frame, now: Instant, into effects: inout EffectBuffer
     ) {
         unconfirmed.isStale = true
         switch frame {
-        case .opened(let key, let slice):
-            guard let treasury = treasury(key, slice) else { return }
-            treasuries[treasury].confirmOpened(slice)
-        case .controlled(let key, let slice, let version):
-            guard let treasury = treasury(key, slice) else { return }
-            treasuries[treasury].confirm(slice, version: version)
-        case .leaseTaken(let key, let slice, let number):
-            guard let treasury = treasury(key, slice) else { return }
-            treasuries[treasury].confirm(slice, lease: number)
-        case .returned(let transfer): takeBack(transfer, now: now, into: &effects)
-        case .ask(let wish):
-            guard let treasury = treasury(wish.pool, wish.slice) else { return }
-            asked(wish, treasury, now: now, into: &effects)
-        case .swept(let sweep):
-            guard let treasury = treasury(sweep.pool, 0) else { return }
-            swept(sweep, treasury, now: now, into: &effects)
-        case .freed(let key, let slice, let generation):
-            guard let treasury = treasury(key, slice) else { return }
-            denied(slice, generation, treasury, now: now, into: &effects)
+        case .freed(let key, let holder, let generation):
+            guard let pool = pools.home(key), Holder.slice(holder) < pools[pool].definition.slices
+            else { return }
+            denied(holder, generation, pools[pool].treasury, now: now, into: &effects)
+            leaseToBranches(pools[pool].treasury, now: now, into: &effects)
         case .resolved(let key, let slice, let id):
             resolved(key, slice, id, now: now, into: &effects)
         case .report(let key, let slice, let id, let totals, let standing):
@@ -368,40 +405,37 @@ extension EdgeNode {
                 if !has(.inquiryKept) { inquiries.remove(at: index) }
                 answer(inquiry, now: now, into: &effects)
             }
-        case .open, .control, .lease, .returnTaken, .recall, .inquire, .resolve, .announce,
-            .soldOut, .askWinners, .winners, .renew:
-            preconditionFailure("not a frame for a home")
+        default: preconditionFailure("not a frame for a home")
         }
     }
 
-    private func treasury(_ key: PoolKey, _ slice: UInt32) -> Int? {
-        guard let pool = pools.home(key), Int(slice) < pools[pool].slots.count else { return nil }
-        return pools[pool].treasury
-    }
-
     private mutating func takeBack(
-        _ transfer: Transfer, now: Instant, into effects: inout EffectBuffer
+        _ transfer: Transfer, _ treasury: Int, now: Instant, into effects: inout EffectBuffer
     ) {
-        guard let treasury = treasury(transfer.pool, transfer.slice) else { return }
         let home = placement.home(of: transfer.pool)
-        let link = treasuries[treasury].slices[Int(transfer.slice)]
+        let isBranch = treasuries[treasury].isBranch
+        let link = treasuries[treasury][transfer.slice]
         guard transfer.number <= link.returnNumber + 1 else { return }
         if transfer.number == link.returnNumber + 1 {
             guard treasuries[treasury].canApplyReturn(transfer),
                 EntryRules.isSound(transfer.ranges, treasuries[treasury].definition)
             else { return refuseFrame() }
-            _ = journal(.poolTookBack(transfer), home, now: now, into: &effects)
-            treasuries[treasury].applyReturn(transfer)
+            if isBranch {
+                record(.tookBack(transfer), treasury, now: now, into: &effects)
+            } else {
+                _ = journal(.poolTookBack(transfer), home, now: now, into: &effects)
+                treasuries[treasury].applyReturn(transfer)
+            }
         } else if has(.returnTwice) {
             treasuries[treasury].takeAgain(transfer)
         }
-        send(
+        tellHolder(
             .returnTaken(transfer.pool, slice: transfer.slice, number: transfer.number),
-            to: placement.shard(of: transfer.pool, slice: transfer.slice), into: &effects)
+            treasury, into: &effects)
         if !transfer.final, !treasuries[treasury].control.closing {
             serveReturned(transfer, treasury, now: now, into: &effects)
         }
-        guard treasuries[treasury].canClose else { return }
+        guard !isBranch, treasuries[treasury].canClose else { return }
         _ = journal(.poolClosed(transfer.pool), home, now: now, into: &effects)
         treasuries[treasury].applyClosed()
         announce(treasury, into: &effects)
@@ -427,24 +461,20 @@ extension EdgeNode {
     }
 
     /// Sends every slice what it has not confirmed.
-    ///
-    /// Frames arrive in order, and a closing slice seals at once: its leases go ahead of that.
     mutating func sendUnconfirmed(_ treasury: Int, into effects: inout EffectBuffer) {
-        unconfirmed.watch(treasury)
-        unconfirmed.isStale = true
-        isUnconfirmed = true
+        watch(treasury)
         let home = treasuries[treasury]
-        for (index, link) in home.slices.enumerated() {
-            let slice = UInt32(index)
-            let shard = placement.shard(of: home.pool, slice: slice)
+        if home.isBranch { remindHome(treasury, into: &effects) }
+        for slice in home.holders where !home.isClosed {
+            let link = home[slice]
             if !link.hasOpened {
                 let first = PoolControl(version: 1, terms: home.definition.initial)
-                send(.open(home.definition, slice: slice, first), to: shard, into: &effects)
+                tellHolder(.open(home.definition, slice: slice, first), treasury, into: &effects)
             }
-            for lease in link.inFlight { send(.lease(lease), to: shard, into: &effects) }
-            let isNews = link.hasOpened || home.control.version > 1
-            if isNews && link.confirmedVersion < home.control.version {
-                send(.control(home.pool, slice: slice, home.control), to: shard, into: &effects)
+            for lease in link.inFlight { tellHolder(.lease(lease), treasury, into: &effects) }
+            if home.owesControl(to: slice) {
+                tellHolder(
+                    .control(home.pool, slice: slice, home.control), treasury, into: &effects)
             }
         }
     }

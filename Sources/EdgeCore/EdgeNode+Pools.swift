@@ -22,6 +22,9 @@ struct Inquiry: Sendable {
     private(set) var missing: Int
     private var hasTold: [Bool]
     private(set) var totals = SliceTotals()
+    /// Branches that have not told, and what the others have.
+    private(set) var branches: [UInt32]
+    private var ofBranches: [(branch: UInt32, totals: SliceTotals)] = []
     /// Slices that are out of play.
     private(set) var lost: [QuarantinedSlice] = []
     /// Slices whose claims or orders have left memory.
@@ -32,14 +35,16 @@ struct Inquiry: Sendable {
     var decision: Decision?
 
     init(
-        id: UInt64, ticket: Ticket, treasury: Int, slices: Int, isAgain: Bool, sinceNs: UInt64
+        id: UInt64, ticket: Ticket, treasury: Int, slices: Int, branches: [UInt32], isAgain: Bool,
+        sinceNs: UInt64
     ) {
         self.id = id
         self.ticket = ticket
         self.treasury = treasury
         self.sinceNs = sinceNs
         self.isAgain = isAgain
-        missing = slices
+        self.branches = branches
+        missing = slices + branches.count
         hasTold = Array(repeating: false, count: slices)
     }
 
@@ -49,6 +54,11 @@ struct Inquiry: Sendable {
     mutating func note(
         _ slice: UInt32, _ told: SliceTotals, _ standing: SliceStanding, countsTwice: Bool
     ) {
+        if let place = branches.firstIndex(of: slice) {
+            branches.remove(at: place)
+            ofBranches.append((slice, told))
+            missing -= 1
+        }
         guard Int(slice) < hasTold.count else { return }
         let isNew = !hasTold[Int(slice)]
         guard isNew || countsTwice else { return }
@@ -60,6 +70,14 @@ struct Inquiry: Sendable {
         if standing.isLost { lost.append(named) }
         if standing.isArchived { archived += 1 }
         if told.quarantined > 0 { holding.append(named) }
+    }
+
+    /// What branches could lease (`held`) and what has come back to them for good (`returned`), but for those
+    /// that have given it all to the home since.
+    func inBranches(of home: Treasury) -> SliceTotals {
+        ofBranches.filter { !home[$0.branch].isFinal }.reduce(into: SliceTotals()) {
+            $0.add($1.totals)
+        }
     }
 
     /// The slices that a decision is about.
@@ -177,6 +195,7 @@ extension EdgeNode {
         if wanted.slices == 0 || isSame(there, slices: wanted.slices) {
             wanted.slices = there.slices
             wanted.sliceRegions = there.sliceRegions
+            wanted.hasBranches = there.hasBranches
         }
         if !wanted.seedWasGiven {
             wanted.seed = there.seed
@@ -188,12 +207,12 @@ extension EdgeNode {
 
     /// Makes a treasury known here; its closing time is watched from now on.
     mutating func addTreasury(
-        _ definition: PoolDefinition, key: PoolKey, createdMs: UnixMs
+        _ definition: PoolDefinition, key: PoolKey, seat: UInt32 = 0, createdMs: UnixMs
     ) -> Int {
-        let treasury = Treasury(definition, pool: key, createdMs: createdMs)
+        let treasury = Treasury(definition, pool: key, seat: seat, createdMs: createdMs)
         let index = pools.add(definition, key: key, control: treasury.control)
         place(treasury, index)
-        return pools[index].treasury
+        return pools[index][seat: seat]
     }
 
     /// Lets requests see a definition, unless another one of that name is served here.
@@ -209,20 +228,20 @@ extension EdgeNode {
         guard let first = pools.find(key), pools[first].definition != definition else {
             return false
         }
-        let treasury = pools[first].treasury
-        return !pools[first].localSlices.isEmpty || (treasury >= 0 && isServedHere(treasury))
+        return !pools[first].localSlices.isEmpty
+            || pools[first].treasuries.contains { isServedHere($0) }
     }
 
     /// Puts a treasury where its pool finds it.
     mutating func place(_ treasury: Treasury, _ pool: Int) {
         if let free = freeTreasuries.popLast() {
             treasuries[free] = treasury
-            pools[pool].treasury = free
+            pools[pool][seat: treasury.seat] = free
         } else {
             treasuries.append(treasury)
-            pools[pool].treasury = treasuries.count - 1
+            pools[pool][seat: treasury.seat] = treasuries.count - 1
         }
-        watchClosing(pools[pool].treasury)
+        if !treasury.isBranch { watchClosing(pools[pool].treasury) }
     }
 
     mutating func watchClosing(_ treasury: Int) {
@@ -374,6 +393,7 @@ extension EdgeNode {
         treasuries[treasury].awaitLeases()
         serveAll(treasury, now: now, into: &effects)
         sendUnconfirmed(treasury, into: &effects)
+        leaseToBranches(treasury, now: now, into: &effects)
         awaitSettled(request, treasury, now)
     }
 
@@ -413,7 +433,8 @@ extension EdgeNode {
         isUnconfirmed = true
         var inquiry = Inquiry(
             id: nextInquiry, ticket: ticket, treasury: treasury,
-            slices: treasuries[treasury].slices.count, isAgain: isAgain,
+            slices: Int(treasuries[treasury].definition.slices),
+            branches: treasuries[treasury].parts.compactMap(\.branch), isAgain: isAgain,
             sinceNs: now.monotonicNs)
         inquiry.decision = decision
         inquiries.append(inquiry)
@@ -424,8 +445,8 @@ extension EdgeNode {
     /// Asks the slices that have not told.
     mutating func ask(_ inquiry: Inquiry, into effects: inout EffectBuffer) {
         let key = treasuries[inquiry.treasury].pool
-        for slice in 0..<UInt32(treasuries[inquiry.treasury].slices.count)
-        where !inquiry.has(slice) {
+        let slices = 0..<treasuries[inquiry.treasury].definition.slices
+        for slice in slices.filter({ !inquiry.has($0) }) + inquiry.branches {
             send(
                 .inquire(key, slice: slice, inquiry: inquiry.id),
                 to: placement.shard(of: key, slice: slice), into: &effects)
@@ -455,7 +476,9 @@ extension EdgeNode {
             inquiry.ticket,
             .map(
                 PoolInfo.fields(
-                    treasury, totals, lost: inquiry.lost.count, archived: inquiry.archived,
+                    treasury, totals, inBranches: inquiry.inBranches(of: treasury),
+                    lost: inquiry.lost.count,
+                    archived: inquiry.archived,
                     nowMs: now.wallMs)),
             stream: operatorStream)
     }

@@ -71,6 +71,7 @@ extension EdgeNode {
         case .poolControlled, .poolFunded, .poolLeased, .poolTookBack, .poolSoldOut, .poolClosed,
             .poolResolved, .poolMoved:
             try replayHome(entry, header)
+        case .branch(let key, let branch, let entry): try replay(entry, key, branch, header)
         case .sliceOpened(let definition, let slice, let control):
             let key = PoolKey.of(definition.kind.family, definition.name)
             if let problem = openingProblem(definition, key, slice, control, header.shard) {
@@ -289,7 +290,7 @@ extension EdgeNode {
 
     /// What the other cores of this node must know of the pools whose home is here.
     public var announcements: [Frame] {
-        treasuries.indices.filter { isServedHere($0) }.map {
+        treasuries.indices.filter { isServedHere($0) && !treasuries[$0].isBranch }.map {
             let treasury = treasuries[$0]
             return .announce(treasury.definition, treasury.control, closed: treasury.isClosed)
         }
@@ -322,6 +323,10 @@ extension EdgeNode {
             }
         }
         for treasury in treasuries.indices {
+            if treasuries[treasury].isBranch {
+                resumeBranch(treasury, now: now, into: &effects)
+                continue
+            }
             leaseWhatIsLeft(treasury, now: now, into: &effects)
             announce(treasury, into: &effects)
             certifyAnew(treasury, now: now, into: &effects)
@@ -349,7 +354,7 @@ extension EdgeNode {
             } else if let transfer = slices[slot].unacknowledgedReturn {
                 unconfirmed.returned(transfer)
                 isUnconfirmed = true
-                send(.returned(transfer), to: placement.home(of: transfer.pool), into: &effects)
+                tellTreasury(.returned(transfer), into: &effects)
             }
         }
         for slot in 0..<books[local].sliceCount {

@@ -59,6 +59,7 @@ extension EdgeNode {
             coverage.add(region)
         }
         definition.slices = UInt32(definition.sliceRegions.count)
+        definition.hasBranches = spoken >= ProtocolVersion.branches && regions.names.count > 1
         return definition
     }
 

@@ -96,11 +96,23 @@ extension EdgeNode {
         if !isUnconfirmed { unconfirmed.dueNs = 0 }
     }
 
+    /// A treasury has sent something that is to be answered.
+    mutating func watch(_ treasury: Int) {
+        unconfirmed.watch(treasury)
+        unconfirmed.isStale = true
+        isUnconfirmed = true
+    }
+
+    private func isAnswered(_ treasury: Int) -> Bool {
+        treasuries[treasury].isConfirmed
+            && !treasuries[treasury].contradicts(certificate(of: treasury))
+    }
+
     private mutating func dropSettled() {
         unconfirmed.isStale = false
         var left: [Int] = []
         for treasury in unconfirmed.treasuries {
-            if treasuries[treasury].isConfirmed || !isServedHere(treasury) {
+            if !isServedHere(treasury) || isAnswered(treasury) {
                 unconfirmed.isWatched[treasury] = false
             } else {
                 left.append(treasury)
@@ -131,7 +143,7 @@ extension EdgeNode {
 
     /// Tells a node that has just been linked of every pool whose home is here.
     mutating func greet(_ node: Int, into effects: inout EffectBuffer) {
-        for index in treasuries.indices where isServedHere(index) {
+        for index in treasuries.indices where isServedHere(index) && !treasuries[index].isBranch {
             let treasury = treasuries[index]
             let home = placement.home(of: treasury.pool)
             let frame = Frame.announce(

@@ -104,7 +104,11 @@ extension EdgeNode {
         quarantine(local, missing, now: now, into: &effects)
         // What the tail credited is applied here and may not be committed.
         if shards[local].sequence > 0 { awaitDurability(local, into: &effects) }
-        for treasury in treasuries.indices where isHome(treasury, shard) {
+        for treasury in treasuries.indices where lies(treasury, on: shard) {
+            if treasuries[treasury].isBranch {
+                resumeBranch(treasury, now: now, into: &effects)
+                continue
+            }
             leaseWhatIsLeft(treasury, now: now, into: &effects)
             announce(treasury, into: &effects)
             if missing == .nothing {
@@ -181,11 +185,11 @@ extension EdgeNode {
         apply(entry, local, now: now, into: &effects)
     }
 
-    /// Whether the treasury is there, and at home on the shard.
-    func isHome(_ treasury: Int, _ shard: ShardID) -> Bool {
-        let key = treasuries[treasury].pool
-        guard placement.home(of: key) == shard, let pool = pools.home(key) else { return false }
-        return pools[pool].treasury == treasury
+    /// Whether the treasury is there, and on the shard.
+    func lies(_ treasury: Int, on shard: ShardID) -> Bool {
+        let (key, seat) = (treasuries[treasury].pool, treasuries[treasury].seat)
+        return self.shard(ofTreasury: treasury) == shard
+            && pools.treasury(key, seat: seat)?.treasury == treasury
     }
 
     /// Requests are not answered any more.
@@ -206,13 +210,13 @@ extension EdgeNode {
         owners[Int(shard)] = Self.nobody
         if let told = replicas?.shards[local].configuration { learnOwner(told) }
         var dropped: [Int] = []
-        for treasury in treasuries.indices where isHome(treasury, shard) {
+        for treasury in treasuries.indices where lies(treasury, on: shard) {
             dropWaiting(treasury, into: &effects)
             treasuries[treasury].rest()
             dropped.append(treasury)
         }
         var left: [(timeMs: UnixMs, pool: Int)] = []
-        for closing in closings where !isHome(closing.pool, shard) { left.append(closing) }
+        for closing in closings where !lies(closing.pool, on: shard) { left.append(closing) }
         closings = left
         let placement = placement
         unconfirmed.forget { placement.shard(of: $0.pool, slice: $0.slice) == shard }
@@ -356,15 +360,17 @@ extension EdgeNode {
         eachSlot(local) { pools, pool, slice, _ in pools[pool].close(slice) }
         for slot in 0..<slices.count
         where slices[slot].localShard == local {
-            slices[slot].free()
+            let isLarge = slices[slot].heldBytes > Archive.bytesPerStep
+            let tables = slices[slot].free()
+            if isLarge { giveBack(tables) }
             freeSlices.append(slot)
         }
         forgetTails(local)
         books[local] = StockBook(shard: shard, touchLimit: configuration.touchedOrders)
-        for treasury in treasuries.indices where isHome(treasury, shard) {
+        for treasury in treasuries.indices where lies(treasury, on: shard) {
             dropWaiting(treasury, into: &effects)
-            let key = treasuries[treasury].pool
-            if let pool = pools.home(key) { pools[pool].treasury = -1 }
+            let (key, seat) = (treasuries[treasury].pool, treasuries[treasury].seat)
+            if let (pool, _) = pools.treasury(key, seat: seat) { pools[pool][seat: seat] = -1 }
             if let pool = pools.unseen(key) { show(pool) }
             closings.removeAll { $0.pool == treasury }
             freeTreasuries.append(treasury)

@@ -6,8 +6,22 @@ public import EdgeTypes
 extension EdgeNode {
     /// Whether a treasury is there, and this core serves its shard.
     func isServedHere(_ treasury: Int) -> Bool {
-        let home = placement.home(of: treasuries[treasury].pool)
-        return isLocal(home) && isHome(treasury, home)
+        let shard = shard(ofTreasury: treasury)
+        return isLocal(shard) && lies(treasury, on: shard)
+    }
+
+    func shard(ofTreasury treasury: Int) -> ShardID {
+        placement.shard(of: treasuries[treasury].pool, slice: treasuries[treasury].seat)
+    }
+
+    /// Beside whom the treasury lies that leases to a holder, as far as this core knows the pool.
+    func seat(_ key: PoolKey, for holder: UInt32) -> UInt32 {
+        pools.find(key).map { pools[$0].seat(for: holder) } ?? 0
+    }
+
+    /// The shard of the treasury that leases to a holder.
+    func treasuryShard(_ key: PoolKey, _ holder: UInt32) -> ShardID {
+        placement.shard(of: key, slice: seat(key, for: holder))
     }
 
     func pool(of frame: Frame) -> PoolKey {
@@ -22,13 +36,14 @@ extension EdgeNode {
         case .askWinners(let asked): return asked.pool
         case .winners(let winners): return winners.pool
         case .ask(let asked): return asked.pool
-        case .recall(let recall): return recall.pool
+        case .recall(let recall), .recallBranch(let recall, _, _): return recall.pool
         case .swept(let sweep): return sweep.pool
         case .lease(let transfer), .returned(let transfer): return transfer.pool
         }
     }
 
-    /// The shard that a frame comes from; of what is for everyone: the pool's home; nil: several.
+    /// The shard that a frame comes from, but for a branch's to its slices; of what is for everyone: the
+    /// pool's home; nil: several.
     func source(of frame: Frame) -> ShardID? {
         switch frame {
         case .open(let definition, _, _), .announce(let definition, _, _):
@@ -36,7 +51,8 @@ extension EdgeNode {
         case .control(let key, _, _), .returnTaken(let key, _, _), .inquire(let key, _, _),
             .resolve(let key, _, _), .soldOut(let key, _):
             return placement.home(of: key)
-        case .recall(let recall): return placement.home(of: recall.pool)
+        case .recall(let recall), .recallBranch(let recall, _, _):
+            return placement.home(of: recall.pool)
         case .swept, .askWinners, .renew: return nil
         case .winners(let winners):
             return placement.shard(of: winners.pool, slice: winners.slice)
@@ -115,12 +131,16 @@ extension EdgeNode {
             return placement.shard(of: key, slice: slice)
         case .lease(let transfer):
             return placement.shard(of: transfer.pool, slice: transfer.slice)
-        case .opened(let key, _), .controlled(let key, _, _), .leaseTaken(let key, _, _),
-            .freed(let key, _, _), .report(let key, _, _, _, _), .resolved(let key, _, _):
+        case .recallBranch(let recall, let branch, _):
+            return placement.shard(of: recall.pool, slice: branch)
+        case .opened(let key, let slice), .controlled(let key, let slice, _),
+            .leaseTaken(let key, let slice, _):
+            return treasuryShard(key, slice)
+        case .ask(let asked): return treasuryShard(asked.pool, asked.slice)
+        case .swept(let sweep): return treasuryShard(sweep.pool, sweep.slices.first?.slice ?? 0)
+        case .returned(let transfer): return treasuryShard(transfer.pool, transfer.slice)
+        case .freed(let key, _, _), .report(let key, _, _, _, _), .resolved(let key, _, _):
             return placement.home(of: key)
-        case .ask(let asked): return placement.home(of: asked.pool)
-        case .swept(let sweep): return placement.home(of: sweep.pool)
-        case .returned(let transfer): return placement.home(of: transfer.pool)
         case .renew(let key, _): return placement.home(of: key)
         case .askWinners(let asked):
             return placement.shard(of: asked.pool, slice: asked.slice)

@@ -77,10 +77,12 @@ extension EdgeNode {
         sink.append(integer: header.sequence)
         sink.append(integer: header.timeMs)
         var homes: [Int] = []
-        for index in treasuries.indices where isHome(index, shard) { homes.append(index) }
+        for index in treasuries.indices where lies(index, on: shard) { homes.append(index) }
         sink.append(integer: UInt32(homes.count))
         for index in homes {
-            Self.write(treasuries[index].definition, treasuries[index].control, 0, into: &sink)
+            Self.write(
+                treasuries[index].definition, treasuries[index].control, treasuries[index].seat,
+                into: &sink)
             treasuries[index].write(into: &sink)
         }
         var count: UInt32 = 0
@@ -164,7 +166,7 @@ extension EdgeNode {
         }
         for treasury in image.treasuries {
             if let problem = treasuryProblem(
-                treasury.definition, treasury.pool, treasury.control, shard)
+                treasury.definition, treasury.pool, treasury.control, seat: treasury.seat, shard)
             {
                 throw SnapshotError(shard: shard, reason: problem)
             }
@@ -196,10 +198,11 @@ extension EdgeNode {
     private mutating func restore(_ treasury: Treasury) {
         let index = pools.add(
             treasury.definition, key: treasury.pool, control: treasury.control)
+        place(treasury, index)
+        guard !treasury.isBranch else { return }
         pools[index].control = treasury.control
         pools[index].isClosed = treasury.isClosed
         pools[index].soldOut = treasury.parts.map(\.soldOut)
-        place(treasury, index)
     }
 
     /// The pool table learns of the slices that a loaded stock book holds.

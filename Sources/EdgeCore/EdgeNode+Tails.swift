@@ -250,12 +250,12 @@ extension EdgeNode {
         tails[tail].askedNs = current.monotonicNs
         tailDueNs = min(tailDueNs, current.monotonicNs &+ Self.resendNs)
         counters.asks &+= 1
-        send(
+        tellTreasury(
             .ask(
                 UnitsAsked(
                     pool: tails[tail].key, slice: tails[tail].slice, after: after,
                     wanted: max(1, tails[tail].wanted - held), least: max(1, next.units - held))),
-            to: placement.home(of: tails[tail].key), into: &effects)
+            into: &effects)
     }
 
     /// A slice has given back what was too little for those who wait there: now they lack more.
@@ -294,9 +294,9 @@ extension EdgeNode {
         guard !pools[pool].soldOut[part].stands else { return }
         let key = pools[pool].key
         counters.asks &+= 1
-        send(
+        tellTreasury(
             .ask(UnitsAsked(pool: key, slice: slice, after: after, wanted: 0, least: 0)),
-            to: placement.home(of: key), into: &effects)
+            into: &effects)
     }
 
     // MARK: Serving
@@ -399,6 +399,7 @@ extension EdgeNode {
         }
         guard pools[pool].soldOut[part] == soldOut, soldOut.stands else { return }
         pools[pool].soldOutNs[part] = current.monotonicNs
+        learn(soldOut, atBranchOf: pool, into: &effects)
         for tail in activeTails
         where tails[tail].pool == pool && pools[pool].parts[part].contains(tails[tail].slice) {
             let hopeless = tails[tail].remove(beyond: soldOut.left)
@@ -463,7 +464,6 @@ extension EdgeNode {
             recall.round != 0
         else { return }
         let part = pools[pool].parts[Int(recall.part)]
-        let home = placement.home(of: recall.pool)
         let isStock = pools[pool].definition.kind == .stock
         var answers: [SweptSlice] = []
         for slice in pools[pool].localSlices where part.contains(slice) {
@@ -491,7 +491,7 @@ extension EdgeNode {
                 isUnconfirmed = true
                 counters.returns &+= 1
                 askAnew(SliceName(pool: recall.pool, slice: slice), into: &effects)
-                send(.returned(transfer), to: home, into: &effects)
+                tellTreasury(.returned(transfer), into: &effects)
             }
             answers.append(
                 SweptSlice(
@@ -504,11 +504,11 @@ extension EdgeNode {
         }
         guard !answers.isEmpty else { return }
         counters.sweeps &+= 1
-        send(
+        tellTreasury(
             .swept(
                 Sweep(
                     pool: recall.pool, part: recall.part, round: recall.round, slices: answers)),
-            to: home, into: &effects)
+            into: &effects)
     }
 
     private mutating func isQuiet(

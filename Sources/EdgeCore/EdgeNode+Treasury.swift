@@ -8,8 +8,8 @@ struct DryPart: Hashable, Sendable {
     var part: Int
 }
 
-/// At a pool's home: leases to those who ask, rounds that call units back, and certificates that
-/// nothing is left.
+/// At a treasury: leases to those who ask, and rounds that call units back. At the home's also
+/// certificates that nothing is left.
 extension EdgeNode {
     mutating func asked(
         _ asked: UnitsAsked, _ treasury: Int, now: Instant, into effects: inout EffectBuffer
@@ -17,26 +17,40 @@ extension EdgeNode {
         if let ahead = treasuries[treasury].note(asked) {
             lease(ahead, treasury, now: now, into: &effects)
         }
-        if asked.wanted > 0 {
-            serveAsks(
-                treasury, treasuries[treasury].part(of: asked.slice), now: now, into: &effects)
+        guard asked.wanted > 0 else { return }
+        let part = treasuries[treasury].part(of: asked.slice)
+        if Holder.isBranch(asked.slice) {
+            // Its region is empty: no round has to find that out.
+            serveLeases(treasury, part, now: now, into: &effects)
+            refuseHopeless(treasury, part, into: &effects)
+            if treasuries[treasury].isAsked(part) {
+                relieve(treasury, part, now: now, into: &effects)
+            }
         }
+        serveAsks(treasury, part, now: now, into: &effects)
     }
 
     /// Journals a lease and sends it.
-    private mutating func lease(
+    mutating func lease(
         _ transfer: Transfer, _ treasury: Int, now: Instant, into effects: inout EffectBuffer
     ) {
-        _ = journal(
-            .poolLeased(transfer), placement.home(of: transfer.pool), now: now, into: &effects)
-        treasuries[treasury].applyLease(transfer)
+        if treasuries[treasury].isBranch {
+            record(.leased(transfer), treasury, now: now, into: &effects)
+        } else {
+            _ = journal(
+                .poolLeased(transfer), placement.home(of: transfer.pool), now: now, into: &effects)
+            treasuries[treasury].applyLease(transfer)
+        }
         counters.leases &+= 1
-        unconfirmed.watch(treasury)
-        unconfirmed.isStale = true
-        isUnconfirmed = true
-        send(
-            .lease(transfer), to: placement.shard(of: transfer.pool, slice: transfer.slice),
-            into: &effects)
+        watch(treasury)
+        tellHolder(.lease(transfer), treasury, into: &effects)
+    }
+
+    /// What is a region's lies in that region, not at the home.
+    mutating func leaseToBranches(_ treasury: Int, now: Instant, into effects: inout EffectBuffer) {
+        for share in treasuries[treasury].branchLeases() {
+            lease(share, treasury, now: now, into: &effects)
+        }
     }
 
     /// Gives what a part has to those who ask, and looks for more where that is not enough.
@@ -44,14 +58,26 @@ extension EdgeNode {
         _ treasury: Int, _ part: Int, now: Instant, into effects: inout EffectBuffer
     ) {
         serveLeases(treasury, part, now: now, into: &effects)
+        refuseHopeless(treasury, part, into: &effects)
+        seekRound(DryPart(treasury: treasury, part: part), now: now, into: &effects)
+    }
+
+    /// Answers with the certificate those whom it leaves nothing.
+    private mutating func refuseHopeless(
+        _ treasury: Int, _ part: Int, into effects: inout EffectBuffer
+    ) {
         let soldOut = treasuries[treasury].parts[part].soldOut
         let pool = treasuries[treasury].pool
-        for slice in treasuries[treasury].dropHopeless(part) {
-            send(
-                .soldOut(pool, soldOut), to: placement.shard(of: pool, slice: slice),
-                into: &effects)
+        for holder in treasuries[treasury].dropHopeless(soldOut) {
+            if Holder.isBranch(holder) {
+                // Its slices hear it at first hand: one that is passed on would be older than they think.
+                repeatSoldOut(pool, part, into: &effects)
+            } else {
+                send(
+                    .soldOut(pool, soldOut), to: placement.shard(of: pool, slice: holder),
+                    into: &effects)
+            }
         }
-        seekRound(DryPart(treasury: treasury, part: part), now: now, into: &effects)
     }
 
     private mutating func serveLeases(
@@ -69,7 +95,7 @@ extension EdgeNode {
         _ treasury: Int, now: Instant, into effects: inout EffectBuffer
     ) {
         for part in treasuries[treasury].parts.indices {
-            let isAlone = treasuries[treasury].slices.count == 1
+            let isAlone = treasuries[treasury].definition.slices == 1
             if treasuries[treasury].parts[part].unleased.count > 0 || isAlone {
                 withdraw(treasury, now: now, into: &effects)
             }
@@ -99,16 +125,21 @@ extension EdgeNode {
             dry.part, id: id | 1, nowNs: now.monotonicNs)
         counters.rounds &+= 1
         tailDueNs = min(tailDueNs, now.monotonicNs &+ Self.resendNs)
-        send(recall, into: &effects)
+        send(recall, dry.treasury, into: &effects)
     }
 
     /// One frame to each node that has slices of the part, and to each such core of this one.
-    private mutating func send(_ recall: Recall, into effects: inout EffectBuffer) {
-        guard let pool = pools.home(recall.pool) else { return }
-        let home = placement.home(of: recall.pool)
+    private mutating func send(_ recall: Recall, _ treasury: Int, into effects: inout EffectBuffer)
+    {
+        let part = treasuries[treasury].parts[Int(recall.part)]
+        if let branch = part.branch {
+            let frame = Frame.recallBranch(recall, branch, wanted: treasuries[treasury].wanted)
+            return tellHolder(frame, treasury, into: &effects)
+        }
+        let home = shard(ofTreasury: treasury)
         var hasNode = Array(repeating: false, count: Limits.nodes)
         var hasCore = Array(repeating: false, count: configuration.cores)
-        for slice in pools[pool].parts[Int(recall.part)] {
+        for slice in part.holders {
             let shard = placement.shard(of: recall.pool, slice: slice)
             guard let route = route(to: shard) else { continue }
             if route.isCore {
@@ -136,6 +167,8 @@ extension EdgeNode {
         let part = Int(sweep.part)
         switch treasuries[treasury].take(sweep) {
         case .goesOn: return
+        case _ where treasuries[treasury].isBranch:
+            return serveAsks(treasury, part, now: now, into: &effects)
         case .over:
             if has(.soldOutAtOnce) {
                 let left = treasuries[treasury].parts[part].unleased.count
@@ -204,7 +237,7 @@ extension EdgeNode {
                     let recall = treasuries[dry.treasury].roundAgain(
                         dry.part, nowNs: now.monotonicNs)
                 {
-                    send(recall, into: &effects)
+                    send(recall, dry.treasury, into: &effects)
                 }
                 let againNs =
                     (treasuries[dry.treasury].roundSentNs(dry.part) ?? sentNs) &+ Self.resendNs

@@ -39,7 +39,7 @@ public struct EdgeNode: ~Copyable {
     var owners: PlainList<UInt16>
     /// Per local shard: its SKU slices and orders.
     var books = SlotArray<StockBook>(capacity: 64)
-    /// The treasuries of pools whose home is here.
+    /// The treasuries of pools whose home is here, and of regions (branches).
     var treasuries: [Treasury] = []
     /// Replies that wait until every slice of a pool has confirmed.
     var settling: [SettlingReply] = []

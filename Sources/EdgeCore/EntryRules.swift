@@ -71,10 +71,14 @@ extension EdgeNode {
 
     /// Why a treasury cannot be of `shard`; nil where it can.
     func treasuryProblem(
-        _ definition: PoolDefinition, _ key: PoolKey, _ control: PoolControl, _ shard: ShardID
+        _ definition: PoolDefinition, _ key: PoolKey, _ control: PoolControl, seat: UInt32 = 0,
+        _ shard: ShardID
     ) -> String? {
         if let problem = EntryRules.problem(definition, control) { return problem }
-        guard placement.home(of: key) == shard else { return "a treasury of another shard" }
-        return pools.home(key) == nil && !clashes(definition, key) ? nil : "a pool created twice"
+        guard seat == 0 || definition.has(branch: seat),
+            placement.shard(of: key, slice: seat) == shard
+        else { return "a treasury of another shard" }
+        return pools.treasury(key, seat: seat) == nil && !clashes(definition, key)
+            ? nil : "a pool created twice"
     }
 }

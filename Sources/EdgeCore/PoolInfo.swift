@@ -59,7 +59,9 @@ enum PoolRules {
 /// The map that INFO answers with.
 enum PoolInfo {
     static func fields(
-        _ treasury: Treasury, _ totals: SliceTotals, lost: Int, archived: Int, nowMs: UnixMs
+        _ treasury: Treasury, _ totals: SliceTotals, inBranches: SliceTotals, lost: Int,
+        archived: Int,
+        nowMs: UnixMs
     ) -> [Value.Field] {
         let definition = treasury.definition
         let state = treasury.state(nowMs: nowMs)
@@ -72,9 +74,10 @@ enum PoolInfo {
             : totals.retiredFen
         // What a closed pool never leased came back as well.
         let unleased = treasury.unleased
-        let inTreasury = state == .closed ? 0 : unleased
+        let inTreasury = state == .closed ? 0 : unleased + inBranches.held
         let returned =
-            treasury.returned + totals.retired + (state == .closed ? unleased : 0)
+            treasury.returned + inBranches.returned + totals.retired
+            + (state == .closed ? unleased : 0)
         var fields: [Value.Field] = [
             .init("id", .text(definition.name.description)),
             .init("kind", .text("\(definition.kind)")),

@@ -21,6 +21,9 @@ struct KnownPool: ~Copyable {
     var control: PoolControl
     /// The number of its treasury, where its home is here; −1 elsewhere.
     var treasury = -1
+    /// By part: beside whom its treasury lies (`SliceMap.seats`), and its number where that is a branch here.
+    let seats: [UInt32]
+    var branches: [Int]
     /// Of stock: nothing.
     let amounts: PacketAmounts
     let definition: PoolDefinition
@@ -55,6 +58,8 @@ struct KnownPool: ~Copyable {
         slots = PlainList(capacity: max(1, Int(definition.slices)))
         for _ in 0..<definition.slices { slots.append(Self.absent) }
         parts = map.parts
+        seats = map.seats(definition)
+        branches = Array(repeating: -1, count: parts.count)
         soldOut = parts.indices.map {
             SoldOut(part: UInt16($0), epoch: 0, generation: 0, left: -1)
         }
@@ -90,8 +95,28 @@ struct KnownPool: ~Copyable {
         return slot >= 0 ? Int(slot) : Int(-2 - slot)
     }
 
+    /// The number of the treasury of a seat; −1: it is not here.
+    subscript(seat seat: UInt32) -> Int {
+        get { seat == 0 ? treasury : seats.firstIndex(of: seat).map { branches[$0] } ?? -1 }
+        set {
+            if seat == 0 {
+                treasury = newValue
+            } else {
+                branches[part(of: Holder.slice(seat))] = newValue
+            }
+        }
+    }
+
+    /// Beside whom the treasury lies that leases to a holder.
+    func seat(for holder: UInt32) -> UInt32 {
+        definition.hasBranches && holder < definition.slices ? seats[part(of: holder)] : 0
+    }
+
+    /// The treasuries that are here.
+    var treasuries: [Int] { ([treasury] + branches).filter { $0 >= 0 } }
+
     /// Whether another definition may take its place.
-    var isUnused: Bool { treasury < 0 && !isAnnounced && !hasSlices }
+    var isUnused: Bool { treasuries.isEmpty && !isAnnounced && !hasSlices }
 
     /// O(slices).
     var hasSlices: Bool {
@@ -154,10 +179,13 @@ struct PoolTable: ~Copyable {
     }
 
     /// The definition whose treasury is here.
-    func home(_ key: PoolKey) -> Int? {
+    func home(_ key: PoolKey) -> Int? { treasury(key, seat: 0)?.pool }
+
+    /// The definition that has a treasury of that seat here, and its number.
+    func treasury(_ key: PoolKey, seat: UInt32) -> (pool: Int, treasury: Int)? {
         var pool = find(key) ?? -1
-        while pool >= 0, pools[pool].treasury < 0 { pool = pools[pool].next }
-        return pool >= 0 ? pool : nil
+        while pool >= 0, pools[pool][seat: seat] < 0 { pool = pools[pool].next }
+        return pool >= 0 ? (pool, pools[pool][seat: seat]) : nil
     }
 
     subscript(index: Int) -> KnownPool {

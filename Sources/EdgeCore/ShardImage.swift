@@ -64,11 +64,15 @@ public final class ShardImage: ShardContent, @unchecked Sendable {
         }
         var treasuries: [Treasury] = []
         for _ in 0..<(try reader.count(limit: Limits.pools, itemBytes: 64)) {
-            let (definition, control, _) = try Self.pool(&reader, shard)
+            let (definition, control, seat) = try Self.pool(&reader, shard)
+            guard seat == 0 || Holder.isBranch(seat) else {
+                throw SnapshotError(shard: shard, reason: "a slice among treasuries")
+            }
             treasuries.append(
                 try Treasury(
                     reading: &reader, definition,
-                    pool: PoolKey.of(definition.kind.family, definition.name), control: control))
+                    pool: PoolKey.of(definition.kind.family, definition.name), seat: seat,
+                    control: control))
         }
         self.treasuries = treasuries
         var definitions: [PoolDefinition] = []
@@ -98,7 +102,7 @@ public final class ShardImage: ShardContent, @unchecked Sendable {
         let frame = try JournalFrame.parse(reader.rest)
         _ = try reader.slice(frame.length)
         guard case .sliceOpened(let definition, let slice, let control) = try frame.entry(),
-            slice < definition.slices
+            slice < definition.slices || definition.has(branch: slice)
         else { throw SnapshotError(shard: shard, reason: "a pool is malformed") }
         if let problem = EntryRules.problem(definition, control) {
             throw SnapshotError(shard: shard, reason: problem)

@@ -134,6 +134,28 @@ public struct TreasuryBooks: Hashable, Sendable {
     }
 }
 
+/// A region's treasury as its entries have made it. Stores do not keep these: to them, what the home has
+/// leased to a region is leased.
+struct BranchBooks: Hashable, Sendable {
+    private(set) var held: Int64 = 0
+    /// Leases that it has taken, less those it has made; returns that it has made, less those it has taken.
+    private(set) var credits: Int64 = 0
+    private(set) var returns: Int64 = 0
+    /// It has returned for the last time.
+    private(set) var sealed = false
+
+    mutating func apply(_ entry: BranchEntry) {
+        if case .returned(let transfer) = entry { sealed = transfer.final }
+        switch entry {
+        case .opened, .controlled: break
+        case .credited(let transfer): (held, credits) = (held + transfer.units, credits + 1)
+        case .leased(let transfer): (held, credits) = (held - transfer.units, credits - 1)
+        case .returned(let transfer): (held, returns) = (held - transfer.units, returns + 1)
+        case .tookBack(let transfer): (held, returns) = (held + transfer.units, returns - 1)
+        }
+    }
+}
+
 /// Terms of a pool as its home's entries have made them.
 public struct PoolStanding: Hashable, Sendable {
     public var control: PoolControl

@@ -160,16 +160,17 @@ public struct EntryBatch: Sendable {
         _ header: EntryHeader, _ entry: Entry
     ) throws(WatermarkRefusal) -> Admission {
         if case .claim(let claim) = entry { return try append(header, claim: claim) }
-        let admission = try admit(header, weight: Self.weight(of: entry), with: entry)
+        let follows = header.follows(marks[header.shard].sequence, with: entry)
+        let admission = try admit(header, weight: Self.weight(of: entry), mayLeaveGap: follows)
         if case .taken = admission {
             others.append(Other(header: header, entry: entry, claimsBefore: claims.count))
         }
         return admission
     }
 
-    /// - Parameter entry: nil: a claim.
+    @inline(__always)
     private mutating func admit(
-        _ header: EntryHeader, weight: Int, with entry: Entry? = nil
+        _ header: EntryHeader, weight: Int, mayLeaveGap isLoss: Bool = false
     ) throws(WatermarkRefusal) -> Admission {
         let shard = Int(header.shard)
         precondition(shard < Limits.shards)
@@ -191,7 +192,6 @@ public struct EntryBatch: Sendable {
         if header.sequence != mark.sequence + 1 {
             if incomplete.contains(header.shard) { return .skipped }
             // What comes before such a gap is lost, and what the store has of it stays.
-            let isLoss = entry.map { header.follows(mark.sequence, with: $0) } ?? false
             if notesGaps, !isLoss {
                 incomplete.insert(header.shard)
                 return .skipped
@@ -230,13 +230,15 @@ public struct EntryBatch: Sendable {
     private static func weight(of entry: Entry) -> Int {
         switch entry {
         case .poolLeased(let transfer), .poolTookBack(let transfer),
-            .sliceCredited(let transfer), .sliceReturned(let transfer):
+            .sliceCredited(let transfer), .sliceReturned(let transfer),
+            .branch(_, _, .credited(let transfer)), .branch(_, _, .returned(let transfer)),
+            .branch(_, _, .leased(let transfer)), .branch(_, _, .tookBack(let transfer)):
             1 + transfer.ranges.count / 16
         case .claim, .orderReserved, .orderPaid, .orderCancelled, .orderExpired, .orderRefunded,
             .paymentRefused, .orderWithdrawn, .orderNumbersSkipped, .poolCreated, .poolControlled,
             .poolFunded,
             .poolSoldOut, .poolResolved, .poolMoved, .poolClosed, .sliceOpened, .sliceControlled,
-            .sliceQuarantined, .sliceResolved:
+            .sliceQuarantined, .sliceResolved, .branch:
             1
         // A store may index all of its claims: one at a time.
         case .sliceArchived: 65_536
@@ -267,7 +269,7 @@ extension EntryBatch {
         }
         func part(_ shard: ShardID) -> Int { partOfShard[Int(shard)] ?? 0 }
 
-        var parts = Array(repeating: EntryBatch(capacity: 1), count: count)
+        var parts = loads.map { EntryBatch(capacity: max(1, min(Int(clamping: $0), claims.count))) }
         for range in ranges { parts[part(range.shard)].ranges.append(range) }
         var taken = 0
         func takeClaims(_ end: Int) {

@@ -19,6 +19,9 @@ extension LedgerFold {
             guard let index = index(of: slice.pool) else { continue }
             sums[index].add(slice.books)
         }
+        for branch in branches {
+            if let index = index(of: branch.pool) { sums[index].add(branch.books) }
+        }
         for (pool, sum) in zip(pools, sums) { check(pool, sum, &report) }
         return report
     }
@@ -30,8 +33,18 @@ extension LedgerFold {
         var credits: Int64 = 0
         var returns: Int64 = 0
         var held: Int64 = 0
+        var sealed: UInt32 = 0
+        var openBranches = 0
+
+        mutating func add(_ books: BranchBooks) {
+            if !books.sealed { openBranches += 1 }
+            credits += books.credits
+            returns += books.returns
+            held += books.held
+        }
 
         mutating func add(_ books: SliceBooks) {
+            if books.sealed { sealed += 1 }
             granted += books.granted
             fen += books.grantedFen
             outside +=
@@ -58,7 +71,8 @@ extension LedgerFold {
         }
         let settled =
             pool.created && pool.standing.closed && sum.credits == pool.treasury.leases
-            && sum.returns == pool.treasury.takeBacks
+            && sum.returns == pool.treasury.takeBacks && sum.sealed == pool.definition.slices
+            && sum.openBranches == 0
         if settled, pool.treasury.inTreasury + sum.outside + sum.held != pool.treasury.funded {
             report.add(
                 .unitsLost, "pool \(name)", "units", expected: "\(pool.treasury.funded)",

@@ -38,6 +38,7 @@ public struct LedgerFold: Sendable {
 
     public private(set) var pools: [Pool] = []
     public private(set) var slices: [Slice] = []
+    private(set) var branches: [(pool: PoolKey, books: BranchBooks)] = []
     public private(set) var orders: [OrderRecord] = []
     public private(set) var users: [UserTotal] = []
     /// What broke a rule without stopping the fold, by kind, with the first of each.
@@ -45,6 +46,7 @@ public struct LedgerFold: Sendable {
 
     private var poolIndex: [PoolKey: Int] = [:]
     private var sliceIndex: [SliceKey: Int] = [:]
+    private var branchIndex: [SliceKey: Int] = [:]
     private var orderIndex: [OrderID: Int] = [:]
     private var userIndex: [UserKey: Int] = [:]
     private var lastSlice = 0
@@ -116,7 +118,7 @@ public struct LedgerFold: Sendable {
         case .sliceQuarantined, .sliceResolved: try applySlice(header, entry)
         case .claim, .orderNumbersSkipped, .poolCreated, .poolControlled, .poolFunded, .poolLeased,
             .poolTookBack, .poolClosed, .poolSoldOut, .poolMoved, .poolResolved, .sliceOpened,
-            .sliceControlled, .sliceCredited, .sliceReturned, .sliceArchived:
+            .sliceControlled, .sliceCredited, .sliceReturned, .sliceArchived, .branch:
             break
         }
     }
@@ -166,6 +168,8 @@ public struct LedgerFold: Sendable {
         case .poolCreated, .poolControlled, .poolFunded, .poolLeased, .poolTookBack, .poolClosed,
             .poolSoldOut, .poolResolved, .poolMoved:
             try applyHome(header, entry)
+        case .branch(let pool, let branch, let entry):
+            apply(entry, SliceKey(pool: pool, slice: branch))
         case .sliceOpened, .sliceControlled, .sliceCredited, .sliceReturned, .sliceQuarantined,
             .sliceResolved, .sliceArchived:
             try applySlice(header, entry)
@@ -206,9 +210,25 @@ public struct LedgerFold: Sendable {
         case .claim, .orderReserved, .orderPaid, .orderCancelled, .orderExpired, .orderRefunded,
             .paymentRefused, .orderWithdrawn, .orderNumbersSkipped, .sliceOpened, .sliceControlled,
             .sliceCredited,
-            .sliceReturned, .sliceQuarantined, .sliceResolved, .sliceArchived:
+            .sliceReturned, .sliceQuarantined, .sliceResolved, .sliceArchived, .branch:
             preconditionFailure("not an entry of a pool's home")
         }
+    }
+
+    /// A branch that was opened before the entries begin is passed over.
+    private mutating func apply(_ entry: BranchEntry, _ key: SliceKey) {
+        if case .opened = entry, branchIndex[key] == nil {
+            branchIndex[key] = branches.count
+            branches.append((key.pool, BranchBooks()))
+        }
+        guard let index = branchIndex[key] else { return }
+        branches[index].books.apply(entry)
+        guard branches[index].books.held < 0 else { return }
+        let name = name(key.pool)
+        report.add(
+            .treasuryOverdrawn, "pool \(name)",
+            "treasury of the region of slice \(Holder.slice(key.slice))", expected: "at least 0",
+            found: "\(branches[index].books.held)")
     }
 
     private mutating func applySlice(
@@ -252,7 +272,8 @@ public struct LedgerFold: Sendable {
         case .claim, .orderReserved, .orderPaid, .orderCancelled, .orderExpired, .orderRefunded,
             .paymentRefused, .orderWithdrawn, .orderNumbersSkipped, .poolCreated, .poolControlled,
             .poolFunded,
-            .poolLeased, .poolTookBack, .poolClosed, .poolSoldOut, .poolResolved, .poolMoved:
+            .poolLeased, .poolTookBack, .poolClosed, .poolSoldOut, .poolResolved, .poolMoved,
+            .branch:
             preconditionFailure("not an entry of a slice")
         }
     }
@@ -298,7 +319,7 @@ public struct LedgerFold: Sendable {
         case .claim, .orderNumbersSkipped, .poolCreated, .poolControlled, .poolFunded, .poolLeased,
             .poolTookBack, .poolClosed, .poolSoldOut, .sliceOpened, .sliceControlled,
             .sliceCredited, .sliceReturned, .sliceQuarantined, .sliceResolved, .sliceArchived,
-            .poolResolved, .poolMoved:
+            .poolResolved, .poolMoved, .branch:
             preconditionFailure("not an entry of an order")
         }
     }

@@ -53,7 +53,6 @@ public final class BatchBooks {
 
     /// Names of pools that are in the store, over all batches.
     private var names: [PoolKey: PoolName] = [:]
-    private var lastName: PoolName?
 
     private let extraEvents: ExtraEvents
 
@@ -75,7 +74,6 @@ public final class BatchBooks {
         sliceIndex.removeAll(keepingCapacity: true)
         orderIndex.removeAll(keepingCapacity: true)
         if names.count > Limits.pools { names.removeAll() }
-        lastName = nil
         return batch.neededOrders()
     }
 
@@ -139,12 +137,8 @@ public final class BatchBooks {
     }
 
     /// The name of a claim's pool: bytes that stay until the books go.
-    @inline(__always)
     public func name(of record: ClaimRecord) throws(HistoryFault) -> UnsafeBufferPointer<CChar> {
-        if let lastName, lastName.key == record.pool { return lastName.bytes }
-        let name = try named(record.header, record.pool)
-        lastName = name
-        return name.bytes
+        try named(record.header, record.pool).bytes
     }
 
     /// The name of a pool that the batch has touched.
@@ -240,7 +234,7 @@ public final class BatchBooks {
             slices[try sliceAt(header, key, slice)].row.books.quarantine()
         case .sliceResolved(let key, let slice, let resolution, _):
             slices[try sliceAt(header, key, slice)].row.books.resolve(resolution)
-        case .sliceArchived, .orderNumbersSkipped: break
+        case .sliceArchived, .orderNumbersSkipped, .branch: break
         }
     }
 

@@ -49,7 +49,7 @@ extension EntryBatch {
             case .claim, .orderNumbersSkipped, .poolCreated, .poolControlled, .poolFunded,
                 .poolLeased, .poolTookBack, .poolClosed, .poolSoldOut, .poolMoved, .poolResolved,
                 .sliceOpened, .sliceControlled, .sliceCredited, .sliceReturned, .sliceQuarantined,
-                .sliceResolved, .sliceArchived:
+                .sliceResolved, .sliceArchived, .branch:
                 break
             }
         }
@@ -99,7 +99,7 @@ extension EntryBatch {
             case .sliceQuarantined(let key, let slice), .sliceResolved(let key, let slice, _, _):
                 needs.slices.append(SliceKey(pool: key, slice: slice))
             case .orderPaid, .orderCancelled, .orderExpired, .orderRefunded, .paymentRefused,
-                .orderWithdrawn, .orderNumbersSkipped:
+                .orderWithdrawn, .orderNumbersSkipped, .branch:
                 break
             }
         }
@@ -116,7 +116,7 @@ extension Entry {
             true
         case .claim, .orderReserved, .orderPaid, .orderCancelled, .orderExpired, .orderRefunded,
             .paymentRefused, .orderWithdrawn, .orderNumbersSkipped, .sliceCredited, .sliceReturned,
-            .sliceQuarantined, .sliceResolved, .sliceArchived:
+            .sliceQuarantined, .sliceResolved, .sliceArchived, .branch:
             false
         }
     }

@@ -68,6 +68,9 @@ public enum Entry: Hashable, Sendable {
     case poolResolved(
         PoolKey, Resolution, isDone: Bool, requestHash: UInt64, actor: Text64)
 
+    /// The treasury of a region, by its number as a `Holder`.
+    case branch(PoolKey, UInt32, BranchEntry)
+
     // A pool's slices.
     case sliceOpened(PoolDefinition, slice: UInt32, PoolControl)
     case sliceControlled(PoolKey, slice: UInt32, PoolControl)
@@ -212,7 +215,7 @@ public struct ArchivedSlice: BitwiseCopyable, Hashable, Sendable {
     }
 }
 
-/// Units on their way between a pool's treasury and one of its slices. Numbers are contiguous
+/// Units on their way between a pool's treasury and one of its slices (`Holder`). Numbers are contiguous
 /// from 1 per (slice, direction), so a frame that comes twice is known.
 public struct Transfer: Hashable, Sendable {
     public var pool: PoolKey

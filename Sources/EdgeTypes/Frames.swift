@@ -1,14 +1,19 @@
 /// What a pool's home and its slices say to each other. A frame leaves only after the entry that
 /// it tells of is committed, and is sent again until it is answered.
+///
+/// Where a region has a branch (`Holder`), that stands between them in all that opens, controls, moves units or
+/// calls them back: it is the home to its slices, and a slice to the home.
 public enum Frame: Sendable {
     // Home → slice.
     case open(PoolDefinition, slice: UInt32, PoolControl)
-    /// The leases that are not confirmed go ahead of it: a slice that closes takes no more.
+    /// One that closes is sent once all leases are confirmed: the slice takes no more then.
     case control(PoolKey, slice: UInt32, PoolControl)
     case lease(Transfer)
     case returnTaken(PoolKey, slice: UInt32, number: UInt32)
     /// Give back what you hold, all slices of a part: the treasury is dry and somebody waits.
     case recall(Recall)
+    /// The same to a branch, with the units that are wanted in all: it may keep the others.
+    case recallBranch(Recall, UInt32, wanted: Int64)
     case inquire(PoolKey, slice: UInt32, inquiry: UInt64)
     /// What is quarantined there has been decided on.
     case resolve(PoolKey, slice: UInt32, Resolve)
@@ -46,7 +51,8 @@ public enum Frame: Sendable {
         case .open, .control, .lease, .returnTaken, .opened, .controlled, .leaseTaken, .returned,
             .ask, .resolve, .resolved, .announce:
             true
-        case .recall, .inquire, .swept, .freed, .report, .soldOut, .askWinners, .winners, .renew:
+        case .recall, .recallBranch, .inquire, .swept, .freed, .report, .soldOut, .askWinners,
+            .winners, .renew:
             false
         }
     }
@@ -57,13 +63,26 @@ public enum Frame: Sendable {
         return sweep.slices.contains { $0.isFinal }
     }
 
+    /// The branch that it is for, where it comes from the home.
+    public var branch: UInt32? {
+        switch self {
+        case .open(_, let holder, _), .control(_, let holder, _), .returnTaken(_, let holder, _),
+            .inquire(_, let holder, _), .recallBranch(_, let holder, _):
+            Holder.isBranch(holder) ? holder : nil
+        case .lease(let transfer): Holder.isBranch(transfer.slice) ? transfer.slice : nil
+        case .recall, .resolve, .askWinners, .winners, .renew, .opened, .controlled, .leaseTaken,
+            .returned, .ask, .swept, .freed, .report, .resolved, .announce, .soldOut:
+            nil
+        }
+    }
+
     /// Whether all cores of a node take it, whichever shard it was sent for.
     public var isForEveryCore: Bool {
         switch self {
         case .announce, .recall, .soldOut: true
         case .open, .control, .lease, .returnTaken, .inquire, .resolve, .opened, .controlled,
             .leaseTaken, .returned, .ask, .swept, .freed, .report, .resolved, .askWinners,
-            .winners, .renew:
+            .winners, .renew, .recallBranch:
             false
         }
     }

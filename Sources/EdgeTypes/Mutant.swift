@@ -131,6 +131,10 @@ public enum Mutant: String, Sendable, CaseIterable {
     case operatorsBeforeDisk
     case soldOutBelieved
     case regionsApart
+    case branchAnswersUnswept
+    case branchConfirmsEarly
+    case branchCreditedTwice
+    case branchReturnForgotten
     case lastUnitKept
     case lostReturnForgotten
     // Refusal at the door.
@@ -284,6 +288,10 @@ public enum Mutant: String, Sendable, CaseIterable {
         case .operatorsBeforeDisk: "operators are answered when replicas have it, and no disk"
         case .soldOutBelieved: "a certificate is believed for good once it was heard"
         case .regionsApart: "a region is told sold out though others hold units"
+        case .branchAnswersUnswept: "a region's treasury answers a recall without asking its slices"
+        case .branchConfirmsEarly: "a region's treasury confirms what its slices have not"
+        case .branchCreditedTwice: "a region's treasury counts a lease that comes again"
+        case .branchReturnForgotten: "what a region gave back and got lost is never sent again"
         case .lastUnitKept: "a treasury keeps its last unit"
         case .lostReturnForgotten: "what a slice gave back and got lost is never sent again"
         case .filterWithoutLatest: "a filter of winners is made without the latest of them"

@@ -91,6 +91,8 @@ public struct PoolDefinition: Hashable, Sendable {
     /// regions where it had none of these and serves nobody. Empty where the cluster does not know
     /// the regions: each has slices in a row then, wherever they are.
     public var sliceRegions: [UInt8]
+    /// Regions other than the home's have their treasuries with them (`Holder`). Otherwise all are at the home.
+    public var hasBranches: Bool
     public var seed: Bits256
     /// Whether the creator chose the seed: only then does a repeated creation compare it.
     public var seedWasGiven: Bool
@@ -104,7 +106,7 @@ public struct PoolDefinition: Hashable, Sendable {
         name: Text64, kind: PoolKind, units: Int64, amountFen: Fen, minFen: Fen, maxFen: Fen,
         holdMs: Int64, slices: UInt32, regions: [RegionShare], seed: Bits256, seedWasGiven: Bool,
         commitment: Bits256, durability: Durability, initial: PoolTerms,
-        hasDefaultRegions: Bool = false, sliceRegions: [UInt8] = []
+        hasDefaultRegions: Bool = false, sliceRegions: [UInt8] = [], hasBranches: Bool = false
     ) {
         self.name = name
         self.kind = kind
@@ -117,6 +119,7 @@ public struct PoolDefinition: Hashable, Sendable {
         self.regions = regions
         self.hasDefaultRegions = hasDefaultRegions
         self.sliceRegions = sliceRegions
+        self.hasBranches = hasBranches
         self.seed = seed
         self.seedWasGiven = seedWasGiven
         self.commitment = commitment
@@ -128,7 +131,7 @@ public struct PoolDefinition: Hashable, Sendable {
 extension PoolDefinition {
     /// Whether every slice is told of and every region has one, where that is told at all.
     public var hasSoundSliceRegions: Bool {
-        if sliceRegions.isEmpty { return true }
+        if sliceRegions.isEmpty { return !hasBranches }
         let known = Set(sliceRegions)
         return sliceRegions.count == Int(slices) && !regions.isEmpty
             && known.isSuperset(of: regions.indices.map { UInt8(truncatingIfNeeded: $0) })
@@ -146,12 +149,14 @@ public struct RegionsByte: Sendable {
     public init(_ definition: PoolDefinition) {
         precondition(definition.regions.count <= Limits.regions)
         var value = UInt8(definition.regions.count)
+        if definition.hasBranches { value |= 0x20 }
         if definition.hasDefaultRegions { value |= 0x40 }
         if !definition.sliceRegions.isEmpty { value |= 0x80 }
         rawValue = value
     }
 
-    public var count: Int { Int(rawValue & 0x3f) }
+    public var count: Int { Int(rawValue & 0x1f) }
+    public var hasBranches: Bool { rawValue & 0x20 != 0 }
     public var hasDefaultRegions: Bool { rawValue & 0x40 != 0 }
     /// Whether `sliceRegions` follows behind the number of slices.
     public var hasSliceRegions: Bool { rawValue & 0x80 != 0 }

@@ -31,7 +31,10 @@ public enum ProtocolVersion {
     public static let lostSequences: UInt16 = 9
     /// A hand-over counts for its members once the old primary says so: it serves until then.
     public static let servingHandOvers: UInt16 = 10
-    public static let newest = servingHandOvers
+    /// Regions have treasuries of their own: `PoolDefinition.hasBranches`, `Entry.branch`. A node of an
+    /// earlier version that joins later cannot read what has such a definition.
+    public static let branches: UInt16 = 11
+    public static let newest = branches
 }
 
 /// The protocol versions that a member speaks, both ends included.

@@ -138,6 +138,7 @@ extension BusCodec {
         case .renew: 18
         case .resolve: 19
         case .resolved: 20
+        case .recallBranch: 22
         }
     }
 
@@ -158,11 +159,11 @@ extension BusCodec {
             .freed(let pool, let slice, let number):
             place(pool, slice, to: &sink)
             sink.integer(number)
-        case .recall(let recall):
-            sink.integer(recall.pool.rawValue)
-            sink.integer(recall.part)
-            sink.integer(recall.round)
-            sink.integer(recall.after)
+        case .recall(let recall): write(recall, to: &sink)
+        case .recallBranch(let recall, let branch, let wanted):
+            write(recall, to: &sink)
+            sink.integer(branch)
+            sink.integer(wanted)
         case .inquire(let pool, let slice, let inquiry),
             .resolved(let pool, let slice, let inquiry):
             place(pool, slice, to: &sink)
@@ -213,11 +214,9 @@ extension BusCodec {
             return .announce(
                 JournalCodec.readDefinition(&reader), JournalCodec.readControl(&reader),
                 closed: reader.flag())
-        case 4:
-            return .recall(
-                Recall(
-                    pool: JournalCodec.readPool(&reader), part: reader.integer(),
-                    round: reader.integer(), after: reader.integer()))
+        case 4: return .recall(readRecall(&reader))
+        case 22:
+            return .recallBranch(readRecall(&reader), reader.integer(), wanted: reader.integer())
         case 11: return readSweep(&reader).map { .swept($0) }
         case 15:
             return .soldOut(JournalCodec.readPool(&reader), JournalCodec.readSoldOut(&reader))
@@ -267,6 +266,19 @@ extension BusCodec {
         case 20: .resolved(pool, slice: slice, inquiry: reader.integer())
         default: nil
         }
+    }
+
+    private static func write(_ recall: Recall, to sink: inout some JournalFieldSink) {
+        sink.integer(recall.pool.rawValue)
+        sink.integer(recall.part)
+        sink.integer(recall.round)
+        sink.integer(recall.after)
+    }
+
+    private static func readRecall(_ reader: inout JournalFieldReader) -> Recall {
+        Recall(
+            pool: JournalCodec.readPool(&reader), part: reader.integer(), round: reader.integer(),
+            after: reader.integer())
     }
 
     /// A slice takes nine bytes, so that a sweep of all slices of a pool fits in a message.

@@ -56,6 +56,10 @@ extension JournalCodec {
             sink.integer(requestHash)
             sink.text(actor)
         case .poolMoved(let move): write(move, to: &sink)
+        case .branch(let pool, let branch, let entry):
+            sink.integer(pool.rawValue)
+            sink.integer(branch)
+            write(entry, to: &sink)
         case .sliceOpened(let definition, let slice, let control):
             write(definition, to: &sink)
             sink.integer(slice)
@@ -115,6 +119,7 @@ extension JournalCodec {
                 readPool(&reader), readResolution(&reader), isDone: reader.flag(),
                 requestHash: reader.integer(), actor: reader.text())
         case .poolMoved: .poolMoved(readMove(&reader))
+        case .branch: readBranch(&reader)
         case .sliceOpened:
             .sliceOpened(
                 readDefinition(&reader), slice: reader.integer(), readControl(&reader))
@@ -292,7 +297,8 @@ extension JournalCodec {
             maxFen: maxFen, holdMs: holdMs, slices: slices, regions: regions, seed: seed,
             seedWasGiven: seedWasGiven, commitment: commitment,
             durability: durability ?? .journal, initial: readTerms(&reader),
-            hasDefaultRegions: head.hasDefaultRegions, sliceRegions: sliceRegions)
+            hasDefaultRegions: head.hasDefaultRegions, sliceRegions: sliceRegions,
+            hasBranches: head.hasBranches)
         if !definition.hasSoundSliceRegions { reader.fail() }
         return definition
     }
@@ -355,6 +361,44 @@ extension JournalCodec {
         let generation = reader.integer(UInt32.self)
         return SoldOut(
             part: part, epoch: epoch, generation: generation, written: reader.integer())
+    }
+
+    // MARK: Branches
+
+    private static func write(_ entry: BranchEntry, to sink: inout some JournalFieldSink) {
+        let tag: UInt8 =
+            switch entry {
+            case .opened: 0
+            case .controlled: 1
+            case .credited: 2
+            case .returned: 3
+            case .leased: 4
+            case .tookBack: 5
+            }
+        sink.integer(tag)
+        switch entry {
+        case .opened(let definition): write(definition, to: &sink)
+        case .controlled(let control): write(control, to: &sink)
+        case .credited(let transfer), .returned(let transfer), .leased(let transfer),
+            .tookBack(let transfer):
+            write(transfer, to: &sink)
+        }
+    }
+
+    private static func readBranch(_ reader: inout JournalFieldReader) -> Entry? {
+        let pool = readPool(&reader)
+        let branch = reader.integer(UInt32.self)
+        let entry: BranchEntry? =
+            switch reader.integer(UInt8.self) {
+            case 0: .opened(readDefinition(&reader))
+            case 1: .controlled(readControl(&reader))
+            case 2: .credited(readTransfer(&reader))
+            case 3: .returned(readTransfer(&reader))
+            case 4: .leased(readTransfer(&reader))
+            case 5: .tookBack(readTransfer(&reader))
+            default: nil
+            }
+        return entry.map { .branch(pool, branch, $0) }
     }
 
     // MARK: Transfers

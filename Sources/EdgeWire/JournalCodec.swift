@@ -92,6 +92,7 @@ public enum JournalCodec {
         case .poolSoldOut: .poolSoldOut
         case .poolResolved: .poolResolved
         case .poolMoved: .poolMoved
+        case .branch: .branch
         case .sliceOpened: .sliceOpened
         case .sliceControlled: .sliceControlled
         case .sliceCredited: .sliceCredited

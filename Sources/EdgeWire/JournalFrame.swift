@@ -37,6 +37,8 @@ public enum JournalKind: UInt8, Sendable, CaseIterable {
     case sliceQuarantined = 36
     case sliceResolved = 37
     case sliceArchived = 38
+
+    case branch = 48
 }
 
 /// Why bytes are no journal entry.

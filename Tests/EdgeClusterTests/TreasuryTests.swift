@@ -41,7 +41,35 @@ import Testing
             var treasury = Treasury(definition, pool: pool, createdMs: 1)
             for lease in treasury.firstLeases() { treasury.applyLease(lease) }
             #expect(treasury.parts.map { $0.unleased.count > 0 } == isKept)
-            #expect(treasury.slices.reduce(treasury.unleased) { $0 + $1.leased } == 1_000)
+            #expect(
+                treasury.holders.reduce(treasury.unleased) { $0 + treasury[$1].leased } == 1_000)
         }
+    }
+
+    @Test(
+        "a branch denies a certificate each time it has units again: the first time may have got lost"
+    )
+    func deniesAgain() {
+        let definition = PoolDefinition(
+            name: "s", kind: .stock, units: 2, amountFen: 1, minFen: 1, maxFen: 1, holdMs: 1_000,
+            slices: 2, regions: ["north", "south"].map { RegionShare(name: $0, weight: 1) },
+            seed: .zero, seedWasGiven: false, commitment: .zero, durability: .journal,
+            initial: PoolTerms(), sliceRegions: [0, 1], hasBranches: true)
+        let pool = PoolKey.of(.stock, "s")
+        var branch = Treasury(definition, pool: pool, seat: Holder.branch(beside: 1), createdMs: 1)
+        func unit(_ holder: UInt32) -> Transfer {
+            Transfer(
+                pool: pool, slice: holder, number: 1, final: false,
+                ranges: [UnitRange(start: 0, count: 1)])
+        }
+        let soldOut = SoldOut(part: 1, epoch: 1, generation: 1, left: 0)
+        var denials: [Bool] = []
+        for entry in [.credited(unit(branch.seat)), .leased(unit(1)), .tookBack(unit(1))]
+            as [BranchEntry]
+        {
+            branch.apply(entry)
+            denials += [branch.deny(soldOut), branch.deny(soldOut)]
+        }
+        #expect(denials == [true, false, false, false, true, false])
     }
 }

@@ -176,6 +176,15 @@ struct RegionNodeTests {
         #expect(made.slices == 4 && made.sliceRegions.isEmpty)
     }
 
+    @Test("regions have treasuries of their own once all nodes know of such", arguments: [0, 1])
+    func branches(behind: UInt16) throws {
+        var node = Self.node()
+        let ask = Ask.rain("a", fen: 100_000, count: 100_000, slices: 0)
+        let made = Self.create(ask, on: &node, spoken: ProtocolVersion.branches - behind).made
+        #expect(made?.hasBranches == (behind == 0))
+        #expect(Self.create(ask, on: &node).failure != .exists)
+    }
+
     @Test(
         "scattered slices give every unit to whoever comes, before and after a restart",
         arguments: [1, 3])

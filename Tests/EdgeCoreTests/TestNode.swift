@@ -209,10 +209,8 @@ final class TestNode {
 
     // MARK: Steps
 
-    /// Takes the requests and steps until nothing is left to do; answers in the requests' order.
-    @discardableResult
-    func send(_ asks: [Ask]) -> [Answer] {
-        let first = nextPosition
+    /// Takes requests, and does not wait for their answers.
+    func post(_ asks: [Ask]) {
         for var ask in asks {
             ask.request.ticket = Ticket(
                 core: UInt16(entryCore), generation: 0, connection: 0, position: nextPosition)
@@ -220,6 +218,13 @@ final class TestNode {
             waiting[entryCore].append(ask)
         }
         run()
+    }
+
+    /// Takes the requests and steps until nothing is left to do; answers in the requests' order.
+    @discardableResult
+    func send(_ asks: [Ask]) -> [Answer] {
+        let first = nextPosition
+        post(asks)
         var turns = 0
         // Some wait for units: for as long as it takes.
         while (first..<nextPosition).contains(where: { answers[$0] == nil }) {

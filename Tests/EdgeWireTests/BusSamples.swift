@@ -15,7 +15,7 @@ struct BusSamples {
     /// How many kinds `sample(_:)` tells apart.
     static let kinds = 14 + payloads + frames + replicas
     private static let payloads = 7
-    private static let frames = 21
+    private static let frames = 22
     private static let replicas = 7
 
     mutating func below(_ bound: Int) -> Int { Int(random.next() % UInt64(bound)) }
@@ -173,6 +173,10 @@ struct BusSamples {
                     generation: random.any(), shardEpoch: random.any(), version: random.any(),
                     mark: random.any(), validNs: random.any(),
                     words: (0..<below(40)).map { _ in random.any() }))
+        case 21:
+            let recall = Recall(
+                pool: pool, part: random.any(), round: random.any(), after: random.any())
+            return .recallBranch(recall, random.any(), wanted: random.any())
         case 18: return .renew(pool, part: random.any())
         case 12:
             var totals = SliceTotals()

@@ -60,7 +60,8 @@ struct SampleRandom: RandomNumberGenerator {
             slices: sliceRegions.isEmpty ? any() : UInt32(sliceRegions.count),
             regions: regions, seed: bits(), seedWasGiven: flag(), commitment: bits(),
             durability: Durability.allCases.randomElement(using: &self)!, initial: terms(),
-            hasDefaultRegions: flag(), sliceRegions: sliceRegions)
+            hasDefaultRegions: flag(), sliceRegions: sliceRegions,
+            hasBranches: !sliceRegions.isEmpty && flag())
     }
 
     mutating func soldOut() -> SoldOut {
@@ -80,7 +81,7 @@ struct SampleRandom: RandomNumberGenerator {
             amountFen: any(), requestHash: named ? any() | 1 : 0)
     }
 
-    static let kinds = 29
+    static let kinds = 30
 
     /// One entry of each kind for `kind` in `0 ..< kinds`.
     mutating func entry(_ kind: Int) -> Entry {
@@ -140,7 +141,19 @@ struct SampleRandom: RandomNumberGenerator {
                     order: order(), pool: pool(), slice: any(), user: any(), quantity: any(),
                     priceFen: any(), expiresMs: any(), requestHash: any(), trace: trace()))
         case 27: .orderWithdrawn(order())
-        default: .sliceQuarantined(pool(), slice: any())
+        case 28: .sliceQuarantined(pool(), slice: any())
+        default: .branch(pool(), any(), branchEntry())
+        }
+    }
+
+    private mutating func branchEntry() -> BranchEntry {
+        switch next() % 6 {
+        case 0: .opened(definition())
+        case 1: .controlled(control())
+        case 2: .credited(transfer())
+        case 3: .returned(transfer())
+        case 4: .leased(transfer())
+        default: .tookBack(transfer())
         }
     }
 }

@@ -33,7 +33,9 @@ def free_ports(count):
 
 class Cluster:
     def __init__(self, directory, make_node, cores=2, replicas=1, shards=64, spare=(),
-                 store=None, env=None, arbiter=None):
+                 store=None, env=None, arbiter=None, regions=None):
+        # By node: the region that begins with it. The first is "here".
+        self.regions = regions or {}
         self.directory, self.make_node = directory, make_node
         self.file = directory / "topology.yaml"
         # Those that are there; `spare` ones may join.
@@ -58,6 +60,8 @@ class Cluster:
         file = self.directory / f"topology-{'-'.join(names)}.yaml"
         lines = []
         for name in names:
+            if name in self.regions:
+                lines.append(f"  - name: {self.regions[name]}\n    nodes:\n")
             ports = "".join(f", {one}: {port}" for one, port in self.ports[name].items())
             lines.append(f"      - {{name: {name}, zone: {name}, host: 127.0.0.1{ports}}}\n")
         file.write_text(self.head + "".join(lines))

@@ -17,6 +17,11 @@ extension RainSlice {
     /// Lets its claims go. O(1): what they take is given back by whoever has the tables then.
     public mutating func archive() -> ClaimTables {
         isArchived = true
+        forgetReturn()
+        return takeTables()
+    }
+
+    mutating func takeTables() -> ClaimTables {
         var tables = ClaimTables()
         swap(&tables.users, &users)
         swap(&tables.index, &index)
@@ -24,7 +29,6 @@ extension RainSlice {
         swap(&tables.repeats, &repeats)
         runs = []
         runEnd = -1
-        forgetReturn()
         return tables
     }
 }

@@ -103,15 +103,12 @@ public struct RainSlice: ~Copyable {
         swap(&localShard, &other.localShard)
     }
 
-    /// Gives its memory back: it belongs to no shard from now on.
-    public mutating func free() {
+    /// It belongs to no shard from now on. O(1): what its claims take is given back by whoever has the
+    /// tables then.
+    public mutating func free() -> ClaimTables {
         localShard = -1
-        users = ChunkedLog()
-        index = ClaimIndex()
-        times = TimeMarks()
-        repeats = RepeatLog()
         held = []
-        runs = []
+        return takeTables()
     }
 }
 

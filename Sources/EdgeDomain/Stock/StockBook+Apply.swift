@@ -24,7 +24,7 @@ extension StockBook {
             .sliceResolved, .sliceArchived:
             applySlice(entry, header)
         case .claim, .poolCreated, .poolControlled, .poolFunded, .poolLeased, .poolTookBack,
-            .poolClosed, .poolSoldOut, .poolResolved, .poolMoved:
+            .poolClosed, .poolSoldOut, .poolResolved, .poolMoved, .branch:
             false
         }
     }
@@ -46,7 +46,8 @@ extension StockBook {
         case .claim, .orderReserved, .orderPaid, .orderCancelled, .orderExpired, .orderRefunded,
             .paymentRefused, .orderWithdrawn, .orderNumbersSkipped, .poolCreated, .poolControlled,
             .poolFunded,
-            .poolLeased, .poolTookBack, .poolClosed, .poolSoldOut, .poolResolved, .poolMoved:
+            .poolLeased, .poolTookBack, .poolClosed, .poolSoldOut, .poolResolved, .poolMoved,
+            .branch:
             return false
         }
         guard let slot = slot(of: pool, slice: slice) else { return false }

@@ -170,6 +170,7 @@ private struct StockLoader: ~Copyable {
                 RegionShare(name: try text(), weight: try integer(UInt32.self)))
         }
         definition.hasDefaultRegions = head.hasDefaultRegions
+        definition.hasBranches = head.hasBranches
         if head.hasSliceRegions {
             for _ in 0..<definition.slices {
                 definition.sliceRegions.append(try integer(UInt8.self))

@@ -374,7 +374,7 @@ final class AuditPass {
         case .claim, .orderReserved, .orderCancelled, .orderExpired, .orderWithdrawn,
             .orderNumbersSkipped,
             .poolCreated, .poolControlled, .poolFunded, .poolLeased, .poolTookBack, .poolClosed,
-            .poolSoldOut, .poolMoved, .sliceOpened, .sliceControlled, .sliceCredited,
+            .poolSoldOut, .poolMoved, .branch, .sliceOpened, .sliceControlled, .sliceCredited,
             .sliceReturned, .sliceQuarantined, .sliceResolved, .sliceArchived, .poolResolved:
             break
         }
@@ -412,7 +412,8 @@ final class AuditPass {
                 ? of(refund.order, .restocked, Int64(refund.restock)) : nil
         case .claim, .paymentRefused, .orderWithdrawn, .orderNumbersSkipped, .poolControlled,
             .poolLeased,
-            .poolTookBack, .poolClosed, .poolSoldOut, .poolMoved, .sliceOpened, .sliceControlled,
+            .poolTookBack, .poolClosed, .poolSoldOut, .poolMoved, .branch, .sliceOpened,
+            .sliceControlled,
             .sliceCredited, .sliceReturned, .sliceQuarantined, .sliceResolved, .sliceArchived,
             .poolResolved:
             return nil

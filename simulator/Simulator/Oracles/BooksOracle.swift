@@ -59,11 +59,17 @@ final class BooksOracle: Oracle {
         func add(_ a: ClosedRange<Int64>, _ b: ClosedRange<Int64>) -> ClosedRange<Int64> {
             (a.lowerBound + b.lowerBound)...(a.upperBound + b.upperBound)
         }
+        // Each tells at a moment of its own.
+        func inBranches(_ value: (NodeBooks.Branch) -> Int64) -> ClosedRange<Int64> {
+            Set(homes.flatMap(\.branches.keys)).reduce(0...0) { all, branch in
+                add(all, range { $0.branches[branch].map(value) ?? 0 })
+            }
+        }
         var expected: [(String, ClosedRange<Int64>)] = [
             ("leased", sum { $0.totals.held }),
             (
                 plan.isStock ? "available" : "remaining",
-                add(sum { $0.totals.held }, range(inTreasury))
+                add(sum { $0.totals.held }, add(range(inTreasury), inBranches(\.unleased)))
             ),
             ("quarantined", sum { $0.totals.quarantined }),
             ("opens", range { $0.control.terms.opensMs }),
@@ -74,7 +80,7 @@ final class BooksOracle: Oracle {
                 "returned",
                 add(
                     range { $0.returned + ($0.isClosed ? $0.unleased : 0) },
-                    sum { $0.totals.retired })
+                    add(sum { $0.totals.retired }, inBranches(\.returned)))
             ),
         ]
         // In a cluster it is told once whoever tells it knows that all can read it.

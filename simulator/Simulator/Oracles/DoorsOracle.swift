@@ -16,7 +16,8 @@ final class DoorsOracle: Oracle {
         case .orderPaid, .orderCancelled, .orderExpired, .orderRefunded, .paymentRefused,
             .orderWithdrawn, .orderNumbersSkipped, .poolCreated, .poolControlled, .poolFunded,
             .poolLeased,
-            .poolTookBack, .poolClosed, .poolSoldOut, .poolMoved, .poolResolved, .sliceResolved,
+            .poolTookBack, .poolClosed, .poolSoldOut, .poolMoved, .branch, .poolResolved,
+            .sliceResolved,
             .sliceOpened, .sliceControlled, .sliceCredited, .sliceReturned, .sliceQuarantined,
             .sliceArchived:
             break

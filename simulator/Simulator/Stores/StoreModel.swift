@@ -285,7 +285,7 @@ public final class StoreModel: LedgerStore {
             case .claim, .orderCancelled, .orderExpired, .orderWithdrawn, .orderNumbersSkipped,
                 .poolCreated,
                 .poolControlled, .poolFunded, .poolLeased, .poolTookBack, .poolClosed, .poolSoldOut,
-                .poolMoved, .sliceOpened, .sliceControlled, .sliceCredited, .sliceReturned,
+                .poolMoved, .branch, .sliceOpened, .sliceControlled, .sliceCredited, .sliceReturned,
                 .sliceQuarantined, .sliceResolved, .sliceArchived, .poolResolved:
                 break
             }

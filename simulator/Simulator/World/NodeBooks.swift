@@ -25,6 +25,13 @@ struct NodeBooks {
         var unleased: Int64
         var returned: Int64 = 0
         var isClosed = false
+        /// The treasuries of other regions.
+        var branches: [UInt32: Branch] = [:]
+    }
+
+    struct Branch {
+        var unleased: Int64 = 0
+        var returned: Int64 = 0
     }
 
     struct Slice {
@@ -116,6 +123,8 @@ struct NodeBooks {
     private(set) var grants: [UserKey: [Grant]] = [:]
     private(set) var timesMs: [UnixMs]
     private(set) var touched = Touched()
+    /// Apart from `homes`, too: another shard's entries may come before those of the home.
+    private var branches: [PoolKey: [UInt32: Branch]] = [:]
     private var amounts: [PoolKey: Amounts] = [:]
 
     init(shards: Int) { timesMs = Array(repeating: 0, count: shards) }
@@ -150,6 +159,7 @@ struct NodeBooks {
         case .poolCreated, .poolControlled, .poolFunded, .poolLeased, .poolTookBack, .poolClosed,
             .poolSoldOut, .poolResolved, .poolMoved:
             applyHome(entry)
+        case .branch(let pool, let branch, let entry): apply(entry, pool, branch)
         case .sliceOpened, .sliceControlled, .sliceCredited, .sliceReturned, .sliceQuarantined,
             .sliceResolved, .sliceArchived:
             applySlice(entry, header)
@@ -190,7 +200,8 @@ struct NodeBooks {
             let key = learn(definition)
             homes[key] = Home(
                 control: PoolControl(version: 1, terms: definition.initial),
-                funded: definition.units, unleased: definition.units)
+                funded: definition.units, unleased: definition.units, branches: branches[key] ?? [:]
+            )
             touched.home = key
         case .poolControlled(let key, let control, _, _, _):
             change(key) { $0.control = control }
@@ -212,6 +223,21 @@ struct NodeBooks {
         case .poolClosed(let key): change(key) { $0.isClosed = true }
         default: preconditionFailure("not an entry of a pool's home")
         }
+    }
+
+    private mutating func apply(_ entry: BranchEntry, _ pool: PoolKey, _ branch: UInt32) {
+        var all = branches[pool] ?? [:]
+        var books = all[branch] ?? Branch()
+        switch entry {
+        case .opened, .controlled: break
+        case .tookBack(let transfer) where transfer.final: books.returned += transfer.units
+        case .returned(let transfer) where transfer.final: books = Branch()
+        case .credited(let transfer), .tookBack(let transfer): books.unleased += transfer.units
+        case .leased(let transfer), .returned(let transfer): books.unleased -= transfer.units
+        }
+        all[branch] = books
+        branches[pool] = all
+        change(pool) { $0.branches = all }
     }
 
     private mutating func change(_ key: PoolKey, _ change: (inout Home) -> Void) {

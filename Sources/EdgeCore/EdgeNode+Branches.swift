@@ -1,0 +1,238 @@
+import EdgeCluster
+import EdgeMemory
+import EdgeTypes
+
+/// At a region's treasury: what the pool's home says to it, and what it says to the home. Towards its slices
+/// it is a treasury like the home's: see `EdgeNode+Treasury.swift`.
+extension EdgeNode {
+    /// A branch is served here from now on: nothing is known of what others have confirmed.
+    mutating func resumeBranch(_ treasury: Int, now: Instant, into effects: inout EffectBuffer) {
+        let held = pools.treasury(treasuries[treasury].pool, seat: treasuries[treasury].seat)
+        if let held, pools[held.pool].isClosed { return }
+        treasuries[treasury].awaitLeases()
+        sendUnconfirmed(treasury, into: &effects)
+        tendBranch(treasury, now: now, into: &effects)
+    }
+
+    // MARK: From the home
+
+    mutating func receive(
+        _ frame: Frame, atBranch branch: UInt32, now: Instant, into effects: inout EffectBuffer
+    ) {
+        let key = pool(of: frame)
+        if case .open(let definition, _, _) = frame,
+            !open(definition, key, branch, now: now, into: &effects)
+        {
+            return refuseFrame()
+        }
+        guard let (_, treasury) = pools.treasury(key, seat: branch) else { return }
+        // What a shard that may be another's by now holds is no news.
+        let isLeased = isLeased(shard(ofTreasury: treasury), now)
+        switch frame {
+        case .open: treasuries[treasury].oweConfirmation()
+        case .control(_, _, let control):
+            treasuries[treasury].oweConfirmation()
+            guard follows(.controlled(control), treasury) else { break }
+            record(.controlled(control), treasury, now: now, into: &effects)
+            sendUnconfirmed(treasury, into: &effects)
+        case .lease(let lease):
+            credit(lease, treasury, now: now, into: &effects)
+            // Whatever its slices say: the word to close waits for this, and one of them may be dead.
+            let taken = treasuries[treasury].uplink.creditNumber
+            tellHome(.leaseTaken(key, slice: branch, number: taken), &effects)
+        case .returnTaken(_, _, let number):
+            treasuries[treasury].acknowledgeReturn(number)
+            unconfirmed.isStale = true
+        case .recallBranch(let recall, _, let wanted):
+            if isLeased { recalled(recall, wanted: wanted, treasury, now: now, into: &effects) }
+        case .inquire(_, _, let inquiry):
+            guard isLeased else { break }
+            var totals = SliceTotals()
+            totals.held = treasuries[treasury].unleased
+            totals.returned = treasuries[treasury].isClosed ? 0 : treasuries[treasury].returned
+            let standing = SliceStanding(quarantines: 0, isLost: false)
+            tellHome(.report(key, slice: branch, inquiry: inquiry, totals, standing), &effects)
+        default: preconditionFailure("not a frame for a branch")
+        }
+        tendBranch(treasury, now: now, into: &effects)
+    }
+
+    /// - Returns: whether that branch of that pool is here now.
+    private mutating func open(
+        _ definition: PoolDefinition, _ key: PoolKey, _ branch: UInt32, now: Instant,
+        into effects: inout EffectBuffer
+    ) -> Bool {
+        guard !isTaken(key, from: definition) else { return false }
+        if let (pool, _) = pools.treasury(key, seat: branch) {
+            return pools[pool].definition == definition
+        }
+        let shard = placement.shard(of: key, slice: branch)
+        let control = PoolControl(version: 1, terms: definition.initial)
+        guard treasuryProblem(definition, key, control, seat: branch, shard) == nil else {
+            return false
+        }
+        let header = journal(
+            .branch(key, branch, .opened(definition)), shard, now: now, into: &effects)
+        let treasury = addTreasury(definition, key: key, seat: branch, createdMs: header.timeMs)
+        sendUnconfirmed(treasury, into: &effects)
+        return true
+    }
+
+    private mutating func credit(
+        _ lease: Transfer, _ treasury: Int, now: Instant, into effects: inout EffectBuffer
+    ) {
+        guard lease.number == treasuries[treasury].uplink.creditNumber + 1 else {
+            if has(.branchCreditedTwice) { treasuries[treasury].credit(lease) }
+            return
+        }
+        guard follows(.credited(lease), treasury) else { return refuseFrame() }
+        record(.credited(lease), treasury, now: now, into: &effects)
+        if lease.number == 1 {
+            for first in treasuries[treasury].firstLeases() {
+                self.lease(first, treasury, now: now, into: &effects)
+            }
+            treasuries[treasury].awaitLeases()
+        }
+        serveAsks(treasury, treasuries[treasury].ownPart, now: now, into: &effects)
+    }
+
+    private mutating func recalled(
+        _ recall: Recall, wanted: Int64, _ treasury: Int, now: Instant,
+        into effects: inout EffectBuffer
+    ) {
+        if let again = treasuries[treasury].take(recall, wanted: wanted) {
+            return tellHome(.swept(again), &effects)
+        }
+        if has(.branchAnswersUnswept) { answerRecall(treasury, now: now, into: &effects) }
+        serveAsks(treasury, treasuries[treasury].ownPart, now: now, into: &effects)
+    }
+
+    /// A certificate stands for a part whose branch may be here.
+    mutating func learn(_ soldOut: SoldOut, atBranchOf pool: Int, into effects: inout EffectBuffer)
+    {
+        let treasury = pools[pool].branches[Int(soldOut.part)]
+        guard treasury >= 0, isServedHere(treasury) else { return }
+        treasuries[treasury].hear(soldOut)
+        tendBranch(treasury, now: current, into: &effects)
+    }
+
+    // MARK: To the home
+
+    /// Tells the home whatever is due, after anything has happened to a branch.
+    mutating func tendBranch(_ treasury: Int, now: Instant, into effects: inout EffectBuffer) {
+        if treasuries[treasury].isSettled || has(.branchConfirmsEarly) {
+            for frame in treasuries[treasury].confirmations() { tellHome(frame, &effects) }
+        }
+        if let last = treasuries[treasury].finalReturn {
+            giveBack(last, treasury, now: now, into: &effects)
+        }
+        if treasuries[treasury].isSwept { answerRecall(treasury, now: now, into: &effects) }
+        let soldOut = certificate(of: treasury)
+        // Other regions' units are asked for once the own are gone.
+        if treasuries[treasury].parts[Int(soldOut.part)].empty != nil || soldOut.stands {
+            askHome(treasury, into: &effects)
+        }
+        if treasuries[treasury].deny(soldOut) {
+            watch(treasury)
+            remindHome(treasury, into: &effects)
+        }
+    }
+
+    /// Sends what the home has not answered: a return, or that its certificate is wrong.
+    mutating func remindHome(_ treasury: Int, into effects: inout EffectBuffer) {
+        if let transfer = treasuries[treasury].openReturn, !has(.branchReturnForgotten) {
+            tellHome(.returned(transfer), &effects)
+        }
+        let soldOut = certificate(of: treasury)
+        guard treasuries[treasury].contradicts(soldOut) else { return }
+        let (key, branch) = (treasuries[treasury].pool, treasuries[treasury].seat)
+        tellHome(.freed(key, slice: branch, generation: soldOut.generation), &effects)
+    }
+
+    /// What this core has heard last of the part that a treasury lies in.
+    func certificate(of treasury: Int) -> SoldOut {
+        let (key, seat) = (treasuries[treasury].pool, treasuries[treasury].seat)
+        guard let (pool, _) = pools.treasury(key, seat: seat) else {
+            preconditionFailure("a treasury that was dropped")
+        }
+        return pools[pool].soldOut[treasuries[treasury].ownPart]
+    }
+
+    private mutating func answerRecall(
+        _ treasury: Int, now: Instant, into effects: inout EffectBuffer
+    ) {
+        if let transfer = treasuries[treasury].recalledReturn {
+            giveBack(transfer, treasury, now: now, into: &effects)
+        }
+        guard let sweep = treasuries[treasury].answerRecall() else { return }
+        counters.sweeps &+= 1
+        tellHome(.swept(sweep), &effects)
+    }
+
+    private mutating func giveBack(
+        _ transfer: Transfer, _ treasury: Int, now: Instant, into effects: inout EffectBuffer
+    ) {
+        record(.returned(transfer), treasury, now: now, into: &effects)
+        counters.returns &+= 1
+        watch(treasury)
+        // It was too little for those who wait here, and would come straight back.
+        askHome(treasury, into: &effects)
+        tellHome(.returned(transfer), &effects)
+    }
+
+    private mutating func askHome(_ treasury: Int, into effects: inout EffectBuffer) {
+        let asked = treasuries[treasury].nextAsk(nowNs: current.monotonicNs, againNs: Self.resendNs)
+        guard let asked else { return }
+        counters.asks &+= 1
+        tellHome(.ask(asked), &effects)
+    }
+
+    private mutating func tellHome(_ frame: Frame, _ effects: inout EffectBuffer) {
+        send(frame, to: placement.home(of: pool(of: frame)), into: &effects)
+    }
+
+    // MARK: Entries
+
+    /// Journals an entry of a branch, and applies it.
+    mutating func record(
+        _ entry: BranchEntry, _ treasury: Int, now: Instant, into effects: inout EffectBuffer
+    ) {
+        _ = journal(
+            .branch(treasuries[treasury].pool, treasuries[treasury].seat, entry),
+            shard(ofTreasury: treasury), now: now, into: &effects)
+        treasuries[treasury].apply(entry)
+    }
+
+    private func follows(_ entry: BranchEntry, _ treasury: Int) -> Bool {
+        let definition = treasuries[treasury].definition
+        let isSound =
+            switch entry {
+            case .opened: true
+            case .controlled(let control): EntryRules.problem(control, definition.kind) == nil
+            case .credited(let transfer), .returned(let transfer), .leased(let transfer),
+                .tookBack(let transfer):
+                EntryRules.isSound(transfer.ranges, definition)
+            }
+        return isSound && treasuries[treasury].canApply(entry)
+    }
+
+    mutating func replay(
+        _ entry: BranchEntry, _ key: PoolKey, _ branch: UInt32, _ header: EntryHeader
+    ) throws(ReplayError) {
+        guard Holder.isBranch(branch), placement.shard(of: key, slice: branch) == header.shard
+        else { throw ReplayError(header: header, reason: "no branch of this shard") }
+        if case .opened(let definition) = entry, key == .of(definition.kind.family, definition.name)
+        {
+            let control = PoolControl(version: 1, terms: definition.initial)
+            if let problem = treasuryProblem(definition, key, control, seat: branch, header.shard) {
+                throw ReplayError(header: header, reason: problem)
+            }
+            _ = addTreasury(definition, key: key, seat: branch, createdMs: header.timeMs)
+            return
+        }
+        guard let (_, treasury) = pools.treasury(key, seat: branch), follows(entry, treasury) else {
+            throw ReplayError(header: header, reason: "a branch's entry does not follow")
+        }
+        treasuries[treasury].apply(entry)
+    }
+}

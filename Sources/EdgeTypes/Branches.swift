@@ -1,0 +1,41 @@
+/// Whoever a treasury leases units to: a slice, or a *branch*, the treasury of a region other than that of
+/// the pool's home. Transfers and frames name both in the place of a slice.
+///
+/// A branch lies beside the first slice of its region, and bears that slice's number with the highest bit set.
+public enum Holder {
+    @inlinable static var branchBit: UInt32 { 1 << 31 }
+
+    @inlinable
+    public static func branch(beside slice: UInt32) -> UInt32 { slice | branchBit }
+
+    @inlinable
+    public static func isBranch(_ holder: UInt32) -> Bool { holder & branchBit != 0 }
+
+    /// The slice that it is, or lies beside.
+    @inlinable
+    public static func slice(_ holder: UInt32) -> UInt32 { holder & ~branchBit }
+}
+
+/// Something that happened to a branch: towards the pool's home it is as a slice, towards its slices as a home.
+public enum BranchEntry: Hashable, Sendable {
+    case opened(PoolDefinition)
+    case controlled(PoolControl)
+    /// From the home, and to it. Of the last return only the number of units counts.
+    case credited(Transfer)
+    case returned(Transfer)
+    /// To one of its slices, and from one.
+    case leased(Transfer)
+    case tookBack(Transfer)
+}
+
+extension PoolDefinition {
+    /// Whether the pool has such a branch. O(slices).
+    public func has(branch: UInt32) -> Bool {
+        let slice = Int(Holder.slice(branch))
+        guard hasBranches, Holder.isBranch(branch), slice > 0, slice < sliceRegions.count else {
+            return false
+        }
+        let region = sliceRegions[slice]
+        return region < regions.count && sliceRegions.firstIndex(of: region) == slice
+    }
+}
