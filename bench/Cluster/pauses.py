@@ -8,7 +8,7 @@ come every 2 ms a rain: that much is not a pause. One line of JSON at the end; e
 not what it must be. `--claims` says how many users each rain has seen before: more to copy.
 
 `move_..._ms` is without the time in which the machine itself stood still (`harness/stalls.py`);
-`move_raw_p99_ms` is with it.
+`move_raw_p99_ms` is with it, and is what must hold.
 
     bench/Cluster/pauses.py [--rounds 20] [--moves 5] [--rains 12] [--claims 0]
 """
@@ -180,7 +180,7 @@ def main():
         "move_raw_p99_ms": round(percentile(raw, 0.99) * 1e3, 1)}
     print(json.dumps(result))
     if (result.get("kill_p50_s", 0) > KILL_MUST[0] or result.get("kill_p99_s", 0) > KILL_MUST[1]
-            or result["move_p99_ms"] > MOVE_MUST * 1e3):
+            or result["move_raw_p99_ms"] > MOVE_MUST * 1e3):
         sys.exit(1)
 
 

@@ -32,23 +32,20 @@ from pathlib import Path
 import database
 
 from harness import stalls
-from node import BINARY, Node
-
-TICKS = os.sysconf("SC_CLK_TCK")
+from node import BINARY, Node, eventually
 
 
 def cpu_seconds(pid):
-    """Of the threads that serve, and of the reconciler's."""
-    serving = background = 0
+    """Of the threads that serve, and of all others: the reconciler's, also those that have ended."""
+    serving = 0
     for task in Path(f"/proc/{pid}/task").iterdir():
-        name, rest = (task / "stat").read_text().split("(", 1)[1].rsplit(")", 1)
-        words = rest.split()
-        spent = (int(words[11]) + int(words[12])) / TICKS
-        if int(words[16]) > 0:  # nice
-            background += spent
-        else:
-            serving += spent
-    return serving, background
+        try:
+            if os.getpriority(os.PRIO_PROCESS, int(task.name)) == 0:
+                serving += int((task / "schedstat").read_text().split()[0]) / 1e9
+        except OSError:  # It has ended meanwhile.
+            continue
+    # The process' own clock, as clock_getcpuclockid(3) names it.
+    return serving, time.clock_gettime(~pid << 3 | 2) - serving
 
 
 def serve_first(pid):
@@ -85,10 +82,12 @@ def run(options, directory, store):
         node.resp().call("STOCK.CREATE none UNITS 1 PRICE 1")
         lags, ends = [], threading.Event()
 
+        def status():
+            return node.request("GET", "/v1/status", listener="admin").json()
+
         def watch():
             while not ends.wait(0.05):
-                told = node.request("GET", "/v1/status", listener="admin").json()
-                lags.append(told.get("lagMs", 0))
+                lags.append(status().get("lagMs", 0))
         # Without a store, too: to be asked costs CPU.
         watcher = threading.Thread(target=watch)
         watcher.start()
@@ -101,6 +100,8 @@ def run(options, directory, store):
              str(options.connections), "--spread-ms", str(options.seconds * 1000 / 0.6),
              "--answers", str(answers)],
             capture_output=True, text=True, check=True)
+        # What the store still lacks costs CPU, too.
+        eventually(lambda: not status().get("lagEntries"), 60, "the store to have all")
         after = cpu_seconds(node.process.pid)
         ends.set()
         watcher.join()

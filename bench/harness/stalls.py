@@ -4,9 +4,11 @@ As jHiccup does it: on each core a thread that comes before all others sleeps a 
 notes when it woke too late.
 """
 
+import bisect
 import os
 import subprocess
 import sys
+import tempfile
 import time
 from array import array
 
@@ -23,7 +25,7 @@ def watch(core):
         time.sleep(SLEEP_NS / 1e9)
         now = time.monotonic_ns()
         if now - before > SLEEP_NS + LATE_NS:
-            print(before, now, flush=True)
+            os.write(1, b"%d %d\n" % (before, now))
         before = now
 
 
@@ -31,9 +33,10 @@ class Watch:
     """Watches all cores from its start to its `end`."""
 
     def __init__(self):
-        self.watchers = [
-            subprocess.Popen([sys.executable, __file__, str(core)], stdout=subprocess.PIPE, text=True)
-            for core in os.sched_getaffinity(0)]
+        # Not a pipe: it is full after 2,000 lines, and whoever waits for it sees nothing more.
+        self.notes = tempfile.TemporaryFile("a+", dir="/dev/shm")
+        self.watchers = [subprocess.Popen([sys.executable, __file__, str(core)], stdout=self.notes)
+                         for core in os.sched_getaffinity(0)]
 
     def end(self, aftermath=1):
         """The moments at which a core stood still, and after each `aftermath` times as long, in which what had
@@ -41,7 +44,10 @@ class Watch:
         found = []
         for watcher in self.watchers:
             watcher.kill()
-            for line in watcher.communicate()[0].splitlines():
+            watcher.wait()
+        with self.notes:
+            self.notes.seek(0)
+            for line in self.notes:
                 start, end = map(int, line.split())
                 found.append((start, end + aftermath * (end - start)))
         apart = []
@@ -55,7 +61,8 @@ class Watch:
 
 def without(stalls, start, end):
     """How much of a time, in ns, no stall fell into."""
-    return end - start - sum(max(0, min(end, until) - max(start, since)) for since, until in stalls)
+    near = stalls[max(0, bisect.bisect(stalls, (start,)) - 1):bisect.bisect(stalls, (end,))]
+    return end - start - sum(max(0, min(end, until) - max(start, since)) for since, until in near)
 
 
 def calm_latencies(path, stalls):
