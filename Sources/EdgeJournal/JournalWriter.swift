@@ -76,6 +76,8 @@ public final class JournalWriter: @unchecked Sendable {
     /// trying again proves nothing.
     public static let abortProcess: @Sendable (JournalError) -> Void = { error in
         let text = "journal: \(error); the process ends\n"
+        // Also where nobody reads stderr.
+        alarm(2)
         _ = text.withCString { Glibc.write(2, $0, strlen($0)) }
         abort()
     }

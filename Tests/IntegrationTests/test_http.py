@@ -421,4 +421,5 @@ def test_a_trace_goes_on_in_the_log_and_in_the_event(start_node):
         return found if len(found) == 3 else None
 
     assert eventually(events) == {1: TRACE, 2: None, 3: traces[3]}
+    eventually(lambda: traces[3] in node.log())
     assert TRACE in node.log() and "not-a-trace" not in node.log()

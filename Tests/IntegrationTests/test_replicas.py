@@ -310,5 +310,5 @@ def test_the_only_copy_is_never_dropped(cluster):
     shutil.rmtree(snapshots)
     last.options.append("--accept-loss")
     last.start()
-    assert "a shard is opened without what it held" in last.log()
+    eventually(lambda: "a shard is opened without what it held" in last.log())
     insist(last.resp(), "RAIN.CREATE", "another", "AMOUNT", 100, "COUNT", 1)

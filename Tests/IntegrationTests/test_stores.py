@@ -310,7 +310,7 @@ def test_a_database_that_other_data_has_filled_is_left_alone(maria, make_node):
         return node.request("GET", "/v1/status", listener="admin").json()
     eventually(lambda: "two histories" in (status()["storeError"] or ""), 10, "a clear error")
     assert status()["lagEntries"] > 0
-    assert "the store does not follow" in node.log()
+    eventually(lambda: "the store does not follow" in node.log())
     app.call("RAIN.CLOSE monday")
     time.sleep(3)
     # Neither are winners forgotten for what the database has, nor are others winners for it.

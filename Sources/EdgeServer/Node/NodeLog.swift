@@ -1,52 +1,51 @@
 import EdgeTypes
 import Foundation
-public import Logging
+import Logging
 
 /// Log lines on stderr: text for people, JSON for machines.
-public struct NodeLog: LogHandler {
-    public var metadata: Logger.Metadata = [:]
-    public var logLevel: Logger.Level
-    private let isJSON: Bool
-    private let label: String
+struct NodeLog: LogHandler {
+    var metadata: Logger.Metadata = [:]
+    var logLevel: Logger.Level
+    let writer: LogWriter
+    private let format: Format
 
-    static func make(_ options: NodeOptions) -> Logger {
-        let level = Logger.Level(rawValue: options.logLevel) ?? .info
-        return Logger(label: options.name) { label in
-            NodeLog(label: label, level: level, isJSON: options.logFormat == "json")
-        }
+    init(_ options: NodeOptions) {
+        let format = Format(node: options.name, isJSON: options.logFormat == "json")
+        self.format = format
+        logLevel = Logger.Level(rawValue: options.logLevel) ?? .info
+        writer = LogWriter { format.line(.warning, "log lines were dropped", ["lines": "\($0)"]) }
     }
 
-    init(label: String, level: Logger.Level, isJSON: Bool) {
-        self.label = label
-        self.isJSON = isJSON
-        logLevel = level
-    }
-
-    public subscript(metadataKey key: String) -> Logger.Metadata.Value? {
+    subscript(metadataKey key: String) -> Logger.Metadata.Value? {
         get { metadata[key] }
         set { metadata[key] = newValue }
     }
 
-    public func log(event: LogEvent) {
-        let level = event.level
-        let message = event.message
-        let all = self.metadata.merging(event.metadata ?? [:]) { $1 }
-        let pairs = all.sorted { $0.key < $1.key }
-        let line: String
-        if isJSON {
-            var fields: [Value.Field] = [
+    func log(event: LogEvent) {
+        let facts = metadata.merging(event.metadata ?? [:]) { $1 }
+        let isLast = event.level == .critical
+        writer.write(format.line(event.level, event.message, facts), isLast: isLast)
+        if isLast { writer.flush() }
+    }
+
+    private struct Format {
+        let node: String
+        let isJSON: Bool
+
+        func line(_ level: Logger.Level, _ message: Logger.Message, _ facts: Logger.Metadata)
+            -> String
+        {
+            let pairs = facts.sorted { $0.key < $1.key }
+            guard isJSON else {
+                return "\(Date().formatted(.iso8601)) \(level) \(node): \(message)"
+                    + pairs.map { " \($0.key)=\($0.value)" }.joined()
+            }
+            let fields: [Value.Field] = [
                 .init("time", .integer(SystemClock.now().wallMs)),
-                .init("level", .text(level.rawValue)), .init("node", .text(label)),
+                .init("level", .text(level.rawValue)), .init("node", .text(node)),
                 .init("message", .text("\(message)")),
             ]
-            fields += pairs.map { .init($0.key, .text("\($0.value)")) }
-            line = JSONText.of(.map(fields))
-        } else {
-            let time = Date().formatted(.iso8601)
-            line =
-                "\(time) \(level) \(label): \(message)"
-                + pairs.map { " \($0.key)=\($0.value)" }.joined()
+            return JSONText.of(.map(fields + pairs.map { .init($0.key, .text("\($0.value)")) }))
         }
-        FileHandle.standardError.write(Data((line + "\n").utf8))
     }
 }

@@ -12,7 +12,9 @@ public enum NodeService {
     ///
     /// - Returns: whether everything that was acknowledged is safe.
     public static func run(_ options: NodeOptions) async throws -> Bool {
-        let log = NodeLog.make(options)
+        let handler = NodeLog(options)
+        defer { handler.writer.flush() }
+        let log = Logger(label: options.name) { _ in handler }
         let runner = try await NodeRunner(options, log: log)
         defer { runner.removeReadyFile() }
         let addresses = try await runner.listen()
