@@ -130,7 +130,7 @@ public final class Reconciler: Sendable {
         }
     }
 
-    /// Says that entries were committed. Any thread; takes no more than a free lock.
+    /// Says that entries were committed. Any thread; takes no lock.
     public func wake() { signal.wake() }
 
     /// Says that other shards are shipped from here than before: the journal is read again. Any
@@ -163,87 +163,5 @@ public final class Reconciler: Sendable {
 
     private func publish(_ change: (inout ReconcilerStatus) -> Void) {
         shared.withLock { change(&$0.status) }
-    }
-}
-
-/// Wake-ups, the wish to stop, and the end of the thread.
-final class ReconcilerSignal: Sendable {
-    private struct Flags {
-        var woken = false
-        var stopAt: UInt64?
-        var ended = false
-    }
-
-    private let flags = Mutex(Flags())
-    private let condition = NSCondition()
-
-    static func monotonicMs() -> UInt64 { DispatchTime.now().uptimeNanoseconds / 1_000_000 }
-
-    /// Once woken it stays so until somebody has waited for it: what comes meanwhile, thousands of
-    /// commits a second, disturbs neither side.
-    func wake() {
-        let isNew = flags.withLock { flags in
-            defer { flags.woken = true }
-            return !flags.woken
-        }
-        guard isNew else { return }
-        condition.lock()
-        condition.broadcast()
-        condition.unlock()
-    }
-
-    func stop(withinMs: Int) {
-        let deadline = Self.monotonicMs() + UInt64(max(withinMs, 0))
-        change { $0.stopAt = min($0.stopAt ?? .max, deadline) }
-    }
-
-    func end() { change { $0.ended = true } }
-
-    var isStopping: Bool { flags.withLock { $0.stopAt != nil } }
-
-    /// Whether it has tried long enough after a stop.
-    var isOverdue: Bool {
-        flags.withLock { flags in flags.stopAt.map { Self.monotonicMs() >= $0 } ?? false }
-    }
-
-    private func change(_ body: (inout Flags) -> Void) {
-        condition.lock()
-        flags.withLock { body(&$0) }
-        condition.broadcast()
-        condition.unlock()
-    }
-
-    /// Waits for a wake-up or a stop, and takes the wake-up.
-    func waitForWake(atMostMs: Int) {
-        wait(atMostMs) { flags in
-            if flags.woken || flags.stopAt != nil {
-                flags.woken = false
-                return true
-            }
-            return false
-        }
-    }
-
-    /// Waits for time to pass; a stop ends it.
-    func pause(_ ms: Int) { wait(ms) { $0.stopAt != nil } }
-
-    /// Waits even while stopping, for the next try; ends when it is overdue.
-    func pauseWhileStopping(_ ms: Int) {
-        wait(ms) { flags in flags.stopAt.map { Self.monotonicMs() >= $0 } ?? false }
-    }
-
-    /// - Returns: whether it has ended by then.
-    func waitForEnd(atMostMs: Int) -> Bool {
-        wait(atMostMs) { $0.ended }
-        return flags.withLock { $0.ended }
-    }
-
-    private func wait(_ ms: Int, until: (inout Flags) -> Bool) {
-        let deadline = Date(timeIntervalSinceNow: Double(ms) / 1_000)
-        condition.lock()
-        defer { condition.unlock() }
-        while !flags.withLock({ until(&$0) }) {
-            guard condition.wait(until: deadline) else { return }
-        }
     }
 }
