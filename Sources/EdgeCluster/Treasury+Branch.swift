@@ -34,14 +34,14 @@ extension Treasury {
         enum Stage { case waiting, sweeping, swept }
 
         let recall: Recall
-        let wanted: Int64
+        var wanted: Int64
         /// Only a round that begins after the home's tells of the moment at which that began.
         var stage = Stage.waiting
     }
 
     public var isBranch: Bool { Holder.isBranch(seat) }
 
-    /// The part that a branch has.
+    /// The part of the region that it lies in.
     public var ownPart: Int { part(of: seat) }
 
     // MARK: What is journaled
@@ -92,6 +92,7 @@ extension Treasury {
     public mutating func credit(_ lease: Transfer) {
         let part = ownPart
         funded += lease.units
+        parts[part].isLow = false
         for range in lease.ranges { parts[part].unleased.put(range) }
         stir(part)
     }
@@ -149,11 +150,22 @@ extension Treasury {
 
     /// Takes a round of the home: one among the slices is due.
     ///
-    /// - Returns: the answer, where it was given before.
+    /// - Parameter wanted: 0 where nobody waits yet.
+    /// - Returns: the answer, where it was given before or nothing can be spared.
     public mutating func take(_ recall: Recall, wanted: Int64) -> Sweep? {
-        guard !control.closing, uplink.recall?.recall.round != recall.round else { return nil }
+        guard !control.closing else { return nil }
+        guard uplink.recall?.recall.round != recall.round else {
+            uplink.recall?.wanted = wanted
+            return nil
+        }
         if let answered = uplink.answered, answered.round == recall.round {
             return sweep(recall.round, isQuiet: answered.isQuiet && uplink.isUntouched)
+        }
+        guard wanted > 0 || maySpare else {
+            uplink.recall = nil
+            uplink.answered = (recall.round, false)
+            uplink.isUntouched = false
+            return sweep(recall.round, isQuiet: false)
         }
         uplink.recall = Recalled(recall: recall, wanted: wanted)
         return nil
@@ -162,11 +174,12 @@ extension Treasury {
     /// Whether the slices have answered for the sake of the home's round.
     public var isSwept: Bool { uplink.recall?.stage == .swept }
 
-    /// What the home's round gets: what is wanted in all, or half, whatever is more. nil: there is
-    /// nothing, or an earlier return is on its way.
+    /// What the home's round gets: what is wanted in all, or half, whatever is more; where nobody waits,
+    /// the surplus. nil: there is nothing, or an earlier return is on its way.
     public var recalledReturn: Transfer? {
         guard let recalled = uplink.recall, unleased > 0, openReturn == nil else { return nil }
-        let units = max(1, recalled.wanted, unleased / 2)
+        let units = recalled.wanted > 0 ? max(recalled.wanted, unleased / 2) : surplus
+        guard units > 0 else { return nil }
         return giving(
             parts[ownPart].unleased.front(units, most: Limits.rangesPerSlice), final: false)
     }

@@ -9,15 +9,16 @@ public import EdgeTypes
 /// Somebody has to know of a moment at which all were empty, so all of it is decided at the pool's home.
 /// A part that has a branch has one holder there, and its treasury is only the way through.
 ///
-/// Moves are made at the home, between requests: no grab waits for another region's answer but at
-/// its very end. The pool is sold out only where rounds in all parts have met a moment at which all of
-/// them were empty.
+/// This is for the last units, and for crowds that outrun `Treasury+Ahead.swift`. The pool is sold out only
+/// where rounds in all parts have met a moment at which all of them were empty.
 extension Treasury {
     /// Units go from one part to another. Journaled.
     public mutating func apply(_ move: UnitMove) {
         let isTaken = parts[Int(move.from)].unleased.take(move.ranges)
         precondition(isTaken, "a move exceeds the treasury")
         for range in move.ranges { parts[Int(move.to)].unleased.put(range) }
+        parts[Int(move.to)].isLow = false
+        parts[Int(move.to)].takers = []
         for part in [Int(move.from), Int(move.to)] { stir(part) }
     }
 
@@ -107,6 +108,6 @@ extension Treasury {
     /// Whether a part's units are wanted: by its own slices, or for the sake of another part.
     public func isWanted(_ part: Int) -> Bool {
         isAsked(part) || (parts[part].isSought && !starving.isEmpty)
-            || uplink.recall?.stage == .waiting
+            || !parts[part].takers.isEmpty || uplink.recall?.stage == .waiting
     }
 }

@@ -158,6 +158,7 @@ extension Treasury {
     public mutating func roundAgain(_ part: Int, nowNs: UInt64) -> Recall? {
         guard let round = parts[part].round else { return nil }
         parts[part].round?.sentNs = nowNs
+        guard !isAhead(part) else { return nil }
         return Recall(pool: pool, part: UInt16(part), round: round.id, after: round.after)
     }
 
@@ -271,6 +272,8 @@ extension Treasury {
             parts[part].asks = []
             parts[part].firstAsk = 0
             parts[part].round = nil
+            parts[part].isLow = false
+            parts[part].takers = []
         }
         for slice in links.indices { links[slice].isAsking = false }
         uplink.recall = nil

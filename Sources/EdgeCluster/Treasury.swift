@@ -89,6 +89,10 @@ public struct Treasury: Sendable {
         public internal(set) var empty: ClosedRange<UInt64>?
         /// Another part wants what the slices of this one may give back.
         var isSought = false
+        /// It has said that it is running low, and nothing has come since.
+        var isLow = false
+        /// Parts that are running low, and get what this one can spare after its next round.
+        var takers: [Int] = []
 
         public var branch: UInt32? { holders.first.flatMap { Holder.isBranch($0) ? $0 : nil } }
     }
@@ -194,6 +198,8 @@ public struct Treasury: Sendable {
         // Units of stock are alike; packets are never added.
         for (part, share) in map.shares(of: units).enumerated() where share.count > 0 {
             parts[part].unleased.put(share)
+            parts[part].isLow = false
+            parts[part].takers = []
             stir(part)
         }
         remember(requestHash, units)

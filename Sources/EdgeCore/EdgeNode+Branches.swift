@@ -52,7 +52,9 @@ extension EdgeNode {
             totals.returned = treasuries[treasury].isClosed ? 0 : treasuries[treasury].returned
             let standing = SliceStanding(quarantines: 0, isLost: false)
             tellHome(.report(key, slice: branch, inquiry: inquiry, totals, standing), &effects)
-        default: preconditionFailure("not a frame for a branch")
+        case .recall, .resolve, .askWinners, .winners, .renew, .opened, .controlled, .leaseTaken,
+            .returned, .ask, .swept, .freed, .report, .resolved, .announce, .soldOut:
+            preconditionFailure("not a frame for a branch")
         }
         tendBranch(treasury, now: now, into: &effects)
     }
@@ -100,8 +102,8 @@ extension EdgeNode {
         _ recall: Recall, wanted: Int64, _ treasury: Int, now: Instant,
         into effects: inout EffectBuffer
     ) {
-        if let again = treasuries[treasury].take(recall, wanted: wanted) {
-            return tellHome(.swept(again), &effects)
+        if let answer = treasuries[treasury].take(recall, wanted: wanted) {
+            return tellHome(.swept(answer), &effects)
         }
         if has(.branchAnswersUnswept) { answerRecall(treasury, now: now, into: &effects) }
         serveAsks(treasury, treasuries[treasury].ownPart, now: now, into: &effects)
@@ -187,7 +189,7 @@ extension EdgeNode {
         tellHome(.ask(asked), &effects)
     }
 
-    private mutating func tellHome(_ frame: Frame, _ effects: inout EffectBuffer) {
+    mutating func tellHome(_ frame: Frame, _ effects: inout EffectBuffer) {
         send(frame, to: placement.home(of: pool(of: frame)), into: &effects)
     }
 

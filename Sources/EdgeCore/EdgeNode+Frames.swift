@@ -373,7 +373,9 @@ extension EdgeNode {
         case .returned(let transfer): takeBack(transfer, treasury, now: now, into: &effects)
         case .ask(let wish): asked(wish, treasury, now: now, into: &effects)
         case .swept(let sweep): swept(sweep, treasury, now: now, into: &effects)
-        default: preconditionFailure("not a frame for a treasury")
+        case .open, .control, .lease, .returnTaken, .recall, .recallBranch, .inquire, .resolve,
+            .askWinners, .winners, .renew, .freed, .report, .resolved, .announce, .soldOut:
+            preconditionFailure("not a frame for a treasury")
         }
         if treasuries[treasury].isBranch {
             tendBranch(treasury, now: now, into: &effects)
@@ -405,7 +407,10 @@ extension EdgeNode {
                 if !has(.inquiryKept) { inquiries.remove(at: index) }
                 answer(inquiry, now: now, into: &effects)
             }
-        default: preconditionFailure("not a frame for a home")
+        case .open, .control, .lease, .returnTaken, .recall, .recallBranch, .inquire, .resolve,
+            .askWinners, .winners, .renew, .opened, .controlled, .leaseTaken, .returned, .ask,
+            .swept, .announce, .soldOut:
+            preconditionFailure("not a frame for a home")
         }
     }
 
@@ -425,6 +430,13 @@ extension EdgeNode {
             } else {
                 _ = journal(.poolTookBack(transfer), home, now: now, into: &effects)
                 treasuries[treasury].applyReturn(transfer)
+            }
+            if Holder.isBranch(transfer.slice), !transfer.final,
+                !treasuries[treasury].control.closing
+            {
+                let part = treasuries[treasury].part(of: transfer.slice)
+                withdraw(treasury, now: now, into: &effects)
+                spare(transfer.units, of: part, treasury, now: now, into: &effects)
             }
         } else if has(.returnTwice) {
             treasuries[treasury].takeAgain(transfer)

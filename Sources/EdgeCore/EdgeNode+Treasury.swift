@@ -17,9 +17,8 @@ extension EdgeNode {
         if let ahead = treasuries[treasury].note(asked) {
             lease(ahead, treasury, now: now, into: &effects)
         }
-        guard asked.wanted > 0 else { return }
         let part = treasuries[treasury].part(of: asked.slice)
-        if Holder.isBranch(asked.slice) {
+        if asked.wanted > 0, Holder.isBranch(asked.slice) {
             // Its region is empty: no round has to find that out.
             serveLeases(treasury, part, now: now, into: &effects)
             refuseHopeless(treasury, part, into: &effects)
@@ -27,7 +26,42 @@ extension EdgeNode {
                 relieve(treasury, part, now: now, into: &effects)
             }
         }
-        serveAsks(treasury, part, now: now, into: &effects)
+        if asked.wanted > 0 { serveAsks(treasury, part, now: now, into: &effects) }
+        if treasuries[treasury].noteRunningLow(asked) {
+            seekSpare(treasury, for: part, now: now, into: &effects)
+        }
+    }
+
+    /// A region is running low: the others are asked for what they can spare.
+    private mutating func seekSpare(
+        _ treasury: Int, for part: Int, now: Instant, into effects: inout EffectBuffer
+    ) {
+        guard !treasuries[treasury].isBranch else {
+            counters.asks &+= 1
+            return tellHome(.ask(treasuries[treasury].askAhead), &effects)
+        }
+        for giver in treasuries[treasury].seekSpare(for: part) {
+            seekRound(DryPart(treasury: treasury, part: giver), now: now, into: &effects)
+        }
+    }
+
+    /// Passes units of a part on to those that are running low, if any are.
+    mutating func spare(
+        _ units: Int64, of part: Int, _ treasury: Int, now: Instant,
+        into effects: inout EffectBuffer
+    ) {
+        for move in treasuries[treasury].spare(units, of: part) {
+            record(move, treasury, now: now, into: &effects)
+            serveAsks(treasury, Int(move.to), now: now, into: &effects)
+        }
+    }
+
+    /// Journals a move from part to part.
+    private mutating func record(
+        _ move: UnitMove, _ treasury: Int, now: Instant, into effects: inout EffectBuffer
+    ) {
+        _ = journal(.poolMoved(move), placement.home(of: move.pool), now: now, into: &effects)
+        treasuries[treasury].apply(move)
     }
 
     /// Journals a lease and sends it.
@@ -176,6 +210,10 @@ extension EdgeNode {
             }
         case .soldOut: break
         }
+        // What a branch could spare has come before its answer.
+        let isOwn = part == treasuries[treasury].ownPart
+        spare(
+            isOwn ? treasuries[treasury].surplus : 0, of: part, treasury, now: now, into: &effects)
         if treasuries[treasury].parts[part].empty != nil {
             relieve(treasury, part, now: now, into: &effects)
         }
@@ -207,9 +245,7 @@ extension EdgeNode {
                 }
                 return
             case .move(let move):
-                _ = journal(
-                    .poolMoved(move), placement.home(of: move.pool), now: now, into: &effects)
-                treasuries[treasury].apply(move)
+                record(move, treasury, now: now, into: &effects)
                 serveLeases(treasury, part, now: now, into: &effects)
                 guard treasuries[treasury].isAsked(part) else { return }
             case .seek:

@@ -71,6 +71,54 @@ struct BranchNodeTests {
         }
     }
 
+    private static let large = Ask.rain(
+        "a", fen: 3_000_000, count: 30_000, slices: 8, regions: regions)
+
+    @Test(
+        "a region gets what the others can spare before its own is gone",
+        arguments: [["north"], ["south"], ["south", "west"], ["north", "west"]])
+    func ahead(crowded: [String]) throws {
+        let node = Self.node(with: Self.large)
+        // Nothing that is said for the sake of somebody who waits crosses a border.
+        node.loses = { frame, _ in
+            if case .ask(let asked) = frame {
+                return Holder.isBranch(asked.slice) && asked.wanted > 0
+            }
+            if case .recallBranch(_, _, let wanted) = frame { return wanted > 0 }
+            return false
+        }
+        for first in stride(from: 0 as UserID, to: 28_000, by: 50) {
+            let region = Text64(crowded[Int(first / 50) % crowded.count])
+            try #require(Self.granted(node, first..<first + 50, region).count == 50, "at \(first)")
+            node.advance(toMs: node.nowMs + 10)
+        }
+    }
+
+    @Test("a region with a dead slice is not emptied over and over for one where nobody waits")
+    func aheadAroundTheDead() {
+        let node = Self.node(with: Self.large)
+        var recalls = 0
+        node.loses = { frame, core in
+            guard core == Self.core(Self.large, slice: 6) else { return false }
+            if case .recall = frame { recalls += 1 }
+            return true
+        }
+        #expect(Self.granted(node, 0..<9_900, "south").count == 9_900)
+        node.advance(toMs: node.nowMs + 5_000)
+        #expect(recalls == 1)
+    }
+
+    @Test("regions that run low together keep what they have")
+    func lowTogether() throws {
+        let node = Self.node(with: Self.large)
+        for first in stride(from: 0 as UserID, to: 29_700, by: 50) {
+            let region = Self.regions[Int(first / 50 % 3)].name
+            #expect(Self.granted(node, first..<first + 50, region).count == 50)
+            node.advance(toMs: node.nowMs + 10)
+        }
+        #expect(try !node.entries().contains { if case .poolMoved = $0 { true } else { false } })
+    }
+
     @Test("an order gets units of all regions together, and another once it is cancelled")
     func together() {
         let node = Self.node(with: Self.sku)
@@ -147,12 +195,14 @@ struct BranchNodeTests {
 
     @Test("what a region gave back and nobody needed is with it again")
     func inVain() {
-        let node = Self.node(with: Self.rain)
-        #expect(Self.granted(node, 0..<301, "north").count == 301)
+        let node = Self.node(
+            with: .rain("a", fen: 900, count: 30, slices: 8, regions: Self.regions))
+        // Too few for a surplus: both give half once somebody waits, and one half is enough.
+        #expect(Self.granted(node, 0..<11, "north").count == 11)
         node.loses = { $1 == Self.core(Self.rain, slice: 0) }
         let others =
             Self.granted(node, 1_000..<1_300, "south") + Self.granted(node, 2_000..<2_300, "west")
-        #expect(others.count == 450)
+        #expect(others.count == 15)
     }
 
     @Test(
