@@ -91,6 +91,7 @@ public final class Reconciler: Sendable {
         running: while true {
             if takeRestart() { cycle.restart() }
             let beganMs = ReconcilerSignal.monotonicMs()
+            let before = shared.withLock { $0.status.appliedEntries }
             let turn = cycle.step(nowMs: Self.nowMs)
             reportChange(&reported)
             switch turn {
@@ -100,7 +101,8 @@ public final class Reconciler: Sendable {
                 signal.waitForWake(atMostMs: configuration.pollMs)
                 // While a batch was applied, the next one has gathered.
                 let busyMs = Int(ReconcilerSignal.monotonicMs() - beganMs)
-                signal.pause(configuration.gatherMs - busyMs)
+                let applied = shared.withLock { $0.status.appliedEntries } - before
+                signal.pause(gatherMs(after: applied) - busyMs)
             case .failed(let waitMs):
                 if signal.isOverdue { break running }
                 guard waitMs > 0 else { continue }
@@ -114,6 +116,15 @@ public final class Reconciler: Sendable {
         }
         cycle.close()
         publish { $0.state = .stopped }
+    }
+
+    /// Entries of a batch that tell of a crowd.
+    private static let crowdEntries: UInt64 = 2_000
+
+    /// While a crowd wants the CPU, batches gather for longer: a transaction costs as much as thousands of
+    /// its rows, in round trips and cold caches.
+    private func gatherMs(after entries: UInt64) -> Int {
+        entries < Self.crowdEntries ? configuration.gatherMs : configuration.gatherMs * 5 / 2
     }
 
     /// A single failure is usual where several nodes feed a store.
