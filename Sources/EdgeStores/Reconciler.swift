@@ -100,7 +100,7 @@ public final class Reconciler: Sendable {
                 if signal.isStopping { break running }
                 signal.waitForWake(atMostMs: configuration.pollMs)
                 // While a batch was applied, the next one has gathered.
-                let busyMs = Int(ReconcilerSignal.monotonicMs() - beganMs)
+                let busyMs = ReconcilerSignal.monotonicMs() - beganMs
                 let applied = shared.withLock { $0.status.appliedEntries } - before
                 signal.pause(gatherMs(after: applied) - busyMs)
             case .failed(let waitMs):

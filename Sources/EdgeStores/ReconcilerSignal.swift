@@ -8,12 +8,13 @@ import Synchronization
 final class ReconcilerSignal: Sendable {
     private let isWoken = Atomic(false)
     /// When it has tried long enough, in `monotonicMs`; `.max`: it is not to stop.
-    private let stopAtMs = Atomic(UInt64.max)
+    /// Signed: in Swift 6.3.1 `Atomic<UInt64>.min` takes `.max` for -1.
+    private let stopAtMs = Atomic(Int.max)
     private let woken = DispatchSemaphore(value: 0)
     private let stopped = DispatchSemaphore(value: 0)
     private let ended = DispatchSemaphore(value: 0)
 
-    static func monotonicMs() -> UInt64 { DispatchTime.now().uptimeNanoseconds / 1_000_000 }
+    static func monotonicMs() -> Int { Int(DispatchTime.now().uptimeNanoseconds / 1_000_000) }
 
     /// Once woken it stays so until somebody has waited for it: what comes meanwhile, thousands of
     /// commits a second, disturbs neither side.
@@ -22,7 +23,7 @@ final class ReconcilerSignal: Sendable {
     }
 
     func stop(withinMs: Int) {
-        stopAtMs.min(Self.monotonicMs() + UInt64(max(withinMs, 0)), ordering: .releasing)
+        stopAtMs.min(Self.monotonicMs() + max(withinMs, 0), ordering: .releasing)
         stopped.signal()
         wake()
     }
@@ -47,7 +48,7 @@ final class ReconcilerSignal: Sendable {
 
     /// Waits even while stopping, for the next try; ends when it is overdue.
     func pauseWhileStopping(_ ms: Int) {
-        let leftMs = Int(clamping: stopAtMs.load(ordering: .acquiring)) - Int(Self.monotonicMs())
+        let leftMs = stopAtMs.load(ordering: .acquiring) - Self.monotonicMs()
         Thread.sleep(forTimeInterval: Double(max(0, min(ms, leftMs))) / 1_000)
     }
 
