@@ -17,11 +17,12 @@ LATE_NS = 500_000
 
 
 def watch(core):
-    """Prints between which moments (monotonic, ns) the core did nothing, for ever."""
+    """Prints between which moments (monotonic, ns) the core did nothing, as long as its parent lives."""
     os.sched_setaffinity(0, {core})
     os.sched_setscheduler(0, os.SCHED_FIFO, os.sched_param(50))
     before = time.monotonic_ns()
-    while True:
+    parent = os.getppid()
+    while os.getppid() == parent:
         time.sleep(SLEEP_NS / 1e9)
         now = time.monotonic_ns()
         if now - before > SLEEP_NS + LATE_NS:
