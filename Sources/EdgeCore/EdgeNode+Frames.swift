@@ -421,7 +421,8 @@ extension EdgeNode {
         let isBranch = treasuries[treasury].isBranch
         let link = treasuries[treasury][transfer.slice]
         guard transfer.number <= link.returnNumber + 1 else { return }
-        if transfer.number == link.returnNumber + 1 {
+        let isNew = transfer.number == link.returnNumber + 1
+        if isNew {
             guard treasuries[treasury].canApplyReturn(transfer),
                 EntryRules.isSound(transfer.ranges, treasuries[treasury].definition)
             else { return refuseFrame() }
@@ -431,13 +432,6 @@ extension EdgeNode {
                 _ = journal(.poolTookBack(transfer), home, now: now, into: &effects)
                 treasuries[treasury].applyReturn(transfer)
             }
-            if Holder.isBranch(transfer.slice), !transfer.final,
-                !treasuries[treasury].control.closing
-            {
-                let part = treasuries[treasury].part(of: transfer.slice)
-                withdraw(treasury, now: now, into: &effects)
-                spare(transfer.units, of: part, treasury, now: now, into: &effects)
-            }
         } else if has(.returnTwice) {
             treasuries[treasury].takeAgain(transfer)
         }
@@ -445,7 +439,7 @@ extension EdgeNode {
             .returnTaken(transfer.pool, slice: transfer.slice, number: transfer.number),
             treasury, into: &effects)
         if !transfer.final, !treasuries[treasury].control.closing {
-            serveReturned(transfer, treasury, now: now, into: &effects)
+            serveReturned(transfer, isNew: isNew, treasury, now: now, into: &effects)
         }
         guard !isBranch, treasuries[treasury].canClose else { return }
         _ = journal(.poolClosed(transfer.pool), home, now: now, into: &effects)
@@ -454,10 +448,14 @@ extension EdgeNode {
     }
 
     private mutating func serveReturned(
-        _ transfer: Transfer, _ treasury: Int, now: Instant, into effects: inout EffectBuffer
+        _ transfer: Transfer, isNew: Bool, _ treasury: Int, now: Instant,
+        into effects: inout EffectBuffer
     ) {
         let part = treasuries[treasury].part(of: transfer.slice)
         withdraw(treasury, now: now, into: &effects)
+        if isNew, Holder.isBranch(transfer.slice) {
+            spare(transfer.units, of: part, treasury, now: now, into: &effects)
+        }
         serveAsks(treasury, part, now: now, into: &effects)
     }
 
