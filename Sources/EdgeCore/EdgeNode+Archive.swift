@@ -16,6 +16,8 @@ struct Archive: ~Copyable {
     var lookNs: UInt64 = 0
     /// Tables of archived slices that are not given back yet.
     var remains = SlotArray<ClaimTables>(capacity: 4)
+    /// Likewise the books of shards that were dropped.
+    var dropped = SlotArray<StockBook>(capacity: 1)
     /// Books of which more than half is archived.
     var sparse: [SparseBook] = []
     /// No book is compacted before.
@@ -43,6 +45,20 @@ struct Archive: ~Copyable {
     static let restNs: UInt64 = 2_000_000_000
     /// Orders that are moved at once: 0.2 to 0.3 s, a third of what others wait for a node's word.
     static let mostMoved = 500_000
+
+    /// Whether memory waits to be given back.
+    var hasRemains: Bool { remains.count + dropped.count > 0 }
+
+    /// Gives a step's worth of it back.
+    mutating func releaseSome() {
+        if remains.count > 0 {
+            guard remains[remains.count - 1].release(bytes: Self.bytesPerStep) else { return }
+            _ = remains.removeLast()
+        } else if dropped.count > 0 {
+            guard dropped[dropped.count - 1].release(bytes: Self.bytesPerStep) else { return }
+            _ = dropped.removeLast()
+        }
+    }
 
     /// There is something to do now.
     mutating func isDue(_ now: Instant) {
@@ -81,7 +97,7 @@ extension EdgeNode {
     mutating func tendArchive(isFull: Bool, into effects: inout EffectBuffer) {
         let nowNs = current.monotonicNs
         if nowNs >= archive.dueNs {
-            giveBackTables()
+            archive.releaseSome()
             compactOne()
             if nowNs >= archive.lookNs, configuration.isArchiving {
                 // What other nodes could not read is not written.
@@ -96,7 +112,7 @@ extension EdgeNode {
             for book in archive.sparse {
                 nextNs = min(nextNs, max(book.dueNs, archive.restsUntilNs))
             }
-            if archive.remains.count > 0 { nextNs = nowNs }
+            if archive.hasRemains { nextNs = nowNs }
             let waitNs = max(nextNs, nowNs + 1_000_000) - nowNs
             let isOver = nextNs == .max
             archive.dueNs = isOver ? .max : nowNs &+ waitNs
@@ -168,10 +184,10 @@ extension EdgeNode {
         archive.isDue(current)
     }
 
-    private mutating func giveBackTables() {
-        let last = archive.remains.count - 1
-        guard last >= 0, archive.remains[last].release(bytes: Archive.bytesPerStep) else { return }
-        _ = archive.remains.removeLast()
+    mutating func giveBack(_ book: consuming StockBook) {
+        guard archive.dropped.count < Archive.mostRemains else { return }
+        archive.dropped.append(book)
+        archive.isDue(current)
     }
 
     /// Answers with what the store is to be asked.

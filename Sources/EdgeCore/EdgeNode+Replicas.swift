@@ -116,6 +116,8 @@ extension EdgeNode {
             takeTail(shard, epoch, first, bytes, sender, now: now, into: &effects)
         case .copy(let shard, let epoch, let last, let content, let sender):
             takeCopy(shard, epoch, last, content, sender, now: now, into: &effects)
+        case .copyBroke(let shard, let epoch, let learner):
+            run(shard, now: now, into: &effects) { $0.copyBroke(epoch: epoch, learner, into: &$1) }
         case .handOver(let shard, let member):
             handOver(shard, to: member, now: now, into: &effects)
         case .stored(let shard, let sequence):

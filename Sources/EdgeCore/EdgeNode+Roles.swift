@@ -366,7 +366,9 @@ extension EdgeNode {
             freeSlices.append(slot)
         }
         forgetTails(local)
-        books[local] = StockBook(shard: shard, touchLimit: configuration.touchedOrders)
+        var book = StockBook(shard: shard, touchLimit: configuration.touchedOrders)
+        swap(&books[local], &book)
+        if book.counts.allocatedBytes > Archive.bytesPerStep { giveBack(book) }
         for treasury in treasuries.indices where lies(treasury, on: shard) {
             dropWaiting(treasury, into: &effects)
             let (key, seat) = (treasuries[treasury].pool, treasuries[treasury].seat)

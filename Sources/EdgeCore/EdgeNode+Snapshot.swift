@@ -50,22 +50,22 @@ extension EdgeNode {
     /// Begins a copy of what the shard holds now, for whoever takes it piece by piece.
     ///
     /// - Parameter position: what the journal must hold before the copy counts.
-    public func beginCopy(of shard: ShardID, position: UInt64 = 0) -> ShardCopy {
+    public mutating func beginCopy(of shard: ShardID, position: UInt64 = 0) -> ShardCopy {
         ShardCopy(
             beginSnapshot(of: shard), position: position, incarnation: incarnation(of: shard))
     }
 
-    /// Whether a copy is of what the shard still holds: neither was that dropped, nor have claims left
-    /// memory before they were copied.
+    /// Whether a copy is of what the shard still holds: neither was that dropped, nor has the copy
+    /// broken.
     public func holds(_ copy: ShardCopy) -> Bool {
         !copy.snapshot.isBroken && incarnation(of: copy.shard) == copy.incarnation
     }
 
     /// Begins a snapshot of what the shard holds now.
     ///
-    /// Complexity: O(pools, slices and orders of the shard); its claims are left to
+    /// Complexity: O(pools and slices of the shard); its claims and orders are left to
     /// `continueSnapshot`.
-    public func beginSnapshot(of shard: ShardID) -> ShardSnapshot {
+    public mutating func beginSnapshot(of shard: ShardID) -> ShardSnapshot {
         let local = placement.localIndex(of: shard)
         let header = standing(of: shard)
         var sink = ByteSink()
@@ -98,17 +98,17 @@ extension EdgeNode {
                 parts.append(.log(slot: slot, log, count: slices[slot].count(of: log)))
             }
         }
-        books[local].writeSnapshot(
-            into: &sink, isPlain: isPlain, forgetsArchive: has(.archivedOrdersForgotten))
-        parts.append(.fixed(end: sink.count))
-        return ShardSnapshot(header: header, fixed: sink, parts: parts)
+        parts += [.fixed(end: sink.count), .book]
+        let book = books[local].beginCopy(
+            isPlain: isPlain, forgetsArchive: has(.archivedOrdersForgotten))
+        return ShardSnapshot(header: header, fixed: sink, parts: parts, book: book)
     }
 
     /// Copies some more of a snapshot. Entries may have been applied since it began: none of
     /// them is in it.
     ///
     /// - Parameter bytes: about how many to copy at most.
-    /// - Returns: whether all is copied, or it broke: what it was to hold has left memory.
+    /// - Returns: whether all is copied, or it broke (`ShardSnapshot.isBroken`).
     public func continueSnapshot(_ snapshot: inout ShardSnapshot, bytes: Int) -> Bool {
         var room = max(1, bytes)
         while room > 0, snapshot.part < snapshot.parts.count {
@@ -133,13 +133,20 @@ extension EdgeNode {
                     snapshot.offset = 0
                     snapshot.part += 1
                 }
+            case .book:
+                let local = placement.localIndex(of: snapshot.header.shard)
+                snapshot.copyBook(books[local], bytes: room, isLate: has(.snapshotOrdersLater))
+                room = 0
             }
         }
-        return snapshot.part == snapshot.parts.count
+        guard snapshot.part == snapshot.parts.count else { return snapshot.isBroken }
+        // Of another length, nobody could load it.
+        precondition(snapshot.content.count == snapshot.totalBytes || configuration.mutant != .none)
+        return true
     }
 
     /// Appends a whole snapshot at once. O(what the shard holds).
-    public func writeSnapshot(_ shard: ShardID, into sink: inout ByteSink) {
+    public mutating func writeSnapshot(_ shard: ShardID, into sink: inout ByteSink) {
         var snapshot = beginSnapshot(of: shard)
         while !continueSnapshot(&snapshot, bytes: .max) {}
         sink.append(snapshot.content.bytes)

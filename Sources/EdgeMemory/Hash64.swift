@@ -31,25 +31,48 @@ public enum Hash64 {
     /// The same hash over raw bytes: `text(Text64(bytes)) == bytes(bytes)`.
     @inlinable
     public static func bytes(_ bytes: UnsafeRawBufferPointer, salt: UInt64 = 0) -> UInt64 {
-        var state = mix(UInt64(bytes.count), salt)
-        var offset = 0
-        // SAFETY: both loads stay below `bytes.count`.
-        while offset + 8 <= bytes.count {
-            let word = bytes.loadUnaligned(fromByteOffset: offset, as: UInt64.self)
-            state = keyed(UInt64(littleEndian: word), salt: state)
-            offset += 8
-        }
-        if offset < bytes.count {
-            var word: UInt64 = 0
-            var shift: UInt64 = 0
-            while offset < bytes.count {
-                word |= UInt64(bytes[offset]) << shift
-                shift += 8
-                offset += 1
+        var hash = Running(count: bytes.count, salt: salt)
+        return hash.finish(bytes)
+    }
+
+    /// `bytes` of a buffer that is filled piece by piece.
+    public struct Running: Sendable {
+        @usableFromInline var state: UInt64
+        @usableFromInline var offset = 0
+
+        /// - Parameter count: how many bytes there will be.
+        @inlinable @inline(__always)
+        public init(count: Int, salt: UInt64) { state = mix(UInt64(count), salt) }
+
+        /// Takes in the whole words that are new. O(those).
+        ///
+        /// - Parameter bytes: all so far, from the first.
+        @inlinable @inline(__always)
+        public mutating func advance(over bytes: UnsafeRawBufferPointer) {
+            // SAFETY: the load stays below `bytes.count`.
+            while offset + 8 <= bytes.count {
+                let word = bytes.loadUnaligned(fromByteOffset: offset, as: UInt64.self)
+                state = keyed(UInt64(littleEndian: word), salt: state)
+                offset += 8
             }
-            state = keyed(word, salt: state)
         }
-        return state == 0 ? 1 : state
+
+        /// The hash, given all bytes.
+        @inlinable @inline(__always)
+        public mutating func finish(_ bytes: UnsafeRawBufferPointer) -> UInt64 {
+            advance(over: bytes)
+            if offset < bytes.count {
+                var word: UInt64 = 0
+                var shift: UInt64 = 0
+                while offset < bytes.count {
+                    word |= UInt64(bytes[offset]) << shift
+                    shift += 8
+                    offset += 1
+                }
+                state = keyed(word, salt: state)
+            }
+            return state == 0 ? 1 : state
+        }
     }
 
     /// Maps a hash to `0 ..< bound` by its high bits (Lemire's multiply-shift).

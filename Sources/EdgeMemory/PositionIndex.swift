@@ -260,23 +260,28 @@ extension PositionIndex {
 }
 
 extension PositionIndex {
-    /// Empties the index and gives its memory back to the system, which the heap would keep.
-    /// O(blocks), some microseconds each.
-    public mutating func release() {
-        table.discard()
-        old.discard()
-        self = PositionIndex()
+    /// Gives about so many bytes back to the system, which the heap would keep; the rest with the next
+    /// calls. The index is of no other use from then on. Some microseconds a block.
+    ///
+    /// - Returns: whether nothing is left.
+    public mutating func release(bytes: Int) -> Bool {
+        table.release(bytes: bytes) && old.release(bytes: bytes)
     }
 }
 
 extension PositionIndex.Table {
-    /// What was in it is gone; it is to be let go.
-    fileprivate mutating func discard() {
+    fileprivate mutating func release(bytes: Int) -> Bool {
+        let sizeBytes = (blockMask + 1) * 8
+        var left = max(1, bytes)
         for index in 0..<blockCount {
             guard let block = blocks[index] else { continue }
+            guard left > 0 else { return false }
             // SAFETY: nobody reads what lies in it any more.
-            Region.discard(UnsafeMutableRawPointer(block), (blockMask + 1) * 8)
+            Region.discard(UnsafeMutableRawPointer(block), sizeBytes)
+            release(block: index)
+            left -= sizeBytes
         }
+        return true
     }
 }
 

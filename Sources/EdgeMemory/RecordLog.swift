@@ -80,17 +80,20 @@ public struct RecordLog<Record: BitwiseCopyable>: ~Copyable {
 }
 
 extension RecordLog {
-    /// Empties the log and gives its memory back to the system, which the heap would keep. O(chunks),
-    /// some microseconds each.
-    public mutating func release() {
-        let sizeBytes = MemoryLayout<Record>.stride << chunkBits
-        for index in 0..<chunks {
-            // SAFETY: nobody reads what lies in it any more: the log is empty from here on.
-            Region.discard(UnsafeMutableRawPointer(directory[index]), sizeBytes)
-            directory[index].deallocate()
-        }
-        chunks = 0
+    /// Empties the log and gives about so many bytes back to the system, which the heap would keep;
+    /// the rest with the next calls. O(bytes), some microseconds a chunk.
+    ///
+    /// - Returns: whether nothing is left.
+    public mutating func release(bytes: Int) -> Bool {
         used = 0
+        let sizeBytes = MemoryLayout<Record>.stride << chunkBits
+        for _ in 0..<min(chunks, max(1, bytes / sizeBytes)) {
+            chunks -= 1
+            // SAFETY: nobody reads what lies in it any more: the log is empty.
+            Region.discard(UnsafeMutableRawPointer(directory[chunks]), sizeBytes)
+            directory[chunks].deallocate()
+        }
+        return chunks == 0
     }
 }
 

@@ -19,15 +19,12 @@ public struct SnapshotReader {
     public var remaining: Int { bytes.count - offset }
 
     /// - Throws: where fewer bytes remain than `T` has.
+    @inlinable
     public mutating func integer<T: FixedWidthInteger & BitwiseCopyable>(
         _ type: T.Type = T.self
     ) throws(Truncated) -> T {
-        let size = T.bitWidth / 8
-        guard remaining >= size else { throw Truncated() }
-        // SAFETY: `offset + size <= bytes.count`, just checked.
-        let value = bytes.loadUnaligned(fromByteOffset: offset, as: T.self)
-        offset += size
-        return T(littleEndian: value)
+        // SAFETY: the slice has as many bytes as `T`.
+        T(littleEndian: try slice(T.bitWidth / 8).loadUnaligned(as: T.self))
     }
 
     /// A 32-bit count of items that follow.

@@ -95,11 +95,11 @@ public struct TimingWheel: ~Copyable {
         linked += 1
     }
 
-    /// Empties the wheel and gives its memory back to the system. O(ids).
-    public mutating func release() {
-        nodes.release()
-        self = TimingWheel()
-    }
+    /// Gives about so many bytes back to the system; the rest with the next calls. The wheel is of no
+    /// other use from then on. O(bytes).
+    ///
+    /// - Returns: whether nothing is left.
+    public mutating func release(bytes: Int) -> Bool { nodes.release(bytes: bytes) }
 
     /// Takes a deadline away. O(1).
     ///

@@ -66,6 +66,7 @@ public enum Mutant: String, Sendable, CaseIterable {
     case snapshotAhead
     case snapshotForgetsHolds
     case snapshotCopiesLater
+    case snapshotOrdersLater
 
     // From journal to store.
     case watermarkOutside
@@ -237,6 +238,7 @@ public enum Mutant: String, Sendable, CaseIterable {
         case .snapshotAhead: "a snapshot is saved before the journal holds what is in it"
         case .snapshotForgetsHolds: "orders from a snapshot are never let go"
         case .snapshotCopiesLater: "a snapshot holds claims that came while it was copied"
+        case .snapshotOrdersLater: "a snapshot holds what became of orders while it was copied"
         case .watermarkOutside: "the store's rows commit without their watermark"
         case .halfOfATransaction: "a failing transaction leaves its first rows behind"
         case .storeTrusted: "nobody looks whether an idle store was restored"

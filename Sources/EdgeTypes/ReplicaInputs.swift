@@ -23,6 +23,8 @@ public enum ReplicaInput: Sendable {
     case tail(ShardID, epoch: UInt32, first: UInt64, [UInt8], from: ReplicaID)
     /// The whole shard as of `last`.
     case copy(ShardID, epoch: UInt32, last: UInt64, any ShardContent, from: ReplicaID)
+    /// A copy that this core began at `epoch` has broken before it was sent.
+    case copyBroke(ShardID, epoch: UInt32, to: ReplicaID)
     /// The connection to another process is new: what was under way on the one before is lost.
     case connected(ReplicaID)
 

@@ -250,6 +250,30 @@ struct ReplicaAgentTests {
         #expect(effects.contains { if case .propose = $0 { true } else { false } })
     }
 
+    @Test("where a copy broke, the store must have what is in the next one")
+    func admissionAfterBrokenCopy() {
+        var primary = ShardReplica(shard: 0, me: id(0), hasStore: true)
+        var effects: [ReplicaEffect] = []
+        primary.adopt(row(1, id(0), [id(0)]), into: &effects)
+        primary.invite(id(1), into: &effects)
+        _ = primary.append(into: &effects)
+        primary.receive(.position(epoch: 1, last: 0, greeting: 1), from: id(1), into: &effects)
+        _ = primary.append(into: &effects)
+        primary.flushed(2, incarnation: 0, into: &effects)
+        effects = []
+        primary.copyBroke(epoch: 0, id(1), into: &effects)
+        primary.copyBroke(epoch: 1, id(2), into: &effects)
+        primary.copyBroke(epoch: 1, id(1), into: &effects)
+        primary.stored(upTo: 1, into: &effects)
+        primary.receive(.position(epoch: 1, last: 2, greeting: 1), from: id(1), into: &effects)
+        #expect(effects == [.copy(to: id(1))])
+        primary.stored(upTo: 2, into: &effects)
+        #expect(effects.contains { if case .propose = $0 { true } else { false } })
+        effects = []
+        primary.copyBroke(epoch: 1, id(1), into: &effects)
+        #expect(effects.isEmpty)
+    }
+
     @Test("a learner of an empty shard waits for its copy, too")
     func emptyAdmission() {
         var primary = ShardReplica(shard: 0, me: id(0), hasStore: true)

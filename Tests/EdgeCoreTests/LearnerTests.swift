@@ -101,4 +101,25 @@ import Testing
         #expect(step(&node, [.based(0, incarnation: incarnations[0])]).isEmpty)
         #expect(!step(&node, [.based(0, incarnation: incarnations[1])]).isEmpty)
     }
+
+    @Test("the orders of a shard that is dropped leave memory over several steps")
+    func droppedOrders() throws {
+        let sale = TestNode(shards: 1)
+        sale.send([.stock("goods", units: 30_000, limit: 1, slices: 1)])
+        sale.send((1...30_000).map { .reserve("goods", UserID($0), 1, "q") })
+        var copy = ByteSink()
+        sale.nodes[0].writeSnapshot(0, into: &copy)
+        var node = EdgeNode(NodeConfiguration(shards: 1, nodes: 2, replica: Self.me))
+        try node.loadSnapshot(0, copy.bytes)
+
+        var effects = EffectBuffer()
+        node.discard(0, into: &effects)
+        var steps: UInt64 = 0
+        while node.archive.hasRemains, steps < 100 {
+            steps += 1
+            let now = Instant(wallMs: UnixMs(steps), monotonicNs: steps * 1_000_000)
+            node.step(RequestBatch(), now: now, into: &effects)
+        }
+        #expect((4..<100).contains(steps))
+    }
 }

@@ -8,6 +8,8 @@ import pytest
 
 from cluster import NAMES, Cluster, Crowd
 from node import BINARY, clean_environment, downpour, eventually
+from resp import encode
+from servers import wait_for_lag
 from test_replicas import insist
 
 
@@ -71,6 +73,50 @@ def test_a_node_is_drained_and_filled_under_load(cluster):
     connection = cluster.nodes["n3"].resp()
     for user, prize in told.items():
         assert insist(connection, "RAIN.GRAB", "rain", user)[:3] == ["repeat", *prize]
+
+
+def reserve(connection, sku, users):
+    """An order for each of so many users, a multiple of 1,000."""
+    orders = []
+    for first in range(0, users, 1_000):
+        connection.send(b"".join(
+            encode("STOCK.RESERVE", sku, user, 1, "q") for user in range(first, first + 1_000)))
+        orders += [connection.read()[1] for _ in range(1_000)]
+    return orders
+
+
+@pytest.mark.parametrize("compacts", [False, True])
+def test_orders_are_paid_while_their_shards_are_copied(directory, make_node, compacts):
+    cluster = Cluster(directory, make_node, cores=1, replicas=2, shards=2,
+                      env={"DOWNPOUR_ARCHIVE_ORDERS_AFTER": "500ms"}).start()
+    cluster.wait_settled()
+    *stays, leaves = sorted(NAMES, key=lambda name: held(cluster, name))
+    connection = cluster.nodes[stays[0]].resp()
+    connection.call("STOCK.CREATE old UNITS 200000 SLICES 2 HOLD 1")
+    connection.call("STOCK.CREATE new UNITS 200000 SLICES 2 DURABILITY replicated")
+    reserve(connection, "old", 40_000)
+    orders = reserve(connection, "new", 30_000)
+    wait_for_lag(cluster.nodes.values())
+    # A copy is a dozen pieces, and takes seconds.
+    result = topology(cluster, "apply", drained(cluster, leaves), "--rate", "250k", "--no-wait")
+    assert result.returncode == 0, result.stderr
+    if compacts:
+        connection.call("STOCK.CLOSE old")
+    paid = []
+
+    def pay_until_moved():
+        for _ in range(min(50, len(orders))):
+            paid.append(orders.pop())
+            assert insist(connection, "ORDER.PAY", paid[-1], "p") in (["paid"], ["repeat"])
+        return held(cluster, leaves) == 0
+    eventually(pay_until_moved, 90, "the moves")
+    assert not any("cannot be read" in cluster.nodes[name].log() for name in stays)
+    # Who is asked had less before, and has learned the rest.
+    cluster.nodes[stays[1]].kill()
+    for order in paid:
+        assert insist(connection, "ORDER.PAY", order, "p") == ["repeat"]
+    info = connection.mapping("STOCK.INFO", "new")
+    assert (info["sold"], info["pending"]) == (len(paid), len(orders))
 
 
 @pytest.mark.parametrize("copies", [2, 1])

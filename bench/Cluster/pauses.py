@@ -6,11 +6,13 @@ pause is the time between two grants of one rain: of rains that had a copy on a 
 (kill -9), and of all rains while a node is drained and filled again by `downpour topology apply`. Users
 come every 2 ms a rain: that much is not a pause. One line of JSON at the end; exit 1 where a figure is
 not what it must be. `--claims` says how many users each rain has seen before: more to copy.
+`--orders` adds `--sales` flash sales of one slice with so many open orders each. Their users reserve and
+pay, and their pauses count as those of the rains.
 
 `move_..._ms` is without the time in which the machine itself stood still (`harness/stalls.py`);
 `move_raw_p99_ms` is with it, and is what must hold.
 
-    bench/Cluster/pauses.py [--rounds 20] [--moves 5] [--rains 12] [--claims 0]
+    bench/Cluster/pauses.py [--rounds 20] [--moves 5] [--rains 12] [--claims 0] [--orders 0] [--sales 4]
 """
 
 import argparse
@@ -31,6 +33,7 @@ from cluster import Cluster  # noqa: E402
 from harness import stalls  # noqa: E402
 from node import Node, downpour  # noqa: E402
 from resp import encode  # noqa: E402
+from servers import wait_for_lag  # noqa: E402
 
 EVERY = 0.002
 USUAL_NS = 4_000_000
@@ -41,8 +44,8 @@ KILL_MUST, MOVE_MUST = (1.5, 2.5), 0.05
 class Users:
     """New users of one rain, one after the other, each until it has its packet."""
 
-    def __init__(self, port, rain, number):
-        self.port, self.rain, self.user = port, rain, number << 32
+    def __init__(self, port, pool, number):
+        self.port, self.pool, self.user = port, pool, number << 32
         self.last = time.monotonic_ns()
         # (start, end) of all that were longer than usual.
         self.pauses = [(0, 0)]
@@ -53,35 +56,53 @@ class Users:
         return max(end - start for start, end in self.pauses) / 1e9
 
     async def run(self):
-        reader, writer = await asyncio.open_connection("127.0.0.1", self.port)
+        link = await asyncio.open_connection("127.0.0.1", self.port)
         while True:
             self.user += 1
-            while True:
-                writer.write(encode("RAIN.GRAB", self.rain, str(self.user)))
-                outcome = await self.answer(reader)
-                now = time.monotonic_ns()
-                if outcome in (b"granted", b"repeat"):
-                    break
-                assert outcome.startswith((b"-TRYAGAIN", b"-UNKNOWN")), outcome
-                await asyncio.sleep(EVERY)
-            if now - self.last > USUAL_NS:
-                self.pauses.append((self.last, now))
-            self.last = now
+            await self.visit(link)
+
+    async def visit(self, link):
+        await self.write(link, b"granted", "RAIN.GRAB", self.pool, str(self.user))
+
+    async def write(self, link, outcome, *command):
+        """Asks until it is done; the words of the answer."""
+        reader, writer = link
+        while True:
+            writer.write(encode(*command))
+            words = await self.answer(reader)
+            now = time.monotonic_ns()
+            if words[0] in (outcome, b"repeat"):
+                break
+            assert words[0].startswith((b"-TRYAGAIN", b"-UNKNOWN")), words
             await asyncio.sleep(EVERY)
+        if now - self.last > USUAL_NS:
+            self.pauses.append((self.last, now))
+        self.last = now
+        await asyncio.sleep(EVERY)
+        return words
 
     @staticmethod
     async def answer(reader):
-        """The first word of an answer, or its error."""
+        """The words of an answer, or its error."""
         head = (await reader.readline()).rstrip()
         if not head.startswith(b"*"):
-            return head
+            return [head]
         words = []
         for _ in range(int(head[1:])):
             line = (await reader.readline()).rstrip()
             if line.startswith(b"$"):
                 line = (await reader.readexactly(int(line[1:]) + 2))[:-2]
             words.append(line.lstrip(b"+:"))
-        return words[0]
+        return words
+
+
+class Buyers(Users):
+    """New users of one flash sale, each until its order is paid."""
+
+    async def visit(self, link):
+        _, order, _ = await self.write(
+            link, b"reserved", "STOCK.RESERVE", self.pool, str(self.user), "1", "q")
+        await self.write(link, b"paid", "ORDER.PAY", order.decode(), f"payment-{self.user}")
 
 
 def percentile(values, part):
@@ -89,18 +110,34 @@ def percentile(values, part):
     return values[min(len(values) - 1, int(part * len(values)))]
 
 
-async def measure(cluster, options):
+def open_pools(cluster, options):
+    """Makes and fills the pools; their users."""
     port = cluster.ports["n1"]["resp"]
     connection = cluster.nodes["n1"].resp()
-    for number in range(options.rains):
-        connection.call(f"RAIN.CREATE r{number} AMOUNT 1000000000 COUNT 10000000 SLICES 1 "
+    rains = [f"r{number}" for number in range(options.rains)]
+    sales = [f"s{number}" for number in range(options.sales if options.orders else 0)]
+    for rain in rains:
+        connection.call(f"RAIN.CREATE {rain} AMOUNT 1000000000 COUNT 10000000 SLICES 1 "
                         "DURABILITY replicated")
         if options.claims:
             subprocess.run(
                 ["redis-benchmark", "-p", str(port), "-n", str(options.claims), "-P", "32", "-r",
-                 str(2**31 - 1), "-q", "RAIN.GRAB", f"r{number}", "__rand_int__"],
+                 str(2**31 - 1), "-q", "RAIN.GRAB", rain, "__rand_int__"],
                 check=True, capture_output=True)
-    crowd = [Users(port, f"r{number}", number + 1) for number in range(options.rains)]
+    for sale in sales:
+        connection.call(f"STOCK.CREATE {sale} UNITS 10000000 SLICES 1 DURABILITY replicated")
+        subprocess.run(
+            ["redis-cli", "-p", str(port), "--pipe"], check=True, capture_output=True, text=True,
+            input="".join(f"STOCK.RESERVE {sale} {user} 1 q\r\n" for user in range(options.orders)))
+        assert connection.mapping("STOCK.INFO", sale)["pending"] == options.orders
+    # No copy counts before the store has what is in it.
+    wait_for_lag(cluster.nodes.values(), 600)
+    return ([Users(port, rain, number) for number, rain in enumerate(rains, 1)]
+            + [Buyers(port, sale, number) for number, sale in enumerate(sales, 1)])
+
+
+async def measure(cluster, options):
+    crowd = open_pools(cluster, options)
     tasks = [asyncio.create_task(one.run()) for one in crowd]
 
     async def blocking(body, *arguments):
@@ -156,6 +193,8 @@ def main():
     parser.add_argument("--moves", type=int, default=5)
     parser.add_argument("--rains", type=int, default=12)
     parser.add_argument("--claims", type=int, default=0)
+    parser.add_argument("--orders", type=int, default=0)
+    parser.add_argument("--sales", type=int, default=4)
     options = parser.parse_args()
     base = Path(tempfile.mkdtemp(prefix="dp-pauses-", dir="/var/tmp"))
     nodes = []

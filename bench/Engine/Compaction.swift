@@ -2,8 +2,8 @@ import EdgeDomain
 import EdgeMemory
 import EdgeTypes
 
-/// How long it takes a shard's book to let archived orders go, and to be copied: each is one step
-/// of its core, in which nobody else is served.
+/// How long it takes a shard's book to let archived orders go, which is one step of its core, and to be
+/// copied, which is many. Nobody else is served during a step.
 ///
 /// Two SKUs sell in turns, every order is paid; one of them is archived.
 enum Compaction {
@@ -17,14 +17,9 @@ enum Compaction {
             shop.sell(open, UserID(user))
         }
         shop.archive(old)
-        var sink = ByteSink()
-        shop.book.writeSnapshot(into: &sink)
-        sink.removeAll()
-        var start = monotonicNs()
-        shop.book.writeSnapshot(into: &sink)
-        let snapshotNs = monotonicNs() - start
+        let (snapshotNs, stepNs) = copy(&shop.book)
         let before = shop.book.counts.allocatedBytes
-        start = monotonicNs()
+        let start = monotonicNs()
         shop.book.compact()
         let compactNs = monotonicNs() - start
         let after = shop.book.counts.allocatedBytes
@@ -33,7 +28,23 @@ enum Compaction {
             + ",\"compact_ms\":\(compactNs / 1_000_000)"
             + ",\"ns_per_order_kept\":\(Int(compactNs) / kept)"
             + ",\"snapshot_ms\":\(snapshotNs / 1_000_000)"
+            + ",\"snapshot_longest_step_us\":\(stepNs / 1_000)"
             + ",\"bytes_before\":\(before),\"bytes_after\":\(after)}"
+    }
+
+    /// Copies a book in pieces as large as a node's.
+    private static func copy(_ book: inout StockBook) -> (totalNs: UInt64, longestNs: UInt64) {
+        let start = monotonicNs()
+        var copy = book.beginCopy()
+        var sink = ByteSink(capacity: copy.totalBytes)
+        var (last, longest) = (start, UInt64(0))
+        var progress = StockCopy.Progress.partial
+        while progress == .partial {
+            progress = book.continueCopy(&copy, bytes: 128 << 10, into: &sink)
+            let now = monotonicNs()
+            (last, longest) = (now, max(longest, now - last))
+        }
+        return (last - start, longest)
     }
 }
 

@@ -329,9 +329,7 @@ extension ShardReplica {
                 followers[index].hasCopy = true
                 effects.append(.stream(to: sender, after: position))
             } else {
-                followers[index].base = last
-                followers[index].hasCopy = false
-                effects.append(.copy(to: sender))
+                sendCopy(index, &effects)
             }
         } else {
             followers[index].hasCopy = true

@@ -338,9 +338,26 @@ public struct ShardReplica: Sendable {
         guard isPrimary,
             let index = followers.firstIndex(where: { $0.id == follower && !$0.isMember })
         else { return lost(follower, into: &effects) }
+        sendCopy(index, &effects)
+    }
+
+    /// A copy could not be completed: who still waits for it is sent another.
+    public mutating func copyBroke(
+        epoch: UInt32, _ learner: ReplicaID, into effects: inout [ReplicaEffect]
+    ) {
+        // One that was greeted since says anew what it needs; one that is proposed has all.
+        guard isPrimary, epoch == configuration?.epoch, proposal?.next.has(learner) != true,
+            let index = followers.firstIndex(where: { $0.id == learner && !$0.isMember }),
+            followers[index].position != nil
+        else { return }
+        sendCopy(index, &effects)
+    }
+
+    /// The follower's journal will begin after `last`: the store must come so far before it is admitted.
+    mutating func sendCopy(_ index: Int, _ effects: inout [ReplicaEffect]) {
         followers[index].base = last
         followers[index].hasCopy = false
-        effects.append(.copy(to: follower))
+        effects.append(.copy(to: followers[index].id))
     }
 
     /// The primary's lease is surely over: a backup proposes itself.

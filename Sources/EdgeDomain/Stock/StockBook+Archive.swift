@@ -79,6 +79,7 @@ extension StockBook {
         slices[slot].payments = 0
         slices[slot].refused = 0
         slices[slot].refunds = 0
+        slices[slot].idBytes = 0
         slices[slot].isArchived = true
         touchedFloor = max(touchedFloor, slices[slot].touchedAt)
     }
@@ -100,9 +101,10 @@ extension StockBook {
 
     /// Builds the book anew of the orders that are not archived, and lets the memory of the rest go.
     ///
-    /// What a snapshot holds stays the same, byte for byte. Positions in the log change.
+    /// What a snapshot holds stays the same, byte for byte. Positions in the log change: copies
+    /// that are under way break.
     ///
-    /// Complexity: O(log), in one step, as a snapshot is: 0.3 to 0.7 µs an order that stays
+    /// Complexity: O(log), in one step: 0.3 to 0.7 µs an order that stays
     /// (`bench/engine`), 0.4 s at a million. Called when `isWorthCompacting`, that is O(1) for each
     /// order that ever was.
     ///
@@ -142,20 +144,19 @@ extension StockBook {
         }
         fresh.base = reusesNumbers ? UInt64(fresh.numbers.count) : nextDense
         precondition(reusesNumbers || fresh.nextNumber == next)
-        release()
+        _ = release(bytes: .max)
         self = fresh
     }
 
-    /// Gives the memory of what grows with orders back to the system.
-    private mutating func release() {
-        orders.release()
-        ledger.release()
-        texts.release()
-        numbers.release()
-        userIndex.release()
-        requestIndex.release()
-        ledgerIndex.release()
-        holds.release()
+    /// Gives about so many bytes of each table that grows with orders back to the system; the rest
+    /// with the next calls. The book is of no other use from then on. O(bytes).
+    ///
+    /// - Returns: whether nothing is left.
+    public mutating func release(bytes: Int) -> Bool {
+        orders.release(bytes: bytes) && ledger.release(bytes: bytes) && texts.release(bytes: bytes)
+            && numbers.release(bytes: bytes) && userIndex.release(bytes: bytes)
+            && requestIndex.release(bytes: bytes) && ledgerIndex.release(bytes: bytes)
+            && holds.release(bytes: bytes)
     }
 
     /// The first position from which on every order stays and each number is one more than the one
@@ -195,6 +196,8 @@ extension StockBook {
         let text = text(record)
         let key = fresh.ledgerKey(position, text, isRefund: record.kind == .refund)
         let place = fresh.ledger.count
+        // It is counted already.
+        fresh.slices[Int(fresh.orders[position].slot)].idBytes -= Int(text.count)
         fresh.addToLedger(
             record.kind, position, text, record.amountFen, record.restocked, key)
         if record.kind == .payment {

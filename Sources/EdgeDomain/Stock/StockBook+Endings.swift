@@ -45,6 +45,7 @@ extension StockBook {
         note(slot, header)
         endHold(UInt32(number))
         let units = Int64(orders[number].quantity)
+        willChange(number)
         orders[number].state = state
         giveBack(number, UInt32(units))
         slices[slot].pending -= units
@@ -60,6 +61,7 @@ extension StockBook {
     mutating func applyWithdrawn(_ order: OrderID, _ header: EntryHeader) -> Bool {
         guard let number = position(order), orders[number].state == .expired else { return false }
         note(Int(orders[number].slot), header)
+        willChange(number)
         orders[number].state = .cancelled
         return true
     }
@@ -132,6 +134,7 @@ extension StockBook {
         addToLedger(.refund, number, entry.request, entry.amountFen, restocked, key)
         refundCount += 1
         slices[slot].refunds += 1
+        willChange(number)
         ledger[payment].refundedFen += entry.amountFen
         ledger[payment].restocked += restocked
         if ledger[payment].refundedFen == ledger[payment].amountFen {

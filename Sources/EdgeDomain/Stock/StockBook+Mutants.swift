@@ -36,3 +36,10 @@ extension StockBook {
             expiresMs: nowMs + slices[slot].holdMs, requestHash: requestHash)
     }
 }
+
+extension StockCopy {
+    /// Forgets what orders were when it began.
+    public mutating func forgetBeforeImages() {
+        for page in before.pages.indices { before.pages[page] = [] }
+    }
+}

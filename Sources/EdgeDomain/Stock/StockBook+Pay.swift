@@ -95,6 +95,7 @@ extension StockBook {
         slices[slot].payments += 1
         slices[slot].sold += units
         slices[slot].paidFen += entry.amountFen
+        willChange(number)
         orders[number].state = .paid
         orders[number].payment = UInt32(ledger.count)
         addToLedger(.payment, number, entry.payment, entry.amountFen, 0, key)
@@ -200,6 +201,7 @@ extension StockBook {
         if count > 5 { texts.append(text.words.5) }
         if count > 6 { texts.append(text.words.6) }
         if count > 7 { texts.append(text.words.7) }
+        slices[Int(orders[number].slot)].idBytes += Int(text.count)
         ledgerIndex.insert(key, ledger.count)
         ledger.append(
             LedgerRecord(

@@ -1,4 +1,4 @@
-public import EdgeMemory
+import EdgeMemory
 import EdgeTypes
 
 /// Why a snapshot was not loaded.
@@ -38,33 +38,25 @@ enum StockSnapshot {
     static let quarantinedFlag: UInt8 = 2
     static let finalReturnFlag: UInt8 = 4
     static let archivedFlag: UInt8 = 8
-    static let orderBytes = 33
+    /// Without the id.
+    static let ledgerBytes = 16
+
+    static func orderBytes(isPlain: Bool) -> Int { isPlain ? 33 : 41 }
 }
 
 extension StockBook {
     /// Whether orders have left it: who does not know of that cannot read its snapshot.
     public var hasArchived: Bool { archivedCount > 0 || base > 0 || snapshotFloor > 0 }
 
-    /// Appends the whole book to `sink`. The same entries give the same bytes. O(book).
-    ///
-    /// - Parameters:
-    ///   - isPlain: as the releases before orders could be archived write it: an earlier one can read
-    ///     it, and since when a slice has been closed is forgotten.
-    ///   - forgetsArchive: only a built-in bug does (see `Mutant`).
-    /// - Precondition: `isPlain` only of a book without archived orders.
-    public func writeSnapshot(
-        into sink: inout ByteSink, isPlain: Bool = false, forgetsArchive: Bool = false
-    ) {
-        precondition(!isPlain || !hasArchived)
-        let start = sink.count
-        let places = places()
+    /// Appends all that comes before the orders. O(slices).
+    func writeHead(isPlain: Bool, forgetsArchive: Bool, into sink: inout ByteSink) {
         sink.append(integer: StockSnapshot.magic)
         sink.append(integer: isPlain ? StockSnapshot.plainVersion : StockSnapshot.version)
         sink.append(integer: shard)
         sink.append(integer: timeMs)
         sink.append(integer: UInt32(slices.count))
         sink.append(integer: UInt32(orders.count - archivedCount))
-        sink.append(integer: UInt32(ledgerCount(places)))
+        sink.append(integer: UInt32(ledger.count - archivedLedger))
         if !isPlain {
             sink.append(integer: nextNumber)
             sink.append(integer: snapshotFloor)
@@ -72,39 +64,6 @@ extension StockBook {
         for slot in 0..<slices.count {
             write(slice: slot, isPlain: isPlain, forgetsArchive, into: &sink)
         }
-        for position in 0..<orders.count where isKept(position) {
-            write(order: position, into: &sink)
-            if !isPlain { sink.append(integer: number(position)) }
-        }
-        for position in 0..<ledger.count { write(ledger: position, places, into: &sink) }
-        let written = UnsafeRawBufferPointer(rebasing: sink.bytes[start...])
-        sink.append(integer: Hash64.bytes(written, salt: StockSnapshot.salt))
-    }
-
-    private func isKept(_ position: Int) -> Bool {
-        archivedCount == 0 || !slices[Int(orders[position].slot)].isArchived
-    }
-
-    /// By position: the place among the orders that are not archived. Empty: they all are where
-    /// they lie.
-    private func places() -> [UInt32] {
-        guard archivedCount > 0 else { return [] }
-        var places: [UInt32] = []
-        places.reserveCapacity(orders.count)
-        var next: UInt32 = 0
-        for position in 0..<orders.count {
-            places.append(isKept(position) ? next : OrderRecord.none)
-            if isKept(position) { next += 1 }
-        }
-        return places
-    }
-
-    private func ledgerCount(_ places: [UInt32]) -> Int {
-        if places.isEmpty { return ledger.count }
-        var count = 0
-        for position in 0..<ledger.count
-        where places[Int(ledger[position].order)] != OrderRecord.none { count += 1 }
-        return count
     }
 
     private func write(
@@ -179,32 +138,33 @@ extension StockBook {
         for index in 0..<Int(text.count) { sink.append(integer: text.byte(index)) }
     }
 
-    private func write(order number: Int, into sink: inout ByteSink) {
-        let record = orders[number]
-        var restocked: UInt16 = 0
-        if record.payment != OrderRecord.none { restocked = ledger[Int(record.payment)].restocked }
-        let region = sink.extend(by: StockSnapshot.orderBytes)
+    func write(order position: Int, _ status: OrderStatus, isPlain: Bool, into sink: inout ByteSink)
+    {
+        let record = orders[position]
+        let region = sink.extend(by: StockSnapshot.orderBytes(isPlain: isPlain))
         region.storeBytes(of: record.user.littleEndian, toByteOffset: 0, as: UInt64.self)
         region.storeBytes(of: record.expiresMs.littleEndian, toByteOffset: 8, as: Int64.self)
         region.storeBytes(of: record.requestHash.littleEndian, toByteOffset: 16, as: UInt64.self)
         region.storeBytes(of: record.slot.littleEndian, toByteOffset: 24, as: UInt32.self)
         region.storeBytes(of: record.quantity.littleEndian, toByteOffset: 28, as: UInt16.self)
-        region.storeBytes(of: restocked.littleEndian, toByteOffset: 30, as: UInt16.self)
-        region.storeBytes(of: record.state.rawValue, toByteOffset: 32, as: UInt8.self)
+        region.storeBytes(of: status.restocked.littleEndian, toByteOffset: 30, as: UInt16.self)
+        region.storeBytes(of: status.state.rawValue, toByteOffset: 32, as: UInt8.self)
+        if isPlain { return }
+        region.storeBytes(of: number(position).littleEndian, toByteOffset: 33, as: UInt64.self)
     }
 
-    private func write(ledger position: Int, _ places: [UInt32], into sink: inout ByteSink) {
-        let record = ledger[position]
-        let order = places.isEmpty ? record.order : places[Int(record.order)]
-        if order == OrderRecord.none { return }
-        sink.append(integer: record.kind.rawValue)
-        sink.append(integer: order)
-        sink.append(integer: record.amountFen)
-        sink.append(integer: record.kind == .refund ? record.restocked : 0)
-        sink.append(integer: record.textCount)
+    func write(_ record: LedgerRecord, ofOrder place: UInt32, into sink: inout ByteSink) {
+        let restocked = record.kind == .refund ? record.restocked : 0
+        let region = sink.extend(by: StockSnapshot.ledgerBytes + Int(record.textCount))
+        region.storeBytes(of: record.kind.rawValue, toByteOffset: 0, as: UInt8.self)
+        region.storeBytes(of: place.littleEndian, toByteOffset: 1, as: UInt32.self)
+        region.storeBytes(of: record.amountFen.littleEndian, toByteOffset: 5, as: Int64.self)
+        region.storeBytes(of: restocked.littleEndian, toByteOffset: 13, as: UInt16.self)
+        region.storeBytes(of: record.textCount, toByteOffset: 15, as: UInt8.self)
         for index in 0..<Int(record.textCount) {
             let word = texts[Int(record.text) + (index >> 3)]
-            sink.append(integer: UInt8(truncatingIfNeeded: word >> (UInt64(index & 7) * 8)))
+            region[StockSnapshot.ledgerBytes + index] =
+                UInt8(truncatingIfNeeded: word >> (UInt64(index & 7) * 8))
         }
     }
 }

@@ -48,6 +48,9 @@ public struct StockBook: ~Copyable {
     @usableFromInline var refusedCount = 0
     @usableFromInline var refundCount = 0
 
+    /// Snapshots that are under way: see `StockBook+Copy.swift`.
+    @usableFromInline var copies: [OpenCopy] = []
+
     // What orders that have left the log leave behind: see `StockBook+Archive.swift`.
     /// Orders in the log whose slice is archived.
     @usableFromInline var archivedCount = 0

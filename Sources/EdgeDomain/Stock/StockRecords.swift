@@ -143,6 +143,8 @@ struct SliceRecord: BitwiseCopyable {
     @usableFromInline var payments: UInt32 = 0
     @usableFromInline var refused: UInt32 = 0
     @usableFromInline var refunds: UInt32 = 0
+    /// Of the ids of those payments and refunds.
+    @usableFromInline var idBytes = 0
     /// The last entry about one of its orders, or that took its units out of play; and when that was.
     @usableFromInline var touchedAt: UInt64 = 0
     @usableFromInline var touchedMs: UnixMs = 0

@@ -22,6 +22,7 @@ final class LoopReplicas: @unchecked Sendable {
     private var incoming: [ObjectIdentifier: [ShardID: IncomingCopy]] = [:]
     private var publishedNs: UInt64 = 0
     private var isRetrying = false
+    private var isPumping = false
     /// Counts what the disk is to tell: a shard's last word counts.
     private var orders: UInt64 = 0
 
@@ -60,7 +61,9 @@ final class LoopReplicas: @unchecked Sendable {
         var forAgent: [ReplicaOutput] = []
         for output in outputs {
             switch output {
-            case .send(let shard, let message, let to): bus.send(message, shard, to)
+            case .send(let shard, let message, let to):
+                if case .begin = message { outgoing.cancel(shard, to: to) }
+                bus.send(message, shard, to)
             case .live(let bytes, let to): bus.send(entries: bytes, of: 0, epoch: 0, to)
             case .tail(let shard, let epoch, _, let bytes, let to):
                 bus.send(entries: bytes, of: shard, epoch: epoch, to)
@@ -69,7 +72,8 @@ final class LoopReplicas: @unchecked Sendable {
                     preconditionFailure("not a copy of this core's")
                 }
                 if let connection = bus.connection(to: to) {
-                    outgoing.begin(copy, epoch: epoch, connection)
+                    outgoing.begin(copy, epoch: epoch, to: to, connection)
+                    bus.mark(connection)
                     pump()
                 }
             case .propose, .read, .depose, .noted, .handedOver: forAgent.append(output)
@@ -177,6 +181,7 @@ final class LoopReplicas: @unchecked Sendable {
                 if isHeld { bases.append(base) }
                 return retry()
             }
+            CopyThreads.submit { [copy = base.copy] in copy.release() }
             service.saved[base.shard] = header.sequence
             loop.tell(.based(base.shard, incarnation: base.incarnation), core: Int(loop.index))
         }
@@ -240,7 +245,10 @@ final class LoopReplicas: @unchecked Sendable {
         switch message {
         case .replica(let shard, let told):
             switch told {
-            case .begin(let row, _, _, _), .stale(let row): service.heard(row)
+            case .begin(let row, _, _, _):
+                service.heard(row)
+                endCopy(of: shard, from, ObjectIdentifier(connection))
+            case .stale(let row): service.heard(row)
             case .holding: return service.holding(shard, told, from)
             default: break
             }
@@ -272,8 +280,9 @@ final class LoopReplicas: @unchecked Sendable {
         while offset < live.count {
             guard let frame = EntryFrames.next(live, offset) else { return connection.close() }
             let bytes = UnsafeRawBufferPointer(rebasing: live[offset..<offset + frame.length])
-            if copies[frame.shard] != nil {
-                wait(for: frame.shard, bytes, connection, from)
+            if let copy = copies[frame.shard] {
+                // Where too much waits, the copy is given up: it may come again.
+                if !copy.wait(bytes) { bus.send(.diverged(epoch: copy.epoch), frame.shard, from) }
             } else {
                 parts[Int(frame.shard) % cores].append(contentsOf: bytes)
             }
@@ -282,18 +291,6 @@ final class LoopReplicas: @unchecked Sendable {
         for (core, part) in parts.enumerated() where !part.isEmpty {
             loop.tell(.live(part, from: from), core: core)
         }
-    }
-
-    /// Where too much waits, the copy is given up: it may come again.
-    private func wait(
-        for shard: ShardID, _ bytes: UnsafeRawBufferPointer, _ connection: BusConnection,
-        _ from: ReplicaID
-    ) {
-        let link = ObjectIdentifier(connection)
-        guard let epoch = incoming[link]?[shard]?.epoch,
-            incoming[link]?[shard]?.wait(bytes) == false
-        else { return }
-        bus.send(.diverged(epoch: epoch), shard, from)
     }
 
     private func receive(
@@ -308,7 +305,7 @@ final class LoopReplicas: @unchecked Sendable {
             let content = incoming[link]?[shard]?.takeWhole()
         else { return }
         let (configuration, eventLoop) = (loop.core.configuration, loop.eventLoop)
-        CopyReaders.submit {
+        CopyThreads.submit {
             let image = Result {
                 try content.withUnsafeBytes { try ShardImage(of: shard, configuration, $0) }
             }
@@ -324,34 +321,66 @@ final class LoopReplicas: @unchecked Sendable {
     ) {
         let link = ObjectIdentifier(connection)
         // Unless the link has broken, or another copy has come.
-        guard let copy = incoming[link]?[shard], copy.isTaken, copy.isOf(piece) else { return }
-        incoming[link]?[shard] = nil
-        if copy.isGivenUp { return }
+        guard let copy = incoming[link]?[shard], copy.isTaken, !copy.isAdopted, copy.isOf(piece)
+        else { return }
+        if copy.isGivenUp { return forgetCopy(of: shard, link) }
         switch image {
         case .success(let image):
             loop.tell(.copy(shard, epoch: piece.epoch, last: piece.last, image, from: from), shard)
-            if !copy.live.isEmpty { loop.tell(.live(copy.live, from: from), shard) }
+            copy.isAdopted = true
+            catchUp(copy, of: shard, from, link)
         case .failure(let error):
+            forgetCopy(of: shard, link)
             service.cannotRead(error)
             bus.send(.diverged(epoch: piece.epoch), shard, from)
         }
     }
 
+    /// Gives the core the entries that waited for a copy, some every millisecond. New ones queue behind
+    /// them until none is left.
+    private func catchUp(
+        _ copy: IncomingCopy, of shard: ShardID, _ from: ReplicaID, _ link: ObjectIdentifier
+    ) {
+        guard incoming[link]?[shard] === copy else { return }
+        for run in copy.nextEntries() { loop.tell(.live(run, from: from), shard) }
+        guard copy.hasEntries else { return forgetCopy(of: shard, link) }
+        loop.eventLoop.assumeIsolated().scheduleTask(in: .milliseconds(1)) { [weak self] in
+            self?.catchUp(copy, of: shard, from, link)
+        }
+    }
+
+    /// A greeting ends the copy before it, at both ends: its answer says what is needed. It overtakes no
+    /// entry that the core can take.
+    private func endCopy(of shard: ShardID, _ from: ReplicaID, _ link: ObjectIdentifier) {
+        guard let copy = incoming[link]?[shard] else { return }
+        while copy.isAdopted, copy.hasEntries {
+            for run in copy.nextEntries() { loop.tell(.live(run, from: from), shard) }
+        }
+        forgetCopy(of: shard, link)
+    }
+
+    private func forgetCopy(of shard: ShardID, _ link: ObjectIdentifier) {
+        incoming[link]?[shard] = nil
+    }
+
     // MARK: Copies
 
-    /// Most bytes of copies that this loop sends in a second; 0: as fast as the links take them.
+    /// Most bytes of copies that this loop sends in a second; 0: as many as `CopyPacer` allows.
     func setCopyRate(bytesPerSecond: Int64) {
         outgoing.bytesPerMs = bytesPerSecond == 0 ? 0 : max(1, bytesPerSecond / 1_000)
     }
 
-    /// Sends pieces of copies as the links take them.
+    /// Sends piece after piece until no copy is left.
     private func pump() {
-        guard outgoing.pump(loop.core, { bus.mark($0) }) else { return }
-        loop.eventLoop.assumeIsolated().scheduleTask(in: .milliseconds(1)) { [weak self] in
+        guard !isPumping, !outgoing.isEmpty else { return }
+        isPumping = true
+        loop.copyPacer.submit { [weak self] in
             guard let self else { return }
-            outgoing.isPumping = false
-            pump()
+            let broken = outgoing.sendSome(loop.core, now: loop.eventLoop.now) { bus.mark($0) }
+            for input in broken { loop.tell(input, core: Int(loop.index)) }
             bus.flush()
+            isPumping = false
+            pump()
         }
     }
 }

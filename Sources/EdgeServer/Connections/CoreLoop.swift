@@ -6,6 +6,7 @@ public import NIOCore
 public final class CoreLoop<Core: SteppingCore & ~Copyable>: ServerLoop, @unchecked Sendable {
     // SAFETY: as the loop itself: the core is touched on `eventLoop` only.
     public var core: Core
+    private(set) lazy var copyPacer = CopyPacer(on: eventLoop)
 
     public init(
         index: UInt16, eventLoop: any EventLoop, shared: ServerShared,

@@ -43,9 +43,11 @@ extension CoreLoop where Core == EdgeNode {
         return promise.futureResult
     }
 
-    /// Copies a shard as it is now, a piece a millisecond. On the loop, which goes on serving.
+    /// Copies a shard as it is now, piece by piece. On the loop, which goes on serving.
     ///
-    /// - Parameter done: is given the copy; it may not be whole: see `EdgeNode.holds`.
+    /// A copy that breaks begins anew.
+    ///
+    /// - Parameter done: is given the copy; the shard may have been dropped: see `EdgeNode.holds`.
     func copy(_ shard: ShardID, _ done: @escaping (ShardCopy) -> Void) {
         copyOn(core.beginCopy(of: shard, position: lastPosition), done)
     }
@@ -55,15 +57,11 @@ extension CoreLoop where Core == EdgeNode {
         eventLoop.submit { [unowned self] in core.holds(copy) }
     }
 
-    private static var pieceBytes: Int { 256 << 10 }
-
     private func copyOn(_ copy: ShardCopy, _ done: @escaping (ShardCopy) -> Void) {
         // One whose log was dropped meanwhile is handed over as it is, and not saved.
         guard core.holds(copy),
-            !core.continueSnapshot(&copy.snapshot, bytes: Self.pieceBytes)
-        else { return done(copy) }
-        eventLoop.assumeIsolated().scheduleTask(in: .milliseconds(1)) { [unowned self] in
-            copyOn(copy, done)
-        }
+            !core.continueSnapshot(&copy.snapshot, bytes: CopyPacer.pieceBytes)
+        else { return copy.snapshot.isBroken ? self.copy(copy.shard, done) : done(copy) }
+        copyPacer.submit { [unowned self] in copyOn(copy, done) }
     }
 }

@@ -363,6 +363,7 @@ public final class NodeRunner: Sendable {
     public func stop() async throws -> Bool {
         try await listeners.withLock { $0 }?.close(grace: .seconds(5))
         await archive?.stop()
+        for loop in loops { loop.eventLoop.execute { loop.copyPacer.isHurried = true } }
         do {
             try await saveSnapshots()
         } catch {

@@ -140,7 +140,7 @@ struct Life: ~Copyable {
     }
 
     /// The snapshots of all shards.
-    func snapshots() -> [[UInt8]] {
+    mutating func snapshots() -> [[UInt8]] {
         (0..<ShardID(Life.configuration.shards)).map { shard in
             var sink = ByteSink()
             node.writeSnapshot(shard, into: &sink)

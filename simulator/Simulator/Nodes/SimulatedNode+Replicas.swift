@@ -257,11 +257,7 @@ extension SimulatedNode {
                 .entries(shard, epoch: epoch, first: first), core, to,
                 Int(shard) % peerCores(to), bytes)
         case .copy(let shard, let epoch, _, let content, let to):
-            world.probe(.shardCopied)
-            let (last, bytes) = whole(content, core)
-            let piece = BusCopy(
-                epoch: epoch, last: last, offset: 0, totalBytes: UInt64(bytes.count))
-            send(.copy(shard, piece), core, to, Int(shard) % peerCores(to), bytes)
+            sendCopy(content, of: shard, epoch: epoch, core, to)
         case .propose(let change):
             var outputs: [AgentOutput] = []
             replicas?.agent.propose([change], nowNs: now.monotonicNs, into: &outputs)
@@ -297,18 +293,22 @@ extension SimulatedNode {
         }
     }
 
-    /// A copy at once, and the last entry in it. Where claims have left memory since it began, all of it is
-    /// as of now.
-    private func whole(_ content: any ShardContent, _ core: Int) -> (last: UInt64, bytes: [UInt8]) {
-        guard var copy = content as? ShardCopy else {
+    /// Sends a copy at once, unless its shard was dropped, or it broke, in the step that began it.
+    private func sendCopy(
+        _ content: any ShardContent, of shard: ShardID, epoch: UInt32, _ core: Int, _ to: ReplicaID
+    ) {
+        guard let copy = content as? ShardCopy else {
             preconditionFailure("not a copy of this core's")
         }
+        guard cores[core].node.holds(copy) else { return }
         while !cores[core].node.continueSnapshot(&copy.snapshot, bytes: .max) {}
-        if copy.snapshot.isBroken {
-            copy = cores[core].node.beginCopy(of: copy.shard)
-            while !cores[core].node.continueSnapshot(&copy.snapshot, bytes: .max) {}
-        }
-        return (copy.snapshot.header.sequence, Array(copy.snapshot.content.bytes))
+        if copy.snapshot.isBroken { return tell(.copyBroke(shard, epoch: epoch, to: to), shard) }
+        world.probe(.shardCopied)
+        let bytes = Array(copy.snapshot.content.bytes)
+        let piece = BusCopy(
+            epoch: epoch, last: copy.snapshot.header.sequence, offset: 0,
+            totalBytes: UInt64(bytes.count))
+        send(.copy(shard, piece), core, to, Int(shard) % peerCores(to), bytes)
     }
 
     /// Entries go to the cores of the other node that have their shards.
