@@ -72,7 +72,10 @@ public final class ShardCopy: ShardContent, @unchecked Sendable {
     public var shard: ShardID { snapshot.header.shard }
 
     /// Gives its bytes back to the system, 0.1 ms a megabyte. On any thread, once nobody needs them.
-    public func release() { snapshot.content = ByteSink(capacity: 1) }
+    public func release() {
+        snapshot.content.bytes.discardPages()
+        snapshot.content = ByteSink(capacity: 1)
+    }
 
     init(_ snapshot: consuming ShardSnapshot, position: UInt64, incarnation: UInt32) {
         self.snapshot = snapshot

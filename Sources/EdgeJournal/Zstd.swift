@@ -1,4 +1,5 @@
 import CZstd
+import EdgeMemory
 
 /// zstd, one shot.
 enum Zstd {
@@ -58,7 +59,10 @@ final class RawBuffer {
         self.count = count
     }
 
-    deinit { region.deallocate() }
+    deinit {
+        bytes.discardPages()
+        region.deallocate()
+    }
 
     var bytes: UnsafeRawBufferPointer { UnsafeRawBufferPointer(rebasing: region[..<count]) }
 }

@@ -46,3 +46,20 @@ enum Region {
         madvise(base + offset, pieceBytes, MADV_DONTNEED)
     }
 }
+
+extension UnsafeRawBufferPointer {
+    /// Gives the pages of a large block of the heap back piece by piece, before it is freed. Nobody reads
+    /// them any more. O(bytes); nothing for a block below 4 MiB.
+    ///
+    /// Freeing a full block is one `munmap`, which holds the lock of the whole address space: where a thread
+    /// of low priority loses its processor in there, every event loop whose heap grows waits for it.
+    public func discardPages() {
+        guard count >= 4 << 20, let base = UnsafeMutableRawPointer(mutating: baseAddress) else {
+            return
+        }
+        let pieceBytes = 1 << 20
+        for offset in stride(from: 0, to: count, by: pieceBytes) {
+            Region.discard(base + offset, Swift.min(pieceBytes, count - offset))
+        }
+    }
+}

@@ -65,6 +65,17 @@ struct ReleaseTests {
         #expect(held < 16_000)
     }
 
+    @Test("the pages of a large block are discarded, and no byte around it")
+    func pages() {
+        let all = UnsafeMutableRawBufferPointer.allocate(byteCount: 6 << 20, alignment: 4_096)
+        defer { all.deallocate() }
+        all.initializeMemory(as: UInt8.self, repeating: 1)
+        let block = 100..<(5 << 20) + 10_000
+        UnsafeRawBufferPointer(rebasing: all[block]).discardPages()
+        #expect(all[block.lowerBound - 1] == 1 && all[block.upperBound] == 1)
+        #expect((0...5).allSatisfy { all[($0 << 20) + 5_000] == 0 })
+    }
+
     @Test("what a log gives back, the system has")
     func resident() async {
         // In a process of its own: what other tests take and give back is none of it.

@@ -17,6 +17,7 @@ pay, and their pauses count as those of the rains.
 
 import argparse
 import asyncio
+import gc
 import json
 import random
 import shutil
@@ -151,7 +152,9 @@ async def measure(cluster, options):
         for one in crowd:
             one.pauses = [(0, 0)]
 
-    killed, moved, raw = [], [], []
+    # A collection would be a pause of all users.
+    gc.disable()
+    killed, moved = [], []
     draw = random.Random(7)
     for _ in range(options.rounds):
         await blocking(cluster.wait_settled)
@@ -174,13 +177,16 @@ async def measure(cluster, options):
     without.write_text(cluster.file.read_text().replace("{name: n3, ", "{name: n3, weight: 0, "))
     await blocking(cluster.wait_settled)
     machine = stalls.Watch()
+    begin()
+    # Until its processes have started.
+    await asyncio.sleep(0.5)
     for _ in range(options.moves):
         for file in (without, cluster.file):
             begin()
             await blocking(apply, file)
-            raw += [one.longest for one in crowd]
             moved += [one.pauses for one in crowd]
     stood = machine.end(aftermath=0)
+    raw = [max(end - start for start, end in pauses) / 1e9 for pauses in moved]
     moved = [max(stalls.without(stood, *pause) for pause in pauses) / 1e9 for pauses in moved]
     for task in tasks:
         task.cancel()

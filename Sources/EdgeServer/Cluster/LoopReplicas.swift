@@ -311,6 +311,8 @@ final class LoopReplicas: @unchecked Sendable {
             }
             eventLoop.execute { [weak self] in self?.take(image, piece, of: shard, from, connection)
             }
+            // SAFETY: this is their last owner, and the image has copied what it needs.
+            content.withUnsafeBytes { $0.discardPages() }
         }
     }
 

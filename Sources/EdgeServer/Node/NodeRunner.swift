@@ -459,6 +459,7 @@ public final class NodeRunner: Sendable {
                     try await BackgroundThread.run(save)
                 }
                 snapshotted[shard] = standing.sequence
+                copy.release()
             }
         }
         try directory.snapshots.removeOld(keeping: 2)
