@@ -16,12 +16,10 @@ struct Archive: ~Copyable {
     var lookNs: UInt64 = 0
     /// Tables of archived slices that are not given back yet.
     var remains = SlotArray<ClaimTables>(capacity: 4)
-    /// Likewise the books of shards that were dropped.
+    /// Likewise the books of shards that were dropped, and what compactions leave.
     var dropped = SlotArray<StockBook>(capacity: 1)
-    /// Books of which more than half is archived.
-    var sparse: [SparseBook] = []
-    /// No book is compacted before.
-    var restsUntilNs: UInt64 = 0
+    /// Local shards whose books need a compaction: one after the other.
+    var sparse: [Int] = []
     /// When there is something to do, by the monotonic clock; `UInt64.max`: never. And when the
     /// shell is asked to come for it, by the other.
     var dueNs: UInt64
@@ -39,17 +37,11 @@ struct Archive: ~Copyable {
     /// So much memory is given back in one step, and of so many slices bit by bit.
     static let bytesPerStep = 512 << 10
     static let mostRemains = 64
-    /// So much later than who serves it, whoever follows a shard compacts its book.
-    static let followersWaitNs: UInt64 = 10_000_000_000
-    /// From one compaction to the next.
-    static let restNs: UInt64 = 2_000_000_000
-    /// Orders that are moved at once: 0.2 to 0.3 s, a third of what others wait for a node's word.
-    static let mostMoved = 500_000
 
     /// Whether memory waits to be given back.
-    var hasRemains: Bool { remains.count + dropped.count > 0 }
+    var hasRemains: Bool { remains.count + dropped.count + sparse.count > 0 }
 
-    /// Gives a step's worth of it back.
+    /// Gives a step's worth of what nobody uses back.
     mutating func releaseSome() {
         if remains.count > 0 {
             guard remains[remains.count - 1].release(bytes: Self.bytesPerStep) else { return }
@@ -65,12 +57,6 @@ struct Archive: ~Copyable {
         dueNs = min(dueNs, now.monotonicNs)
         dueMs = min(dueMs, now.wallMs)
     }
-}
-
-/// A book that is to be compacted, and when.
-struct SparseBook {
-    var local: Int
-    var dueNs: UInt64
 }
 
 /// The archive: a rain's slice that is closed for good lets its claims go once the store has them.
@@ -98,7 +84,7 @@ extension EdgeNode {
         let nowNs = current.monotonicNs
         if nowNs >= archive.dueNs {
             archive.releaseSome()
-            compactOne()
+            compactSome()
             if nowNs >= archive.lookNs, configuration.isArchiving {
                 // What other nodes could not read is not written.
                 let isHeld = isFull || (spoken < ProtocolVersion.archive && !has(.writesUnread))
@@ -109,9 +95,6 @@ extension EdgeNode {
                 archive.lookNs = isDone ? nowNs &+ Archive.lookEveryNs : nowNs
             }
             var nextNs = configuration.isArchiving ? archive.lookNs : .max
-            for book in archive.sparse {
-                nextNs = min(nextNs, max(book.dueNs, archive.restsUntilNs))
-            }
             if archive.hasRemains { nextNs = nowNs }
             let waitNs = max(nextNs, nowNs + 1_000_000) - nowNs
             let isOver = nextNs == .max

@@ -85,45 +85,26 @@ extension EdgeNode {
             books[local].poolKey(slot: slot), books[local].sliceNumber(slot: slot),
             books[local].returnNumber(slot: slot))
         unconfirmed.isStale = true
-        guard books[local].isWorthCompacting,
-            !archive.sparse.contains(where: { $0.local == local })
-        else { return }
-        let waitNs = shards[local].isServing ? 0 : Archive.followersWaitNs
-        archive.sparse.append(SparseBook(local: local, dueNs: current.monotonicNs &+ waitNs))
+        guard books[local].needsCompaction, !archive.sparse.contains(local) else { return }
+        archive.sparse.append(local)
         archive.isDue(current)
     }
 
-    /// Compacts one book, if it is time for one.
-    ///
-    /// Who asks this core waits meanwhile: see `StockBook.compact` for how long. So it is not done at
-    /// the same time where the shard is served and where it is followed, for one book after another
-    /// only with a rest between them, and where it would take longer than others wait for a sign of
-    /// life, at the next start instead (`compactAll`) or once the memory is needed.
-    mutating func compactOne() {
-        let nowNs = current.monotonicNs
-        guard nowNs >= archive.restsUntilNs,
-            let next = archive.sparse.firstIndex(where: { $0.dueNs <= nowNs })
-        else { return }
-        let local = archive.sparse.remove(at: next).local
-        let isShort = books[local].liveOrders <= Archive.mostMoved
-        guard books[local].isWorthCompacting, isShort || books[local].isFullOfArchived else {
+    /// Does a step of the compaction whose turn it is.
+    mutating func compactSome() {
+        guard let local = archive.sparse.first else { return }
+        guard books[local].needsCompaction else {
+            archive.sparse.removeFirst()
             return
         }
-        archive.restsUntilNs = nowNs &+ Archive.restNs
-        compact(local)
-    }
-
-    /// Compacts all books that are worth it. At a start, when nobody waits for answers.
-    public mutating func compactAll() {
-        archive.sparse.removeAll()
-        for local in 0..<books.count where books[local].isWorthCompacting { compact(local) }
-    }
-
-    private mutating func compact(_ local: Int) {
+        if has(.compactionForgets) { books[local].forgetChanges() }
+        guard let former = books[local].compact(records: configuration.compactedRecords) else {
+            return
+        }
+        if has(.numbersReused) { books[local].reuseNumbers() }
+        giveBack(former)
         // Filters are made of orders by their position.
         told.drop { $0.isStock && $0.local == local }
-        books[local].compact(
-            forgetsOne: has(.compactionForgets), reusesNumbers: has(.numbersReused))
         holdsChanged = true
         counters.compactions &+= 1
     }
@@ -244,7 +225,7 @@ extension EdgeNode {
         let local = placement.localIndex(of: shard)
         return (
             books[local].loggedOrders, books[local].counts.allocatedBytes,
-            archive.sparse.contains { $0.local == local }
+            archive.sparse.contains(local)
         )
     }
 }

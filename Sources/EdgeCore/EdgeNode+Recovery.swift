@@ -340,6 +340,7 @@ extension EdgeNode {
         // Nobody may come to ask before the first of them.
         deadlineMs = earliestDeadlineMs()
         effects.nextDeadlineMs = has(.restartSleeps) ? .max : deadlineMs
+        if archive.hasRemains { effects.nextDeadlineMs = min(effects.nextDeadlineMs, now.wallMs) }
     }
 
     /// Slices that were closing when the node stopped: what is missing of that is done, and what

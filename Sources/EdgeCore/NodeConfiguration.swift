@@ -22,6 +22,8 @@ public struct NodeConfiguration: Sendable {
     public var archiveOrdersAfterMs = Int64.max
     /// Archived orders of a shard with late payments and refunds that are told apart.
     public var touchedOrders = Limits.touchedOrders
+    /// Orders and payments that a compaction reads in a step, of which there is at most one a millisecond.
+    public var compactedRecords = Limits.compactedRecords
     /// Bytes of entries that are kept for followers whose connection broke. Whoever misses more is sent
     /// a copy.
     public var recentBytes = 4 << 20

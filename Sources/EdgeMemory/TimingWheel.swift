@@ -80,15 +80,21 @@ public struct TimingWheel: ~Copyable {
         visiting = 0
     }
 
+    /// Makes room for the ids up to this one, which is below 2^31. O(those that had none).
+    @inlinable
+    public mutating func makeRoom(for id: UInt32) {
+        precondition(id < Self.listMark)
+        while nodes.count <= Int(id) {
+            nodes.append(Node(deadlineMs: 0, next: Self.none, previous: Self.none))
+        }
+    }
+
     /// Sets a deadline. O(1), after room was made for the ids up to this one.
     ///
     /// - Precondition: `id` has none, and is below 2^31.
     @inlinable
     public mutating func insert(_ id: UInt32, deadlineMs: Int64) {
-        precondition(id < Self.listMark)
-        while nodes.count <= Int(id) {
-            nodes.append(Node(deadlineMs: 0, next: Self.none, previous: Self.none))
-        }
+        makeRoom(for: id)
         precondition(nodes[Int(id)].previous == Self.none)
         nodes[Int(id)].deadlineMs = deadlineMs
         link(id, into: list(for: deadlineMs))

@@ -49,13 +49,15 @@ public final class NodeRecovery {
     ///   - archiveAfterMs, archiveOrdersAfterMs: how long closed rains and SKUs stay in memory;
     ///     `Int64.max`: for good.
     ///   - touchedOrders: archived orders of a shard whose last changes are told apart.
+    ///   - compactedRecords: orders and payments that a step of a compaction reads.
     ///   - recentBytes: of entries that each core keeps for replicas which miss a few.
     ///   - mutant: a built-in bug; only simulators set one.
     public init(
         shards: Int, cores count: Int, node: Int = 0, nodes: Int = 1, owners: [UInt16] = [],
         replica: ReplicaID? = nil, hasStore: Bool = true, archiveAfterMs: Int64 = .max,
         archiveOrdersAfterMs: Int64 = .max,
-        touchedOrders: Int = Limits.touchedOrders, recentBytes: Int = 4 << 20,
+        touchedOrders: Int = Limits.touchedOrders,
+        compactedRecords: Int = Limits.compactedRecords, recentBytes: Int = 4 << 20,
         mutant: Mutant = .none
     ) {
         precondition(owners.isEmpty || owners.count == shards)
@@ -71,6 +73,7 @@ public final class NodeRecovery {
             configuration.archiveAfterMs = hasStore ? archiveAfterMs : .max
             configuration.archiveOrdersAfterMs = hasStore ? archiveOrdersAfterMs : .max
             configuration.touchedOrders = touchedOrders
+            configuration.compactedRecords = compactedRecords
             configuration.recentBytes = recentBytes
             cores.append(EdgeNode(configuration))
             for (shard, owner) in owners.enumerated() {
@@ -95,7 +98,6 @@ public final class NodeRecovery {
             for announcement in cores[core].announcements {
                 for other in 0..<count where other != core { cores[other].adopt(announcement) }
             }
-            cores[core].compactAll()
         }
         return report
     }

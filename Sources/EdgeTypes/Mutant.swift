@@ -318,7 +318,7 @@ public enum Mutant: String, Sendable, CaseIterable {
         case .recalledStale: "what the store says of an order is believed though it has changed"
         case .recalledLosesPayment:
             "a payment that bought an archived order is new when it comes again"
-        case .compactionForgets: "compaction loses an order of another SKU"
+        case .compactionForgets: "a compaction misses what becomes of orders that it has read"
         case .numbersReused: "numbers of archived orders are given again"
         case .lostNumbersReused: "numbers of orders that all copies have lost are given again"
         case .evictionForgets:

@@ -219,6 +219,21 @@ struct ArchivedOrdersTests {
         #expect(audit.isClean, "\(audit.findings)")
     }
 
+    @Test("a node that nobody asks after its restart compacts its books all the same")
+    func compactsAfterRestart() throws {
+        let house = Self.closed(cores: 1, archives: true)
+        try house.archive()
+        let node = try TestNode(replaying: house.node.journal, shards: 16, nowMs: house.node.nowMs)
+        func books() -> [(orders: Int, bytes: Int, isSparse: Bool)] {
+            (0..<16).map { node.nodes[0].bookSize(of: ShardID($0)) }
+        }
+        #expect(books().contains { $0.isSparse })
+        #expect(node.deadlineMs[0] <= node.nowMs + 2)
+        node.advance(toMs: node.nowMs + 100)
+        #expect(!books().contains { $0.isSparse })
+        #expect(books().reduce(0) { $0 + $1.orders } <= 80)
+    }
+
     @Test("a restart from the journal or from snapshots keeps what was archived, and its payments")
     func restarts() throws {
         let house = Self.closed(cores: 2, archives: true)

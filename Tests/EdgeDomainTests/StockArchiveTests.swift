@@ -107,7 +107,7 @@ struct StockArchiveTests {
         let next = shop.order(kept, 8)
         #expect(shop.cancel(next) == .outcome(.cancelled))
         let logged = shop.book.loggedOrders
-        shop.book.compact()
+        shop.compact()
         #expect(shop.book.loggedOrders == 11)
         #expect(logged == 26)
         #expect(others.map { shop.book.info($0) } == infos)
@@ -121,7 +121,7 @@ struct StockArchiveTests {
         #expect(shop.book.place(of: OrderID(shard: shop.shard, number: 0)) == .archived)
         #expect(shop.replayed().snapshot() == shop.snapshot() && before != shop.snapshot())
         // Twice more, with gaps in front of gaps.
-        shop.book.compact()
+        shop.compact()
         let reloaded = try shop.reloaded()
         #expect(reloaded.snapshot() == shop.snapshot())
         #expect(reloaded.book.checkBooks() == nil)
@@ -151,7 +151,7 @@ struct StockArchiveTests {
             #expect(other.order(sku, 30).number == shop.replayed().order(sku, 30).number)
         }
         let before = shop.snapshot()
-        shop.book.compact()
+        shop.compact()
         #expect(shop.snapshot() == before && shop.book.checkBooks() == nil)
         // Nobody has it, and no store is to be asked.
         for number in told {
@@ -206,7 +206,7 @@ struct StockArchiveTests {
         // The first gave way to the third; the store must have it before any other is believed.
         #expect(touched() == [last - 2, last - 1, last, last - 2])
         let before = shop.snapshot()
-        shop.book.compact()
+        shop.compact()
         #expect(shop.book.loggedOrders == 0)
         #expect(touched() == [last - 2, last - 1, last, last - 2])
         #expect(shop.snapshot() == before)
@@ -230,9 +230,9 @@ struct StockArchiveTests {
         }
         shop.close(old)
         shop.archive(old)
-        #expect(shop.book.isWorthCompacting == true)
-        shop.book.compact()
-        #expect(shop.book.isWorthCompacting == false)
+        #expect(shop.book.needsCompaction == true)
+        shop.compact()
+        #expect(shop.book.needsCompaction == false)
         #expect(shop.book.counts.payments == 5)
         #expect(shop.book.checkBooks() == nil)
     }
@@ -246,17 +246,16 @@ struct StockArchiveTests {
         for user in 0..<20 { _ = shop.order(kept, UInt64(user)) }
         shop.close(old)
         shop.archive(old)
-        #expect(shop.book.isWorthCompacting == false)
-        #expect(shop.book.liveOrders == 20 && shop.book.isFullOfArchived == false)
+        #expect(shop.book.needsCompaction == false)
     }
 
     @Test("a book whose orders are all archived goes on with the next number")
     func emptied() throws {
         let (shop, _, order) = archivedShop()
-        #expect(shop.book.isWorthCompacting == true)
-        shop.book.compact()
+        #expect(shop.book.needsCompaction == true)
+        shop.compact()
         #expect(shop.book.loggedOrders == 0)
-        #expect(shop.book.isWorthCompacting == false)
+        #expect(shop.book.needsCompaction == false)
         #expect(shop.book.place(of: order) == .archived)
         let reloaded = try shop.reloaded()
         #expect(reloaded.book.place(of: order) == .archived)

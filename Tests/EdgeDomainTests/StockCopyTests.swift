@@ -121,7 +121,7 @@ struct StockCopyTests {
         shop.archive(0)
         let reader = Reader(shop)
         reader.read(2_000)
-        shop.book.compact()
+        shop.compact()
         let next = Reader(shop)
         reader.read(2_000)
         #expect(reader.progress == .broken)

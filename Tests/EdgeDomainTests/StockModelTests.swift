@@ -20,6 +20,7 @@ struct StockModelTests {
         let archives: Bool
         /// Draws of their own.
         var archiveRandom: StockRandom
+        var isCompacting = false
 
         init(seed: UInt64, archives: Bool = false) {
             self.archives = archives
@@ -314,10 +315,18 @@ struct StockModelTests {
                 model.slices[slot].archived = true
                 answers["archive done", default: 0] += 1
             }
-            guard shop.book.isWorthCompacting || archiveRandom.next(below: 200) == 0 else { return }
-            let before = shop.snapshot()
-            shop.book.compact()
-            expect(shop.snapshot() == before, "compacting has changed the book")
+            isCompacting =
+                isCompacting || shop.book.needsCompaction
+                || archiveRandom.next(below: 200) == 0
+        }
+
+        /// A step between any two operations.
+        func compact() {
+            guard isCompacting, shop.compact(records: 1 + shop.journal.count % 60) else {
+                return
+            }
+            isCompacting = false
+            expect(shop.book.checkBooks() == nil, "compacted: \(shop.book.checkBooks() ?? "")")
             answers["compact done", default: 0] += 1
         }
 
@@ -407,6 +416,7 @@ struct StockModelTests {
         for _ in 0..<6 { run.openSlice() }
         for index in 0..<80_000 {
             run.step()
+            run.compact()
             if index % 10_000 == 0 { run.compareAll() }
             if run.failures > 5 { break }
         }

@@ -136,6 +136,12 @@ final class StockShop {
                 book.poolKey(slot: slot), slice: book.sliceNumber(slot: slot), control))
     }
 
+    /// Does a step of a compaction, by default all of it.
+    ///
+    /// - Returns: whether it was the last.
+    @discardableResult
+    func compact(records: Int = .max) -> Bool { book.compact(records: records) != nil }
+
     static func hash(_ request: String) -> UInt64 {
         request.isEmpty ? 0 : Hash64.text(Text64(request))
     }

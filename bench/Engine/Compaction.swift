@@ -2,8 +2,8 @@ import EdgeDomain
 import EdgeMemory
 import EdgeTypes
 
-/// How long it takes a shard's book to let archived orders go, which is one step of its core, and to be
-/// copied, which is many. Nobody else is served during a step.
+/// How long it takes a shard's book to let archived orders go, and to be copied. Both are many steps of its
+/// core, and nobody else is served during a step.
 ///
 /// Two SKUs sell in turns, every order is paid; one of them is archived.
 enum Compaction {
@@ -19,28 +19,41 @@ enum Compaction {
         shop.archive(old)
         let (snapshotNs, stepNs) = copy(&shop.book)
         let before = shop.book.counts.allocatedBytes
-        let start = monotonicNs()
-        shop.book.compact()
-        let compactNs = monotonicNs() - start
+        let (compactNs, compactStepNs) = compact(&shop.book)
         let after = shop.book.counts.allocatedBytes
         precondition(shop.book.loggedOrders == kept)
         return "{\"orders_kept\":\(kept),\"orders_gone\":\(kept)"
             + ",\"compact_ms\":\(compactNs / 1_000_000)"
+            + ",\"compact_longest_step_us\":\(compactStepNs / 1_000)"
             + ",\"ns_per_order_kept\":\(Int(compactNs) / kept)"
             + ",\"snapshot_ms\":\(snapshotNs / 1_000_000)"
             + ",\"snapshot_longest_step_us\":\(stepNs / 1_000)"
             + ",\"bytes_before\":\(before),\"bytes_after\":\(after)}"
     }
 
+    /// Compacts a book in steps as large as a node's.
+    private static func compact(_ book: inout StockBook) -> (totalNs: UInt64, longestNs: UInt64) {
+        var former: StockBook?
+        return time {
+            if former != nil { return former?.release(bytes: 512 << 10) == true }
+            former = book.compact(records: Limits.compactedRecords)
+            return false
+        }
+    }
+
     /// Copies a book in pieces as large as a node's.
     private static func copy(_ book: inout StockBook) -> (totalNs: UInt64, longestNs: UInt64) {
-        let start = monotonicNs()
         var copy = book.beginCopy()
         var sink = ByteSink(capacity: copy.totalBytes)
-        var (last, longest) = (start, UInt64(0))
-        var progress = StockCopy.Progress.partial
-        while progress == .partial {
-            progress = book.continueCopy(&copy, bytes: 128 << 10, into: &sink)
+        return time { book.continueCopy(&copy, bytes: 128 << 10, into: &sink) != .partial }
+    }
+
+    /// - Parameter step: says whether it was the last.
+    private static func time(_ step: () -> Bool) -> (totalNs: UInt64, longestNs: UInt64) {
+        let start = monotonicNs()
+        var (last, longest, isDone) = (start, UInt64(0), false)
+        while !isDone {
+            isDone = step()
             let now = monotonicNs()
             (last, longest) = (now, max(longest, now - last))
         }

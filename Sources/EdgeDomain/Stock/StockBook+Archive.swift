@@ -20,8 +20,7 @@ struct OrderTouch: Sendable {
 /// The end of a closed slice: its orders leave memory once the store has them.
 ///
 /// The entry `sliceArchived` takes a slice's orders, payments and refunds out of reach, whoever
-/// applies it; totals and terms stay. What they took is given back by `compact`, which changes how
-/// the book lies in memory and nothing else: replicas may compact at different times.
+/// applies it; totals and terms stay. What they took is given back by `compact`.
 ///
 /// **Requests about archived orders** are decided from what the store says (`RecalledOrder`). The
 /// slice is sealed: nothing of it is reserved, bought or cancelled again, so that only a refused
@@ -84,127 +83,8 @@ extension StockBook {
         touchedFloor = max(touchedFloor, slices[slot].touchedAt)
     }
 
-    // MARK: Compaction
-
-    /// Whether at least half of the orders, or of all records, are of archived slices.
-    public var isWorthCompacting: Bool {
-        let gone = archivedCount + archivedLedger
-        return archivedCount > 0
-            && (archivedCount * 2 >= orders.count || gone * 2 >= orders.count + ledger.count)
-    }
-
-    /// Orders that a compaction would leave.
-    public var liveOrders: Int { orders.count - archivedCount }
-
-    /// Whether as many archived orders lie in memory as there may be others.
-    public var isFullOfArchived: Bool { archivedCount >= orderLimit }
-
-    /// Builds the book anew of the orders that are not archived, and lets the memory of the rest go.
-    ///
-    /// What a snapshot holds stays the same, byte for byte. Positions in the log change: copies
-    /// that are under way break.
-    ///
-    /// Complexity: O(log), in one step: 0.3 to 0.7 µs an order that stays
-    /// (`bench/engine`), 0.4 s at a million. Called when `isWorthCompacting`, that is O(1) for each
-    /// order that ever was.
-    ///
-    /// - Parameters:
-    ///   - forgetsOne: only a built-in bug does (see `Mutant`): the oldest order that stays is lost.
-    ///   - reusesNumbers: only a built-in bug does: numbers are given again.
-    public mutating func compact(forgetsOne: Bool = false, reusesNumbers: Bool = false) {
-        let next = nextNumber
-        let dense = forgetsOne ? orders.count : firstDense
-        let nextDense = dense < orders.count ? number(dense) : next
-        var fresh = empty()
-        swap(&fresh.slices, &slices)
-        swap(&fresh.definitions, &definitions)
-        swap(&fresh.slotIndex, &slotIndex)
-        swap(&fresh.touches, &touches)
-        fresh.nextTouch = nextTouch
-        fresh.touchedFloor = touchedFloor
-        fresh.timeMs = timeMs
-        fresh.refusedCount = refusedCount
-        fresh.refundCount = refundCount
-        var forgets = forgetsOne
-        var places = [UInt32](repeating: OrderRecord.none, count: orders.count)
-        for position in 0..<orders.count
-        where !fresh.slices[Int(orders[position].slot)].isArchived {
-            if forgets {
-                forgets = false
-                continue
-            }
-            places[position] = UInt32(fresh.orders.count)
-            if position < dense { fresh.numbers.append(number(position)) }
-            move(position, to: &fresh)
-        }
-        for position in 0..<ledger.count {
-            let record = ledger[position]
-            let place = places[Int(record.order)]
-            if place != OrderRecord.none { move(record, of: Int(place), to: &fresh) }
-        }
-        fresh.base = reusesNumbers ? UInt64(fresh.numbers.count) : nextDense
-        precondition(reusesNumbers || fresh.nextNumber == next)
-        _ = release(bytes: .max)
-        self = fresh
-    }
-
-    /// Gives about so many bytes of each table that grows with orders back to the system; the rest
-    /// with the next calls. The book is of no other use from then on. O(bytes).
-    ///
-    /// - Returns: whether nothing is left.
-    public mutating func release(bytes: Int) -> Bool {
-        orders.release(bytes: bytes) && ledger.release(bytes: bytes) && texts.release(bytes: bytes)
-            && numbers.release(bytes: bytes) && userIndex.release(bytes: bytes)
-            && requestIndex.release(bytes: bytes) && ledgerIndex.release(bytes: bytes)
-            && holds.release(bytes: bytes)
-    }
-
-    /// The first position from which on every order stays and each number is one more than the one
-    /// before.
-    private var firstDense: Int {
-        var first = orders.count
-        while first > 0, !slices[Int(orders[first - 1].slot)].isArchived,
-            first == orders.count || number(first - 1) + 1 == number(first)
-        {
-            first -= 1
-        }
-        // The run has to end right below the next number.
-        return first < orders.count && number(orders.count - 1) + 1 == nextNumber
-            ? first : orders.count
-    }
-
-    private func move(_ position: Int, to fresh: inout StockBook) {
-        let old = orders[position]
-        let record = OrderRecord(
-            user: old.user, expiresMs: old.expiresMs, requestHash: old.requestHash,
-            slot: old.slot, previous: OrderRecord.none, quantity: old.quantity, state: old.state)
-        let units: UInt32 =
-            switch old.state {
-            case .reserved: UInt32(old.quantity)
-            case .paid, .refunded: UInt32(old.quantity - ledger[Int(old.payment)].restocked)
-            case .cancelled, .expired: 0
-            }
-        let added = fresh.addOrder(record, units: units)
-        precondition(added)
-        guard old.state == .reserved else { return }
-        // It is counted already.
-        fresh.slices[Int(old.slot)].openOrders -= 1
-        fresh.openHold(fresh.orders.count - 1)
-    }
-
-    private func move(_ record: LedgerRecord, of position: Int, to fresh: inout StockBook) {
-        let text = text(record)
-        let key = fresh.ledgerKey(position, text, isRefund: record.kind == .refund)
-        let place = fresh.ledger.count
-        // It is counted already.
-        fresh.slices[Int(fresh.orders[position].slot)].idBytes -= Int(text.count)
-        fresh.addToLedger(
-            record.kind, position, text, record.amountFen, record.restocked, key)
-        if record.kind == .payment {
-            fresh.orders[position].payment = UInt32(place)
-            fresh.ledger[place].refundedFen = record.refundedFen
-        }
-    }
+    /// Orders in the log that are not archived.
+    var liveOrders: Int { orders.count - archivedCount }
 
     // MARK: What is left of an order
 

@@ -143,11 +143,14 @@ extension StockBook {
     /// of them to change under a copy.
     @inlinable @inline(__always)
     mutating func willChange(_ position: Int) {
-        if !copies.isEmpty { preserve(position) }
+        if !copies.isEmpty || compaction != nil { noteChange(position) }
     }
 
     @usableFromInline
-    mutating func preserve(_ position: Int) {
+    mutating func noteChange(_ position: Int) {
+        if let compaction, position < compaction.places.count {
+            compaction.changed.append(UInt32(position))
+        }
         copies.removeAll { $0.before == nil }
         let page = position / BeforeImages.pageOrders
         for copy in copies {

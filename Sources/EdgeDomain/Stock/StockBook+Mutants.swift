@@ -17,6 +17,12 @@ extension StockBook {
         if touches.count == touchLimit { touches[nextTouch].sequence = 0 }
     }
 
+    /// A compaction forgets which orders have changed since it read them.
+    public mutating func forgetChanges() { compaction?.changed = [] }
+
+    /// Gives the numbers of orders that have left the log again.
+    public mutating func reuseNumbers() { base = UInt64(numbers.count) }
+
     /// Lets every hold run on for good.
     public mutating func forgetHolds() {
         for number in 0..<orders.count where orders[number].state == .reserved {

@@ -12,8 +12,8 @@ public import EdgeTypes
 /// it pays, whatever the clock says.
 ///
 /// Growth is in bounded steps, so no call takes much longer than its neighbours; reserving and
-/// paying take expected O(1) and allocate only when a table grows. The one exception is the entry
-/// that archives a slice: see `StockBook+Archive.swift`.
+/// paying take expected O(1) and allocate only when a table grows. The one exception follows the loss
+/// of all copies of a shard: see `leaveGap`.
 ///
 /// Orders are told apart by numbers, which are for good; inside the book they go by their position
 /// in the log, which is the number until orders have left it.
@@ -50,6 +50,8 @@ public struct StockBook: ~Copyable {
 
     /// Snapshots that are under way: see `StockBook+Copy.swift`.
     @usableFromInline var copies: [OpenCopy] = []
+    /// See `StockBook+Compaction.swift`.
+    @usableFromInline var compaction: Compaction?
 
     // What orders that have left the log leave behind: see `StockBook+Archive.swift`.
     /// Orders in the log whose slice is archived.
@@ -222,5 +224,5 @@ public struct StockBook: ~Copyable {
 }
 
 extension StockBook: @unchecked Sendable {
-    // SAFETY: noncopyable, and all it owns is Sendable: whoever holds it is alone with it.
+    // SAFETY: noncopyable, and all it owns is Sendable or its alone: whoever holds it is alone with it.
 }

@@ -198,6 +198,8 @@ final class SimulatedNode {
                 ? Int64(world.scenario.archiveOrdersAfterNs / 1_000_000) : .max,
             // Few, so that more than these change.
             touchedOrders: 2,
+            // Few, so that orders change while their book is compacted.
+            compactedRecords: 1,
             recentBytes: world.scenario.recentBytes,
             mutant: world.mutant)
         let history = world.histories[index]
