@@ -122,6 +122,14 @@ struct OutgoingCopies {
 
 /// A copy of a shard that comes in pieces, and the entries that came meanwhile.
 final class IncomingCopy {
+    enum Stage {
+        case arriving
+        /// It was whole, and another thread reads it.
+        case reading
+        /// Its core has it, and is being given the entries.
+        case catchingUp
+    }
+
     private let first: BusCopy
     private var bytes: [UInt8] = []
     /// Entries that wait, oldest first, in runs of about `runBytes`.
@@ -130,10 +138,7 @@ final class IncomingCopy {
     private var runsLeft = Int.max
     /// More entries came than may wait: nothing is kept of what still comes.
     private(set) var isGivenUp = false
-    /// It was whole, and is being read.
-    private(set) var isTaken = false
-    /// Its core has it, and is being given the entries.
-    var isAdopted = false
+    var stage = Stage.arriving
     private var taken: UInt64 = 0
 
     var epoch: UInt32 { first.epoch }
@@ -162,8 +167,8 @@ final class IncomingCopy {
 
     /// All its bytes, once, as soon as they are there.
     func takeWhole() -> [UInt8]? {
-        guard taken == first.totalBytes, !isTaken else { return nil }
-        isTaken = true
+        guard taken == first.totalBytes, stage == .arriving else { return nil }
+        stage = .reading
         defer { bytes = [] }
         return bytes
     }

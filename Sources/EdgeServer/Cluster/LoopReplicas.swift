@@ -323,13 +323,13 @@ final class LoopReplicas: @unchecked Sendable {
     ) {
         let link = ObjectIdentifier(connection)
         // Unless the link has broken, or another copy has come.
-        guard let copy = incoming[link]?[shard], copy.isTaken, !copy.isAdopted, copy.isOf(piece)
+        guard let copy = incoming[link]?[shard], copy.stage == .reading, copy.isOf(piece)
         else { return }
         if copy.isGivenUp { return forgetCopy(of: shard, link) }
         switch image {
         case .success(let image):
             loop.tell(.copy(shard, epoch: piece.epoch, last: piece.last, image, from: from), shard)
-            copy.isAdopted = true
+            copy.stage = .catchingUp
             catchUp(copy, of: shard, from, link)
         case .failure(let error):
             forgetCopy(of: shard, link)
@@ -355,7 +355,7 @@ final class LoopReplicas: @unchecked Sendable {
     /// entry that the core can take.
     private func endCopy(of shard: ShardID, _ from: ReplicaID, _ link: ObjectIdentifier) {
         guard let copy = incoming[link]?[shard] else { return }
-        while copy.isAdopted, copy.hasEntries {
+        while copy.stage == .catchingUp, copy.hasEntries {
             for run in copy.nextEntries() { loop.tell(.live(run, from: from), shard) }
         }
         forgetCopy(of: shard, link)
