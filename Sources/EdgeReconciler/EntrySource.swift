@@ -50,7 +50,10 @@ public protocol EntrySource {
     var cursor: SourceCursor { get }
 
     /// Goes to a place; to the oldest entry where `cursor` is nil or no longer known.
-    mutating func seek(_ cursor: SourceCursor?) throws(SourceError)
+    ///
+    /// - Parameter stored: entries before these need not be offered. Those at them are: they show whose
+    ///   history the store has.
+    mutating func seek(_ cursor: SourceCursor?, stored: WatermarkTable) throws(SourceError)
 
     /// Offers committed entries to `batch` from `cursor` on, until it is full or there are none.
     ///

@@ -69,7 +69,7 @@ public final class JournalSource: EntrySource {
         return SourceCursor(segment: UInt64(reader?.reader.cursor.index ?? 0), offset: 0)
     }
 
-    public func seek(_ cursor: SourceCursor?) throws(SourceError) {
+    public func seek(_ cursor: SourceCursor?, stored: WatermarkTable) throws(SourceError) {
         reader = nil
         hasEnded = false
         overflow = []
@@ -86,14 +86,18 @@ public final class JournalSource: EntrySource {
         if let cursor, let index = UInt32(exactly: cursor.segment), segments.contains(index) {
             start = index
         }
+        // Every takeover begins at the oldest of a week's segments. Of those that the store is past
+        // only the seal is read; one with a shard's last stored entry is read whole.
+        var covered = ShardSequences()
+        for shard in stored.shards { covered[shard] = stored[shard].sequence - 1 }
         reader = ReaderBox(
-            directory.reader(from: .start(of: journalLane, segment: start)))
+            directory.reader(from: .start(of: journalLane, segment: start), covered: covered))
     }
 
     public func read(into batch: inout EntryBatch) throws(SourceError) -> Bool {
         try drainOverflow(into: &batch)
         guard overflow.isEmpty else { return !isWaiting }
-        if reader == nil, !hasEnded { try seek(nil) }
+        if reader == nil, !hasEnded { try seek(nil, stored: batch.marks) }
         guard let reader, !hasEnded else { return batch.isFull }
         overflowSegment = reader.reader.cursor.index
         var refusal: WatermarkRefusal?

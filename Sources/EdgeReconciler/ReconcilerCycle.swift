@@ -119,13 +119,11 @@ public struct ReconcilerCycle {
         if isCollecting { noteGaps(isOver: !wasFull) }
         guard !batch.isEmpty, let store else {
             if !wasFull, try hasGoneBack() { return true }
-            let skipped = batch.skipped
             failures = 0
             publishLag()
             publish { status in
                 status.state = .running
                 status.consecutiveFailures = 0
-                status.skippedEntries = skipped
             }
             return wasFull
         }
@@ -162,7 +160,6 @@ public struct ReconcilerCycle {
         laggingSinceMs = batch.ranges.map(\.to.timeMs).max()
         let count = UInt64(batch.count)
         let marks = batch.marks
-        let skipped = batch.skipped
         batch.next()
         failures = 0
         ignoresCursors = false
@@ -171,7 +168,6 @@ public struct ReconcilerCycle {
             status.state = .running
             status.appliedEntries += count
             status.appliedBatches += 1
-            status.skippedEntries = skipped
             status.consecutiveFailures = 0
             status.watermarks = marks
         }
@@ -281,7 +277,7 @@ public struct ReconcilerCycle {
             // What was left out as incomplete may be before them.
             let kept =
                 ignoresCursors || isCollecting ? nil : try store.cursor(lane: sources[index].lane)
-            try sources[index].seek(kept)
+            try sources[index].seek(kept, stored: marks)
         }
         batch.restart(at: marks)
         batch.notesGaps = isCollecting

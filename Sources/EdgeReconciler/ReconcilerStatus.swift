@@ -30,8 +30,6 @@ public struct ReconcilerStatus: Sendable {
     public var failures: UInt64 = 0
     public var appliedEntries: UInt64 = 0
     public var appliedBatches: UInt64 = 0
-    /// Entries passed over because the store had them.
-    public var skippedEntries: UInt64 = 0
     /// How often the store was found to be behind what it had said.
     public var wentBack: UInt64 = 0
     /// Shards of which the store lacks entries that are in no journal here: it was restored to before

@@ -73,7 +73,7 @@ public final class ReplicatedJournals: EntrySource {
         try self.init(directories, marks: marks, andLater: false)
     }
 
-    public func seek(_ cursor: SourceCursor?) throws(SourceError) {
+    public func seek(_ cursor: SourceCursor?, stored: WatermarkTable) throws(SourceError) {
         chosen.restart()
         try beginPass()
     }
@@ -81,7 +81,8 @@ public final class ReplicatedJournals: EntrySource {
     private func beginPass() throws(SourceError) {
         current = 0
         offeredBefore = chosen.count
-        for source in sources { try source.seek(nil) }
+        // Which entries count is told from each shard's first run on.
+        for source in sources { try source.seek(nil, stored: WatermarkTable()) }
     }
 
     public func read(into batch: inout EntryBatch) throws(SourceError) -> Bool {

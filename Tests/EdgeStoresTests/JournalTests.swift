@@ -73,6 +73,55 @@ struct JournalTests {
         #expect(injured[.claimDiffers]?.count == 1 && injured.findings.count == 1, "\(injured)")
     }
 
+    @Test("Who begins anew reads nothing that the store is past, and misses nothing")
+    func beginsAnew() throws {
+        let scratch = try Scratch()
+        var shape = History.Shape()
+        shape.lanes = 1
+        let entries = History(seed: 12, shape: shape).lanes[0]
+        let identity = JournalIdentity(cluster: 1, node: 1)
+        var configuration = JournalConfiguration()
+        configuration.zeroFills = false
+        var stored = WatermarkTable()
+        func write(_ part: ArraySlice<LaneEntry>) throws -> JournalDirectory {
+            let directory = try JournalDirectory(
+                path: scratch.file("data"), identity: identity, configuration: configuration)
+            let writers = try Self.start(directory, cores: 1)
+            Self.append(part, to: writers)
+            #expect(writers[0].stop())
+            return directory
+        }
+        let half = entries.count / 2
+        _ = try write(entries[..<1])
+        _ = try write(entries[1..<half])
+        let directory = try write(entries[half...])
+        // Who read the first segment, past its header, would find it damaged.
+        let first = URL(filePath: scratch.file("data/journal/0000000001-00000-0000000000.log"))
+        var bytes = try Data(contentsOf: first)
+        bytes[4_096 + 80] ^= 1
+        try bytes.write(to: first)
+        for header in entries[..<(half + 10)].map(\.header) {
+            stored[header.shard] = Watermark(
+                epoch: header.epoch, sequence: header.sequence, timeMs: header.timeMs)
+        }
+
+        var offered: [EntryHeader] = []
+        var batch = EntryBatch(capacity: 1_000)
+        for lane in try directory.lanes() {
+            let source = JournalSource(
+                directory: directory, lane: lane,
+                verdict: { header in
+                    offered.append(header)
+                    return .skip
+                })
+            try source.seek(nil, stored: stored)
+            while try source.read(into: &batch) {}
+        }
+        #expect(
+            offered == entries.map(\.header).filter { $0.sequence >= stored[$0.shard].sequence })
+        #expect(offered.count < entries.count * 2 / 3)
+    }
+
     private static func start(
         _ directory: JournalDirectory, cores: UInt16
     ) throws -> [JournalWriter] {

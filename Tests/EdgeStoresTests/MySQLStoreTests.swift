@@ -135,7 +135,7 @@ struct MySQLStoreTests {
             var batch = EntryBatch(capacity: capacity)
             batch.restart(at: marks)
             var source = MemorySource(lane)
-            try source.seek(SourceCursor(segment: 0, offset: offset))
+            try source.seek(SourceCursor(segment: 0, offset: offset), stored: WatermarkTable())
             _ = try source.read(into: &batch)
             offset = source.cursor.offset
             let fixed = batch

@@ -69,7 +69,7 @@ public struct MemorySource: EntrySource {
     public var generation: UInt32 { source.generation }
     public var cursor: SourceCursor { SourceCursor(segment: 0, offset: UInt64(position)) }
 
-    public mutating func seek(_ cursor: SourceCursor?) throws(SourceError) {
+    public mutating func seek(_ cursor: SourceCursor?, stored: WatermarkTable) throws(SourceError) {
         position = max(oldest, Int(cursor?.offset ?? 0))
     }
 

@@ -60,7 +60,7 @@ struct BenchSource: EntrySource {
     var cursor: SourceCursor { SourceCursor(segment: 0, offset: UInt64(position)) }
     func backlog() -> UInt64 { UInt64(head.count + claims - position) }
 
-    mutating func seek(_ cursor: SourceCursor?) throws(SourceError) {
+    mutating func seek(_ cursor: SourceCursor?, stored: WatermarkTable) throws(SourceError) {
         position = Int(cursor?.offset ?? 0)
     }
 

@@ -180,7 +180,7 @@ final class AuditPass {
         var batch = EntryBatch(capacity: options.batchEntries, adoptsStarts: true)
         var read: Int64 = 0
         for index in journals.sources.indices {
-            try journals.sources[index].seek(nil)
+            try journals.sources[index].seek(nil, stored: WatermarkTable())
             var more = true
             while more {
                 batch.next()
