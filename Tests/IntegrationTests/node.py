@@ -22,6 +22,17 @@ def _die_with_parent():
     _libc.prctl(1, signal.SIGKILL)
 
 
+def _drop_capabilities():
+    """In the child: what it executes may do what any user may, also where root runs the tests."""
+    for capability in range(64):
+        _libc.prctl(24, capability)  # PR_CAPBSET_DROP
+
+
+def _become_node():
+    _die_with_parent()
+    _drop_capabilities()
+
+
 def clean_environment(extra=None):
     """The tests' environment without anybody's Downpour settings."""
     kept = {name: value for name, value in os.environ.items()
@@ -85,7 +96,7 @@ class Node:
             self.process = subprocess.Popen(
                 [self.binary or BINARY, "node", *map(str, self.options)], stdin=subprocess.DEVNULL,
                 stdout=log, stderr=log, env=clean_environment(self.env),
-                preexec_fn=_die_with_parent)
+                preexec_fn=_become_node)
         return self
 
     def start(self, timeout=READY_SECONDS):
@@ -171,4 +182,4 @@ def downpour(*arguments, env=None, timeout=60):
     """Runs a subcommand to its end."""
     return subprocess.run(
         [BINARY, *map(str, arguments)], stdin=subprocess.DEVNULL, capture_output=True,
-        text=True, timeout=timeout, env=clean_environment(env))
+        text=True, timeout=timeout, env=clean_environment(env), preexec_fn=_drop_capabilities)

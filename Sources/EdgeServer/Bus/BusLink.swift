@@ -71,7 +71,7 @@ public final class BusLink: @unchecked Sendable {
         current = made
         ClientBootstrap(group: eventLoop)
             .connectTimeout(.milliseconds(node.limits.connectMs))
-            .channelOption(.socketOption(.tcp_nodelay), value: 1)
+            .channelOption(.tcpOption(.tcp_nodelay), value: 1)
             .channelOption(.writeBufferWaterMark, value: BusListener.waterMark)
             .channelOption(.maxMessagesPerRead, value: 4)
             .channelOption(.recvAllocator, value: BusListener.allocator)

@@ -51,7 +51,7 @@ public final class BusListener: Sendable {
                             node: node, owner: owner(channel.eventLoop), link: nil, door: door))
                 }
             }
-            .childChannelOption(.socketOption(.tcp_nodelay), value: 1)
+            .childChannelOption(.tcpOption(.tcp_nodelay), value: 1)
             .childChannelOption(.writeBufferWaterMark, value: waterMark)
             .childChannelOption(.maxMessagesPerRead, value: 4)
             .childChannelOption(.recvAllocator, value: allocator)

@@ -387,7 +387,7 @@ public final class GossipSocket: @unchecked Sendable {
         streams[stream.id] = Stream(handler: stream)
         ClientBootstrap(group: eventLoop)
             .connectTimeout(.milliseconds(settings.connectMs))
-            .channelOption(.socketOption(.tcp_nodelay), value: 1)
+            .channelOption(.tcpOption(.tcp_nodelay), value: 1)
             .channelInitializer { channel in
                 channel.eventLoop.makeCompletedFuture {
                     try channel.pipeline.syncOperations.addHandler(stream)

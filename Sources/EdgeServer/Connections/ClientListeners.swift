@@ -73,7 +73,7 @@ public final class ClientListeners: Sendable {
                     try prepare(channel, kind, table.loop(of: channel.eventLoop), tls)
                 }
             }
-            .childChannelOption(.socketOption(.tcp_nodelay), value: 1)
+            .childChannelOption(.tcpOption(.tcp_nodelay), value: 1)
             .childChannelOption(.socketOption(.so_reuseaddr), value: 1)
             .childChannelOption(.maxMessagesPerRead, value: 4)
             // A read that does not fill the buffer is the last one of its turn; the buffer is
