@@ -180,11 +180,13 @@ async def measure(cluster, options):
     begin()
     # Until its processes have started.
     await asyncio.sleep(0.5)
-    for _ in range(options.moves):
+    for move in range(1, options.moves + 1):
         for file in (without, cluster.file):
             begin()
             await blocking(apply, file)
             moved += [one.pauses for one in crowd]
+            print(f"move {move} of {options.moves}, {file.name}: longest pause "
+                  f"{max(one.longest for one in crowd) * 1e3:.0f} ms", file=sys.stderr)
     stood = machine.end(aftermath=0)
     raw = [max(end - start for start, end in pauses) / 1e9 for pauses in moved]
     moved = [max(stalls.without(stood, *pause) for pause in pauses) / 1e9 for pauses in moved]
