@@ -1,0 +1,110 @@
+/// The entries of a list file, folded into the keys of an automaton.
+struct WordList {
+    private(set) var keys: [Automaton.Key] = []
+    private(set) var labels: [UInt32] = []
+
+    /// True if a key contains separators, and so matches only text that has the same ones.
+    private(set) var hasLiteralKeys = false
+
+    /// The first entry that has a comma or a similar delimiter inside it.
+    private var firstDelimitedLine: Int?
+    private var delimitedCount = 0
+
+    init(_ file: [UInt8]) throws(WordListError) {
+        guard file.count <= WordFilter.maxListBytes else { throw .fileTooLarge(bytes: file.count) }
+        let text = Self.utf8(of: file)
+        var start = 0
+        var number = 1
+        while start < text.count {
+            let end = text[start...].firstIndex { $0 == 0x0A || $0 == 0x0D } ?? text.count
+            try add(text[start..<end], number: number)
+            start = end + (text[end...].starts(with: [0x0D, 0x0A]) ? 2 : 1)
+            number += 1
+        }
+        // A phrase may contain a comma, but if most entries do, the file is a table.
+        if let firstDelimitedLine, delimitedCount * 2 > keys.count {
+            throw .severalColumns(line: firstDelimitedLine)
+        }
+    }
+
+    /// Converts UTF-16 that has a byte order mark. Damaged UTF-16 ends in a byte that is invalid
+    /// in UTF-8, so that it is reported with its line.
+    private static func utf8(of file: [UInt8]) -> [UInt8] {
+        let isLittleEndian = file.starts(with: [0xFF, 0xFE])
+        guard isLittleEndian || file.starts(with: [0xFE, 0xFF]) else { return file }
+        let units = stride(from: 2, to: file.count - 1, by: 2).lazy.map {
+            let unit = (UInt16(file[$0]) << 8) | UInt16(file[$0 + 1])
+            return isLittleEndian ? unit.byteSwapped : unit
+        }
+        var text: [UInt8] = []
+        let failed = transcode(
+            units.makeIterator(), from: UTF16.self, to: UTF8.self, stoppingOnError: true
+        ) { text.append($0) }
+        if failed || !file.count.isMultiple(of: 2) { text.append(0xFF) }
+        return text
+    }
+
+    private mutating func add(_ line: ArraySlice<UInt8>, number: Int) throws(WordListError) {
+        // Zero bytes mean a binary file, UTF-32, or UTF-16 without a byte order mark.
+        guard !line.contains(0), String(decoding: line, as: UTF8.self).utf8.elementsEqual(line)
+        else { throw .invalidEncoding(line: number) }
+        guard line.count <= WordFilter.maxLineBytes else {
+            throw .lineTooLong(line: number, bytes: line.count)
+        }
+        let content = line.prefix { $0 != UInt8(ascii: "#") }
+        var entry = Self.trimmed(FoldedText(content).tokens[...])
+        // Prefixes are compared after folding, because Chinese input methods type ＃ and ＋.
+        guard let first = entry.first, !first.isOne(of: "#") else { return }
+        let isAllowed = first.isOne(of: "+")
+        if isAllowed { entry = Self.trimmed(entry.dropFirst()) }
+        guard let first = entry.first, let last = entry.last else {
+            throw .emptyAllowedPhrase(line: number)
+        }
+
+        if line[first.bytes.lowerBound..<last.bytes.upperBound].contains(0x09) {
+            throw .severalColumns(line: number)
+        }
+        if entry.count == 1, first.symbol.kind == .letter, content.count < line.count,
+            first.bytes.upperBound == content.endIndex
+        {
+            throw .ambiguousComment(line: number)
+        }
+        guard keys.count < WordFilter.maxEntries else { throw .tooManyEntries(line: number) }
+        if entry.contains(where: { $0.isOne(of: Self.delimiters) }) {
+            firstDelimitedLine = firstDelimitedLine ?? number
+            delimitedCount += 1
+        }
+
+        // Without their separators, "a$$" would ban "a" and "+pen is" would allow "penis".
+        let isLiteral =
+            isAllowed
+            ? entry.contains { $0.symbol.kind == .separator }
+            : first.symbol.kind == .separator || last.symbol.kind == .separator
+        let start = labels.count
+        for token in entry where isLiteral || token.symbol.kind != .separator {
+            labels.append(token.symbol.value)
+        }
+        keys.append(.init(labels: start..<labels.count, roles: isAllowed ? .allowed : .banned))
+        hasLiteralKeys = hasLiteralKeys || isLiteral
+    }
+
+    private static let delimiters = ",;|、"
+
+    /// Removes spaces, and the empty cells and quotes that spreadsheets write around an entry.
+    private static func trimmed(
+        _ tokens: ArraySlice<FoldedText.Token>
+    ) -> ArraySlice<FoldedText.Token> {
+        func isPadding(_ token: FoldedText.Token) -> Bool {
+            token.symbol == .space || token.isOne(of: delimiters) || token.isOne(of: "\"")
+        }
+        var tokens = tokens.drop(while: isPadding)
+        while let last = tokens.last, isPadding(last) { tokens.removeLast() }
+        return tokens
+    }
+}
+
+extension FoldedText.Token {
+    fileprivate func isOne(of separators: String) -> Bool {
+        symbol.kind == .separator && separators.unicodeScalars.contains { $0.value == symbol.value }
+    }
+}

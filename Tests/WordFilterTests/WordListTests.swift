@@ -1,0 +1,72 @@
+import Testing
+import WordFilter
+
+@Suite("The list file")
+struct WordListTests {
+    static func utf16(_ text: String, littleEndian: Bool) -> [UInt8] {
+        text.utf16.map { littleEndian ? $0 : $0.byteSwapped }.flatMap {
+            [UInt8($0 & 0xFF), UInt8($0 >> 8)]
+        }
+    }
+
+    static let texts = [
+        "spam\n大麻\n+大麻哈鱼", "\u{FEFF}spam\r\n\r\n大麻\r\n+大麻哈鱼\r\n", "spam\r大麻\r+大麻哈鱼\r",
+        "\u{FEFF}# ham\nspam # ham\n大麻#ham\n  ＃ham\n+大麻哈鱼", " spam\t\n\u{3000}大麻\n ＋ 大麻哈鱼 ",
+        "\"spam\",,\n大麻，\n,,\n\"+大麻哈鱼\"", "spam\nSPAM\n大麻\n\u{FEFF}+大麻哈鱼\n-----\n\u{1A}",
+    ]
+    static let files =
+        texts.map { Array($0.utf8) }
+        + [utf16(texts[1], littleEndian: true), utf16(texts[1], littleEndian: false)]
+
+    @Test("a list means the same however it was saved", arguments: files)
+    func reads(file: [UInt8]) throws {
+        let filter = try WordFilter(list: file)
+        #expect(filter.count == 2)
+        #expect(filter.masking("ham spam 大麻 大麻哈鱼") == "ham **** ** 大麻哈鱼")
+    }
+
+    static let rejected: [([UInt8], WordListError)] = [
+        (Array("spam\r\n\r\n".utf8) + [0xB6, 0xC4, 0xB2, 0xA9], .invalidEncoding(line: 3)),
+        (utf16("spam\n", littleEndian: true), .invalidEncoding(line: 1)),
+        (utf16("\u{FEFF}a\nb", littleEndian: true) + [0x00, 0xD8], .invalidEncoding(line: 2)),
+        (utf16("\u{FEFF}a\nb", littleEndian: true) + [0x41], .invalidEncoding(line: 2)),
+        (Array("spam\n+ # none".utf8), .emptyAllowedPhrase(line: 2)),
+        (Array("ham\nspam\t3".utf8), .severalColumns(line: 2)),
+        (Array("#\nspam,1\nham,2".utf8), .severalColumns(line: 2)),
+        (Array("赌博、大麻".utf8), .severalColumns(line: 1)),
+        (Array("c#".utf8), .ambiguousComment(line: 1)),
+        ([UInt8](repeating: 0x61, count: 1025), .lineTooLong(line: 1, bytes: 1025)),
+    ]
+
+    @Test("a bad list is rejected with its line", arguments: rejected)
+    func rejects(file: [UInt8], error: WordListError) {
+        #expect(throws: error) { try WordFilter(list: file) }
+        #expect(error.description.hasPrefix("line "))
+    }
+
+    @Test("a phrase may contain a comma")
+    func comma() throws {
+        #expect(try WordFilter("spam\nbuy, win").masking("buy win") == "*******")
+    }
+
+    @Test("the limits are exact")
+    func limits() throws {
+        #expect(try WordFilter(String(repeating: "a", count: WordFilter.maxLineBytes)).count == 1)
+        let bytes = WordFilter.maxListBytes + 1
+        #expect(throws: WordListError.fileTooLarge(bytes: bytes)) {
+            try WordFilter(list: [UInt8](repeating: 0x0A, count: bytes))
+        }
+        #expect(throws: WordListError.tooManyEntries(line: WordFilter.maxEntries + 1)) {
+            try WordFilter(String(repeating: "a\n", count: WordFilter.maxEntries + 1))
+        }
+    }
+
+    @Test("a list of 100,000 entries finds each of them")
+    func largeList() throws {
+        let words = (0..<100_000).map { "词\($0 * 7)" }
+        let filter = try WordFilter(words.joined(separator: "\r\n"))
+        #expect(filter.count == words.count)
+        #expect(words.allSatisfy { filter.masking($0) == String(repeating: "*", count: $0.count) })
+        #expect(filter.masking("词71 词700000") == nil)
+    }
+}
