@@ -1,6 +1,7 @@
 """Fixtures: a shared node for tests that only need one, and makers of nodes of their own."""
 
 import itertools
+import os
 import shutil
 import subprocess
 import tempfile
@@ -16,6 +17,13 @@ _numbers = itertools.count(1)
 def pytest_sessionstart(session):
     if not session.config.option.collectonly and not nodes.BINARY.exists():
         pytest.exit(f"{nodes.BINARY} is not there: swift build -c release", returncode=1)
+
+
+def pytest_collection_modifyitems(config, items):
+    """Leaves out the tests marked `long`, unless DOWNPOUR_LONG=1 or `-m` selects by marker."""
+    if os.environ.get("DOWNPOUR_LONG") != "1" and not config.option.markexpr:
+        config.hook.pytest_deselected(items=[one for one in items if one.get_closest_marker("long")])
+        items[:] = [one for one in items if not one.get_closest_marker("long")]
 
 
 @pytest.fixture

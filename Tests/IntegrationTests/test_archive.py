@@ -270,6 +270,7 @@ def test_any_node_of_a_cluster_answers_for_what_was_archived(directory, make_nod
     assert audit.returncode == 0, audit.stdout + audit.stderr
 
 
+@pytest.mark.long
 def test_memory_goes_back_to_the_system(make_node, maria):
     """A rain of a million claims, some 14 bytes each: most of that leaves the process.
 

@@ -286,6 +286,7 @@ def test_any_node_of_a_cluster_answers_and_pays(directory, make_node, maria):
     assert audit.returncode == 0, audit.stdout + audit.stderr
 
 
+@pytest.mark.long
 def test_memory_goes_back_to_the_system(make_node, maria):
     """Many orders of one SKU, some 150 bytes each: most of that leaves the process.
 

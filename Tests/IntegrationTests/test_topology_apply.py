@@ -85,7 +85,7 @@ def reserve(connection, sku, users):
     return orders
 
 
-@pytest.mark.parametrize("compacts", [False, True])
+@pytest.mark.parametrize("compacts", [pytest.param(False, marks=pytest.mark.long), True])
 def test_orders_are_paid_while_their_shards_are_copied(directory, make_node, compacts):
     cluster = Cluster(directory, make_node, cores=1, replicas=2, shards=2,
                       env={"DOWNPOUR_ARCHIVE_ORDERS_AFTER": "500ms"}).start()
@@ -119,7 +119,7 @@ def test_orders_are_paid_while_their_shards_are_copied(directory, make_node, com
     assert (info["sold"], info["pending"]) == (len(paid), len(orders))
 
 
-@pytest.mark.parametrize("copies", [2, 1])
+@pytest.mark.parametrize("copies", [2, pytest.param(1, marks=pytest.mark.long)])
 def test_a_node_joins_under_load_and_another_goes_for_good(directory, make_node, copies):
     cluster = Cluster(directory, make_node, replicas=copies, arbiter="store", spare=["n4"])
     cluster.start()

@@ -11,11 +11,12 @@ from resp import Failure
 
 # An executable of a version before; without it today's is held back to former protocols.
 FORMER = os.environ.get("DOWNPOUR_FORMER_BINARY")
-TODAYS = 11
+TODAYS = 12
 ARCHIVE = {"DOWNPOUR_ARCHIVE_AFTER": "500ms", "DOWNPOUR_ARCHIVE_ORDERS_AFTER": "500ms"}
 
 
-@pytest.fixture(params=["executable"] if FORMER else ["1", "3", "7"])
+@pytest.fixture(params=["executable"] if FORMER else [
+    "1", pytest.param("3", marks=pytest.mark.long), pytest.param("7", marks=pytest.mark.long)])
 def former(request):
     return request.param
 
