@@ -140,7 +140,11 @@ def mappings() -> list[str]:
 def literal(name: str, items: Iterable[str]) -> str:
     indent = " " * 8
     body = textwrap.fill(
-        " ".join(items), 100, initial_indent=indent, subsequent_indent=indent, break_on_hyphens=False
+        " ".join(items),
+        100,
+        initial_indent=indent,
+        subsequent_indent=indent,
+        break_on_hyphens=False,
     )
     return f'    static let {name} = """\n{body}\n{indent}"""\n'
 
