@@ -9,7 +9,7 @@ import tempfile
 import time
 from pathlib import Path
 
-from . import report
+from . import baseline, report, results, rooms
 from .chart import chart
 from .downpour import find_binary
 from .process import BenchError
@@ -17,7 +17,8 @@ from .rows import OURS, PEER, ROWS, Context, sampler
 
 BENCH = Path(__file__).resolve().parent.parent
 ROOT = BENCH.parent
-KEYS = [row.key for row in ROWS]
+ALL_ROWS = ROWS + rooms.ROWS + baseline.ROWS
+KEYS = [row.key for row in ALL_ROWS]
 
 
 def arguments():
@@ -29,6 +30,8 @@ def arguments():
                         help="a tenth of the work, 2 repetitions: does it run at all?")
     parser.add_argument("--repeat", type=int, help="repetitions (5; heavy rows 3; quick 2)")
     parser.add_argument("--side", choices=[OURS, PEER], help="only one side (no ratios)")
+    parser.add_argument("--baseline", type=lambda text: Path(text).resolve(), metavar="EXECUTABLE",
+                        help="another build of downpour, the peer of the rows *-baseline")
     parser.add_argument("--server-core", type=int, default=0)
     parser.add_argument("--client-core", type=int, default=1)
     parser.add_argument("--scratch", type=Path, default=Path("/var/tmp"),
@@ -44,6 +47,11 @@ def arguments():
         parser.error("these cores are not ours to use")
     if any("=" not in pair for pair in options.node_env):
         parser.error("--node-env takes NAME=VALUE")
+    if options.baseline is None:
+        if any(row.key in (options.only or ()) for row in baseline.ROWS):
+            parser.error("the rows *-baseline need --baseline EXECUTABLE")
+    elif not (options.baseline.is_file() and os.access(options.baseline, os.X_OK)):
+        parser.error(f"--baseline: {options.baseline} is not an executable file")
     return options
 
 
@@ -52,12 +60,20 @@ def repetitions(row, options):
         return options.repeat
     if options.quick:
         return 2
-    return 3 if row.key in ("memory", "restart", "journal1") else 5
+    return 3 if row.key in ("memory", "restart", "journal1", *rooms.HEAVY) else 5
+
+
+def any_sampler(row, context, options):
+    if row in rooms.ROWS:
+        return lambda side: rooms.sample(row, context, side), lambda: None
+    if row in baseline.ROWS:
+        return lambda side: baseline.sample(row, context, side, options.baseline), lambda: None
+    return sampler(row, context)
 
 
 def run_row(row, context, sides, options):
     """Samples of both sides, taken in turns so that what drifts drifts for both."""
-    sample, close = sampler(row, context)
+    sample, close = any_sampler(row, context, options)
     samples = {side: [] for side in sides}
     try:
         for turn in range(repetitions(row, options)):
@@ -70,7 +86,7 @@ def run_row(row, context, sides, options):
                       f"({time.monotonic() - began:.0f} s)", file=sys.stderr, flush=True)
     finally:
         close()
-    return report.judge(row, samples)
+    return (rooms.judge if row in rooms.ROWS else report.judge)(row, samples)
 
 
 def main():
@@ -83,7 +99,13 @@ def main():
         print("bench: no .build/release/downpour; build it (swift build -c release) or "
               "measure only the peers (--side peer)", file=sys.stderr)
         return 69
-    rows = [row for row in ROWS if options.only is None or row.key in options.only]
+    rows = [row for row in ALL_ROWS if (options.only is None or row.key in options.only)
+            and (options.baseline or row not in baseline.ROWS)]
+    try:
+        earlier = results.read(options.output) if options.only else None
+    except BenchError as problem:
+        print(f"bench: {problem}", file=sys.stderr)
+        return 65
     scratch = Path(tempfile.mkdtemp(prefix="downpour-bench-", dir=options.scratch))
     scratch.chmod(0o755)
     context = Context(
@@ -106,13 +128,14 @@ def main():
                 print(f"{row.key}: FAILED: {problem}", file=sys.stderr)
     finally:
         shutil.rmtree(scratch, ignore_errors=True)
-    report.write_json(options.output, document)
+    stored = results.merged(earlier, document, KEYS) if earlier else document
+    report.write_json(options.output, stored)
     print(report.table(document["rows"]))
     print()
     print(report.details(document["rows"]))
-    if any(row["ratio"] for row in document["rows"]):
+    if any(row["ratio"] for row in stored["rows"]):
         picture = options.output.with_suffix(".svg")
-        picture.write_text(chart(document))
+        picture.write_text(chart(stored))
         print(f"\n{options.output}\n{picture}")
     missed = [row["key"] for row in document["rows"] if row["verdict"] == "missed"]
     return 1 if missed or document["failures"] else 0

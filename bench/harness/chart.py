@@ -45,6 +45,8 @@ def lane(row, y):
         text(16, y + 9, row["title"]),
         text(16, y + 25, f"against {row['peer']}, {row['unit']}, "
              f"{'less' if row['lower_is_better'] else 'more'} is better", "small"),
+        *([text(16, y + 39, f"measured {row['machine']['date'][:10]}, commit "
+                f"{row['machine']['commit']}", "small")] if "machine" in row else []),
         f'<rect class="lane" x="{LEFT}" y="{y}" width="{span}" height="{BAR}" fill="#eef0f3"/>',
         f'<rect x="{LEFT}" y="{y}" width="{place(ratio["median"]) - LEFT:.1f}" height="{BAR}" '
         f'fill="{colour}"/>',

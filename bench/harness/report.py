@@ -143,6 +143,8 @@ def machine(root, scratch):
         "os": platform.freedesktop_os_release().get("PRETTY_NAME", ""),
         "redis": first_line("redis-server", "--version"),
         "nginx": first_line("dpkg-query", "-W", "-f", "nginx ${Version}", "nginx"),
+        "nchan": first_line("dpkg-query", "-W", "-f", "nchan ${Version}", "libnginx-mod-nchan"),
+        "nats": first_line("dpkg-query", "-W", "-f", "nats-server ${Version}", "nats-server"),
         "swift": first_line("swift", "--version"),
         "disk": first_line("findmnt", "-n", "-o", "FSTYPE,SOURCE", "-T", str(scratch)),
         "fdatasync_us": round(fdatasync_us(scratch), 1),
