@@ -11,6 +11,8 @@ import pytest
 
 import node as nodes
 
+pytest_plugins = ["room_fixtures"]
+
 _numbers = itertools.count(1)
 
 
