@@ -1,0 +1,203 @@
+"""Keeps the manual true: runs its examples, follows its links, and compares its references with
+the program.
+
+An example is a fenced block of type `console`. A line that begins with `$ ` is a command, `> `
+continues it, and other lines are its output, in which `…` matches any text. All examples of a page
+run in one bash, with the documented ports replaced by free ones and /tmp by a fresh directory.
+"""
+
+import contextlib
+import os
+import re
+import shlex
+import signal
+import subprocess
+import sys
+import time
+from dataclasses import dataclass, field
+from pathlib import Path
+
+import pytest
+
+from cluster import free_ports
+from node import BINARY, ROOT, clean_environment, downpour, eventually
+
+MANUAL = ROOT / "Sources/Manual.docc"
+PAGES = sorted(
+    [ROOT / "README.md"]
+    + [
+        page
+        for folder in ("Sources", "topology", "simulator", "bench")
+        for page in (ROOT / folder).rglob("*.md")
+    ]
+)
+FENCE = re.compile(r"^ *```(\w*)\n(.*?)^ *```$", re.MULTILINE | re.DOTALL)
+PORT = re.compile(r"\b76[0-4][0-3]\b")
+PATIENCE_SECONDS = 60
+
+# Stands in for `downpour` on the PATH, so that no example reaches a default port.
+WRAPPER = """#!/bin/sh
+case " $* " in
+*" --topology "* | *" --admin "* | " topology "*) ;;
+" node "*) set -- "$@" --http 127.0.0.1:7600 --resp 127.0.0.1:7601 --admin 127.0.0.1:7603 ;;
+*) set -- "$@" --admin 127.0.0.1:7603 ;;
+esac
+"""
+
+
+@dataclass
+class Step:
+    command: str
+    output: list[str] = field(default_factory=list)
+
+    def matches(self, text):
+        parts = "\n".join(self.output).split("…")
+        return re.fullmatch(".*".join(map(re.escape, parts)), text.strip(), re.DOTALL) is not None
+
+
+def steps_of(page):
+    steps = []
+    for kind, block in FENCE.findall(page.read_text()):
+        for line in block.splitlines() if kind == "console" else []:
+            if line.startswith("$ "):
+                steps.append(Step(line[2:]))
+            elif line == ">" or line.startswith("> "):
+                steps[-1].command += "\n" + line[2:]
+            else:
+                steps[-1].output.append(line)
+    return steps
+
+
+class Shell:
+    """A bash in a copy of the repository's examples, whose processes all end with it."""
+
+    def __init__(self, directory):
+        self.directory = directory
+        self.ports = free_ports(20)
+        for name in ("bin", "tmp", "topology/examples"):
+            (directory / name).mkdir(parents=True)
+        for file in (ROOT / "topology/examples").glob("*.yaml"):
+            (directory / "topology/examples" / file.name).write_text(self.local(file.read_text()))
+        wrapper = directory / "bin/downpour"
+        wrapper.write_text(self.local(WRAPPER) + f'exec {shlex.quote(str(BINARY))} "$@"\n')
+        wrapper.chmod(0o755)
+        path = f"{wrapper.parent}:{Path(sys.executable).parent}:{os.environ['PATH']}"
+        self.process = subprocess.Popen(
+            ["bash", "--norc"],
+            stdin=subprocess.PIPE,
+            text=True,
+            cwd=directory,
+            env=clean_environment({"PATH": path, "no_proxy": "127.0.0.1"}),
+            start_new_session=True,
+        )
+
+    def local(self, text):
+        """Replaces the documented ports and /tmp with this shell's own."""
+        text = PORT.sub(lambda port: str(self.ports[4 * int(port[0][2]) + int(port[0][3])]), text)
+        return text.replace("/tmp/", f"{self.directory}/tmp/")
+
+    def run(self, command):
+        """Returns the command's exit status, stdout and stderr."""
+        out, errors, status = (self.directory / name for name in ("out", "errors", "status"))
+        for file in (out, errors, status):
+            file.unlink(missing_ok=True)
+        self.process.stdin.write(
+            f"{{ {self.local(command)}\n}} </dev/null >{out} 2>{errors}; echo $? >{status}\n"
+        )
+        self.process.stdin.flush()
+        code = eventually(status.read_text, PATIENCE_SECONDS, f"the end of `{command}`")
+        return int(code), out.read_text(), errors.read_text()
+
+    def logs(self):
+        files = [*self.directory.glob("tmp/*.log"), *self.directory.glob("tmp/*/*.log")]
+        return "".join(f"\n{file.name}:\n{file.read_text()[-2000:]}" for file in files)
+
+    def close(self):
+        with contextlib.suppress(ProcessLookupError):
+            os.killpg(self.process.pid, signal.SIGKILL)
+        self.process.communicate()
+
+
+def name_of(page):
+    return str(page.relative_to(ROOT))
+
+
+@pytest.mark.parametrize("page", [page for page in PAGES if steps_of(page)], ids=name_of)
+def test_the_examples_print_what_the_page_shows(page, directory):
+    with contextlib.closing(Shell(directory)) as shell:
+        for step in steps_of(page):
+            deadline = time.monotonic() + PATIENCE_SECONDS
+            status, out, errors = shell.run(step.command)
+            # A reader types more slowly than a node starts, fails over or fills its store, so a
+            # command whose output is shown may be repeated.
+            while step.output and not step.matches(out) and time.monotonic() < deadline:
+                time.sleep(0.2)
+                status, out, errors = shell.run(step.command)
+            report = f"$ {step.command}\n{out}{errors}{shell.logs()}"
+            if step.output:
+                assert step.matches(out), report + "\nexpected:\n" + "\n".join(step.output)
+            else:
+                assert (status, out) == (0, ""), report
+
+
+def prose(page):
+    return FENCE.sub("", page.read_text())
+
+
+def anchors(page):
+    """The fragments that GitHub makes of a page's headings."""
+    headings = re.findall(r"^#+ (.*)", prose(page), re.MULTILINE)
+    return {re.sub(r"[^\w\- ]", "", heading.lower()).replace(" ", "-") for heading in headings}
+
+
+def test_every_link_leads_to_a_file_and_heading():
+    broken = []
+    for page in PAGES:
+        text = re.sub(r"`[^`\n]*`", "", prose(page))
+        for link in re.findall(r'(?:\]\(|<img src=")([^)"\s]+)', text):
+            if "://" in link:
+                continue
+            path, _, fragment = link.partition("#")
+            target = page.parent / path if path else page
+            if not target.exists() or (fragment and fragment not in anchors(target)):
+                broken.append(f"{name_of(page)}: {link}")
+    assert not broken, "\n".join(broken)
+
+
+def test_the_readme_lists_every_page_of_the_manual():
+    readme = (ROOT / "README.md").read_text()
+    assert [page.name for page in MANUAL.glob("*.md") if name_of(page) not in readme] == []
+
+
+def first_cells(page, pattern):
+    """What `pattern` matches at the start of the first cell of a table's rows."""
+    return set(re.findall(rf"^\| `({pattern})[` ]", (MANUAL / page).read_text(), re.MULTILINE))
+
+
+def test_the_reference_has_exactly_the_commands_of_the_node(resp):
+    served = {str(command[0]).upper() for command in resp.call("COMMAND")}
+    tables = re.findall(
+        r"^\| command \|.*?\n\n|^\| command \|.*\Z",
+        (MANUAL / "Commands.md").read_text(),
+        re.MULTILINE | re.DOTALL,
+    )
+    assert set(re.findall(r"^\| `([A-Z.]+)", "".join(tables), re.MULTILINE)) == served
+
+
+def test_the_reference_has_exactly_the_flags_of_the_node():
+    options = downpour("node", "--help").stdout.partition("OPTIONS:")[2]
+    flags = set(re.findall(r"^  (--[a-z-]+)", options, re.MULTILINE)) - {"--version"}
+    assert first_cells("Settings.md", "--[a-z-]+") == flags
+
+
+def test_the_reference_has_exactly_the_subcommands():
+    listing = downpour("--help").stdout.partition("SUBCOMMANDS:")[2]
+    subcommands = set(re.findall(r"^  ([a-z]+)  ", listing, re.MULTILINE))
+    assert first_cells("CommandLine.md", "[a-z]+") == subcommands
+
+
+def test_the_reference_has_every_metric_of_a_node(shared):
+    page = shared.request("GET", "/metrics", listener="admin").body.decode()
+    served = set(re.findall(r"^# TYPE (\w+)", page, re.MULTILINE))
+    assert "downpour_ready" in served
+    assert served - set(re.findall(r"downpour_\w+", (MANUAL / "Metrics.md").read_text())) == set()
