@@ -179,7 +179,7 @@ extension EdgeNode {
     ///   - outcome: what a grab hears whose user has nothing, with its time.
     @inline(never)
     mutating func askArchive(
-        _ request: Request, _ slot: Int, _ outcome: Outcome, _ timeMs: UnixMs,
+        _ request: Request, _ payload: Payload?, _ slot: Int, _ outcome: Outcome, _ timeMs: UnixMs,
         into effects: inout EffectBuffer
     ) {
         counters.archivedQuestions &+= 1
@@ -197,7 +197,7 @@ extension EdgeNode {
             isGrab: isGrab, requestHash: request.requestHash,
             limit: slices[slot].control.terms.limit,
             first: EntryID.of(shard: shard, sequence: slices[slot].openedAt),
-            last: EntryID.of(shard: shard, sequence: last))
+            last: EntryID.of(shard: shard, sequence: last), userText: payload?.userText)
         effects.replies.append(
             Reply(
                 ticket: request.ticket, shape: .archived, outcome: outcome,

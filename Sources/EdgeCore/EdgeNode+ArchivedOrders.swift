@@ -114,7 +114,8 @@ extension EdgeNode {
     /// A request for an archived slice of a SKU: its orders, or a reservation.
     @inline(never)
     mutating func askArchive(
-        _ request: Request, stock slot: Int, _ local: Int, into effects: inout EffectBuffer
+        _ request: Request, _ payload: Payload?, stock slot: Int, _ local: Int,
+        into effects: inout EffectBuffer
     ) {
         if request.operation == .reserve, request.requestHash == 0 || has(.archivedRepeatClosed) {
             counters.orders[Int(Outcome.closed.rawValue)] &+= 1
@@ -124,7 +125,7 @@ extension EdgeNode {
         ask(
             ArchivedOrders(
                 request, sku: books[local].definition(slot: slot).name,
-                slice: books[local].sliceNumber(slot: slot),
+                slice: books[local].sliceNumber(slot: slot), userText: payload?.userText,
                 last: EntryID.of(
                     shard: shards[local].id, sequence: books[local].touchedAt(slot: slot))),
             request.ticket, into: &effects)
@@ -154,7 +155,7 @@ extension EdgeNode {
         }
         ask(
             ArchivedOrders(
-                request, text: text,
+                request, text: text, userText: payload?.userText,
                 last: EntryID.of(
                     shard: shards[local].id,
                     sequence: books[local].touchedAt(order: request.order))),

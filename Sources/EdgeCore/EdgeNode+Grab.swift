@@ -10,11 +10,15 @@ struct GrabPlan {
     var slot: Int32
     /// The user's; of one that is elsewhere: the shard.
     var hash: UInt64
+    /// The user's number in the pool, once the pool is known.
+    var user: UserID = 0
 
     enum Miss {
         static let unknownPool: Int32 = -1
         static let notOpened: Int32 = -2
         static let unknownRegion: Int32 = -3
+        /// A text user, and some node runs an earlier protocol.
+        static let textTooEarly: Int32 = -4
         /// Another core's or node's.
         static let elsewhere: Int32 = -16
     }
@@ -32,10 +36,7 @@ extension EdgeNode {
         plans.removeAll()
         var end = start
         while end < limit && batch.requests[end].operation == .grab {
-            plans.append(
-                plan(
-                    batch.requests[end].pool, batch.requests[end].user,
-                    region: batch.requests[end].region))
+            plans.append(plan(batch, end))
             end += 1
         }
         for index in start..<end {
@@ -43,21 +44,44 @@ extension EdgeNode {
             if plan.slot >= 0 {
                 grab(batch, index, plan, now: now, into: &effects)
             } else {
-                missed(batch.requests[index], plan, now: now, into: &effects)
+                missed(batch, index, plan, now: now, into: &effects)
             }
         }
         return end
     }
 
     @inline(__always)
-    private mutating func plan(_ pool: PoolKey, _ user: UserID, region: UInt32) -> GrabPlan {
-        if pool != lastPool || lastPoolIndex < 0 {
-            guard let index = pools.find(pool) else {
-                return GrabPlan(slot: GrabPlan.Miss.unknownPool, hash: 0)
+    private mutating func plan(_ batch: borrowing RequestBatch, _ index: Int) -> GrabPlan {
+        let pool = batch.requests[index].pool
+        var user = batch.requests[index].user
+        let text = batch.requests[index].userText
+        if text >= 0 {
+            guard acceptsTextUsers else {
+                return GrabPlan(slot: GrabPlan.Miss.textTooEarly, hash: 0)
             }
+            if lookUp(pool) {
+                user = pools[lastPoolIndex].userKey.number(of: batch.userTexts[Int(text)])
+            }
+        }
+        return plan(pool, user, region: batch.requests[index].region)
+    }
+
+    /// Makes a pool the `lastPool`.
+    ///
+    /// - Returns: false if this core does not know it.
+    @inline(__always)
+    private mutating func lookUp(_ pool: PoolKey) -> Bool {
+        if pool != lastPool || lastPoolIndex < 0 {
+            guard let index = pools.find(pool) else { return false }
             lastPool = pool
             lastPoolIndex = index
         }
+        return true
+    }
+
+    @inline(__always)
+    private mutating func plan(_ pool: PoolKey, _ user: UserID, region: UInt32) -> GrabPlan {
+        guard lookUp(pool) else { return GrabPlan(slot: GrabPlan.Miss.unknownPool, hash: 0) }
         guard let slice = pools[lastPoolIndex].map.slice(of: user, region: region) else {
             return GrabPlan(slot: GrabPlan.Miss.unknownRegion, hash: 0)
         }
@@ -66,13 +90,13 @@ extension EdgeNode {
             let shard = placement.shard(of: pool, slice: slice)
             return GrabPlan(
                 slot: isLocal(shard) ? GrabPlan.Miss.notOpened : GrabPlan.Miss.elsewhere,
-                hash: UInt64(shard))
+                hash: UInt64(shard), user: user)
         }
         let hash = slices[Int(slot)].hash(user)
         slices[Int(slot)].prefetch(hash)
         // While the table's line is on its way.
         if slices[Int(slot)].wantsLookAhead { lookAhead(Int(slot)) }
-        return GrabPlan(slot: slot, hash: hash)
+        return GrabPlan(slot: slot, hash: hash, user: user)
     }
 
     /// One grab, from request to reply: decide, journal, apply.
@@ -84,7 +108,7 @@ extension EdgeNode {
         _ batch: borrowing RequestBatch, _ index: Int, _ plan: GrabPlan, now: Instant,
         into effects: inout EffectBuffer
     ) {
-        let user = batch.requests[index].user
+        let user = plan.user
         let requestHash = batch.requests[index].requestHash
         let slot = Int(plan.slot)
         let poolIndex = slices[slot].poolIndex
@@ -101,12 +125,16 @@ extension EdgeNode {
         var amountFen: Fen = 0
         if slices[slot].holdsPackets && !batch.storageIsFull {
             amountFen = nextAmount(slot)
-            JournalCodec.encode(
-                Claim(
-                    pool: batch.requests[index].pool, slice: slices[slot].slice, user: user,
-                    packet: slices[slot].headPacket, amountFen: amountFen,
-                    requestHash: requestHash),
-                header: header, into: &effects.journal)
+            let claim = Claim(
+                pool: batch.requests[index].pool, slice: slices[slot].slice, user: user,
+                packet: slices[slot].headPacket, amountFen: amountFen, requestHash: requestHash)
+            let text = batch.requests[index].userText
+            if text < 0 {
+                JournalCodec.encode(numeric: claim, header: header, into: &effects.journal)
+            } else {
+                JournalCodec.encode(
+                    claim, text: batch.userTexts[Int(text)], header: header, into: &effects.journal)
+            }
         }
         var decision = slices[slot].decide(
             user, hash: plan.hash, requestHash: requestHash, nowMs: header.timeMs)
@@ -151,9 +179,11 @@ extension EdgeNode {
                     fen: pools[poolIndex].amounts.amount(packet), packet: packet,
                     timeMs: slices[slot].timeMs(of: position)))
         case .refuse(.soldOut, _) where mayGetMore(rain: slot):
-            queue(batch.requests[index], rain: slot, into: &effects)
+            let request = batch.requests[index]
+            queue(request, batch.payload(of: request), rain: slot, into: &effects)
         case .refuse(let outcome, let timeMs) where slices[slot].isArchived:
-            askArchive(batch.requests[index], slot, outcome, timeMs, into: &effects)
+            let request = batch.requests[index]
+            askArchive(request, batch.payload(of: request), slot, outcome, timeMs, into: &effects)
         case .refuse(let outcome, let timeMs):
             counters.grabs[Int(outcome.rawValue)] &+= 1
             effects.replies.append(
@@ -177,10 +207,9 @@ extension EdgeNode {
     mutating func grabAgain(
         _ batch: borrowing RequestBatch, _ index: Int, into effects: inout EffectBuffer
     ) {
-        let request = batch.requests[index]
-        let plan = plan(request.pool, request.user, region: request.region)
+        let plan = plan(batch, index)
         guard plan.slot >= 0 else {
-            return missed(request, plan, now: current, into: &effects)
+            return missed(batch, index, plan, now: current, into: &effects)
         }
         grab(batch, index, plan, now: current, into: &effects)
     }
@@ -203,13 +232,28 @@ extension EdgeNode {
     }
 
     private mutating func missed(
-        _ request: Request, _ plan: GrabPlan, now: Instant, into effects: inout EffectBuffer
+        _ batch: borrowing RequestBatch, _ index: Int, _ plan: GrabPlan, now: Instant,
+        into effects: inout EffectBuffer
+    ) {
+        var request = batch.requests[index]
+        guard request.userText >= 0 else {
+            return missed(request, nil, plan, now: now, into: &effects)
+        }
+        request.user = plan.user
+        missed(request, batch.payload(of: request), plan, now: now, into: &effects)
+    }
+
+    @inline(__always)
+    private mutating func missed(
+        _ request: Request, _ payload: Payload?, _ plan: GrabPlan, now: Instant,
+        into effects: inout EffectBuffer
     ) {
         switch plan.slot {
+        case GrabPlan.Miss.textTooEarly: rejectTextUser(request.ticket, into: &effects)
         case GrabPlan.Miss.unknownPool:
             if isElsewhere(homeOf: request.pool) {
                 return forward(
-                    request, nil, to: placement.home(of: request.pool), into: &effects)
+                    request, payload, to: placement.home(of: request.pool), into: &effects)
             }
             guard isLeased(placement.home(of: request.pool), now) else {
                 return refuseUnleased(request.ticket, into: &effects)
@@ -224,7 +268,7 @@ extension EdgeNode {
             effects.fail(request.ticket, .tryAgain, "the rain is being set up", waits: false)
         default:
             if isRefusedAtDoor(request, into: &effects) { return }
-            forward(request, nil, to: ShardID(plan.hash), into: &effects)
+            forward(request, payload, to: ShardID(plan.hash), into: &effects)
         }
     }
 
@@ -239,15 +283,19 @@ extension EdgeNode {
     }
 
     /// A user's claims on a rain, oldest first.
-    mutating func claims(_ request: Request, now: Instant, into effects: inout EffectBuffer) {
+    mutating func claims(
+        _ request: Request, _ payload: Payload?, now: Instant, into effects: inout EffectBuffer
+    ) {
         let plan = plan(request.pool, request.user, region: request.region)
-        guard plan.slot >= 0 else { return missed(request, plan, now: now, into: &effects) }
+        guard plan.slot >= 0 else {
+            return missed(request, payload, plan, now: now, into: &effects)
+        }
         let slot = Int(plan.slot)
         guard isLeased(slices[slot].shard, now) else {
             return refuseUnleased(request.ticket, into: &effects)
         }
         if slices[slot].isArchived {
-            return askArchive(request, slot, .closed, 0, into: &effects)
+            return askArchive(request, payload, slot, .closed, 0, into: &effects)
         }
         let pool = slices[slot].poolIndex
         var rows: [Value] = []

@@ -28,7 +28,8 @@ extension EdgeNode {
                 request, payload, units: request.quantity, stock: slot, local, into: &effects)
         case .reserve(var entry):
             if isFull { return refuseFull(request.ticket, true, into: &effects) }
-            if case .trace(let trace) = payload { entry.trace = trace }
+            entry.trace = payload?.trace
+            entry.userText = payload?.userText
             told.forget(local, slot)
             if has(.holdHalved) { entry.expiresMs -= (entry.expiresMs - nowMs) / 2 }
             let toldMs = entry.expiresMs
@@ -51,7 +52,7 @@ extension EdgeNode {
                     ticket: request.ticket, shape: .reserve, outcome: outcome, timeMs: timeMs,
                     order: order))
             if outcome == .soldOut { seekCertificate(stock: slot, local, into: &effects) }
-        case .archived: askArchive(request, stock: slot, local, into: &effects)
+        case .archived: askArchive(request, payload, stock: slot, local, into: &effects)
         case .error(let code): fail(request, code, into: &effects)
         }
     }
@@ -109,8 +110,9 @@ extension EdgeNode {
         if books[local].place(of: request.order) == .archived {
             return archivedOrder(request, payload, local, now: now, into: &effects)
         }
-        guard let owner = books[local].owner(of: request.order),
-            !request.ownOnly || owner == request.user
+        guard let owner = books[local].userName(of: request.order),
+            !request.ownOnly
+                || owner == (payload?.userText.map(UserName.text) ?? .number(request.user))
         else { return fail(request, .noOrder, into: &effects) }
         var text = Text64()
         if case .text(let given) = payload { text = given }
@@ -119,7 +121,7 @@ extension EdgeNode {
         case .orderPay: pay(request, text, local, now: now, into: &effects)
         case .orderCancel: cancel(request, local, now: now, into: &effects)
         case .orderRefund: refund(request, text, local, now: now, into: &effects)
-        default: info(request, local, into: &effects)
+        default: info(request, owner, local, into: &effects)
         }
     }
 
@@ -216,7 +218,7 @@ extension EdgeNode {
     }
 
     private mutating func info(
-        _ request: Request, _ local: Int, into effects: inout EffectBuffer
+        _ request: Request, _ owner: UserName, _ local: Int, into effects: inout EffectBuffer
     ) {
         guard let info = books[local].info(request.order) else {
             return fail(request, .noOrder, into: &effects)
@@ -224,17 +226,19 @@ extension EdgeNode {
         effects.answer(
             request.ticket,
             OrderAnswers.info(
-                request.order, state: "\(info.state)", sku: info.sku, user: info.user,
+                request.order, state: "\(info.state)", sku: info.sku, user: owner.description,
                 quantity: info.quantity, priceFen: info.priceFen, expiresMs: info.expiresMs,
                 payment: info.payment, refundedFen: info.refundedFen,
                 restocked: info.restocked))
     }
 
     /// A user's orders of a SKU.
-    mutating func orders(_ request: Request, now: Instant, into effects: inout EffectBuffer) {
-        guard let (local, slot) = stockPlace(request, nil, now, into: &effects) else { return }
+    mutating func orders(
+        _ request: Request, _ payload: Payload?, now: Instant, into effects: inout EffectBuffer
+    ) {
+        guard let (local, slot) = stockPlace(request, payload, now, into: &effects) else { return }
         if books[local].isArchived(slot: slot) {
-            return askArchive(request, stock: slot, local, into: &effects)
+            return askArchive(request, payload, stock: slot, local, into: &effects)
         }
         var rows = books[local].orders(slot: slot, user: request.user)
         if has(.ordersOfAnother) { rows = rows.dropLast() }

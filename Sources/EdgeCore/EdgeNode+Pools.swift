@@ -202,6 +202,7 @@ extension EdgeNode {
             wanted.commitment = there.commitment
             wanted.seedWasGiven = there.seedWasGiven
         }
+        wanted.userSecret = there.userSecret
         return wanted == there
     }
 

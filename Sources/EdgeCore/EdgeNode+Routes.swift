@@ -93,6 +93,7 @@ extension EdgeNode {
     ) {
         var request = request
         if payload == nil { request.payload = -1 }
+        request.userText = -1
         // Cores and nodes may know of different owners for a while.
         guard let route = route(to: shard), request.hops < Limits.hops,
             !goesBack(request, route)

@@ -9,13 +9,27 @@ import EdgeWire
 /// Definitions and controls are written as the journal writes them; the rest is flat arrays.
 extension EdgeNode {
     static let snapshotVersion: UInt32 = 6
+    /// Version 6 with a rain's `userSecret` or orders of text users; written only if it has them.
+    static let textUsersVersion: UInt32 = 7
     /// Before orders could be archived. Read; and written where nobody needs to know more.
     static let plainVersion: UInt32 = 5
 
     /// Whether a snapshot of a shard has to say which orders are archived, or since when slices have
     /// been closed. An earlier release cannot read such a one: none is in the cluster then.
     private func isPlain(_ local: Int) -> Bool {
-        !books[local].hasArchived && (!archivesOrders || spoken < ProtocolVersion.archiveOrders)
+        !books[local].hasArchived && !books[local].hasTextUsers
+            && (!archivesOrders || spoken < ProtocolVersion.archiveOrders)
+    }
+
+    /// The oldest format that can hold a shard. O(pools and slices of the core).
+    private func version(of shard: ShardID, homes: [Int], isPlain: Bool) -> UInt32 {
+        let local = placement.localIndex(of: shard)
+        var hasSecret = homes.contains { treasuries[$0].definition.userSecret != nil }
+        for slot in 0..<slices.count where !hasSecret && slices[slot].localShard == local {
+            hasSecret = pools[slices[slot].poolIndex].definition.userSecret != nil
+        }
+        if hasSecret || books[local].hasTextUsers { return Self.textUsersVersion }
+        return isPlain ? Self.plainVersion : Self.snapshotVersion
     }
 
     /// The shards of this core.
@@ -71,13 +85,13 @@ extension EdgeNode {
         var sink = ByteSink()
         var parts: [ShardSnapshot.Part] = []
         let isPlain = isPlain(local)
-        sink.append(integer: isPlain ? Self.plainVersion : Self.snapshotVersion)
+        var homes: [Int] = []
+        for index in treasuries.indices where lies(index, on: shard) { homes.append(index) }
+        sink.append(integer: version(of: shard, homes: homes, isPlain: isPlain))
         sink.append(integer: UInt32(placement.shards))
         sink.append(integer: header.epoch)
         sink.append(integer: header.sequence)
         sink.append(integer: header.timeMs)
-        var homes: [Int] = []
-        for index in treasuries.indices where lies(index, on: shard) { homes.append(index) }
         sink.append(integer: UInt32(homes.count))
         for index in homes {
             Self.write(

@@ -155,12 +155,14 @@ extension EdgeNode {
     // MARK: Waiting
 
     @inline(never)
-    mutating func queue(_ request: Request, rain slot: Int, into effects: inout EffectBuffer) {
+    mutating func queue(
+        _ request: Request, _ payload: Payload?, rain slot: Int, into effects: inout EffectBuffer
+    ) {
         let name = SliceName(pool: slices[slot].pool, slice: slices[slot].slice)
         let place = SlicePlace(
             pool: slices[slot].poolIndex, local: slices[slot].localShard, slot: slot,
             isStock: false)
-        queue(request, nil, units: 1, tail(name, place), into: &effects)
+        queue(request, payload, units: 1, tail(name, place), into: &effects)
     }
 
     mutating func queue(
@@ -185,6 +187,7 @@ extension EdgeNode {
         waiterCount += 1
         var request = request
         if payload == nil { request.payload = -1 }
+        request.userText = -1
         let sinceNs = waitingSinceNs ?? current.monotonicNs
         tails[tail].append(
             Waiter(request: request, payload: payload, units: units, sinceNs: sinceNs))

@@ -184,20 +184,25 @@ public struct EdgeNode: ~Copyable {
         _ request: Request, _ batch: borrowing RequestBatch, now: Instant,
         into effects: inout EffectBuffer
     ) {
-        let payload = request.payload < 0 ? nil : batch.payloads[Int(request.payload)]
+        let payload = batch.payload(of: request)
+        var request = request
+        if request.userText >= 0 {
+            guard acceptsTextUsers else { return rejectTextUser(request.ticket, into: &effects) }
+            request.user = number(of: batch.userTexts[Int(request.userText)], in: request.pool)
+        }
         let first = effects.replies.count
         defer { if configuration.replica != nil { mark(first, request, &effects) } }
         switch request.operation {
         case .grab: preconditionFailure("grabs go in runs")
-        case .claims: claims(request, now: now, into: &effects)
+        case .claims: claims(request, payload, now: now, into: &effects)
         case .reserve:
             reserve(request, payload, now: now, isFull: batch.storageIsFull, into: &effects)
-        case .orders: orders(request, now: now, into: &effects)
+        case .orders: orders(request, payload, now: now, into: &effects)
         case .orderPay, .orderCancel, .orderRefund, .orderInfo:
             order(request, payload, now: now, into: &effects)
         case .poolCreate, .poolInfo, .poolWarm, .poolAlter, .poolPause, .poolResume, .poolClose,
             .poolRefill, .poolResolve:
-            pool(request, payload, batch, now: now, into: &effects)
+            pool(request, readableByAll(payload), batch, now: now, into: &effects)
         case .poolList: list(request, payload, now: now, into: &effects)
         }
     }

@@ -18,6 +18,8 @@ struct KnownPool: ~Copyable {
     var isClosed = false
 
     let key: PoolKey
+    /// Hashes the ids of text users.
+    let userKey: UserKey
     var control: PoolControl
     /// The number of its treasury, where its home is here; −1 elsewhere.
     var treasury = -1
@@ -52,6 +54,7 @@ struct KnownPool: ~Copyable {
         self.key = key
         self.control = control
         map = SliceMap(definition, pool: key)
+        userKey = UserKey(definition)
         amounts = PacketAmounts(definition)
         isMemory = definition.durability == .memory
         streamFlags = definition.durability == .journal ? CommitStream.andDisk : 0

@@ -47,7 +47,7 @@ public final class ShardImage: ShardContent, @unchecked Sendable {
         _ shard: ShardID, _ configuration: NodeConfiguration, _ reader: inout SnapshotReader
     ) throws {
         let version: UInt32 = try reader.integer()
-        guard version == EdgeNode.snapshotVersion || version == EdgeNode.plainVersion else {
+        guard (EdgeNode.plainVersion...EdgeNode.textUsersVersion).contains(version) else {
             throw SnapshotError(
                 shard: shard, reason: "written by another release", isOfOtherRelease: true)
         }

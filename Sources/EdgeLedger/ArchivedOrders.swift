@@ -37,7 +37,10 @@ public struct ArchivedOrders: Hashable, Sendable {
     /// `reserve` and `orders`: the SKU, its slice and the user.
     public var sku: Text64
     public var slice: UInt32
+    /// As the store has it: for a text user, `UserText.storedNumber`.
     public var user: UserID
+    /// The id of a text user; nil for a numeric user.
+    public var userText: UserText?
     /// All others: the order, and whether only its owner may see it.
     public var order: OrderID
     public var ownOnly: Bool
@@ -51,12 +54,13 @@ public struct ArchivedOrders: Hashable, Sendable {
 
     public init(
         _ request: Request, sku: Text64 = Text64(), slice: UInt32 = 0, text: Text64 = Text64(),
-        last: Int64
+        userText: UserText? = nil, last: Int64
     ) {
         operation = request.operation
         self.sku = sku
         self.slice = slice
-        user = request.user
+        user = userText?.storedNumber ?? request.user
+        self.userText = userText
         order = request.order
         ownOnly = request.ownOnly
         quantity = request.quantity
@@ -72,7 +76,7 @@ public struct ArchivedOrders: Hashable, Sendable {
     public var value: Value {
         .array([
             .text("orders"), .integer(Int64(operation.rawValue)), .text(sku.description),
-            .integer(Int64(slice)), .integer(Int64(bitPattern: user)),
+            .integer(Int64(slice)), UserName.value(user, userText),
             .integer(Int64(bitPattern: order.rawValue)), .integer(ownOnly ? 1 : 0),
             .integer(quantity), .integer(amountFen), .integer(Int64(bitPattern: requestHash)),
             .text(text.description), .integer(last),
@@ -85,7 +89,7 @@ public struct ArchivedOrders: Hashable, Sendable {
             case .integer(let kind) = items[1], let raw = UInt8(exactly: kind),
             let operation = Operation(rawValue: raw), case .text(let name) = items[2],
             let sku = Text64(name.utf8), case .integer(let number) = items[3],
-            let slice = UInt32(exactly: number), case .integer(let user) = items[4],
+            let slice = UInt32(exactly: number), let user = UserName(value: items[4]),
             case .integer(let order) = items[5], case .integer(let own) = items[6],
             case .integer(let quantity) = items[7], case .integer(let amountFen) = items[8],
             case .integer(let hash) = items[9], case .text(let id) = items[10],
@@ -93,7 +97,7 @@ public struct ArchivedOrders: Hashable, Sendable {
         else { return nil }
         var request = Request(
             ticket: Ticket(core: 0, generation: 0, connection: 0, position: 0),
-            operation: operation, user: UserID(bitPattern: user), quantity: quantity,
+            operation: operation, user: user.storedNumber, quantity: quantity,
             amountFen: amountFen, order: OrderID(rawValue: UInt64(bitPattern: order)),
             requestHash: UInt64(bitPattern: hash))
         request.ownOnly = own == 1
@@ -101,7 +105,7 @@ public struct ArchivedOrders: Hashable, Sendable {
         case .reserve, .orders, .orderInfo, .orderPay, .orderCancel, .orderRefund: break
         default: return nil
         }
-        self.init(request, sku: sku, slice: slice, text: text, last: last)
+        self.init(request, sku: sku, slice: slice, text: text, userText: user.text, last: last)
     }
 
     // MARK: The answer
@@ -143,11 +147,16 @@ public struct ArchivedOrders: Hashable, Sendable {
                     waitsForJournal: false, timeMs: order.record.expiresMs,
                     order: order.record.order), nil)
         default:
-            guard let order = orders.first, !ownOnly || order.record.user == user else {
+            guard let order = orders.first, !ownOnly || isOwner(of: order.record) else {
                 return error(reply, .noOrder, "no such order")
             }
             return answer(reply, order, asOf)
         }
+    }
+
+    private func isOwner(of record: OrderRecord) -> Bool {
+        guard let stored = record.userText else { return userText == nil && record.user == user }
+        return userText != nil && UserText(stored) == userText
     }
 
     private func answer(_ reply: Reply, _ order: StoredOrder, _ asOf: UInt64) -> Answer {
@@ -157,7 +166,7 @@ public struct ArchivedOrders: Hashable, Sendable {
             return body(
                 reply,
                 OrderAnswers.info(
-                    record.order, state: "\(record.state)", sku: order.sku, user: record.user,
+                    record.order, state: "\(record.state)", sku: order.sku, user: record.userName,
                     quantity: record.quantity, priceFen: record.priceFen,
                     expiresMs: record.expiresMs,
                     payment: record.payment.isEmpty ? nil : record.payment,
@@ -226,14 +235,14 @@ public enum OrderAnswers {
     }
 
     public static func info(
-        _ order: OrderID, state: String, sku: Text64, user: UserID, quantity: UInt32,
+        _ order: OrderID, state: String, sku: Text64, user: String, quantity: UInt32,
         priceFen: Fen, expiresMs: UnixMs, payment: Text64?, refundedFen: Fen, restocked: UInt32
     ) -> Value {
         .map([
             .init("order", .text(order.text)),
             .init("state", .text(state)),
             .init("sku", .text(sku.description)),
-            .init("user", .text(String(user))),
+            .init("user", .text(user)),
             .init("qty", .integer(Int64(quantity))),
             .init("price", .integer(priceFen)),
             .init("expires", .integer(expiresMs)),

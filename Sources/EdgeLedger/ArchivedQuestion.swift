@@ -7,7 +7,10 @@ public import EdgeTypes
 public struct ArchivedQuestion: Hashable, Sendable {
     /// The rain's name.
     public var pool: Text64
+    /// As the store has it: for a text user, `UserText.storedNumber`.
     public var user: UserID
+    /// The id of a text user; nil for a numeric user.
+    public var userText: UserText?
     /// A grab; otherwise the user's claims are asked for.
     public var isGrab: Bool
     /// 0: the grab bears no request id.
@@ -21,10 +24,11 @@ public struct ArchivedQuestion: Hashable, Sendable {
 
     public init(
         pool: Text64, user: UserID, isGrab: Bool, requestHash: UInt64, limit: UInt32,
-        first: Int64, last: Int64
+        first: Int64, last: Int64, userText: UserText? = nil
     ) {
         self.pool = pool
-        self.user = user
+        self.user = userText?.storedNumber ?? user
+        self.userText = userText
         self.isGrab = isGrab
         self.requestHash = requestHash
         self.limit = limit
@@ -37,7 +41,7 @@ public struct ArchivedQuestion: Hashable, Sendable {
     /// As it travels with a reply.
     public var value: Value {
         .array([
-            .text(pool.description), .integer(Int64(bitPattern: user)),
+            .text(pool.description), UserName.value(user, userText),
             .integer(isGrab ? 1 : 0), .integer(Int64(bitPattern: requestHash)),
             .integer(Int64(limit)), .integer(first), .integer(last),
         ])
@@ -47,14 +51,15 @@ public struct ArchivedQuestion: Hashable, Sendable {
     public init?(_ value: Value) {
         guard case .array(let items) = value, items.count == 7,
             case .text(let name) = items[0], let pool = Text64(name.utf8),
-            case .integer(let user) = items[1], case .integer(let kind) = items[2],
+            let user = UserName(value: items[1]), case .integer(let kind) = items[2],
             case .integer(let hash) = items[3], case .integer(let most) = items[4],
             let limit = UInt32(exactly: most), case .integer(let first) = items[5],
             case .integer(let last) = items[6], 0 <= first, first <= last
         else { return nil }
         self.init(
-            pool: pool, user: UserID(bitPattern: user), isGrab: kind == 1,
-            requestHash: UInt64(bitPattern: hash), limit: limit, first: first, last: last)
+            pool: pool, user: user.storedNumber, isGrab: kind == 1,
+            requestHash: UInt64(bitPattern: hash), limit: limit, first: first, last: last,
+            userText: user.text)
     }
 
     // MARK: The answer

@@ -32,6 +32,7 @@ public struct ClaimRecord: Hashable, Sendable {
     /// `EntryID` of the entry.
     public var grantID: Int64
     public var pool: PoolKey
+    /// As the store has it: for a text user, `UserText.storedNumber`.
     public var user: UserID
     public var packet: Int64
     public var amountFen: Fen
@@ -39,12 +40,14 @@ public struct ClaimRecord: Hashable, Sendable {
     /// 0: it came without a request id.
     public var requestHash: UInt64
     public var slice: UInt32
+    /// Where a text user's id begins in its batch's `userBytes`; 0 for a numeric user.
+    public var userOffset: UInt32 = 0
 
     @inlinable
     public init(_ header: EntryHeader, _ claim: Claim) {
         grantID = EntryID.of(shard: header.shard, sequence: header.sequence)
         pool = claim.pool
-        user = claim.user
+        user = claim.userText?.storedNumber ?? claim.user
         packet = claim.packet
         amountFen = claim.amountFen
         timeMs = header.timeMs
@@ -74,6 +77,8 @@ public struct EntryBatch: Sendable {
     }
 
     public private(set) var claims: [ClaimRecord] = []
+    /// The ids of the claims' text users, each after a byte that holds its length.
+    public private(set) var userBytes: [UInt8] = []
     public private(set) var others: [Other] = []
     /// What the batch covers, one range a shard.
     public private(set) var ranges: [ShardRange] = []
@@ -139,6 +144,7 @@ public struct EntryBatch: Sendable {
     public mutating func next() {
         for range in ranges { rangeOfShard[Int(range.shard)] = -1 }
         claims.removeAll(keepingCapacity: true)
+        userBytes.removeAll(keepingCapacity: true)
         others.removeAll(keepingCapacity: true)
         ranges.removeAll(keepingCapacity: true)
         weight = 0
@@ -151,8 +157,27 @@ public struct EntryBatch: Sendable {
         _ header: EntryHeader, claim: Claim
     ) throws(WatermarkRefusal) -> Admission {
         let admission = try admit(header, weight: 1)
-        if case .taken = admission { claims.append(ClaimRecord(header, claim)) }
+        guard case .taken = admission else { return admission }
+        var record = ClaimRecord(header, claim)
+        if let text = claim.userText {
+            userBytes.append(UInt8(text.count))
+            record.userOffset = UInt32(userBytes.count)
+            text.withBytes { userBytes.append(contentsOf: $0) }
+        }
+        claims.append(record)
         return admission
+    }
+
+    /// Where the id of one of this batch's claims lies in `userBytes`; nil for a numeric user.
+    @inlinable
+    public func userRange(of record: ClaimRecord) -> Range<Int>? {
+        let start = Int(record.userOffset)
+        return start == 0 ? nil : start..<(start + Int(userBytes[start - 1]))
+    }
+
+    /// The id of the text user of one of this batch's claims; nil for a numeric user.
+    public func userText(of record: ClaimRecord) -> String? {
+        userRange(of: record).map { String(decoding: userBytes[$0], as: UTF8.self) }
     }
 
     /// Takes any entry.
@@ -270,6 +295,7 @@ extension EntryBatch {
         func part(_ shard: ShardID) -> Int { partOfShard[Int(shard)] ?? 0 }
 
         var parts = loads.map { EntryBatch(capacity: max(1, min(Int(clamping: $0), claims.count))) }
+        for index in parts.indices where !userBytes.isEmpty { parts[index].userBytes = userBytes }
         for range in ranges { parts[part(range.shard)].ranges.append(range) }
         var taken = 0
         func takeClaims(_ end: Int) {

@@ -126,13 +126,16 @@ public struct LedgerFold: Sendable {
     // MARK: Folding
 
     /// Takes a claim.
-    public mutating func apply(_ record: ClaimRecord) throws(HistoryFault) {
+    ///
+    /// - Parameter userText: the id of the claim's text user; nil for a numeric user.
+    public mutating func apply(_ record: ClaimRecord, userText: String? = nil) throws(HistoryFault)
+    {
         let header = record.header
         let index = try sliceAt(header, record.pool, record.slice)
         slices[index].books.claim(record.amountFen)
         if slices[index].books.held < 0 { overdrawn(slices[index], header) }
         let pool = try poolAt(header, record.pool)
-        checkPacket(record, pool)
+        checkPacket(record, userText, pool)
         guard keepsUsers else { return }
         let key = UserKey(pool: record.pool, user: record.user)
         let user: Int
@@ -146,8 +149,9 @@ public struct LedgerFold: Sendable {
         users[user].packets += 1
         users[user].fen += record.amountFen
         if users[user].packets > Int64(pools[pool].standing.highestLimit) {
+            let name = UserName.quoted(record.user, text: userText)
             report.add(
-                .userAboveLimit, "pool \(pools[pool].definition.name), user \(record.user)",
+                .userAboveLimit, "pool \(pools[pool].definition.name), user \(name)",
                 "limit", expected: "\(pools[pool].standing.highestLimit)",
                 found: "\(users[user].packets)")
         }
@@ -160,7 +164,8 @@ public struct LedgerFold: Sendable {
         _ header: EntryHeader, _ entry: Entry
     ) throws(HistoryFault) {
         switch entry {
-        case .claim(let claim): try apply(ClaimRecord(header, claim))
+        case .claim(let claim):
+            try apply(ClaimRecord(header, claim), userText: claim.userText?.description)
         case .orderReserved, .orderPaid, .orderCancelled, .orderExpired, .orderWithdrawn,
             .orderRefunded, .paymentRefused:
             try applyOrder(header, entry)
@@ -383,7 +388,7 @@ public struct LedgerFold: Sendable {
         return index
     }
 
-    private mutating func checkPacket(_ record: ClaimRecord, _ index: Int) {
+    private mutating func checkPacket(_ record: ClaimRecord, _ userText: String?, _ index: Int) {
         let units = pools[index].definition.units
         guard record.packet >= 0, record.packet < units else {
             report.add(
@@ -392,10 +397,11 @@ public struct LedgerFold: Sendable {
             return
         }
         if !pools[index].packets.insert(record.packet) {
+            let user = UserName.quoted(record.user, text: userText)
             report.add(
                 .packetTwice, "pool \(pools[index].definition.name), packet \(record.packet)",
                 "granted", expected: "once",
-                found: "again to user \(record.user) by \(Self.place(record.header))")
+                found: "again to user \(user) by \(Self.place(record.header))")
         }
     }
 

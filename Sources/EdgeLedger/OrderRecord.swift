@@ -26,7 +26,10 @@ public struct OrderRecord: Hashable, Sendable {
     public var order: OrderID
     public var pool: PoolKey
     public var slice: UInt32
+    /// As the store has it: for a text user, `UserText.storedNumber`.
     public var user: UserID
+    /// The id of a text user; nil for a numeric user.
+    public var userText: String?
     public var quantity: UInt32
     public var priceFen: Fen
     public var state: OrderState
@@ -49,7 +52,8 @@ public struct OrderRecord: Hashable, Sendable {
         order = reserved.order
         pool = reserved.pool
         slice = reserved.slice
-        user = reserved.user
+        user = reserved.userText?.storedNumber ?? reserved.user
+        userText = reserved.userText?.description
         quantity = reserved.quantity
         priceFen = reserved.priceFen
         state = .reserved
@@ -69,8 +73,9 @@ public struct OrderRecord: Hashable, Sendable {
         order: OrderID, pool: PoolKey, slice: UInt32, user: UserID, quantity: UInt32,
         priceFen: Fen, state: OrderState, reservedMs: UnixMs, expiresMs: UnixMs, paidMs: UnixMs,
         endedMs: UnixMs, payment: Text64, paidFen: Fen, refundedFen: Fen, restocked: UInt32,
-        requestHash: UInt64
+        requestHash: UInt64, userText: String? = nil
     ) {
+        self.userText = userText
         self.order = order
         self.pool = pool
         self.slice = slice
@@ -88,6 +93,9 @@ public struct OrderRecord: Hashable, Sendable {
         self.restocked = restocked
         self.requestHash = requestHash
     }
+
+    /// The user's id as clients see it.
+    public var userName: String { userText ?? String(user) }
 
     /// Units out of play for good: neither held nor back in stock.
     public var soldUnits: Int64 {

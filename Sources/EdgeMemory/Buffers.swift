@@ -5,6 +5,8 @@ import EdgeTypes
 public struct RequestBatch: ~Copyable {
     public var requests: PlainList<Request>
     public var payloads: [Payload] = []
+    /// The ids of text users: see `Request.userText`.
+    public var userTexts = PlainList<UserText>(capacity: 8)
     public var frames: [Frame] = []
     /// Nodes that can be reached since now: they are told what everybody must know.
     public var linked: [UInt16] = []
@@ -34,13 +36,37 @@ public struct RequestBatch: ~Copyable {
 
     public mutating func append(_ request: Request, payload: Payload) {
         var request = request
+        if case .user(let text, let trace) = payload {
+            request.payload = trace == nil ? -1 : Int32(payloads.count)
+            if let trace { payloads.append(.trace(trace)) }
+            return append(request, user: text)
+        }
         request.payload = Int32(payloads.count)
         payloads.append(payload)
         requests.append(request)
     }
 
+    /// Appends the request of a text user. Allocates nothing when warm.
+    @inlinable @inline(__always)
+    public mutating func append(_ request: Request, user: UserText) {
+        var request = request
+        request.user = 0
+        request.userText = Int32(truncatingIfNeeded: userTexts.count)
+        userTexts.append(user)
+        requests.append(request)
+    }
+
+    /// The payload that one of this batch's requests takes along when it leaves the batch.
+    @inlinable
+    public func payload(of request: Request) -> Payload? {
+        let payload = request.payload < 0 ? nil : payloads[Int(request.payload)]
+        if request.userText < 0 { return payload }
+        return .user(userTexts[Int(request.userText)], payload?.trace)
+    }
+
     public mutating func removeAll() {
         requests.removeAll()
+        userTexts.removeAll()
         if !payloads.isEmpty { payloads.removeAll(keepingCapacity: true) }
         if !frames.isEmpty { frames.removeAll(keepingCapacity: true) }
         if !linked.isEmpty { linked.removeAll(keepingCapacity: true) }

@@ -114,13 +114,13 @@ public final class BatchBooks {
         var next = 0
         for other in batch.others {
             while next < other.claimsBefore {
-                try claim(batch.claims[next])
+                try claim(batch.claims[next], batch)
                 next += 1
             }
             try apply(other.header, other.entry)
         }
         while next < batch.claims.count {
-            try claim(batch.claims[next])
+            try claim(batch.claims[next], batch)
             next += 1
         }
     }
@@ -147,14 +147,14 @@ public final class BatchBooks {
     public func family(of key: PoolKey) -> PoolFamily? { names[key]?.family }
 
     @inline(__always)
-    private func claim(_ record: ClaimRecord) throws(HistoryFault) {
+    private func claim(_ record: ClaimRecord, _ batch: EntryBatch) throws(HistoryFault) {
         let shard = Int(EntryID.shard(of: record.grantID))
         let last = Int(lastSlices[shard])
         if last < slices.count, slices[last].row.key.slice == record.slice,
             slices[last].row.key.pool == record.pool
         {
             slices[last].row.books.claim(record.amountFen)
-            if extraEvents.contains(.rainClaimed) { try claimed(record) }
+            if extraEvents.contains(.rainClaimed) { try claimed(record, batch) }
             return
         }
         let index = try sliceAt(record.header, record.pool, record.slice)
@@ -163,15 +163,16 @@ public final class BatchBooks {
         }
         slices[index].row.books.claim(record.amountFen)
         lastSlices[shard] = Int32(index)
-        if extraEvents.contains(.rainClaimed) { try claimed(record) }
+        if extraEvents.contains(.rainClaimed) { try claimed(record, batch) }
     }
 
-    private func claimed(_ record: ClaimRecord) throws(HistoryFault) {
+    private func claimed(_ record: ClaimRecord, _ batch: EntryBatch) throws(HistoryFault) {
         let rain = try named(record.header, record.pool).text
+        let user = batch.userText(of: record) ?? String(record.user)
         add(
             record.header, "rain.claimed", rain,
             [
-                ("rain", .text(rain)), ("user", .text(Text64(String(record.user)))),
+                ("rain", .text(rain)), ("user", .user(user)),
                 ("packet", .integer(record.packet)), ("fen", .integer(record.amountFen)),
             ])
     }
@@ -405,7 +406,7 @@ public final class BatchBooks {
             header, type, order,
             [
                 ("order", .text(order)), ("sku", .text(name.text)),
-                ("user", .text(Text64(String(record.user)))),
+                ("user", .user(record.userName)),
                 ("qty", .integer(Int64(record.quantity))),
             ] + more)
     }

@@ -98,6 +98,7 @@ public struct StockMovement: Hashable, Sendable {
 /// A value of an event's data.
 enum EventValue {
     case text(Text64)
+    case user(String)
     case integer(Int64)
     case flag(Bool)
 
@@ -108,6 +109,7 @@ enum EventValue {
             out += "\"\(key)\":"
             switch value {
             case .text(let text): out += CloudEvent.quoted(text.description)
+            case .user(let name): out += CloudEvent.quoted(name)
             case .integer(let value): out += String(value)
             case .flag(let value): out += value ? "true" : "false"
             }

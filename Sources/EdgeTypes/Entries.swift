@@ -103,12 +103,15 @@ public struct Claim: BitwiseCopyable, Hashable, Sendable {
     public var amountFen: Fen
     /// 0 where the limit is 1: then the user alone identifies the claim.
     public var requestHash: UInt64
+    /// The id of a text user, of which `user` is the hash; nil for a numeric user.
+    public var userText: UserText?
 
     @inlinable
     public init(
         pool: PoolKey, slice: UInt32, user: UserID, packet: Int64, amountFen: Fen,
-        requestHash: UInt64
+        requestHash: UInt64, userText: UserText? = nil
     ) {
+        self.userText = userText
         self.pool = pool
         self.slice = slice
         self.user = user
@@ -130,6 +133,8 @@ public struct OrderReserved: Hashable, Sendable {
     public var requestHash: UInt64
     /// For the event that tells of it; the order itself forgets it.
     public var trace: TraceContext?
+    /// The id of a text user, of which `user` is the hash; nil for a numeric user.
+    public var userText: UserText?
 
     @inlinable
     public init(

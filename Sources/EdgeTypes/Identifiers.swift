@@ -1,4 +1,4 @@
-/// A user of the platform. Any unsigned 64-bit integer is a user.
+/// A user inside a pool: the id of a numeric user, or the keyed hash of a text user (`UserName`).
 public typealias UserID = UInt64
 
 /// Money, in fen (1/100 yuan). Never a floating-point number.

@@ -2,6 +2,8 @@
 public enum Limits {
     /// Longest pool name, request id, payment id or region name, in bytes.
     public static let textBytes = 64
+    /// Longest user id, in bytes.
+    public static let userBytes = 128
     /// Most shards of a cluster; the count is a power of two.
     public static let shards = 16_384
     /// Most nodes of a cluster.

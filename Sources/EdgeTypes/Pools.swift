@@ -101,6 +101,9 @@ public struct PoolDefinition: Hashable, Sendable {
     public var durability: Durability
     /// Times and limit as first given: what a repeated creation is compared with.
     public var initial: PoolTerms
+    /// A rain's key for hashing text users, which unlike its seed is never revealed. nil: the seed
+    /// is the key, as for SKUs, whose seed stays secret, and for rains made before protocol 12.
+    public var userSecret: Bits256?
 
     public init(
         name: Text64, kind: PoolKind, units: Int64, amountFen: Fen, minFen: Fen, maxFen: Fen,

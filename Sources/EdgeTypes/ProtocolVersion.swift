@@ -1,6 +1,6 @@
 /// Versions of what nodes say to each other and write for each other: gossip, messages on the bus and
 /// journal entries. Snapshots, and so copies of shards, have a format of their own: 5, or 6 from
-/// `archiveOrders` on where orders may leave memory.
+/// `archiveOrders` on where orders may leave memory, or 7 where they hold what `textUsers` added.
 ///
 /// A node reads all versions that it knows. It writes what came with a version only once every node of
 /// its cluster has said that it knows that version: until then any of them may go back to the
@@ -34,7 +34,12 @@ public enum ProtocolVersion {
     /// Regions have treasuries of their own: `PoolDefinition.hasBranches`, `Entry.branch`. A node of an
     /// earlier version that joins later cannot read what has such a definition.
     public static let branches: UInt16 = 11
-    public static let newest = branches
+    /// User ids may be text: `Payload.user`, `Claim.userText`, `OrderReserved.userText` and
+    /// `PoolDefinition.userSecret`. A node of an earlier version that joins later cannot read them.
+    public static let textUsers: UInt16 = 12
+    /// Live rooms: rosters, room messages and direct messages travel between nodes.
+    public static let rooms: UInt16 = 12
+    public static let newest: UInt16 = 12
 }
 
 /// The protocol versions that a member speaks, both ends included.

@@ -34,6 +34,9 @@ public struct Request: BitwiseCopyable, Sendable {
     public var hops: UInt8 = 0
     /// Hash of the home region's name; 0 where none was given.
     public var region: UInt32
+    /// Index into the batch's `userTexts`; −1 for a numeric user. Outside a batch the text
+    /// travels as `Payload.user`.
+    public var userText: Int32 = -1
     /// Units to reserve, restock or refill; entries to list; a `Resolution`.
     public var quantity: Int64
     /// Fen to pay or refund; −1 where none was given.
@@ -85,6 +88,20 @@ public enum Payload: Sendable {
     case trace(TraceContext)
     /// `poolList`: names after this one; only pools in this state.
     case listing(after: Text64, state: PoolState?)
+    /// The request of a text user, and the trace of a `reserve` if it has one.
+    case user(UserText, TraceContext?)
+
+    /// The text user that the payload names, if any.
+    public var userText: UserText? {
+        if case .user(let text, _) = self { text } else { nil }
+    }
+
+    /// The trace that the payload carries, if any.
+    public var trace: TraceContext? {
+        if case .trace(let trace) = self { return trace }
+        if case .user(_, let trace) = self { return trace }
+        return nil
+    }
 }
 
 extension Operation {
@@ -97,6 +114,9 @@ extension Operation {
         case (.reserve, .trace), (.orderPay, .text), (.orderRefund, .text), (.orderPay, .recalled),
             (.orderRefund, .recalled), (.poolCreate, .definition),
             (.poolAlter, .alteration), (.poolList, .listing):
+            true
+        case (.reserve, .user), (.grab, .user(_, nil)), (.claims, .user(_, nil)),
+            (.orders, .user(_, nil)), (.orderCancel, .user(_, nil)), (.orderInfo, .user(_, nil)):
             true
         case (.poolWarm, .actor), (.poolPause, .actor), (.poolResume, .actor), (.poolClose, .actor),
             (.poolRefill, .actor), (.poolResolve, .actor), (.poolPause, nil), (.poolResume, nil),

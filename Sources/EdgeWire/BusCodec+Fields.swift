@@ -34,6 +34,9 @@ extension BusCodec {
         case .trace(let trace):
             sink.integer(UInt8(6))
             JournalCodec.write(trace, to: &sink)
+        case .user(let text, let trace):
+            sink.integer(UInt8(7))
+            JournalCodec.write(text, trace, to: &sink)
         }
     }
 
@@ -59,6 +62,7 @@ extension BusCodec {
             let text = reader.text()
             return readRecalled(&reader).map { .recalled(text, $0) }
         case 6: return .trace(JournalCodec.readTrace(&reader))
+        case 7: return JournalCodec.readUser(&reader).map { .user($0.text, $0.trace) }
         default: return nil
         }
     }

@@ -8,7 +8,11 @@ extension JournalCodec {
         case .claim(let claim): preconditionFailure("claims have their own path: \(claim.pool)")
         case .orderReserved(let order):
             write(order, to: &sink)
-            if let trace = order.trace { write(trace, to: &sink) }
+            if let text = order.userText {
+                write(text, order.trace, to: &sink)
+            } else if let trace = order.trace {
+                write(trace, to: &sink)
+            }
         case .orderPaid(let paid):
             sink.integer(paid.order.rawValue)
             sink.integer(paid.amountFen)
@@ -86,9 +90,10 @@ extension JournalCodec {
     /// nil where the bytes are of another kind than entries, or make no sense: see `entry()`.
     static func read(_ kind: JournalKind, from reader: inout JournalFieldReader) -> Entry? {
         switch kind {
-        case .claim, .claimOnce: nil
+        case .claim, .claimOnce, .textClaim: nil
         case .orderReserved: .orderReserved(readReserved(&reader))
         case .tracedReserved: .orderReserved(readTracedReserved(&reader))
+        case .textReserved: readTextReserved(&reader).map(Entry.orderReserved)
         case .orderPaid: .orderPaid(readPaid(&reader))
         case .orderCancelled: .orderCancelled(readOrder(&reader))
         case .orderExpired: .orderExpired(readOrder(&reader))
@@ -181,6 +186,14 @@ extension JournalCodec {
         return order
     }
 
+    private static func readTextReserved(_ reader: inout JournalFieldReader) -> OrderReserved? {
+        var order = readReserved(&reader)
+        guard let user = readUser(&reader) else { return nil }
+        order.userText = user.text
+        order.trace = user.trace
+        return order
+    }
+
     static func write(_ trace: TraceContext, to sink: inout some JournalFieldSink) {
         sink.integer(trace.traceHigh)
         sink.integer(trace.traceLow)
@@ -242,13 +255,18 @@ extension JournalCodec {
 
     // MARK: Pools
 
+    private static let seedGivenFlag: UInt8 = 1
+    /// The definition ends with its `userSecret`.
+    private static let userSecretFlag: UInt8 = 2
+
     static func write(
         _ definition: PoolDefinition, to sink: inout some JournalFieldSink
     ) {
         sink.text(definition.name)
         sink.integer(definition.kind.rawValue)
         sink.integer(definition.durability.rawValue)
-        sink.integer(UInt8(definition.seedWasGiven ? 1 : 0))
+        let secretFlag = definition.userSecret == nil ? 0 : userSecretFlag
+        sink.integer((definition.seedWasGiven ? seedGivenFlag : 0) | secretFlag)
         sink.integer(RegionsByte(definition).rawValue)
         for region in definition.regions {
             sink.text(region.name)
@@ -264,6 +282,7 @@ extension JournalCodec {
         write(definition.seed, to: &sink)
         write(definition.commitment, to: &sink)
         write(definition.initial, to: &sink)
+        if let secret = definition.userSecret { write(secret, to: &sink) }
     }
 
     static func readDefinition(_ reader: inout JournalFieldReader) -> PoolDefinition {
@@ -271,7 +290,9 @@ extension JournalCodec {
         let kind = PoolKind(rawValue: reader.integer())
         let durability = Durability(rawValue: reader.integer())
         if kind == nil || durability == nil { reader.fail() }
-        let seedWasGiven = reader.flag()
+        let flags = reader.integer(UInt8.self)
+        if flags > seedGivenFlag | userSecretFlag { reader.fail() }
+        let seedWasGiven = flags & seedGivenFlag != 0
         let head = RegionsByte(rawValue: reader.integer())
         if head.count > Limits.regions { reader.fail() }
         var regions: [RegionShare] = []
@@ -292,13 +313,18 @@ extension JournalCodec {
         }
         let seed = readBits(&reader)
         let commitment = readBits(&reader)
-        let definition = PoolDefinition(
+        var definition = PoolDefinition(
             name: name, kind: kind ?? .spread, units: units, amountFen: amountFen, minFen: minFen,
             maxFen: maxFen, holdMs: holdMs, slices: slices, regions: regions, seed: seed,
             seedWasGiven: seedWasGiven, commitment: commitment,
             durability: durability ?? .journal, initial: readTerms(&reader),
             hasDefaultRegions: head.hasDefaultRegions, sliceRegions: sliceRegions,
             hasBranches: head.hasBranches)
+        if flags & userSecretFlag != 0 {
+            definition.userSecret = readBits(&reader)
+            // A SKU's snapshot has no place for it.
+            if kind == .stock { reader.fail() }
+        }
         if !definition.hasSoundSliceRegions { reader.fail() }
         return definition
     }

@@ -13,6 +13,16 @@ public enum JournalCodec {
     /// - Precondition: `packet` fits in 32 bits (pools hold at most 10^9 packets).
     @inlinable @inline(__always)
     public static func encode(_ claim: Claim, header: EntryHeader, into sink: inout ByteSink) {
+        if let text = claim.userText {
+            return encode(claim, text: text, header: header, into: &sink)
+        }
+        encode(numeric: claim, header: header, into: &sink)
+    }
+
+    /// Appends the claim of a numeric user; `claim.userText` is not read.
+    @inlinable @inline(__always)
+    public static func encode(numeric claim: Claim, header: EntryHeader, into sink: inout ByteSink)
+    {
         precondition(claim.packet >= 0 && claim.packet <= Int64(UInt32.max))
         let once = claim.requestHash == 0
         let length = once ? claimOnceBytes : claimBytes
@@ -72,6 +82,8 @@ public enum JournalCodec {
 
     static func kind(of entry: Entry) -> JournalKind {
         switch entry {
+        case .claim(let claim) where claim.userText != nil: .textClaim
+        case .orderReserved(let order) where order.userText != nil: .textReserved
         case .claim(let claim): claim.requestHash == 0 ? .claimOnce : .claim
         case .orderReserved(let order): order.trace == nil ? .orderReserved : .tracedReserved
         case .orderPaid: .orderPaid

@@ -100,6 +100,18 @@ struct JournalFieldReader {
         return text
     }
 
+    mutating func userText() -> UserText? {
+        let count = Int(integer(UInt8.self))
+        guard !failed, count <= bytes.count - offset,
+            let text = UserText(UnsafeRawBufferPointer(rebasing: bytes[offset..<(offset + count)]))
+        else {
+            failed = true
+            return nil
+        }
+        offset += count
+        return text
+    }
+
     /// Whether every read was good and nothing but zero padding (under eight bytes) is left.
     mutating func finish() -> Bool {
         guard !failed, bytes.count - offset < 8 else { return false }

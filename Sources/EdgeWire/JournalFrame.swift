@@ -19,6 +19,9 @@ public enum JournalKind: UInt8, Sendable, CaseIterable {
     case orderNumbersSkipped = 11
     case tracedReserved = 12
     case orderWithdrawn = 13
+    // A claim and a reservation of a text user.
+    case textClaim = 14
+    case textReserved = 15
 
     case poolCreated = 16
     case poolControlled = 17
@@ -160,7 +163,9 @@ public struct JournalFrame {
         let kind = rawKind
         let once = kind == JournalKind.claimOnce.rawValue && length == JournalCodec.claimOnceBytes
         let named = kind == JournalKind.claim.rawValue && length == JournalCodec.claimBytes
-        guard once || named else { return nil }
+        guard once || named else {
+            return kind == JournalKind.textClaim.rawValue ? textClaim() : nil
+        }
         return Claim(
             pool: PoolKey(rawValue: load(32)), slice: load(56), user: load(40),
             packet: Int64(load(60, as: UInt32.self)), amountFen: load(48),

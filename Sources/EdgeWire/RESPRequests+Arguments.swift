@@ -62,9 +62,9 @@ extension RESPRequests {
         _ family: PoolFamily, _ bytes: RawSpan, _ range: Range<Int>
     ) throws(RESPRefusal) -> PoolKey { .of(family, try name(bytes, range)) }
 
-    static func user(_ bytes: RawSpan, _ range: Range<Int>) throws(RESPRefusal) -> UserID {
-        guard let user = RESPNumber.unsigned(bytes, range) else {
-            throw .argument("a user is an unsigned 64-bit integer")
+    static func user(_ bytes: RawSpan, _ range: Range<Int>) throws(RESPRefusal) -> UserName {
+        guard let user = bytes.extracting(range).withUnsafeBytes({ UserName($0) }) else {
+            throw .argument(UserName.rule)
         }
         return user
     }

@@ -1,4 +1,4 @@
-import EdgeMemory
+public import EdgeMemory
 public import EdgeTypes
 
 /// What a command asks for, once its arguments are understood.
@@ -10,6 +10,17 @@ public enum RESPRequest: Sendable {
     /// Answered by the listener itself.
     case local(RESPCommand)
     case refused(RESPRefusal)
+
+    /// The request of a user: a number goes into it, a text beside it.
+    init(_ request: Request, of user: UserName) {
+        var request = request
+        switch user {
+        case .number(let number):
+            request.user = number
+            self = .request(request)
+        case .text(let text): self = .payload(request, .user(text, nil))
+        }
+    }
 }
 
 /// A command that is understood well enough to say what is wrong with it: `code text`.
@@ -67,6 +78,25 @@ public enum RESPRequests {
         return Request(ticket: ticket, operation: .grab, pool: pool, user: user)
     }
 
+    /// Appends a text user's grab in its plain form to the batch. Allocates nothing when warm.
+    ///
+    /// - Returns: false if the command is anything else; the batch is then unchanged.
+    @inlinable
+    public static func plainTextGrab(
+        _ bytes: RawSpan, _ arguments: borrowing RESPArguments, ticket: Ticket,
+        into batch: inout RequestBatch
+    ) -> Bool {
+        guard arguments.count == 3, isGrab(bytes, arguments) else { return false }
+        let name = arguments.range(1)
+        guard name.count >= 1, name.count <= Limits.textBytes else { return false }
+        let pool = bytes.extracting(name).withUnsafeBytes { PoolKey.of(.rain, bytes: $0) }
+        return bytes.extracting(arguments.range(2)).withUnsafeBytes { user in
+            guard let text = UserText(user) else { return false }
+            batch.append(Request(ticket: ticket, operation: .grab, pool: pool), user: text)
+            return true
+        }
+    }
+
     /// - Parameter actor: who is logged in, for the journal of operators' commands.
     public static func parse(
         _ command: RESPCommand, _ bytes: RawSpan, _ arguments: borrowing RESPArguments,
@@ -92,7 +122,7 @@ public enum RESPRequests {
     /// Whose shard is asked for: `SHARDS id user [REGION r]`, a rain's or a SKU's id.
     public static func whose(
         _ bytes: RawSpan, _ arguments: borrowing RESPArguments
-    ) throws(RESPRefusal) -> (pool: Text64, user: UserID, region: UInt32) {
+    ) throws(RESPRefusal) -> (pool: Text64, user: UserName, region: UInt32) {
         guard arguments.count > 2 else { throw .syntax }
         return (
             try name(bytes, arguments.range(1)), try user(bytes, arguments.range(2)),
@@ -141,7 +171,7 @@ public enum RESPRequests {
     ) throws(RESPRefusal) -> RESPRequest {
         var request = Request(ticket: ticket, operation: .grab)
         request.pool = try poolKey(.rain, bytes, arguments.range(1))
-        request.user = try user(bytes, arguments.range(2))
+        let user = try user(bytes, arguments.range(2))
         var next = 3
         // An even rest means that all of it is keywords and their values.
         if (arguments.count - next) % 2 == 1 {
@@ -149,7 +179,7 @@ public enum RESPRequests {
             next += 1
         }
         request.region = try region(bytes, arguments, from: next)
-        return .request(request)
+        return RESPRequest(request, of: user)
     }
 
     private static func ofUser(
@@ -158,9 +188,9 @@ public enum RESPRequests {
     ) throws(RESPRefusal) -> RESPRequest {
         var request = Request(ticket: ticket, operation: operation, family: family)
         request.pool = try poolKey(family, bytes, arguments.range(1))
-        request.user = try user(bytes, arguments.range(2))
+        let user = try user(bytes, arguments.range(2))
         request.region = try region(bytes, arguments, from: 3)
-        return .request(request)
+        return RESPRequest(request, of: user)
     }
 
     private static func reserve(
@@ -168,12 +198,12 @@ public enum RESPRequests {
     ) throws(RESPRefusal) -> RESPRequest {
         var request = Request(ticket: ticket, operation: .reserve, family: .stock)
         request.pool = try poolKey(.stock, bytes, arguments.range(1))
-        request.user = try user(bytes, arguments.range(2))
+        let user = try user(bytes, arguments.range(2))
         request.quantity = try integer(
             bytes, arguments.range(3), 1...Int64(Limits.unitsPerOrder), "qty")
         request.requestHash = try requestHash(bytes, arguments.range(4), "request")
         request.region = try region(bytes, arguments, from: 5)
-        return .request(request)
+        return RESPRequest(request, of: user)
     }
 
     private static func control(

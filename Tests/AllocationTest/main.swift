@@ -75,6 +75,19 @@ struct Bench: ~Copyable {
         step()
     }
 
+    /// Grabs as text users of 28 characters, one for each number.
+    mutating func grab(_ pool: PoolKey, textUsers: Range<UInt64>) {
+        var name = InlineArray<28, UInt8>(repeating: UInt8(ascii: "o"))
+        for user in textUsers {
+            for digit in 0..<16 { name[digit] = 0x61 + UInt8((user >> UInt64(4 * digit)) & 15) }
+            guard let text = withUnsafeBytes(of: name, { UserText($0) }) else {
+                preconditionFailure("letters are a text user")
+            }
+            batch.append(Request(ticket: ticket, operation: .grab, pool: pool), user: text)
+        }
+        step()
+    }
+
     /// Reserves for each user and pays for what was reserved, in two steps.
     mutating func buy(users: Range<UInt64>) {
         for user in users {
@@ -130,6 +143,11 @@ let granted = least(&bench) { bench, number in
     bench.grab(bench.rain, users: first..<(first + 32))
 }
 report("32 grabs, granted", granted, holds: granted == 0)
+let texts = least(&bench) { bench, number in
+    let first = UInt64(number) * 32
+    bench.grab(bench.rain, textUsers: first..<(first + 32))
+}
+report("32 grabs of text users, granted", texts, holds: texts == 0)
 let alone = least(&bench) { bench, number in
     let user = 2_000_000 + UInt64(number)
     bench.grab(bench.rain, users: user..<(user + 1))
@@ -159,7 +177,7 @@ report("a batch that allocates is counted", counted, holds: counted >= 8)
 let sent = leastOfBus()
 report("32 grabs and their answers between nodes", sent, holds: sent == 0)
 let expected: [(Outcome, UInt64)] = [
-    (.granted, 100_000 + 8 + 64 * 8 * 34), (.repeat, 64 * 8 * 32), (.soldOut, 64 * 8 * 32),
+    (.granted, 100_000 + 8 + 64 * 8 * 66), (.repeat, 64 * 8 * 32), (.soldOut, 64 * 8 * 32),
     (.reserved, 1_000 + 64 * 8 * 32), (.paid, 1_000 + 64 * 8 * 32),
 ]
 for (outcome, count) in expected where bench.outcomes[Int(outcome.rawValue)] != count {

@@ -131,7 +131,7 @@ extension ServerTests {
                     ("GET /v1/rains/r1 HTTP/1.1\r\nHost: a\r\n\r\n", 401),
                     (get("/v1/rains/r1", "X-Forwarded-For: 1.2.3.4\r\n"), 403),
                     (get("/v1/rains/r1", "Forwarded: for=1.2.3.4\r\n"), 403),
-                    ("GET /v1/rains/r1 HTTP/1.1\r\nHost: a\r\nX-User: -1\r\n\r\n", 400),
+                    ("GET /v1/rains/r1 HTTP/1.1\r\nHost: a\r\nX-User: \u{fffd}\r\n\r\n", 400),
                 ]
                 for (request, status) in cases {
                     let answer = try client.request(request)

@@ -144,8 +144,8 @@ extension ServerTests {
                     try client.command("RAIN.GRAB r1")
                         == "-ERR wrong number of arguments for 'rain.grab' command")
                 #expect(
-                    try client.command("RAIN.GRAB r1 x")
-                        == "-BADARG a user is an unsigned 64-bit integer")
+                    try client.command("RAIN.GRAB r1 \(String(repeating: "x", count: 129))")
+                        == "-BADARG a user is 1-128 bytes of UTF-8 text")
                 #expect(try client.command("SELECT 1") == "-ERR DB index is out of range")
                 #expect(try client.command("SELECT 0") == "+OK")
                 #expect(try client.command("CONFIG GET save") == "[]")
@@ -171,8 +171,8 @@ extension ServerTests {
                         == "-NORAIN this node knows no such rain or SKU")
                 #expect(try client.command("SHARDS r1") == "-ERR syntax error")
                 #expect(
-                    try client.command("SHARDS r1 x")
-                        == "-BADARG a user is an unsigned 64-bit integer")
+                    try client.command("SHARDS r1 \(String(repeating: "x", count: 129))")
+                        == "-BADARG a user is 1-128 bytes of UTF-8 text")
             }
         }
 

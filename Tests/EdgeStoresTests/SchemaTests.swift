@@ -1,10 +1,11 @@
 import EdgeLedger
 import EdgeReconciler
-import EdgeStores
 import Foundation
 import GRDB
 import StoresTestSupport
 import Testing
+
+@testable import EdgeStores
 
 @Suite("Schema")
 struct SchemaTests {
@@ -32,6 +33,26 @@ struct SchemaTests {
         #expect(try audit(scratch.file(), lanes).isClean)
     }
 
+    @Test("A store of version 6 gains user_text, and still takes the rows of the release before")
+    func textUsers() throws {
+        let scratch = try Scratch()
+        let path = scratch.file()
+        defer { withExtendedLifetime(scratch) {} }
+        let earlier = Array(SQLiteSchema.migrations.prefix(6))
+        try SQLiteEngine(writing: path, migrations: earlier).close()
+        let insert = "INSERT INTO claims (grant_id, pool, user, packet, amount, granted_at) VALUES "
+        try tamper(path, insert + "(1, 'r', 42, 0, 5, 9)")
+        let columns = "SELECT count(*) FROM pragma_table_info('v1_claims')"
+        #expect(try number(path, columns) == 8)
+
+        try SQLStore(path: path).close()
+        #expect(try number(path, columns + " WHERE cid = 8 AND name = 'user_text'") == 1)
+        try SQLiteEngine(writing: path, migrations: earlier).close()
+        try tamper(path, insert + "(2, 'r', 42, 1, 6, 9)")
+        let total = "SELECT claimed_amount FROM v1_users WHERE user = 42 AND user_text IS NULL"
+        #expect(try number(path, total) == 11)
+    }
+
     /// Takes back what later versions have added to the first.
     private func downgrade(_ path: String) throws {
         let views = [
@@ -42,6 +63,8 @@ struct SchemaTests {
         }
         try tamper(path, "ALTER TABLE claims DROP COLUMN request_hash")
         try tamper(path, "ALTER TABLE orders DROP COLUMN request_hash")
+        try tamper(path, "ALTER TABLE claims DROP COLUMN user_text")
+        try tamper(path, "ALTER TABLE orders DROP COLUMN user_text")
         try tamper(path, "DROP TABLE archived_slices")
         try tamper(path, "DROP TABLE archived_claims")
         try tamper(path, "DELETE FROM schema_migrations WHERE number > 1")

@@ -14,7 +14,7 @@ struct BusSamples {
 
     /// How many kinds `sample(_:)` tells apart.
     static let kinds = 14 + payloads + frames + replicas
-    private static let payloads = 7
+    private static let payloads = 8
     private static let frames = 22
     private static let replicas = 7
 
@@ -113,6 +113,7 @@ struct BusSamples {
         case 3: .text(random.text())
         case 4: .recalled(random.text(), recalled())
         case 5: .trace(random.trace())
+        case 6: .user(random.userText(), random.flag() ? random.trace() : nil)
         default:
             .listing(after: random.text(), state: PoolState(rawValue: random.any() % 8))
         }

@@ -54,7 +54,7 @@ struct SampleRandom: RandomNumberGenerator {
         // Each region has a slice, and one may serve nobody.
         let sliceRegions =
             count > 0 && flag() ? (0...UInt8(count)).shuffled(using: &self) : []
-        return PoolDefinition(
+        var definition = PoolDefinition(
             name: text(), kind: PoolKind.allCases.randomElement(using: &self)!, units: any(),
             amountFen: any(), minFen: any(), maxFen: any(), holdMs: any(),
             slices: sliceRegions.isEmpty ? any() : UInt32(sliceRegions.count),
@@ -62,6 +62,8 @@ struct SampleRandom: RandomNumberGenerator {
             durability: Durability.allCases.randomElement(using: &self)!, initial: terms(),
             hasDefaultRegions: flag(), sliceRegions: sliceRegions,
             hasBranches: !sliceRegions.isEmpty && flag())
+        if definition.kind != .stock, flag() { definition.userSecret = bits() }
+        return definition
     }
 
     mutating func soldOut() -> SoldOut {
@@ -81,7 +83,31 @@ struct SampleRandom: RandomNumberGenerator {
             amountFen: any(), requestHash: named ? any() | 1 : 0)
     }
 
-    static let kinds = 30
+    /// A text of any length from 1 to 128 bytes.
+    mutating func userText() -> UserText {
+        let count = 1 + Int(next() % 128)
+        let wide = flag() ? Int(next() % UInt64(count / 3 + 1)) : 0
+        let letters = (0..<(count - 3 * wide)).map { _ in UInt8(0x3a + next() % 64) }
+        return UserText(
+            String(repeating: "雨", count: wide) + String(decoding: letters, as: UTF8.self))!
+    }
+
+    private mutating func textClaim() -> Claim {
+        let named = flag()
+        var claim = claim(named: named)
+        claim.userText = userText()
+        return claim
+    }
+
+    private mutating func textReserved() -> OrderReserved {
+        var order = OrderReserved(
+            order: order(), pool: pool(), slice: any(), user: any(), quantity: any(),
+            priceFen: any(), expiresMs: any(), requestHash: any(), trace: flag() ? trace() : nil)
+        order.userText = userText()
+        return order
+    }
+
+    static let kinds = 32
 
     /// One entry of each kind for `kind` in `0 ..< kinds`.
     mutating func entry(_ kind: Int) -> Entry {
@@ -142,6 +168,8 @@ struct SampleRandom: RandomNumberGenerator {
                     priceFen: any(), expiresMs: any(), requestHash: any(), trace: trace()))
         case 27: .orderWithdrawn(order())
         case 28: .sliceQuarantined(pool(), slice: any())
+        case 29: .claim(textClaim())
+        case 30: .orderReserved(textReserved())
         default: .branch(pool(), any(), branchEntry())
         }
     }

@@ -142,7 +142,7 @@ struct RESPRequestTests {
         arguments: [
             ("rain.grab r1", "ERR wrong number of arguments for 'rain.grab' command"),
             ("rain.grab r/1 4", "BADARG ids are 1-64 of A-Z a-z 0-9 . _ : -"),
-            ("rain.grab r1 -4", "BADARG a user is an unsigned 64-bit integer"),
+            ("rain.grab r1 \(String(repeating: "u", count: 129))", "BADARG \(UserName.rule)"),
             ("rain.grab r1 4 req REGION", "ERR syntax error"),
             ("rain.grab r1 4 COUNT 5", "ERR syntax error"),
             ("rain.create r1 AMOUNT 5 AMOUNT 6", "ERR syntax error"),

@@ -118,7 +118,7 @@ TABLES = {
         ("STOCK.RESERVE {p} 7 10001 q1", Error("BADARG")),
         ("STOCK.RESERVE {p} 7 1 " + "q" * 65, Error("BADARG")),
         ("STOCK.RESERVE {p} 7 1", Error("ERR", "BADARG")),
-        ("STOCK.RESERVE {p} x 1 q1", Error("BADARG")),
+        ("STOCK.RESERVE {p} " + "x" * 129 + " 1 q1", Error("BADARG")),
         ("STOCK.INFO {p}", Info(available=10)),
     ],
     "refilling is idempotent by request id": [

@@ -180,7 +180,7 @@ def test_bad_requests_are_problems(shared, resp, case):
 def test_users_are_checked(shared, rain):
     path = f"/v1/rains/{rain}/grab"
     problem(shared.request("POST", path), 401)
-    for user in ("", "abc", "-1", "18446744073709551616", "1 2"):
+    for user in ("", "u" * 129, b"\xff"):
         assert shared.request("POST", path, {"X-User": user}).status in (400, 401), user
     for header in ("Forwarded", "X-Forwarded-For"):
         response = shared.as_user(1, "POST", path, {header: "for=10.0.0.1"})
@@ -234,8 +234,8 @@ def bad_tokens():
         "expired": with_kid(5, seconds=-5),
         "no expiry": tokens.token({"sub": "5"}, header={"kid": "k1"}),
         "no subject": tokens.token({"exp": int(time.time()) + 60}, header={"kid": "k1"}),
-        "a subject that is no user": with_kid("alice"),
-        "a subject out of bounds": with_kid(2**64),
+        "a subject that is no user": with_kid(""),
+        "a subject out of bounds": with_kid("u" * 129),
         "alg none": none,
         "alg HS512": with_kid(5).replace(head, tokens.part({"alg": "HS512", "kid": "k1"})),
         "a cut signature": good[:-4],

@@ -59,6 +59,7 @@ final class Compaction {
             slot: old.slot, previous: OrderRecord.none, quantity: old.quantity, state: old.state)
         let isAdded = fresh.addOrder(record, units: 0)
         precondition(isAdded)
+        if let text = book.userText(places.count) { fresh.addUserText(text) }
         fresh.orders[place].userUnits = old.userUnits
         fresh.holds.makeRoom(for: UInt32(place))
         if old.state == .reserved { fresh.openHold(place) }
@@ -127,6 +128,7 @@ extension StockBook {
         swap(&orders, &other.orders)
         swap(&ledger, &other.ledger)
         swap(&texts, &other.texts)
+        swap(&userTexts, &other.userTexts)
         swap(&numbers, &other.numbers)
         swap(&base, &other.base)
         swap(&userIndex, &other.userIndex)
@@ -144,6 +146,7 @@ extension StockBook {
     /// - Returns: whether nothing is left.
     public mutating func release(bytes: Int) -> Bool {
         orders.release(bytes: bytes) && ledger.release(bytes: bytes) && texts.release(bytes: bytes)
+            && userTexts.release(bytes: bytes)
             && numbers.release(bytes: bytes) && userIndex.release(bytes: bytes)
             && requestIndex.release(bytes: bytes) && ledgerIndex.release(bytes: bytes)
             && holds.release(bytes: bytes) && compaction?.release(bytes: bytes) != false

@@ -74,11 +74,12 @@ extension StockBook {
     ///   - isPlain: as the releases before orders could be archived write it: an earlier one can read
     ///     it, and since when a slice has been closed is forgotten.
     ///   - forgetsArchive: only a built-in bug does (see `Mutant`).
-    /// - Precondition: `isPlain` only of a book without archived orders.
+    /// - Precondition: `isPlain` only of a book without archived orders and text users.
     public mutating func beginCopy(
         isPlain: Bool = false, forgetsArchive: Bool = false
     ) -> StockCopy {
         precondition(!isPlain || !hasArchived)
+        precondition(!isPlain || !hasTextUsers)
         var head = ByteSink()
         writeHead(isPlain: isPlain, forgetsArchive: forgetsArchive, into: &head)
         var bodyBytes = head.count + liveOrders * StockSnapshot.orderBytes(isPlain: isPlain)
@@ -114,9 +115,12 @@ extension StockBook {
         while room > 0, let position = before.unread.popFirst() {
             room -= StockSnapshot.orderBytes(isPlain: copy.isPlain)
             guard copy.placeOrder(of: orders[position].slot) else { continue }
+            let end = sink.count + StockSnapshot.orderBytes(isPlain: copy.isPlain)
             write(
                 order: position, before[position] ?? status(position), isPlain: copy.isPlain,
                 into: &sink)
+            // The text of a user comes on top.
+            room -= sink.count - end
         }
         while room > 0, let position = copy.unreadLedger.popFirst() {
             let record = ledger[position]

@@ -35,6 +35,7 @@ private struct StockLoader: ~Copyable {
     var book: StockBook
     let sequence: UInt64
     var isPlain = false
+    var hasTextUsers = false
     /// Units that each order restocked, less those of the refunds read so far.
     var restocks: [UInt16] = []
     /// By order, where the snapshot says them.
@@ -52,7 +53,8 @@ private struct StockLoader: ~Copyable {
         guard try integer(UInt32.self) == StockSnapshot.magic else { throw .foreign }
         let version = try integer(UInt32.self)
         isPlain = version == StockSnapshot.plainVersion
-        guard isPlain || version == StockSnapshot.version else {
+        hasTextUsers = version == StockSnapshot.textUsersVersion
+        guard isPlain || hasTextUsers || version == StockSnapshot.version else {
             throw .unsupportedVersion(version)
         }
     }
@@ -79,6 +81,7 @@ private struct StockLoader: ~Copyable {
         try place(nextNumber)
         for _ in 0..<ledgerCount { try readLedger() }
         guard reader.remaining == 0 else { throw .inconsistent("length") }
+        guard hasTextUsers == book.hasTextUsers else { throw .inconsistent("version") }
         try check()
     }
 
@@ -196,7 +199,9 @@ private struct StockLoader: ~Copyable {
             requestHash: try integer(UInt64.self), slot: try integer(UInt32.self),
             previous: OrderRecord.none, quantity: try integer(UInt16.self), state: .reserved)
         let restocked = try integer(UInt16.self)
-        guard let state = OrderState(rawValue: try integer(UInt8.self)),
+        let flagged = try integer(UInt8.self)
+        let textFlag = hasTextUsers ? flagged & StockSnapshot.userTextFlag : 0
+        guard let state = OrderState(rawValue: flagged ^ textFlag),
             Int(record.slot) < book.slices.count, !book.slices[Int(record.slot)].isArchived,
             record.quantity >= 1,
             record.quantity <= UInt16(Limits.unitsPerOrder), restocked <= record.quantity
@@ -228,6 +233,10 @@ private struct StockLoader: ~Copyable {
         book.slices[slot].orders += 1
         restocks.append(restocked)
         if !isPlain { numbers.append(try integer(UInt64.self)) }
+        if textFlag != 0 {
+            let text = try userText()
+            book.addUserText(text)
+        }
     }
 
     mutating func readLedger() throws(StockSnapshotError) {
@@ -344,6 +353,14 @@ private struct StockLoader: ~Copyable {
         PoolTerms(
             opensMs: try integer(Int64.self), closesMs: try integer(Int64.self),
             limit: try integer(UInt32.self))
+    }
+
+    mutating func userText() throws(StockSnapshotError) -> UserText {
+        let count = Int(try integer(UInt8.self))
+        let bytes: UnsafeRawBufferPointer
+        do { bytes = try reader.slice(count) } catch { throw .truncated }
+        guard let text = UserText(bytes) else { throw .inconsistent("user") }
+        return text
     }
 
     mutating func text() throws(StockSnapshotError) -> Text64 {

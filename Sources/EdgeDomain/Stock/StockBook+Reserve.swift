@@ -95,6 +95,7 @@ extension StockBook {
             state: .reserved)
         let next = nextNumber
         guard addOrder(record, units: entry.quantity) else { return false }
+        if let text = entry.userText { addUserText(text) }
         if entry.order.number > next {
             leaveGap(before: orders.count - 1, next: entry.order.number)
         }

@@ -23,14 +23,18 @@ public enum StockSnapshotError: Error, Equatable {
 ///              orders would say: sold, fen paid, refunded and ordered
 ///     order:   user expires request slot quantity restocked state          (33 bytes)
 ///              version 3: its number                                       (41 bytes)
+///              version 4: then, if the state has `userTextFlag`, the length and text of its user
 ///     ledger:  kind order fen restocked length id                          (16 bytes and the id)
 ///     hash of all bytes before
 ///
+/// Version 4 is version 3 with orders of text users, and is written only if there are some.
 /// Version 3 is for nodes that all know it. Archived orders are in neither; an order in the ledger
 /// is its place among those that are.
 enum StockSnapshot {
     static let magic: UInt32 = 0x4253_5044  // "DPSB"
     static let version: UInt32 = 3
+    static let textUsersVersion: UInt32 = 4
+    static let userTextFlag: UInt8 = 0x80
     /// Without archived slices, times and numbers.
     static let plainVersion: UInt32 = 2
     static let salt: UInt64 = 0x7374_6f63_6b73
@@ -51,7 +55,8 @@ extension StockBook {
     /// Appends all that comes before the orders. O(slices).
     func writeHead(isPlain: Bool, forgetsArchive: Bool, into sink: inout ByteSink) {
         sink.append(integer: StockSnapshot.magic)
-        sink.append(integer: isPlain ? StockSnapshot.plainVersion : StockSnapshot.version)
+        let version = hasTextUsers ? StockSnapshot.textUsersVersion : StockSnapshot.version
+        sink.append(integer: isPlain ? StockSnapshot.plainVersion : version)
         sink.append(integer: shard)
         sink.append(integer: timeMs)
         sink.append(integer: UInt32(slices.count))
@@ -148,9 +153,13 @@ extension StockBook {
         region.storeBytes(of: record.slot.littleEndian, toByteOffset: 24, as: UInt32.self)
         region.storeBytes(of: record.quantity.littleEndian, toByteOffset: 28, as: UInt16.self)
         region.storeBytes(of: status.restocked.littleEndian, toByteOffset: 30, as: UInt16.self)
-        region.storeBytes(of: status.state.rawValue, toByteOffset: 32, as: UInt8.self)
+        let state = status.state.rawValue | (record.hasUserText ? StockSnapshot.userTextFlag : 0)
+        region.storeBytes(of: state, toByteOffset: 32, as: UInt8.self)
         if isPlain { return }
         region.storeBytes(of: number(position).littleEndian, toByteOffset: 33, as: UInt64.self)
+        guard let text = userText(position) else { return }
+        sink.append(integer: UInt8(text.count))
+        text.withBytes { sink.append($0) }
     }
 
     func write(_ record: LedgerRecord, ofOrder place: UInt32, into sink: inout ByteSink) {

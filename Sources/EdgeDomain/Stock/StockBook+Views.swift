@@ -143,7 +143,7 @@ extension StockBook {
             refunds: refundCount,
             allocatedBytes: slices.allocatedBytes + orders.allocatedBytes + ledger.allocatedBytes
                 + numbers.allocatedBytes + texts.allocatedBytes + slotIndex.allocatedBytes
-                + userIndex.allocatedBytes
+                + userIndex.allocatedBytes + userTexts.allocatedBytes
                 + requestIndex.allocatedBytes + ledgerIndex.allocatedBytes + holds.allocatedBytes)
     }
 }

@@ -29,8 +29,10 @@ public struct StockBook: ~Copyable {
     @usableFromInline var definitions: [[PoolDefinition]] = []
     @usableFromInline var orders = RecordLog<OrderRecord>(chunkBits: 9)
     @usableFromInline var ledger = RecordLog<LedgerRecord>(chunkBits: 9)
-    /// Payment and request ids, in words.
+    /// Payment, request and user ids, in words.
     @usableFromInline var texts = RecordLog<UInt64>(chunkBits: 11)
+    /// The orders of text users, by ascending position.
+    @usableFromInline var userTexts = RecordLog<UserTextRecord>(chunkBits: 10)
 
     /// (pool, slice) → slot.
     @usableFromInline var slotIndex = PositionIndex()

@@ -34,6 +34,8 @@ struct OrderRecord: BitwiseCopyable {
     @usableFromInline var payment: UInt32
     @usableFromInline var quantity: UInt16
     @usableFromInline var state: OrderState
+    /// The user is a text user, whose id is in the book's `userTexts`.
+    @usableFromInline var hasUserText = false
 
     /// No order, no ledger record.
     @usableFromInline static let none = UInt32.max
@@ -143,7 +145,9 @@ struct SliceRecord: BitwiseCopyable {
     @usableFromInline var payments: UInt32 = 0
     @usableFromInline var refused: UInt32 = 0
     @usableFromInline var refunds: UInt32 = 0
-    /// Of the ids of those payments and refunds.
+    /// Some of those orders belong to text users.
+    @usableFromInline var hasTextUsers = false
+    /// Snapshot bytes of the ids of those payments, refunds and text users.
     @usableFromInline var idBytes = 0
     /// The last entry about one of its orders, or that took its units out of play; and when that was.
     @usableFromInline var touchedAt: UInt64 = 0

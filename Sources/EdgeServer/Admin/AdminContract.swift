@@ -18,6 +18,7 @@ enum AdminContract {
             bearer: {type: http, scheme: bearer}
           parameters:
             id: {name: id, in: path, required: true, schema: {type: string, maxLength: 64}}
+            userId: {name: id, in: path, required: true, schema: {type: string, maxLength: 128}}
             key:
               name: Idempotency-Key
               in: header
@@ -87,7 +88,7 @@ enum AdminContract {
             get:
               summary: A user's claims, from the store or a replica of it.
               parameters:
-                - {$ref: "#/components/parameters/id"}
+                - {$ref: "#/components/parameters/userId"}
                 - {name: rain, in: query, schema: {type: string}}
                 - {name: count, in: query, schema: {type: integer, maximum: 10000}}
                 - {$ref: "#/components/parameters/seen"}
@@ -98,7 +99,7 @@ enum AdminContract {
             get:
               summary: A user's orders, from the store or a replica of it.
               parameters:
-                - {$ref: "#/components/parameters/id"}
+                - {$ref: "#/components/parameters/userId"}
                 - {name: count, in: query, schema: {type: integer, maximum: 10000}}
                 - {$ref: "#/components/parameters/seen"}
               responses:

@@ -12,19 +12,19 @@ import Hummingbird
 enum AdminHistory {
     static func add(to router: RouterGroup<BasicRequestContext>, _ runner: NodeRunner) {
         router.get("v1/users/:user/claims") { request, context in
-            let user = try user(context)
+            let user = try AdminUser.inPath(context)
             let pool = request.uri.queryParameters["rain"].map(String.init)
             let limit = try limit(request)
             let rows = try await read(request, runner) { history in
-                try history.claims(of: user, pool: pool, limit: limit)
+                try history.claims(of: user.storedNumber, text: user.text, pool: pool, limit: limit)
             }
             return AdminJSON.response(.map([.init("claims", .array(rows.map(value)))]))
         }
         router.get("v1/users/:user/orders") { request, context in
-            let user = try user(context)
+            let user = try AdminUser.inPath(context)
             let limit = try limit(request)
             let rows = try await read(request, runner) { history in
-                try history.orders(of: user, limit: limit)
+                try history.orders(of: user.storedNumber, text: user.text, limit: limit)
             }
             return AdminJSON.response(.map([.init("orders", .array(rows.map(value)))]))
         }
@@ -56,13 +56,6 @@ enum AdminHistory {
             default: throw error
             }
         }
-    }
-
-    private static func user(_ context: BasicRequestContext) throws -> UserID {
-        guard let user = UserID(try context.parameters.require("user")) else {
-            throw AdminProblem.badRequest("user is a number")
-        }
-        return user
     }
 
     private static func limit(_ request: Request) throws -> Int {

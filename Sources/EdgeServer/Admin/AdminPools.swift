@@ -39,12 +39,11 @@ struct AdminPoolAPI: Sendable {
 
     private func ticketless(
         _ operation: EdgeTypes.Operation, _ name: Text64, requestHash: UInt64 = 0,
-        quantity: Int64 = 0,
-        user: UserID = 0
+        quantity: Int64 = 0
     ) -> Core {
         Core(
             ticket: Ticket(core: 0, generation: 0, connection: 0, position: 0),
-            operation: operation, family: family, pool: PoolKey.of(family, name), user: user,
+            operation: operation, family: family, pool: PoolKey.of(family, name),
             quantity: quantity, requestHash: requestHash)
     }
 
@@ -262,12 +261,11 @@ struct AdminPoolAPI: Sendable {
     func claims(_ request: Incoming, _ context: BasicRequestContext) async throws -> Response {
         let query = request.uri.queryParameters
         let name = try name(context)
-        if let text = query["user"] {
-            guard let user = UserID(text) else { throw AdminProblem.badRequest("user is a number") }
+        if let user = try AdminUser.inQuery(request) {
+            var core = ticketless(family == .rain ? .claims : .orders, name)
+            if case .number(let number) = user { core.user = number }
             return try AdminJSON.response(
-                await runner.ask(
-                    ticketless(family == .rain ? .claims : .orders, name, user: user),
-                    payload: nil))
+                await runner.ask(core, payload: user.text.map { .user($0, nil) }))
         }
         guard family == .rain else {
             throw AdminProblem.badRequest("orders are listed by user: ?user=")
@@ -278,7 +276,8 @@ struct AdminPoolAPI: Sendable {
         }
         let values = rows.map { row in
             Value.array([
-                .text(String(row.user)), .integer(row.packet), .integer(row.amountFen),
+                .text(row.userText ?? String(row.user)), .integer(row.packet),
+                .integer(row.amountFen),
                 .integer(row.grantedMs),
             ])
         }

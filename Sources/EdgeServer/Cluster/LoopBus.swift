@@ -335,6 +335,7 @@ final class LoopBus: BusOwner, @unchecked Sendable {
         case .command(let id, let hops, let request, let payload):
             if let request = owing(id, hops, request, connection) {
                 loop.batch.append(request, payload: payload)
+                loop.stepIfFull()
             }
         case .reply(let id, var reply, let body):
             // One that came too late, of a link that broke: its asker was told that.

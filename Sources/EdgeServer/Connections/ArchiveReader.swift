@@ -101,8 +101,8 @@ public final class ArchiveReader: Sendable {
                 case .claims(let question):
                     .claims(
                         try history.claims(
-                            of: question.user, pool: question.pool, from: question.first,
-                            through: question.last))
+                            of: question.user, text: question.userText, pool: question.pool,
+                            from: question.first, through: question.last))
                 case .orders(let question):
                     .orders(
                         try history.orders(question),

@@ -18,7 +18,7 @@ public final class CoreLoop<Core: SteppingCore & ~Copyable>: ServerLoop, @unchec
 
     override func stepCore(now: Instant) { core.step(batch, now: now, into: &effects) }
 
-    override func shard(of user: UserID, in pool: PoolKey, region: UInt32) -> UserShard {
+    override func shard(of user: UserName, in pool: PoolKey, region: UInt32) -> UserShard {
         core.shard(of: user, in: pool, region: region)
     }
 }

@@ -10,7 +10,7 @@ public protocol SteppingCore: ~Copyable {
         _ batch: borrowing RequestBatch, now: Instant, into effects: inout EffectBuffer)
 
     /// For clients that want to go straight to the node that serves a user.
-    func shard(of user: UserID, in pool: PoolKey, region: UInt32) -> UserShard
+    func shard(of user: UserName, in pool: PoolKey, region: UInt32) -> UserShard
 }
 
 /// Where a server loop's entries become durable. Called on the loop that owns it, only.

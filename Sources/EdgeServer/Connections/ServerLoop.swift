@@ -127,7 +127,7 @@ public class ServerLoop: @unchecked Sendable {
     func stepCore(now: Instant) { preconditionFailure("a loop without a core") }
 
     /// What the core knows of a user's place: see `SteppingCore`.
-    func shard(of user: UserID, in pool: PoolKey, region: UInt32) -> UserShard {
+    func shard(of user: UserName, in pool: PoolKey, region: UInt32) -> UserShard {
         preconditionFailure("a loop without a core")
     }
 

@@ -138,7 +138,10 @@ extension HTTPConnection {
             }
             request.requestHash = hash
             request.quantity = quantity
-            if let trace = fields.trace { return send(request, .trace(trace)) }
+            if let trace = fields.trace {
+                let text = caller.text.flatMap { UserText($0) }
+                return send(request, text.map { .user($0, trace) } ?? .trace(trace))
+            }
         case .stock(let name):
             current.shape = .pool
             request.operation = .poolInfo
@@ -161,7 +164,10 @@ extension HTTPConnection {
             request.order = order
         case .health, .ready, .webSocket, .unknown, .badID: preconditionFailure("served before")
         }
-        send(request)
+        guard let name = caller.text, let text = UserText(name) else { return send(request) }
+        // A pool's state is the same for every user.
+        if request.operation == .poolInfo { return send(request) }
+        send(request, .user(text, nil))
     }
 
     /// - Returns: 0 where there is none; nil where the request was refused.
@@ -262,15 +268,14 @@ extension HTTPConnection {
             refuse(.init(.unauthorized, "unauthorized", "X-User is needed"))
             return nil
         }
-        var user = text
-        let number = user.withUTF8 { bytes in
-            RESPNumber.unsigned(UnsafeRawBufferPointer(bytes).bytes, 0..<bytes.count)
-        }
-        guard let number else {
-            refuse(.init(.badRequest, "bad-argument", "a user is an unsigned 64-bit integer"))
+        // The HTTP decoder turns invalid UTF-8 into U+FFFD, which would merge different users.
+        guard let caller = TokenClaims(name: text, region: 0, expiresSeconds: .max),
+            caller.text?.unicodeScalars.contains("\u{fffd}") != true
+        else {
+            refuse(.init(.badRequest, "bad-argument", UserName.rule))
             return nil
         }
-        return TokenClaims(user: number, region: 0, expiresSeconds: .max)
+        return caller
     }
 
     // MARK: browsers

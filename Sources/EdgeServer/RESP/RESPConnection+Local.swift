@@ -295,7 +295,7 @@ extension RESPConnection {
 
     /// A rain's; where there is no such rain, a SKU's.
     private func shard(
-        _ name: Text64, _ user: UserID, region: UInt32
+        _ name: Text64, _ user: UserName, region: UInt32
     ) throws(RESPRefusal) -> ShardID {
         for family in [PoolFamily.rain, .stock] {
             switch loop.shard(of: user, in: .of(family, name), region: region) {

@@ -164,7 +164,19 @@ final class RESPConnection: ClientConnection, ChannelInboundHandler {
             enqueue(grab)
             return true
         }
-        return otherCommand(bytes)
+        return textGrab(bytes) || otherCommand(bytes)
+    }
+
+    /// Takes the plain grab of a text user.
+    ///
+    /// - Returns: false if the command is anything else.
+    @inline(never)
+    private func textGrab(_ bytes: RawSpan) -> Bool {
+        guard role >= .app, !isRated, !isUserRated,
+            RESPRequests.plainTextGrab(bytes, loop.arguments, ticket: ticket, into: &loop.batch)
+        else { return false }
+        sent()
+        return true
     }
 
     @inline(__always)
@@ -232,10 +244,16 @@ final class RESPConnection: ClientConnection, ChannelInboundHandler {
             let waitMs = bucket.take(loop.limits.respRate, nowMs: loop.nowMs)
             if waitMs > 0 { return waitMs }
         }
-        guard isUserRated, case .request(let request) = parsed,
-            request.operation == .grab || request.operation == .reserve
-        else { return nil }
-        let waitMs = loop.respUserBuckets.take(request.user, nowMs: loop.nowMs)
+        guard isUserRated else { return nil }
+        let (operation, user): (Operation, UserID)
+        switch parsed {
+        case .request(let request): (operation, user) = (request.operation, request.user)
+        case .payload(let request, .user(let text, _)):
+            (operation, user) = (request.operation, text.rateKey)
+        case .payload, .create, .local, .refused: return nil
+        }
+        guard operation == .grab || operation == .reserve else { return nil }
+        let waitMs = loop.respUserBuckets.take(user, nowMs: loop.nowMs)
         return waitMs > 0 ? waitMs : nil
     }
 

@@ -22,13 +22,14 @@ public enum PoolSeed {
                 Refusal(text: "DURABILITY replicated needs a cluster: this node is on its own"))
         }
         let seed = draft.seed ?? random()
-        return .success(
-            PoolDefinition(
-                name: draft.name, kind: draft.kind, units: draft.units,
-                amountFen: draft.amountFen, minFen: draft.minFen, maxFen: draft.maxFen,
-                holdMs: draft.holdMs, slices: draft.slices, regions: draft.regions, seed: seed,
-                seedWasGiven: draft.seed != nil, commitment: commitment(to: seed),
-                durability: durability, initial: draft.terms))
+        var definition = PoolDefinition(
+            name: draft.name, kind: draft.kind, units: draft.units,
+            amountFen: draft.amountFen, minFen: draft.minFen, maxFen: draft.maxFen,
+            holdMs: draft.holdMs, slices: draft.slices, regions: draft.regions, seed: seed,
+            seedWasGiven: draft.seed != nil, commitment: commitment(to: seed),
+            durability: durability, initial: draft.terms)
+        if draft.kind != .stock { definition.userSecret = random() }
+        return .success(definition)
     }
 
     /// 256 bits of the system's randomness.

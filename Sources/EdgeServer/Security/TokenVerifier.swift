@@ -5,11 +5,34 @@ import EdgeWire
 
 /// What a verified token says.
 public struct TokenClaims: Hashable, Sendable {
+    /// A numeric user's id. For a text user it is a hash that serves this process's rate limits
+    /// only: requests must carry `name`.
     public var user: UserID
     /// Hash of the home region's name; 0 where the token names none.
     public var region: UInt32
     /// Seconds since 1970 from which on it is worthless.
     public var expiresSeconds: Int64
+    /// The id of a text user; nil for a numeric user.
+    public var text: String?
+
+    /// The user's canonical id: the text, or a number's digits without leading zeros. Two names
+    /// are the same user only if their UTF-8 bytes are equal, which `==` does not check.
+    public var name: String { text ?? String(user) }
+}
+
+extension TokenClaims {
+    /// - Returns: nil if `name` is not a user id.
+    public init?(name: String, region: UInt32, expiresSeconds: Int64) {
+        var name = name
+        if let number = name.withUTF8({ UserName.number(UnsafeRawBufferPointer($0)) }) {
+            self.init(user: number, region: region, expiresSeconds: expiresSeconds)
+        } else if let text = UserText(name) {
+            self.init(
+                user: text.rateKey, region: region, expiresSeconds: expiresSeconds, text: name)
+        } else {
+            return nil
+        }
+    }
 }
 
 /// Why a token is not believed. Clients are told; nothing of the token is.
@@ -20,7 +43,7 @@ public enum TokenFailure: String, Error, Hashable, Sendable {
     case signature = "the token's signature is wrong"
     case expired = "the token has expired"
     case tooEarly = "the token is not valid yet"
-    case claims = "the token lacks a numeric sub or an exp"
+    case claims = "the token lacks a sub of 1-128 bytes or an exp"
 }
 
 /// Verifies JSON Web Tokens (RFC 7519) signed with HMAC-SHA-256, and with nothing else.
@@ -146,13 +169,14 @@ public struct TokenVerifier: Sendable {
     private func read(
         _ claims: [(key: String, value: JSONReader.Scalar)], nowSeconds: Int64
     ) throws(TokenFailure) -> TokenClaims {
-        var user: UserID?
+        var user: String?
         var expires: Int64?
         var region: UInt32 = 0
         for claim in claims {
             switch (claim.key, claim.value) {
-            case ("sub", .text(let text)), ("sub", .number(let text)):
-                user = Self.digits(text).flatMap { UInt64($0) }
+            case ("sub", .text(let text)): user = text
+            // An issuer may have rounded any other JSON number, and so merged users.
+            case ("sub", .number(let text)): user = UInt64(text) == nil ? nil : Self.digits(text)
             case ("exp", .number(let text)): expires = Self.seconds(text)
             case ("nbf", .number(let text)):
                 guard let from = Self.seconds(text) else { throw .claims }
@@ -167,9 +191,11 @@ public struct TokenVerifier: Sendable {
             default: continue
             }
         }
-        guard let user, let expires else { throw .claims }
+        guard let user, let expires,
+            let caller = TokenClaims(name: user, region: region, expiresSeconds: expires)
+        else { throw .claims }
         guard nowSeconds < expires else { throw .expired }
-        return TokenClaims(user: user, region: region, expiresSeconds: expires)
+        return caller
     }
 
     /// Decimal digits only: no sign, no spaces.

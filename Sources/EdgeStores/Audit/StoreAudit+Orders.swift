@@ -76,6 +76,12 @@ extension AuditPass {
             return
         }
         if found.requestHash == 0 { found.requestHash = expected.requestHash }
+        guard Self.isSame(found.userText, expected.userText) else {
+            return report.add(
+                .orderDiffers, "order \(id)", "user_text",
+                expected: expected.userText?.debugDescription ?? "null",
+                found: found.userText?.debugDescription ?? "null")
+        }
         guard found != expected else { return }
         let fields: [(String, String, String)] = [
             ("state", expected.state.word, found.state.word),

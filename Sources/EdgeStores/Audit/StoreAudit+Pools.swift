@@ -180,6 +180,8 @@ extension AuditPass {
     private struct UserKey: Hashable {
         var pool: PoolKey
         var user: UserID
+        /// The bytes of a text user's id; empty for a numeric user.
+        var text: [UInt8]
     }
 
     /// No user is above the limit, over all shards: the sketch clears nearly all of them, the rest
@@ -197,8 +199,10 @@ extension AuditPass {
             for (key, count) in counts {
                 let limit = limits[key.pool] ?? 0
                 guard count > limit else { continue }
+                let text = key.text.isEmpty ? nil : String(decoding: key.text, as: UTF8.self)
+                let user = UserName.quoted(key.user, text: text)
                 report.add(
-                    .userAboveLimit, "pool \(fold.name(key.pool)), user \(key.user)", "claims",
+                    .userAboveLimit, "pool \(fold.name(key.pool)), user \(user)", "claims",
                     expected: "at most \(limit)", found: "\(count)")
             }
         }
@@ -219,14 +223,14 @@ extension AuditPass {
         var counts: [(UserKey, UInt32)] = []
         var last = (key: PoolKey(rawValue: 0), limit: UInt32(0))
         var isTooMany = false
-        try engine.read("SELECT pool, user FROM claims", []) { rows in
+        try engine.read("SELECT pool, user, user_text FROM claims", []) { rows in
             let pool = PoolKey.of(.rain, bytes: rows.bytes(0))
             guard !isTooMany, let user = rows.user(1) else { return }
             if last.key != pool { last = (pool, limits[pool] ?? 0) }
             let limit = last.limit
             guard sketch.mayExceed(limit, pool, user) else { return }
             if parts > 1, Hash64.keyed(user, salt: 0x6c69_6d69_7473) % parts != part { return }
-            let key = UserKey(pool: pool, user: user)
+            let key = UserKey(pool: pool, user: user, text: Array(rows.bytes(2)))
             if let known = index[key] {
                 counts[known].1 += 1
             } else {

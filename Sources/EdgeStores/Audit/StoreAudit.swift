@@ -205,13 +205,13 @@ final class AuditPass {
         var next = 0
         for other in batch.others {
             while next < other.claimsBefore {
-                try take(batch.claims[next])
+                try take(batch.claims[next], batch.userText(of: batch.claims[next]))
                 next += 1
             }
             try take(other.header, other.entry)
         }
         while next < batch.claims.count {
-            try take(batch.claims[next])
+            try take(batch.claims[next], batch.userText(of: batch.claims[next]))
             next += 1
         }
     }
@@ -261,7 +261,7 @@ final class AuditPass {
 
     // MARK: Claims
 
-    private func take(_ record: ClaimRecord) throws {
+    private func take(_ record: ClaimRecord, _ userText: String?) throws {
         let shard = EntryID.shard(of: record.grantID)
         guard EntryID.sequence(of: record.grantID) <= marks[shard].sequence else {
             report.unstored += 1
@@ -271,32 +271,36 @@ final class AuditPass {
         report.entries += 1
         report.claims += 1
         report.claimsFen += record.amountFen
-        folding { fold throws(HistoryFault) in try fold.apply(record) }
+        folding { fold throws(HistoryFault) in try fold.apply(record, userText: userText) }
         sketch.add(record.pool, record.user)
         while let row = try claims.peek(shard) {
             if row.id > record.grantID { break }
             claims.pop(shard)
             if row.id == record.grantID {
-                compare(record, row)
+                compare(record, userText, row)
                 return
             }
             extra(row)
         }
         report.add(
-            .claimMissing, words(record), "row", expected: "\(record.amountFen) fen",
+            .claimMissing, words(record, userText), "row", expected: "\(record.amountFen) fen",
             found: "none")
     }
 
-    private func compare(_ record: ClaimRecord, _ row: StoredClaim) {
+    private func compare(_ record: ClaimRecord, _ userText: String?, _ row: StoredClaim) {
         keep(row)
         func differs(_ field: String, _ expected: String, _ found: String) {
             report.add(
-                .claimDiffers, words(record), field, expected: expected, found: found)
+                .claimDiffers, words(record, userText), field, expected: expected, found: found)
         }
         if row.amountFen != record.amountFen {
             differs("amount", "\(record.amountFen)", "\(row.amountFen)")
         } else if row.pool != record.pool {
             differs("pool", fold.name(record.pool), fold.name(row.pool))
+        } else if !Self.isSame(row.userText, userText) {
+            differs(
+                "user_text", userText?.debugDescription ?? "null",
+                row.userText?.debugDescription ?? "null")
         } else if row.user != record.user {
             differs("user", "\(record.user)", row.user.map { "\($0)" } ?? "no user")
         } else if row.packet != record.packet {
@@ -306,6 +310,12 @@ final class AuditPass {
         } else if let hash = row.requestHash, hash != record.requestHash {
             differs("request_hash", "\(record.requestHash)", "\(hash)")
         }
+    }
+
+    /// Compares user ids by their bytes; `==` would take different spellings of a letter as equal.
+    static func isSame(_ a: String?, _ b: String?) -> Bool {
+        guard let a, let b else { return a == nil && b == nil }
+        return a.utf8.elementsEqual(b.utf8)
     }
 
     private func extra(_ row: StoredClaim) {
@@ -327,11 +337,12 @@ final class AuditPass {
 
     private func words(_ row: StoredClaim) -> String {
         "claim of pool \(fold.name(row.pool)), packet \(row.packet), "
-            + "user \(row.user.map { "\($0)" } ?? "?") (\(Self.place(row.id)))"
+            + "user \(row.userName ?? "?") (\(Self.place(row.id)))"
     }
 
-    private func words(_ record: ClaimRecord) -> String {
-        "claim of pool \(fold.name(record.pool)), packet \(record.packet), user \(record.user) "
+    private func words(_ record: ClaimRecord, _ userText: String?) -> String {
+        "claim of pool \(fold.name(record.pool)), packet \(record.packet), "
+            + "user \(UserName.quoted(record.user, text: userText)) "
             + "(\(Self.place(record.grantID)))"
     }
 

@@ -13,8 +13,10 @@ struct StoredClaim: EntryRow {
     let timeMs: UnixMs
     /// nil: there was none, or a release wrote the row that did not keep it.
     let requestHash: UInt64?
+    /// The id of a text user; nil for a numeric user.
+    let userText: String?
 
-    static let columns = "grant_id, pool, user, packet, amount, granted_at, request_hash"
+    static let columns = "grant_id, pool, user, packet, amount, granted_at, request_hash, user_text"
 
     init(_ row: any SQLRow) {
         id = row.integer(0)
@@ -24,7 +26,11 @@ struct StoredClaim: EntryRow {
         amountFen = row.integer(4)
         timeMs = row.integer(5)
         requestHash = row.integerOrNil(6).map { UInt64(bitPattern: $0) }
+        userText = row.textOrNil(7)
     }
+
+    /// The user as a finding names it; nil if the row has none.
+    var userName: String? { user.map { UserName.quoted($0, text: userText) } }
 }
 
 /// A row that one entry makes, and how findings speak of it.

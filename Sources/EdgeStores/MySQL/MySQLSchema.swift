@@ -8,13 +8,16 @@ struct MySQLMigration: Sendable {
     /// As of `SchemaMigration`.
     var isAdditive = false
     var statements: [String] = []
-    /// Columns that it adds to tables of earlier versions, where they are not there yet.
+    /// Columns that it adds to tables of earlier versions, where they are not there yet. They are
+    /// added before `statements` run.
     var columns: [Column] = []
 
     struct Column: Sendable {
         var table: String
         var name: String
         var definition: String
+        /// The column is text that is compared byte by byte, trailing spaces included.
+        var isExact = false
     }
 }
 
@@ -54,6 +57,16 @@ struct MySQLSchema: Sendable {
             MySQLMigration(
                 number: 6, name: "returned totals", isAdditive: true,
                 statements: MySQLViews.statements),
+            // The id of a text user; null for a numeric user, which is all that earlier releases
+            // write.
+            MySQLMigration(
+                number: 7, name: "text users", isAdditive: true,
+                statements: MySQLViews.textUserStatements,
+                columns: ["claims", "orders"].map {
+                    .init(
+                        table: $0, name: "user_text",
+                        definition: "VARCHAR(128) CHARACTER SET utf8mb4", isExact: true)
+                }),
         ])
 
     /// Longest wait for another node that brings the schema up, seconds.
@@ -161,18 +174,34 @@ struct MySQLSchema: Sendable {
                 applied_at BIGINT NOT NULL
             ) ENGINE=InnoDB
             """)
-        for statement in migration.statements { try connection.run(statement) }
         for column in migration.columns {
             let known = try columns(of: [column.table], connection)[column.table] ?? []
             if known.contains(column.name) { continue }
+            let collation = column.isExact ? " COLLATE \(try exactCollation(connection))" : ""
             try connection.run(
-                "ALTER TABLE `\(column.table)` ADD COLUMN `\(column.name)` \(column.definition)")
+                "ALTER TABLE `\(column.table)` ADD COLUMN `\(column.name)` \(column.definition)"
+                    + collation)
         }
+        for statement in migration.statements { try connection.run(statement) }
         try connection.run(
             """
             INSERT INTO `\(ledger)` VALUES (\(migration.number), '\(migration.isAdditive ? "+" : "")\(migration.name)',
                 floor(unix_timestamp(now(3)) * 1000))
             """)
+    }
+
+    /// The server's binary collation that does not ignore trailing spaces: MariaDB and MySQL name
+    /// it differently. A server that has neither gets `utf8mb4_bin`, which ignores them.
+    private func exactCollation(_ connection: MySQLConnection) throws -> String {
+        var found = "utf8mb4_bin"
+        try connection.query(
+            """
+            SELECT collation_name FROM information_schema.collations
+            WHERE collation_name IN ('utf8mb4_nopad_bin', 'utf8mb4_0900_bin')
+            ORDER BY collation_name DESC LIMIT 1
+            """
+        ) { row in found = row.text(0) }
+        return found
     }
 
     private func locked(_ connection: MySQLConnection, _ body: () throws -> Void) throws {

@@ -2,7 +2,15 @@
 ///
 /// With the rights of whoever asks: a view of a user who was dropped would be of no use.
 enum MySQLViews {
-    static let statements = all.map { name, sql in
+    static let statements = all.map(create)
+
+    /// The views that show `user_text`, which replace their earlier forms once the column exists.
+    static let textUserStatements = [
+        ("v1_claims", claims(more: ", user_text")), ("v1_orders", orders(more: ", user_text")),
+        ("v1_users", users(more: ", user_text")),
+    ].map(create)
+
+    private static func create(_ name: String, _ sql: String) -> String {
         "CREATE OR REPLACE SQL SECURITY INVOKER VIEW `\(name)` AS \(sql)"
     }
 
@@ -11,20 +19,10 @@ enum MySQLViews {
     private static let all = [
         ("v1_rains", "SELECT * FROM rains"),
         ("v1_rain_totals", rainTotals),
-        (
-            "v1_claims",
-            "SELECT pool, `user`, packet, amount, granted_at, grant_id, shard, sequence FROM claims"
-        ),
-        (
-            "v1_orders",
-            """
-            SELECT order_id, sku, `user`, qty, price, qty * price AS amount, state, reserved_at,
-                expires_at, paid_at, ended_at, payment, paid_fen, refunded_fen, restocked
-            FROM orders
-            """
-        ),
+        ("v1_claims", claims()),
+        ("v1_orders", orders()),
         ("v1_stock_totals", stockTotals),
-        ("v1_users", users),
+        ("v1_users", users()),
         ("v1_payments", "SELECT order_id, payment, fen, outcome, at FROM payments"),
         ("v1_refunds", "SELECT order_id, request, fen, restocked, at FROM refunds"),
         ("v1_events", events),
@@ -82,17 +80,35 @@ enum MySQLViews {
         ) o ON o.sku = k.sku
         """
 
-    private static let users = """
+    private static func claims(more: String = "") -> String {
+        """
+        SELECT pool, `user`, packet, amount, granted_at, grant_id, shard, sequence\(more)
+        FROM claims
+        """
+    }
+
+    private static func orders(more: String = "") -> String {
+        """
+        SELECT order_id, sku, `user`, qty, price, qty * price AS amount, state, reserved_at,
+            expires_at, paid_at, ended_at, payment, paid_fen, refunded_fen, restocked\(more)
+        FROM orders
+        """
+    }
+
+    private static func users(more: String = "") -> String {
+        """
         SELECT `user`, sum(claims) AS claims, sum(claimed) AS claimed_amount,
-            sum(orders) AS orders, sum(paid) AS paid_fen, sum(refunded) AS refunded_fen
+            sum(orders) AS orders, sum(paid) AS paid_fen, sum(refunded) AS refunded_fen\(more)
         FROM (
-            SELECT `user`, 1 AS claims, amount AS claimed, 0 AS orders, 0 AS paid, 0 AS refunded
+            SELECT `user`, 1 AS claims, amount AS claimed, 0 AS orders, 0 AS paid,
+                0 AS refunded\(more)
             FROM claims
             UNION ALL
-            SELECT `user`, 0, 0, 1, paid_fen, refunded_fen FROM orders
+            SELECT `user`, 0, 0, 1, paid_fen, refunded_fen\(more) FROM orders
         ) a
-        GROUP BY `user`
+        GROUP BY `user`\(more)
         """
+    }
 
     // The time is reckoned without the session's zone.
     private static let events = """

@@ -25,9 +25,9 @@ enum LedgerTables {
     static let pools = SQLTable("pools", key: ["key"], poolColumns, .replace)
     static let newSlices = SQLTable("slices", key: ["pool_key", "slice"], sliceColumns, .refuse)
     static let slices = SQLTable("slices", key: ["pool_key", "slice"], sliceColumns, .replace)
-    // Which request has made an order never changes.
+    // An order's request and its user's text never change.
     static let newOrders = SQLTable(
-        "orders", key: ["order_id"], orderColumns + ["request_hash"], .refuse)
+        "orders", key: ["order_id"], orderColumns + ["request_hash", "user_text"], .refuse)
     static let orders = SQLTable("orders", key: ["order_id"], orderColumns, .replace)
     static let newWatermarks = SQLTable(
         "watermarks", key: ["shard"], ["epoch", "sequence", "time"], .refuse)
@@ -47,12 +47,19 @@ enum LedgerTables {
             "units", "price", "hold_ms", "user_limit", "state", "durability", "slices",
             "regions",
         ], .refuse)
-    static let claims = SQLTable(
-        "claims", key: ["grant_id"],
-        ["pool", "user", "packet", "amount", "granted_at", "request_hash"], .refuse)
-    /// The same where none has a request id: a column costs both sides as much when it is null.
-    static let plainClaims = SQLTable(
-        "claims", key: ["grant_id"], ["pool", "user", "packet", "amount", "granted_at"], .refuse)
+    /// The claims table without the columns that a batch leaves null throughout: a column costs both
+    /// sides as much when it is null.
+    static func claims(hasRequests: Bool, hasTexts: Bool) -> SQLTable {
+        claimTables[(hasRequests ? 1 : 0) + (hasTexts ? 2 : 0)]
+    }
+
+    private static let claimTables = [
+        [], ["request_hash"], ["user_text"], ["request_hash", "user_text"],
+    ].map { (more: [String]) in
+        SQLTable(
+            "claims", key: ["grant_id"], ["pool", "user", "packet", "amount", "granted_at"] + more,
+            .refuse)
+    }
     static let payments = SQLTable(
         "payments", key: ["id"], ["order_id", "payment", "fen", "outcome", "at"], .refuse)
     static let refunds = SQLTable(
@@ -69,7 +76,8 @@ enum LedgerTables {
     static let selectSlices =
         "SELECT pool_key, slice, " + sliceColumns.joined(separator: ", ") + " FROM slices"
     static let selectOrders =
-        "SELECT order_id, " + orderColumns.joined(separator: ", ") + ", request_hash FROM orders"
+        "SELECT order_id, " + orderColumns.joined(separator: ", ")
+        + ", request_hash, user_text FROM orders"
 
     /// The pool of a row of `selectPools`.
     static func pool(_ row: any SQLRow) throws -> PoolRow {
@@ -134,7 +142,8 @@ enum LedgerTables {
             reservedMs: row.integer(7), expiresMs: row.integer(8), paidMs: row.integer(9),
             endedMs: row.integer(10), payment: payment, paidFen: row.integer(12),
             refundedFen: row.integer(13), restocked: restocked,
-            requestHash: UInt64(bitPattern: row.integerOrNil(15) ?? 0))
+            requestHash: UInt64(bitPattern: row.integerOrNil(15) ?? 0),
+            userText: row.textOrNil(16))
         return (record, sku)
     }
 

@@ -30,7 +30,9 @@ final class LedgerWriter {
         } catch let fault as HistoryFault {
             throw StoreError.history(fault)
         }
-        try writeClaims(batch)
+        try batch.userBytes.withUnsafeBytes { bytes in
+            try bytes.withMemoryRebound(to: CChar.self) { try writeClaims(batch, userBytes: $0) }
+        }
         try indexArchived(batch)
         try writeOrders()
         try writePools()
@@ -241,7 +243,9 @@ final class LedgerWriter {
             try engine.write(table, rows: orders.count) { index, sink in
                 let record = orders[index].record
                 LedgerTables.put(record, sku: books.name(of: record.pool), sink)
-                if isNew { sink.put(orNull: Int64(bitPattern: record.requestHash)) }
+                guard isNew else { return }
+                sink.put(orNull: Int64(bitPattern: record.requestHash))
+                sink.put(orNull: record.userText)
             }
         }
         let payments = books.payments
@@ -289,11 +293,11 @@ final class LedgerWriter {
     /// MySQL's and MariaDB's error.
     private static let duplicateKey: Int32 = 1062
 
-    private func writeClaims(_ batch: EntryBatch) throws {
+    private func writeClaims(_ batch: EntryBatch, userBytes: UnsafeBufferPointer<CChar>) throws {
         let claims = batch.claims
         let order = Self.keyOrder(batch)
         let hasRequests = claims.contains { $0.requestHash != 0 }
-        let table = hasRequests ? LedgerTables.claims : LedgerTables.plainClaims
+        let table = LedgerTables.claims(hasRequests: hasRequests, hasTexts: !userBytes.isEmpty)
         var named: (pool: PoolKey, name: UnsafeBufferPointer<CChar>)?
         do {
             try engine.write(table, rows: claims.count) { index, sink in
@@ -309,6 +313,9 @@ final class LedgerWriter {
                 sink.put(claim.amountFen)
                 sink.put(claim.timeMs)
                 if hasRequests { sink.put(orNull: Int64(bitPattern: claim.requestHash)) }
+                if userBytes.isEmpty { return }
+                guard let range = batch.userRange(of: claim) else { return sink.putNull() }
+                sink.put(stable: UnsafeBufferPointer(rebasing: userBytes[range]))
             }
         } catch StoreError.engine(code: Self.duplicateKey, let text) {
             throw StoreError.badRow(

@@ -106,6 +106,7 @@ protocol SQLSink: AnyObject {
 extension SQLSink {
     func put(orNull value: Int64) { value == 0 ? putNull() : put(value) }
     func put(orNull text: Text64) { text.isEmpty ? putNull() : put(text) }
+    func put(orNull text: String?) { if let text { put(text) } else { putNull() } }
 }
 
 /// The row that a query is at, its columns counted from 0.
@@ -124,4 +125,5 @@ extension SQLRow {
     /// - Returns: empty for null; nil where the text has more than 64 bytes.
     func text64(_ column: Int) -> Text64? { Text64(bytes(column)) }
     func integerOrNil(_ column: Int) -> Int64? { isNull(column) ? nil : integer(column) }
+    func textOrNil(_ column: Int) -> String? { isNull(column) ? nil : text(column) }
 }

@@ -56,6 +56,8 @@ public final class StoreHistory {
         public var amountFen: Fen
         public var grantedMs: UnixMs
         public var grantID: Int64
+        /// The id of a text user; nil for a numeric user.
+        public var userText: String?
     }
 
     /// Rains by name, those after `after`, at most `limit`. O(slices of these).
@@ -105,23 +107,35 @@ public final class StoreHistory {
         }
     }
 
+    /// The condition that selects a user's rows, and its parameters. `user` is indexed; `user_text`
+    /// tells apart the users who share a number.
+    private static func rows(
+        of user: UserID, _ text: UserText?, table: String = ""
+    ) -> (condition: String, values: [SQLValue]) {
+        guard let text else { return ("\(table)user = ? AND user_text IS NULL", [.user(user)]) }
+        return ("\(table)user = ? AND user_text = ?", [.user(user), .text(text.description)])
+    }
+
     /// A user's claims, the newest first, at most `limit`, of one pool where it is given.
     ///
     /// Reads every claim of the store: some ten million a second.
     public func claims(
-        of user: UserID, pool: String? = nil, limit: Int = 1_000
+        of user: UserID, text: UserText? = nil, pool: String? = nil, limit: Int = 1_000
     ) throws(StoreError) -> [ClaimRow] {
-        try fetch(
+        let own = Self.rows(of: user, text)
+        let rest: [SQLValue?] = [pool.map { .text($0) }, .integer(Int64(limit))]
+        return try fetch(
             """
             SELECT pool, packet, amount, granted_at, grant_id FROM claims
-            WHERE user = ?\(pool == nil ? "" : " AND pool = ?")
+            WHERE \(own.condition)\(pool == nil ? "" : " AND pool = ?")
             ORDER BY granted_at DESC, grant_id DESC LIMIT ?
             """,
-            [.user(user), pool.map { .text($0) }, .integer(Int64(limit))].compactMap { $0 }
+            own.values + rest.compactMap { $0 }
         ) { row in
             ClaimRow(
                 pool: row.text(0), user: user, packet: row.integer(1),
-                amountFen: row.integer(2), grantedMs: row.integer(3), grantID: row.integer(4))
+                amountFen: row.integer(2), grantedMs: row.integer(3), grantID: row.integer(4),
+                userText: text?.description)
         }
     }
 
@@ -131,7 +145,7 @@ public final class StoreHistory {
     /// O(log n). In SQLite only once the slice that `first` has opened is archived; until then it
     /// reads the entries between the two, some ten million a second.
     public func claims(
-        of user: UserID, pool: Text64, from first: Int64, through last: Int64
+        of user: UserID, text: UserText? = nil, pool: Text64, from first: Int64, through last: Int64
     ) throws(StoreError) -> [ArchivedClaim] {
         func claim(_ row: any SQLRow) -> ArchivedClaim {
             ArchivedClaim(
@@ -139,21 +153,24 @@ public final class StoreHistory {
                 requestHash: UInt64(bitPattern: row.integer(3)))
         }
         if try isIndexed(first) {
+            let own = Self.rows(of: user, text, table: "a.")
             return try fetch(
                 """
                 SELECT c.packet, c.amount, c.granted_at, c.request_hash
                 FROM archived_claims a CROSS JOIN claims c ON c.grant_id = a.grant_id
-                WHERE a.first_id = ? AND a.user = ? AND a.grant_id <= ? AND c.pool = ?
+                WHERE \(own.condition) AND a.first_id = ? AND a.grant_id <= ? AND c.pool = ?
                 ORDER BY a.grant_id
                 """,
-                [.integer(first), .user(user), .integer(last), .text(pool.description)], claim)
+                own.values + [.integer(first), .integer(last), .text(pool.description)], claim)
         }
+        let own = Self.rows(of: user, text)
         return try fetch(
             """
             SELECT packet, amount, granted_at, request_hash FROM claims
-            WHERE user = ? AND pool = ? AND grant_id >= ? AND grant_id <= ? ORDER BY grant_id
+            WHERE \(own.condition) AND pool = ? AND grant_id >= ? AND grant_id <= ?
+            ORDER BY grant_id
             """,
-            [.user(user), .text(pool.description), .integer(first), .integer(last)], claim)
+            own.values + [.text(pool.description), .integer(first), .integer(last)], claim)
     }
 
     /// Whether the claims of the slice that an entry has opened are indexed by their users.
@@ -226,14 +243,15 @@ public final class StoreHistory {
     ) throws(StoreError) -> [ClaimRow] {
         try fetch(
             """
-            SELECT pool, user, packet, amount, granted_at, grant_id FROM claims
+            SELECT pool, user, packet, amount, granted_at, grant_id, user_text FROM claims
             WHERE grant_id >= ? AND grant_id < ? AND pool = ? ORDER BY grant_id LIMIT ?
             """, [.integer(first), .integer(end), .text(pool), .integer(Int64(limit))]
         ) { row in
             guard let user = row.user(1) else { throw StoreError.corrupt("a claim without a user") }
             return ClaimRow(
                 pool: row.text(0), user: user, packet: row.integer(2),
-                amountFen: row.integer(3), grantedMs: row.integer(4), grantID: row.integer(5))
+                amountFen: row.integer(3), grantedMs: row.integer(4), grantID: row.integer(5),
+                userText: row.textOrNil(6))
         }
     }
 
@@ -264,29 +282,33 @@ public final class StoreHistory {
 
     /// A user's orders with their SKUs, the newest first, at most `limit`. O(log n + the user's orders).
     public func orders(
-        of user: UserID, limit: Int = 1_000
+        of user: UserID, text: UserText? = nil, limit: Int = 1_000
     ) throws(StoreError) -> [StoredOrder] {
-        try stored(
-            "WHERE user = ? ORDER BY reserved_at DESC, order_id DESC LIMIT ?",
-            [.user(user), .integer(Int64(limit))])
+        let own = Self.rows(of: user, text)
+        return try stored(
+            "WHERE \(own.condition) ORDER BY reserved_at DESC, order_id DESC LIMIT ?",
+            own.values + [.integer(Int64(limit))])
     }
 
     /// What a question about archived orders finds: see `ArchivedOrders.answer`.
     ///
     /// O(log n + the user's orders, or payments or refunds of the order with that id).
     public func orders(_ question: ArchivedOrders) throws(StoreError) -> [StoredOrder] {
+        let user = Self.rows(of: question.user, question.userText)
+        let condition = "WHERE \(user.condition) AND sku = ? AND slice = ?"
+        let values =
+            user.values + [.text(question.sku.description), .integer(Int64(question.slice))]
         switch question.operation {
         case .orders:
             // Sorted here: the engine would rather walk the whole table in order.
-            let own = try stored(
-                "WHERE user = ? AND sku = ? AND slice = ?", Self.owner(question))
+            let own = try stored(condition, values)
             return Array(
                 own.sorted { $0.record.order.rawValue > $1.record.order.rawValue }
                     .prefix(Self.mostRows))
         case .reserve:
             return try stored(
-                "WHERE user = ? AND sku = ? AND slice = ? AND request_hash = ?",
-                Self.owner(question) + [.integer(Int64(bitPattern: question.requestHash))])
+                condition + " AND request_hash = ?",
+                values + [.integer(Int64(bitPattern: question.requestHash))])
         default:
             let id = SQLValue.text(OrderIDText.text(question.order))
             var found = try stored("WHERE order_id = ?", [id])
@@ -297,13 +319,6 @@ public final class StoreHistory {
 
     /// As a node lists at most.
     private static let mostRows = 1_000
-
-    private static func owner(_ question: ArchivedOrders) -> [SQLValue] {
-        [
-            .user(question.user), .text(question.sku.description),
-            .integer(Int64(question.slice)),
-        ]
-    }
 
     private func stored(
         _ condition: String, _ values: [SQLValue]

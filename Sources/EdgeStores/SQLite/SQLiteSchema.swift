@@ -20,6 +20,7 @@ public struct SchemaMigration: Sendable {
 /// Amounts are fen, times Unix milliseconds. A `user` is an integer where it is at most
 /// 9,223,372,036,854,775,807, and its decimal digits as text above that, so that every user of 64
 /// bits is exact, unique and readable; the columns are of type ANY, which converts neither.
+/// A text user has `user_text`, and `UserText.storedNumber` as `user`.
 public enum SQLiteSchema {
     /// Marks the file as ours (`PRAGMA application_id`): "Dwnp".
     static let applicationID: Int32 = 0x4477_6e70
@@ -47,6 +48,7 @@ public enum SQLiteSchema {
                     CASE k.state WHEN 'closed' THEN k.units - coalesce(s.used - s.retired, 0)
                     ELSE coalesce(s.retired, 0) END AS returned
                     """)),
+        SchemaMigration(number: 7, name: "text users", isAdditive: true, sql: textUsers),
     ]
 
     private static let pools = """
@@ -226,6 +228,35 @@ public enum SQLiteSchema {
     // this one has written the order.
     private static let orderRequests = """
         ALTER TABLE orders ADD COLUMN request_hash INTEGER;
+
+        """
+
+    // The id of a text user; null for a numeric user, which is all that earlier releases write.
+    private static let textUsers = """
+        ALTER TABLE claims ADD COLUMN user_text TEXT;
+        ALTER TABLE orders ADD COLUMN user_text TEXT;
+        DROP VIEW v1_claims;
+        CREATE VIEW v1_claims AS
+            SELECT pool, user, packet, amount, granted_at, grant_id, shard, sequence, user_text
+            FROM claims;
+        DROP VIEW v1_orders;
+        CREATE VIEW v1_orders AS
+            SELECT order_id, sku, user, qty, price, qty * price AS amount, state, reserved_at,
+                expires_at, paid_at, ended_at, payment, paid_fen, refunded_fen, restocked, user_text
+            FROM orders;
+        DROP VIEW v1_users;
+        CREATE VIEW v1_users AS
+            SELECT user, sum(claims) AS claims, sum(claimed) AS claimed_amount,
+                sum(orders) AS orders, sum(paid) AS paid_fen, sum(refunded) AS refunded_fen,
+                user_text
+            FROM (
+                SELECT user, 1 AS claims, amount AS claimed, 0 AS orders, 0 AS paid,
+                    0 AS refunded, user_text
+                FROM claims
+                UNION ALL
+                SELECT user, 0, 0, 1, paid_fen, refunded_fen, user_text FROM orders
+            )
+            GROUP BY user, user_text;
 
         """
 

@@ -48,8 +48,9 @@ struct TestCore: ~Copyable, SteppingCore {
     }
 
     /// The lower bits of the user, but in the pool "none".
-    func shard(of user: UserID, in pool: PoolKey, region: UInt32) -> UserShard {
+    func shard(of user: UserName, in pool: PoolKey, region: UInt32) -> UserShard {
         if [.rain, .stock].contains(where: { pool == PoolKey.of($0, "none") }) { return .noPool }
+        guard case .number(let user) = user else { return .at(0) }
         return region == 0 ? .at(ShardID(user % 64)) : .noRegion
     }
 

@@ -1,0 +1,25 @@
+import EdgeMemory
+import EdgeTypes
+
+extension ServerLoop {
+    /// Appends a user's request to the batch. The caller schedules the tick.
+    ///
+    /// - Parameters:
+    ///   - request: a grab, a reservation, or a request about the user's claims or orders.
+    ///   - user: the UTF-8 bytes of a valid user id, numeric or text.
+    final func enqueue(_ request: Request, user: UnsafeRawBufferPointer) {
+        var request = request
+        if let number = UserName.number(user) {
+            request.user = number
+            return batch.requests.append(request)
+        }
+        guard let text = UserText(user) else { preconditionFailure(UserName.rule) }
+        batch.append(request, user: text)
+    }
+}
+
+extension UserText {
+    /// Stands for the user in this process's rate limits. The hash is seeded at random, so a
+    /// client cannot choose an id that drains another user's bucket.
+    var rateKey: UserID { UserID(truncatingIfNeeded: hashValue) }
+}
