@@ -140,7 +140,9 @@ struct ShardMapBoundTests {
         checkBalance(plan) { max(2, $0 / 16) }
     }
 
-    @Test("no map at all copies less than the bound says", arguments: UInt64(1)...60)
+    @Test(
+        "no map at all copies less than the bound says",
+        arguments: UInt64(1)...(isLongRun ? 60 : 15))
     func leastOfAll(seed: UInt64) throws {
         var draw = Draw(seed: seed)
         let shards = draw.one(of: [4, 8])

@@ -40,7 +40,9 @@ struct RedPacketTests {
         "eight packets worked out together hold what each holds alone",
         arguments: [PoolKind.spread, .luck, .equal])
     func runs(kind: PoolKind) {
-        for count in [1, 2, 7, 8, 9, 64, 1_023, 4_097] as [Int64] {
+        // The work grows with the square of the count.
+        let large: [Int64] = isLongRun ? [1_023, 4_097] : [255, 257]
+        for count in [1, 2, 7, 8, 9, 64] + large {
             let amounts = PacketAmounts(
                 PoolDefinition(
                     name: "r", kind: kind, units: count, amountFen: count * 250 + count / 3,

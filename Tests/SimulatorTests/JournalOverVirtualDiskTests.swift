@@ -114,7 +114,7 @@ struct JournalOverVirtualDiskTests {
         mix.failedSync = 0.05
         mix.killedCall = 0.2
         mix.retention = 0
-        for round in 0..<(Self.histories ?? 500) {
+        for round in 0..<(Self.histories ?? (isLongRun ? 500 : 100)) {
             var history = LaneHistory(seed: Self.seed &+ round, mix: mix)
             history.run()
             #expect(history.failures.first == nil)

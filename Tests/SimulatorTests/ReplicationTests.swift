@@ -64,7 +64,9 @@ import Testing
         (.learnerGivenUp, 2, 92),
     ]
 
-    @Test("every built-in bug is caught, and only with the bug", arguments: mutants.indices)
+    @Test(
+        "every built-in bug is caught, and only with the bug", .enabled(if: isLongRun),
+        arguments: mutants.indices)
     func caught(index: Int) {
         let (mutant, replicas, seed) = Self.mutants[index]
         #expect(run(seed, replicas: replicas, mutant).failure != nil, "\(mutant)")

@@ -44,7 +44,9 @@ struct TopologyMoveTests {
         #expect(world.moveReport == nil)
     }
 
-    @Test("everything holds while shards move under faults, and all get there", arguments: 1...4)
+    @Test(
+        "everything holds while shards move under faults, and all get there",
+        arguments: UInt64(1)...(isLongRun ? 4 : 2))
     func moves(seed: UInt64) throws {
         let world = RunBundle(Self.scenario(moves: true), seed: seed).run()
         #expect(world.failure == nil)
@@ -55,7 +57,9 @@ struct TopologyMoveTests {
         #expect(world.probes.contains(.shardMoved))
     }
 
-    @Test("whoever stands in for a node that is away is of its region", arguments: 1...2)
+    @Test(
+        "whoever stands in for a node that is away is of its region",
+        arguments: UInt64(1)...(isLongRun ? 2 : 1))
     func regions(seed: UInt64) {
         var scenario = Self.scenario(moves: false)
         scenario.nodes = 6
@@ -72,7 +76,9 @@ struct TopologyMoveTests {
         #expect(RunBundle(scenario, seed: seed).run().failure == nil)
     }
 
-    @Test("everything holds on the way to one copy of each shard, and with it", arguments: 1...8)
+    @Test(
+        "everything holds on the way to one copy of each shard, and with it",
+        arguments: UInt64(1)...(isLongRun ? 8 : 2))
     func toOneCopy(seed: UInt64) throws {
         var scenario = Self.scenario(moves: true)
         var topology = try #require(scenario.topology)
