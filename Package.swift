@@ -35,6 +35,17 @@ var targets: [Target] = [
             "EdgeDomain", "EdgeCluster", "EdgeLedger", "EdgeWire", "EdgeMemory", "EdgeTypes",
         ],
         swiftSettings: strict),
+    // Commands that are declared once, for every entrance.
+    .target(name: "EdgeMachine", dependencies: ["EdgeWire", "EdgeTypes"], swiftSettings: strict),
+    .target(name: "WordFilter", exclude: ["generate-tables.py"], swiftSettings: strict),
+    // Centrifugo's client protocol, in JSON and Protobuf.
+    .target(name: "ViewerProtocol", dependencies: ["EdgeMemory"], swiftSettings: strict),
+    .target(
+        name: "Rooms",
+        dependencies: [
+            "EdgeMachine", "ViewerProtocol", "WordFilter", "EdgeWire", "EdgeMemory", "EdgeTypes",
+        ],
+        path: "Sources/Domains/Rooms", exclude: ["README.md"], swiftSettings: strict),
     // Files, threads and zstd; no sockets. Servers and stores both read it.
     .target(
         name: "EdgeJournal", dependencies: ["EdgeWire", "EdgeMemory", "EdgeTypes", "CZstd"],
@@ -104,6 +115,7 @@ var targets: [Target] = [
     .testTarget(
         name: "EdgeWireTests", dependencies: ["EdgeWire", "EdgeMemory", "EdgeTypes"],
         swiftSettings: strict),
+    .testTarget(name: "WordFilterTests", dependencies: ["WordFilter"], swiftSettings: strict),
     .target(name: "CAllocationCounter", path: "Tests/CAllocationCounter"),
     .executableTarget(
         name: "AllocationTest",
@@ -164,15 +176,29 @@ if !coreOnly {
             ],
             swiftSettings: strict),
         .target(
+            name: "EdgeWebSocket",
+            dependencies: [
+                "EdgeMemory", "COpenSSL",
+                .product(name: "NIOCore", package: "swift-nio"),
+                .product(name: "NIOHTTP1", package: "swift-nio"),
+                .product(name: "NIOWebSocket", package: "swift-nio"),
+            ],
+            swiftSettings: strict),
+        .executableTarget(
+            name: "WebSocketEcho",
+            dependencies: ["EdgeWebSocket", .product(name: "NIOPosix", package: "swift-nio")],
+            path: "Tests/WebSocketEcho", swiftSettings: strict),
+        .target(
             name: "EdgeServer",
             dependencies: [
                 "EdgeRecovery", "EdgeCore", "EdgeJournal", "EdgeReconciler", "EdgeStores",
                 "EdgeLedger", "EdgeWire", "EdgeDomain", "EdgeCluster", "EdgeMemory", "EdgeTypes",
-                "COpenSSL",
+                "Rooms", "EdgeMachine", "ViewerProtocol", "WordFilter", "EdgeWebSocket", "COpenSSL",
                 .product(name: "NIOConcurrencyHelpers", package: "swift-nio"),
                 .product(name: "NIOCore", package: "swift-nio"),
                 .product(name: "NIOPosix", package: "swift-nio"),
                 .product(name: "NIOHTTP1", package: "swift-nio"),
+                .product(name: "NIOWebSocket", package: "swift-nio"),
                 .product(name: "NIOSSL", package: "swift-nio-ssl"),
                 .product(name: "Logging", package: "swift-log"),
                 .product(name: "ServiceLifecycle", package: "swift-service-lifecycle"),
@@ -185,7 +211,7 @@ if !coreOnly {
                 "EdgeServer", "EdgeCore", "EdgeCluster", "EdgeStores", "EdgeReconciler",
                 "EdgeJournal", "EdgeLedger", "EdgeWire", "EdgeDomain", "EdgeMemory", "EdgeTypes",
                 "COpenSSL", "ScenarioFiles", "CapacitySimulator", "Simulator", "TopologyFiles",
-                "StrictYAML",
+                "StrictYAML", "Rooms", "EdgeMachine",
                 .product(name: "ArgumentParser", package: "swift-argument-parser"),
                 .product(name: "NIOCore", package: "swift-nio"),
                 .product(name: "NIOPosix", package: "swift-nio"),
@@ -247,7 +273,7 @@ if !coreOnly {
             name: "EdgeServerTests",
             dependencies: [
                 "EdgeServer", "EdgeWire", "EdgeCluster", "EdgeJournal", "EdgeMemory", "EdgeTypes",
-                "COpenSSL",
+                "Rooms", "COpenSSL",
                 .product(name: "Logging", package: "swift-log"),
                 .product(name: "NIOCore", package: "swift-nio"),
                 .product(name: "NIOEmbedded", package: "swift-nio"),

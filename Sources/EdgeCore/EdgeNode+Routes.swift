@@ -80,6 +80,15 @@ extension EdgeNode {
         return .at(placement.shard(of: pool, slice: slice))
     }
 
+    /// Who leads a shard; nil if no node serves it.
+    public func leader(of shard: ShardID, now: Instant) -> ShardLeader? {
+        let owner = owners[Int(shard)]
+        guard owner != Self.nobody else { return nil }
+        return ShardLeader(
+            node: owner, epoch: epochs.isEmpty ? 0 : epochs[Int(shard)],
+            isLeased: isLocal(shard) && isLeased(shard, now))
+    }
+
     /// Where whoever wants something of a shard goes; nil: no node serves it now.
     func route(to shard: ShardID) -> Route? {
         let owner = owners[Int(shard)]

@@ -18,6 +18,8 @@ public enum BusMessage: Sendable {
     case entries(ShardID, epoch: UInt32, first: UInt64)
     /// A piece of a shard's copy, beside it.
     case copy(ShardID, BusCopy)
+    /// A message about rooms, beside it. It is for the event loop `key` modulo the receiver's loops.
+    case rooms(key: UInt16)
     /// "I am alive": asks for a lease. Whoever sent it remembers when, so no time travels; who
     /// withholds the lease does not answer, and tells why by `ReplicaMessage.stale`.
     case beacon(number: UInt64)

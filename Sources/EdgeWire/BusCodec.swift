@@ -125,6 +125,24 @@ public enum BusCodec {
         for _ in 0..<padding { sink.append(byte: 0) }
     }
 
+    /// Appends the message about rooms that `write` appends.
+    ///
+    /// - Precondition: it has at most `BusLimits.attachedBytes`.
+    public static func encodeRooms(
+        key: UInt16, into sink: inout ByteSink, _ write: (inout ByteSink) -> Void
+    ) {
+        let start = sink.count
+        _ = sink.extend(by: BusFrame.headBytes)
+        write(&sink)
+        let padding = -(sink.count - start) & 7
+        for _ in 0..<padding { sink.append(byte: 0) }
+        let length = sink.count - start
+        precondition(length <= BusLimits.messageBytes)
+        // SAFETY: the message's first eight bytes, which were reserved above.
+        let base = UnsafeMutableRawPointer(mutating: sink.bytes.baseAddress.unsafelyUnwrapped)
+        store(head(.rooms, UInt8(padding), key, length: length), at: base + start)
+    }
+
     public static func encodeBeacon(_ number: UInt64, into sink: inout ByteSink) {
         sink.append(integer: head(.beacon, 0, 0, length: BusFrame.beaconBytes))
         sink.append(integer: number)
@@ -149,7 +167,7 @@ public enum BusCodec {
 
     /// Appends any message.
     ///
-    /// - Parameter attached: the entries or the piece; empty for all other messages.
+    /// - Parameter attached: the entries, the piece or the message about rooms; otherwise empty.
     /// - Returns: false where an answer's value is beyond what `BusLimits` allow; then nothing was
     ///   appended.
     public static func encode(
@@ -169,6 +187,7 @@ public enum BusCodec {
         case .entries(let shard, let epoch, let first):
             encode(entries: attached, of: shard, epoch: epoch, first: first, into: &sink)
         case .copy(let shard, let copy): encode(piece: attached, of: shard, copy, into: &sink)
+        case .rooms(let key): encodeRooms(key: key, into: &sink) { $0.append(attached) }
         case .beacon(let number): encodeBeacon(number, into: &sink)
         case .beaconAnswer(let number): encodeBeaconAnswer(number, into: &sink)
         case .ping: encodePing(into: &sink)

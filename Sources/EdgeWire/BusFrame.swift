@@ -28,6 +28,7 @@ enum BusKind: UInt8 {
     case ping
     case pong
     case closing
+    case rooms
 }
 
 /// The limits and constants of the bus's wire format.
@@ -49,6 +50,7 @@ enum BusKind: UInt8 {
 ///     entries       1 zero    2 shard   8 epoch   12 zero   16 first   24 entries
 ///     copy          1 zero    2 shard   8 epoch   12 bytes (u32)   16 last   24 offset   32 total
 ///                   40 the piece
+///     rooms         1 bytes of padding   2 key (u16)   8 a `RoomMessage` (protocol 12)
 ///     beacon, beaconAnswer   1 … 3 zero   8 number
 ///     ping, pong, closing    1 … 3 zero
 public enum BusFrame {

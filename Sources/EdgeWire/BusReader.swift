@@ -9,7 +9,7 @@ public struct BusReader {
     // SAFETY: whoever makes a reader keeps the bytes alive and unchanged while it reads.
     @usableFromInline let record: UnsafeRawBufferPointer
     @usableFromInline var offset = 0
-    /// What lies beside the message that was read last, if that was `entries` or `copy`.
+    /// What lies beside the message that was read last, if that was `entries`, `copy` or `rooms`.
     public internal(set) var attached = UnsafeRawBufferPointer(start: nil, count: 0)
 
     @inlinable
@@ -102,6 +102,7 @@ public struct BusReader {
         case .frame, .replica: message = fields(kind, head, range)
         case .entries: message = try entries(head, range)
         case .copy: message = try copy(head, range)
+        case .rooms: message = rooms(head, range)
         case .beacon, .beaconAnswer:
             guard range.count == BusFrame.beaconBytes else { throw .badLength }
             let number = word(range.lowerBound + 8)
@@ -193,6 +194,16 @@ public struct BusReader {
         attached = part((range.lowerBound + BusFrame.entriesBytes)..<range.upperBound)
         return .entries(
             shard, epoch: UInt32(truncatingIfNeeded: epoch), first: word(range.lowerBound + 16))
+    }
+
+    private mutating func rooms(_ head: UInt64, _ range: Range<Int>) -> BusMessage? {
+        let start = range.lowerBound + BusFrame.headBytes
+        let padding = Int((head >> 8) & 0xff)
+        let end = range.upperBound - padding
+        guard padding < 8, end >= start, record[end..<range.upperBound].allSatisfy({ $0 == 0 })
+        else { return nil }
+        attached = part(start..<end)
+        return .rooms(key: UInt16(truncatingIfNeeded: head >> 16))
     }
 
     private mutating func copy(

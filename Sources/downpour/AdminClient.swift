@@ -30,12 +30,21 @@ struct AdminClient: Sendable {
         _ method: String, _ path: String, _ body: [String: Any]? = nil, key: String? = nil,
         timeoutSeconds: Double = 30
     ) async throws -> Answer {
+        try await send(
+            method, path, json: body.map { try JSONSerialization.data(withJSONObject: $0) },
+            key: key, timeoutSeconds: timeoutSeconds)
+    }
+
+    func send(
+        _ method: String, _ path: String, json body: Data?, key: String? = nil,
+        timeoutSeconds: Double = 30
+    ) async throws -> Answer {
         var request = try Self.request(base + path, timeoutSeconds: timeoutSeconds)
         request.httpMethod = method
         request.setValue(NSUserName(), forHTTPHeaderField: "X-Actor")
         if let key { request.setValue(key, forHTTPHeaderField: "Idempotency-Key") }
         if let body {
-            request.httpBody = try JSONSerialization.data(withJSONObject: body)
+            request.httpBody = body
             request.setValue("application/json", forHTTPHeaderField: "Content-Type")
         }
         guard let answer = await Self.answer(to: request) else {

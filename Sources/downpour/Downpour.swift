@@ -6,11 +6,12 @@ import EdgeServer
 struct Downpour: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "downpour",
-        abstract: "Red packet rains and flash sales from memory, durable and audited.",
+        abstract: "Red packet rains, flash sales and live rooms from memory, durable and audited.",
         version: NodeRunner.version,
         subcommands: [
             NodeCommand.self, RainCommand.self, StockCommand.self, OrderCommand.self,
-            PoolCommand.self, AuditCommand.self, StoreCommand.self, OutboxCommand.self,
+            PoolCommand.self, RoomGroup.self, UserGroup.self, AuditCommand.self, StoreCommand.self,
+            OutboxCommand.self,
             DemoCommand.self, LoadCommand.self, SimulateCommand.self,
             TopologyCommand.self, ClusterCommand.self, LoadWorker.self,
         ])

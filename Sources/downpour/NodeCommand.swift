@@ -76,6 +76,7 @@ struct NodeCommand: AsyncParsableCommand {
     @Flag(help: "Go on without shards whose only copy cannot be read: what they held is lost.")
     var acceptLoss = false
     @Flag(help: "Only check the settings.") var checkConfig = false
+    @OptionGroup(title: "Rooms") var rooms: RoomOptions
 
     func run() async throws {
         let options: NodeOptions
@@ -130,6 +131,8 @@ struct NodeCommand: AsyncParsableCommand {
             ("check-config", checkConfig ? "true" : nil),
         ]
         return Dictionary(
-            uniqueKeysWithValues: given.compactMap { name, text in text.map { (name, $0) } })
+            uniqueKeysWithValues: (given + rooms.flags).compactMap { name, text in
+                text.map { (name, $0) }
+            })
     }
 }

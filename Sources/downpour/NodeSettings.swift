@@ -13,7 +13,7 @@ struct SettingError: Error, CustomStringConvertible {
 /// A node's settings by name, from flags, environment and file, in this order of precedence.
 struct NodeSettings {
     /// Names as flags spell them, without the dashes.
-    static let names: Set<String> = redisNames.union([
+    static let names: Set<String> = redisNames.union(roomNames).union([
         "name", "data", "cores", "shards", "http", "resp", "bus", "admin", "advertise", "join",
         "topology", "durability", "tls-cert", "tls-key", "drain", "trusted-proxies",
         "log-level", "log-format", "ready-file", "insecure", "cors-origins", "segment-bytes",
@@ -146,6 +146,7 @@ struct NodeSettings {
         }
         try takeSecrets(&options)
         try takeLimits(&options)
+        try takeRooms(&options)
         try takeCluster(&options)
         return options
     }
@@ -278,26 +279,26 @@ struct NodeSettings {
     }
 
     /// What a value should have been.
-    private struct Complaint: Error {
+    struct Complaint: Error {
         let text: String
         init(_ text: String) { self.text = text }
     }
 
-    private func take(_ name: String, _ body: (String) throws -> Void) throws {
+    func take(_ name: String, _ body: (String) throws -> Void) throws {
         guard let (text, origin) = values[name] else { return }
         do { try body(text) } catch let complaint as Complaint {
             throw SettingError(description: "\(origin): \(complaint.text)")
         }
     }
 
-    private static func integer(_ text: String, _ range: ClosedRange<Int>) throws -> Int {
+    static func integer(_ text: String, _ range: ClosedRange<Int>) throws -> Int {
         guard let value = Int(text), range.contains(value) else {
             throw Complaint("a number from \(range.lowerBound) to \(range.upperBound)")
         }
         return value
     }
 
-    private static func flag(_ text: String) throws -> Bool {
+    static func flag(_ text: String) throws -> Bool {
         switch text.lowercased() {
         case "true", "1", "yes": true
         case "false", "0", "no": false
@@ -334,7 +335,7 @@ struct NodeSettings {
     }
 
     /// `PER_SECOND` or `PER_SECOND:BURST`; 0 is off.
-    private static func rate(_ text: String) throws -> RateLimit {
+    static func rate(_ text: String) throws -> RateLimit {
         let parts = text.split(separator: ":", omittingEmptySubsequences: false).map { UInt32($0) }
         guard (1...2).contains(parts.count), let perSecond = parts[0], perSecond <= 1_000_000 else {
             throw Complaint("PER_SECOND or PER_SECOND:BURST, up to 1000000")

@@ -11,6 +11,12 @@ struct ImportTests {
         "EdgeCluster": ["EdgeTypes", "EdgeMemory"],
         "EdgeLedger": ["EdgeTypes", "EdgeMemory"],
         "EdgeWire": ["EdgeTypes", "EdgeMemory"],
+        "EdgeMachine": ["EdgeTypes", "EdgeWire"],
+        "WordFilter": [],
+        "ViewerProtocol": ["EdgeMemory"],
+        "Domains/Rooms": [
+            "EdgeTypes", "EdgeMemory", "EdgeWire", "EdgeMachine", "ViewerProtocol", "WordFilter",
+        ],
         "EdgeCore": [
             "EdgeTypes", "EdgeMemory", "EdgeDomain", "EdgeCluster", "EdgeLedger", "EdgeWire",
         ],

@@ -3,6 +3,7 @@ import EdgeServer
 import EdgeTypes
 import EdgeWire
 import NIOCore
+import Rooms
 import Testing
 
 extension ServerTests {
@@ -152,7 +153,8 @@ extension ServerTests {
                 #expect(try client.command("CLIENT ID") != "0")
                 #expect(try client.command("CLIENT SETNAME me") == "+OK")
                 #expect(try client.command("CLIENT GETNAME") == "me")
-                #expect(try client.command("COMMAND COUNT") == "\(RESPCommand.allCases.count)")
+                let commands = RESPCommand.allCases.count + RoomCommand.allCases.count
+                #expect(try client.command("COMMAND COUNT") == "\(commands)")
                 #expect(try client.command("COMMAND DOCS PING").hasPrefix("[ping [summary"))
                 #expect(try client.command("NODES").hasPrefix("[[name n1"))
                 #expect(try client.command("INFO").contains("node_name:n1"))

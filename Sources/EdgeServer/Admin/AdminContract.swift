@@ -163,7 +163,7 @@ enum AdminContract {
         \(order("pay", "payment: {type: string}, fen: {type: integer}"))
         \(order("cancel", ""))
         \(order("refund", "request: {type: string}, fen: {type: integer}, restock: {type: integer}"))
-
+        \(AdminCommands.contract)
         """
 
     private static func order(_ action: String, _ properties: String) -> String {

@@ -26,6 +26,7 @@ final class AdminServer: Sendable {
         let guarded = router.group().addMiddleware { AdminTokens(options: runner.options) }
         AdminPools.add(to: guarded, runner)
         AdminOrders.add(to: guarded, runner)
+        AdminCommands.add(to: guarded, runner)
         AdminStore.add(to: guarded, runner)
         AdminHistory.add(to: guarded, runner)
         AdminTopology.add(to: guarded, runner)

@@ -355,6 +355,8 @@ final class LoopBus: BusOwner, @unchecked Sendable {
                 break
             }
             replicas.received(message, attached, on: connection)
+        case .rooms(let key):
+            if !loop.rooms.received(attached, key: key) { statistics.unknown &+= 1 }
         case .closing: fallSilent(connection)
         case .ping, .pong: statistics.unknown &+= 1
         }
@@ -466,7 +468,7 @@ extension BusMessage {
         switch self {
         case .request, .command: true
         case .reply, .frame, .replica, .entries, .copy, .beacon, .beaconAnswer, .ping, .pong,
-            .closing:
+            .closing, .rooms:
             false
         }
     }

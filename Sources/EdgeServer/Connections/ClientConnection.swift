@@ -75,6 +75,9 @@ class ClientConnection {
 
     @inline(__always) final var outstanding: UInt32 { nextIn &- nextOut }
 
+    /// True while output waits for the journal or for a full socket.
+    final var hasUnsentOutput: Bool { !marks.isEmpty || !isWritable }
+
     @inline(__always) final var ticket: Ticket {
         Ticket(core: loop.index, generation: generation, connection: slot, position: nextIn)
     }

@@ -18,6 +18,12 @@ public final class CoreLoop<Core: SteppingCore & ~Copyable>: ServerLoop, @unchec
 
     override func stepCore(now: Instant) { core.step(batch, now: now, into: &effects) }
 
+    override var speaksRooms: Bool { core.spoken >= ProtocolVersion.rooms }
+
+    override func leader(of shard: ShardID, now: Instant) -> ShardLeader? {
+        core.leader(of: shard, now: now)
+    }
+
     override func shard(of user: UserName, in pool: PoolKey, region: UInt32) -> UserShard {
         core.shard(of: user, in: pool, region: region)
     }

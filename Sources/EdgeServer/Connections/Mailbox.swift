@@ -1,6 +1,7 @@
 import EdgeMemory
 import EdgeTypes
 import NIOConcurrencyHelpers
+import Rooms
 
 /// An answer on its way back to the loop that holds the connection.
 struct RemoteReply: Sendable {
@@ -14,9 +15,10 @@ struct Mail: Sendable {
     var replies: [RemoteReply] = []
     var frames: [Frame] = []
     var replicas: [ReplicaInput] = []
+    var rooms: [RoomMessage] = []
 
     var isEmpty: Bool {
-        forwards.isEmpty && replies.isEmpty && frames.isEmpty && replicas.isEmpty
+        forwards.isEmpty && replies.isEmpty && frames.isEmpty && replicas.isEmpty && rooms.isEmpty
     }
 
     mutating func removeAll() {
@@ -24,6 +26,7 @@ struct Mail: Sendable {
         replies.removeAll(keepingCapacity: true)
         frames.removeAll(keepingCapacity: true)
         replicas.removeAll(keepingCapacity: true)
+        if !rooms.isEmpty { rooms.removeAll(keepingCapacity: true) }
     }
 }
 
@@ -31,7 +34,8 @@ struct Mail: Sendable {
 ///
 /// It is bounded without ever refusing: a loop sends at most `forwardsPerLoop` requests that are
 /// unanswered, and each makes one reply; frames beyond `frames` are dropped, since the cores
-/// send every unanswered frame again; what is about replicas is bounded by what links hold.
+/// send every unanswered frame again; what is about replicas is bounded by what links hold, and
+/// what is about rooms by the limits on connections, calls and rates.
 final class Mailbox: Sendable {
     private struct State {
         var mail = Mail()
@@ -55,6 +59,7 @@ final class Mailbox: Sendable {
             state.mail.forwards.append(contentsOf: mail.forwards)
             state.mail.replies.append(contentsOf: mail.replies)
             state.mail.replicas.append(contentsOf: mail.replicas)
+            state.mail.rooms.append(contentsOf: mail.rooms)
             let room = frameLimit - state.mail.frames.count
             state.mail.frames.append(contentsOf: mail.frames.prefix(room))
             state.droppedFrames += UInt64(max(0, mail.frames.count - room))

@@ -11,6 +11,11 @@ public protocol SteppingCore: ~Copyable {
 
     /// For clients that want to go straight to the node that serves a user.
     func shard(of user: UserName, in pool: PoolKey, region: UInt32) -> UserShard
+
+    /// Who leads a shard; nil if no node serves it.
+    func leader(of shard: ShardID, now: Instant) -> ShardLeader?
+    /// The newest cluster protocol that every node speaks.
+    var spoken: UInt16 { get }
 }
 
 /// Where a server loop's entries become durable. Called on the loop that owns it, only.

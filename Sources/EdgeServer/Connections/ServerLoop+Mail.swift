@@ -1,6 +1,7 @@
 import EdgeMemory
 import EdgeTypes
 public import NIOCore
+import Rooms
 
 /// Mail between the loops of a node.
 extension ServerLoop {
@@ -28,6 +29,10 @@ extension ServerLoop {
         }
         for frame in incoming.frames { batch.frames.append(frame) }
         batch.replicas.append(contentsOf: incoming.replicas)
+        if !incoming.rooms.isEmpty {
+            for message in incoming.rooms { rooms.core.receive(message) }
+            rooms.wake()
+        }
         for answer in incoming.replies {
             forwardsInFlight -= 1
             precondition(forwardsInFlight >= 0)

@@ -86,6 +86,8 @@ public class ServerLoop: @unchecked Sendable {
     final var heldFrames: [Held<OutboundFrame>] = []
     /// nil: a node on its own.
     final var bus: LoopBus?
+    /// Nil until something about rooms happens on this loop.
+    final private(set) var startedRooms: RoomLoop?
 
     private final var isTickScheduled = false
     private final var isResendScheduled = false
@@ -131,6 +133,20 @@ public class ServerLoop: @unchecked Sendable {
         preconditionFailure("a loop without a core")
     }
 
+    /// True once every node of the cluster has rooms.
+    var speaksRooms: Bool { preconditionFailure("a loop without a core") }
+
+    func leader(of shard: ShardID, now: Instant) -> ShardLeader? {
+        preconditionFailure("a loop without a core")
+    }
+
+    final var rooms: RoomLoop {
+        if let startedRooms { return startedRooms }
+        let rooms = RoomLoop(self)
+        startedRooms = rooms
+        return rooms
+    }
+
     // MARK: ticks
 
     /// Makes sure that a tick follows once every readable connection has been read.
@@ -152,6 +168,11 @@ public class ServerLoop: @unchecked Sendable {
         // Before any answer leaves: whoever hears it may ask another loop the next moment.
         postMail()
         flushDirty()
+        // After the replies have left, so that no grab waits behind a fan-out.
+        if let startedRooms, startedRooms.needsRun {
+            startedRooms.run()
+            postMail()
+        }
         bus?.flush()
         if !batch.isEmpty { scheduleTick() }
         // What came after the step took its time: sockets are read before the next one all the same.
@@ -330,6 +351,9 @@ public class ServerLoop: @unchecked Sendable {
     /// To whom is no client's connection.
     private final func deliverElsewhere(_ reply: Reply, _ body: Value?, _ needs: Release) {
         if reply.ticket.connection == Self.askSlot {
+            if reply.ticket.generation == RoomLoop.queryGeneration {
+                return rooms.poolReplied(reply, body)
+            }
             if reply.shape == .archived { return askStore(reply, body) }
             return answerAsk(reply, body, needs)
         }

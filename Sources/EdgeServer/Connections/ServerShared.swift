@@ -1,5 +1,6 @@
 public import EdgeTypes
 public import Logging
+public import Rooms
 import Synchronization
 
 /// What all the loops of a node share: settings that never change, and a few counters.
@@ -17,6 +18,7 @@ public final class ServerShared: Sendable {
         public var acceptsRemoteUserHeader = false
         /// Origins that browsers may call from; `*` alone: any.
         public var corsOrigins: [String] = []
+        public var rooms = RoomSettings()
         /// See `NodeOptions.trustedProxies`.
         public var trustedProxies: [IPNetwork] = []
         /// Who asks the store for what has left memory; nil: there is none.
@@ -29,6 +31,8 @@ public final class ServerShared: Sendable {
     }
 
     public let settings: Settings
+    /// Tells this process from earlier ones of the node, in messages about rooms.
+    let roomBoot = UInt64.random(in: 1 ... .max)
     /// Where clients and operators reach the node; known once it listens.
     public struct Addresses: Sendable {
         public var http = ""

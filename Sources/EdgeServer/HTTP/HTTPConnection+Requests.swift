@@ -73,8 +73,7 @@ extension HTTPConnection {
                     .init(.unavailable, "not-ready", "joining or draining", retryAfterSeconds: 1))
             }
             return reply(.ok, "ready\n")
-        case .webSocket:
-            return refuse(.init(.notImplemented, "not-implemented", "rooms are not served"))
+        case .webSocket: return upgrade()
         default: break
         }
         guard let caller = authenticate() else { return }

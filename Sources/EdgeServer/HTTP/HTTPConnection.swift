@@ -5,7 +5,7 @@ import NIOCore
 import NIOHTTP1
 
 /// An HTTP/1.1 client, behind NIO's decoder. Answers are bytes: there is no encoder.
-final class HTTPConnection: ClientConnection, ChannelInboundHandler {
+final class HTTPConnection: ClientConnection, ChannelInboundHandler, RemovableChannelHandler {
     typealias InboundIn = HTTPServerRequestPart
     typealias OutboundOut = ByteBuffer
 

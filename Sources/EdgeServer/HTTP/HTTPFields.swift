@@ -17,6 +17,8 @@ struct HTTPFields {
     var forwardedFor: String?
     var isJSON = false
     var hasUpgrade = false
+    /// The complete head of a request that asks for another protocol.
+    var upgradeHead: HTTPRequestHead?
     var expectsContinue = false
     /// As announced; 0 where it is not.
     var contentLength = 0
@@ -33,6 +35,7 @@ struct HTTPFields {
             sizeBytes += name.utf8.count + value.utf8.count
             add(name, value)
         }
+        if hasUpgrade { upgradeHead = head }
     }
 
     func isTooLarge(_ limits: ServerLimits) -> Bool {

@@ -1,7 +1,7 @@
 import EdgeTypes
 
 /// An error's answer (RFC 9457).
-struct HTTPProblem {
+struct HTTPProblem: Error {
     var status: HTTPStatusLine
     /// The end of its `type`.
     var code: String
@@ -54,9 +54,9 @@ enum HTTPStatusLine: UInt16 {
     case targetTooLong = 414
     case unsupportedMedia = 415
     case unprocessable = 422
+    case upgradeRequired = 426
     case tooManyRequests = 429
     case headersTooLarge = 431
-    case notImplemented = 501
     case unavailable = 503
     case gatewayTimeout = 504
     case versionNotSupported = 505
@@ -76,9 +76,9 @@ enum HTTPStatusLine: UInt16 {
         case .targetTooLong: "HTTP/1.1 414 URI Too Long\r\n"
         case .unsupportedMedia: "HTTP/1.1 415 Unsupported Media Type\r\n"
         case .unprocessable: "HTTP/1.1 422 Unprocessable Content\r\n"
+        case .upgradeRequired: "HTTP/1.1 426 Upgrade Required\r\n"
         case .tooManyRequests: "HTTP/1.1 429 Too Many Requests\r\n"
         case .headersTooLarge: "HTTP/1.1 431 Request Header Fields Too Large\r\n"
-        case .notImplemented: "HTTP/1.1 501 Not Implemented\r\n"
         case .unavailable: "HTTP/1.1 503 Service Unavailable\r\n"
         case .gatewayTimeout: "HTTP/1.1 504 Gateway Timeout\r\n"
         case .versionNotSupported: "HTTP/1.1 505 HTTP Version Not Supported\r\n"

@@ -52,7 +52,8 @@ enum HTTPRoute: Hashable {
         } else if let rest = Self.after("/v1/orders/", path) {
             self = Self.order(rest)
         } else {
-            self = Self.equal(path, "/v1/ws") ? .webSocket : .unknown
+            let isSocket = Self.equal(path, "/v1/ws") || Self.equal(path, "/connection/websocket")
+            self = isSocket ? .webSocket : .unknown
         }
     }
 

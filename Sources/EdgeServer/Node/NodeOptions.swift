@@ -1,6 +1,7 @@
 public import EdgeReconciler
 public import EdgeStores
 public import EdgeTypes
+public import Rooms
 
 /// What one node is told at its start, checked.
 public struct NodeOptions: Sendable {
@@ -55,6 +56,9 @@ public struct NodeOptions: Sendable {
     public var archiveOrdersAfterMs: Int64 = 30 * 24 * 3_600_000
     var isArchiving: Bool { archiveAfterMs != .max || archiveOrdersAfterMs != .max }
     public var limits = ServerLimits()
+    /// Without the banned words, which are read from `bannedWordsPath`.
+    public var rooms = RoomSettings()
+    public var bannedWordsPath: String?
 
     public init() {}
 
@@ -103,6 +107,7 @@ public struct NodeOptions: Sendable {
         if let storeURL, storeURL != "none" {
             check("DOWNPOUR_STORE_URL") { _ = try StoreURL(storeURL) }
         }
+        check("--banned-words") { _ = try readBannedWords() }
         if let tlsCertificate, let tlsKey {
             check("--tls-cert") {
                 _ = try TLSHolder(certificatePath: tlsCertificate, keyPath: tlsKey)

@@ -11,6 +11,7 @@ import Foundation
 public import Logging
 import NIOCore
 import NIOPosix
+import Rooms
 import Synchronization
 
 /// One running node: its journal, its cores on their loops, its listeners and its reconciler.
@@ -186,6 +187,8 @@ public final class NodeRunner: Sendable {
         profile.replicates = options.cluster?.replicas != nil
         var settings = ServerShared.Settings(profile: profile)
         settings.limits = options.limits
+        settings.rooms = options.rooms
+        settings.rooms.bannedWords = try options.readBannedWords()
         settings.corsOrigins = options.corsOrigins
         settings.trustedProxies = options.trustedProxies
         if let users = options.respUsers { settings.respUsers = try RESPUser.parse(users) }
@@ -324,6 +327,7 @@ public final class NodeRunner: Sendable {
     /// - Parameter ms: how long proxies have to notice.
     public func drain(ms: Int64) async {
         listeners.withLock { $0 }?.beginDrain()
+        drainViewers(ms: ms)
         let begun = ContinuousClock.now
         async let goodbye: Void = sayGoodbye()
         await giveShards(untilMs: max(ms, Self.giveMs), since: begun)

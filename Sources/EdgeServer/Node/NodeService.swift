@@ -45,6 +45,7 @@ public enum NodeService {
         for await signal in signals {
             guard signal == .sighup else { break }
             reload(runner, log)
+            await runner.reloadBannedWords()
         }
         log.info("draining", metadata: ["milliseconds": "\(options.drainMs)"])
         await runner.drain(ms: options.drainMs)

@@ -225,15 +225,15 @@ extension RESPConnection {
 
     private func describeCommands(_ bytes: RawSpan) {
         let count = loop.arguments.count
-        guard count > 1 else { return value(.array(RESPCommand.allCases.map(\.described))) }
-        var chosen = RESPCommand.allCases.map { Optional($0) }
+        guard count > 1 else { return value(.array(CommandDescription.all.map(\.described))) }
+        var chosen = CommandDescription.all.map { Optional($0) }
         if count > 2 {
-            chosen = (2..<count).map { RESPCommand.byName[bytes, loop.arguments.range($0)] }
+            chosen = (2..<count).map { CommandDescription.byName[bytes, loop.arguments.range($0)] }
         }
         switch word(bytes, 1).lowercased() {
         case "count":
             guard count == 2 else { return wrongArity("command|count") }
-            value(.integer(Int64(RESPCommand.allCases.count)))
+            value(.integer(Int64(CommandDescription.all.count)))
         case "info": value(.array(chosen.map { $0?.described ?? .null }))
         case "docs": value(.map(chosen.compactMap { $0?.documented }))
         default: unknownSubcommand("COMMAND", bytes)
@@ -324,29 +324,5 @@ extension RESPConnection {
                 + zip(["node", "resp", "http"], names).map { key, name in
                     .init(key, name.map { .text($0) } ?? .null)
                 })
-    }
-}
-
-extension RESPCommand {
-    /// As Redis' COMMAND INFO. No command has keys that a client could route by.
-    fileprivate var described: Value {
-        let isRead = info.summary.hasPrefix("Lists") || info.summary.hasPrefix("Shows")
-        return .array([
-            .text(info.name), .integer(Int64(info.arity)),
-            .array([.text(isRead ? "readonly" : "write"), .text("fast")]), .integer(0),
-            .integer(0), .integer(0), .array([.text("@\(info.group)")]), .array([]), .array([]),
-            .array([]),
-        ])
-    }
-
-    fileprivate var documented: Value.Field {
-        Value.Field(
-            info.name,
-            .map([
-                .init("summary", .text(info.summary)),
-                .init("since", .text("0.1.0")),
-                .init("group", .text(info.group)),
-                .init("complexity", .text("O(1)")),
-            ]))
     }
 }

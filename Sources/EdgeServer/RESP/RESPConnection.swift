@@ -1,7 +1,9 @@
+import EdgeMachine
 import EdgeMemory
 import EdgeTypes
 import EdgeWire
 import NIOCore
+import Rooms
 
 /// A RESP client. One handler is its whole pipeline (behind TLS, where there is TLS).
 final class RESPConnection: ClientConnection, ChannelInboundHandler {
@@ -191,7 +193,7 @@ final class RESPConnection: ClientConnection, ChannelInboundHandler {
     }
 
     @inline(__always)
-    private func sent() {
+    func sent() {
         nextIn &+= 1
         changes = nextIn
         loop.scheduleTick()
@@ -201,20 +203,9 @@ final class RESPConnection: ClientConnection, ChannelInboundHandler {
     @inline(never)
     private func otherCommand(_ bytes: RawSpan) -> Bool {
         guard let command = RESPRequests.command(bytes, loop.arguments) else {
-            refuseUnknown(bytes)
-            return true
+            return declaredCommand(bytes)
         }
-        guard role >= command.info.role else {
-            if role == .anyone {
-                refuse(RESPRefusal("NOAUTH", "Authentication required."))
-            } else {
-                refuse(
-                    RESPRefusal(
-                        "NOPERM",
-                        "this user has no permissions to run the '\(command.info.name)' command"))
-            }
-            return true
-        }
+        guard isPermitted(command.info.role, command.info.name) else { return true }
         let before = changes
         let isChanging = Int32(bitPattern: before &- nextOut) > 0
         if outstanding > 0, command.isBarrier || (command.isReading && isChanging) {
@@ -237,6 +228,39 @@ final class RESPConnection: ClientConnection, ChannelInboundHandler {
         case .refused(let refusal): refuse(refusal)
         }
         return true
+    }
+
+    /// A command of the `CommandSpec` table, or an unknown one.
+    private func declaredCommand(_ bytes: RawSpan) -> Bool {
+        guard let command = RoomCommand.byName[bytes, loop.arguments.range(0)] else {
+            refuseUnknown(bytes)
+            return true
+        }
+        let spec = command.declared
+        guard isPermitted(spec.role, spec.name) else { return true }
+        if command.waitsForEarlierCommands, outstanding > 0 {
+            pause(.barrier)
+            return false
+        }
+        let waitMs = isRated ? bucket.take(loop.limits.respRate, nowMs: loop.nowMs) : 0
+        if waitMs > 0 {
+            loop.statistics.throttled &+= 1
+            refuse(RESPRefusal("THROTTLED", String(waitMs)))
+        } else {
+            submit(command, bytes)
+        }
+        return true
+    }
+
+    /// Sends the error if it is not.
+    private func isPermitted(_ needed: RESPRole, _ name: @autoclosure () -> String) -> Bool {
+        if role >= needed { return true }
+        refuse(
+            role == .anyone
+                ? RESPRefusal("NOAUTH", "Authentication required.")
+                : RESPRefusal(
+                    "NOPERM", "this user has no permissions to run the '\(name())' command"))
+        return false
     }
 
     private func throttle(_ parsed: RESPRequest) -> Int64? {

@@ -48,6 +48,12 @@ struct TestCore: ~Copyable, SteppingCore {
     }
 
     /// The lower bits of the user, but in the pool "none".
+    var spoken: UInt16 { ProtocolVersion.newest }
+
+    func leader(of shard: ShardID, now: Instant) -> ShardLeader? {
+        ShardLeader(node: 0, epoch: 0, isLeased: true)
+    }
+
     func shard(of user: UserName, in pool: PoolKey, region: UInt32) -> UserShard {
         if [.rain, .stock].contains(where: { pool == PoolKey.of($0, "none") }) { return .noPool }
         guard case .number(let user) = user else { return .at(0) }

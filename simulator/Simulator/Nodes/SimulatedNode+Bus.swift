@@ -133,7 +133,7 @@ extension SimulatedNode {
             back(reply, body, core)
         case .replica, .entries, .copy, .beacon, .beaconAnswer:
             about(message, attached, peer, core)
-        case .ping, .pong, .closing: world.fail("bus", "a message that nobody sends here")
+        case .ping, .pong, .closing, .rooms: world.fail("bus", "a message that nobody sends here")
         }
         scheduleTick(core)
     }

@@ -1,13 +1,12 @@
-import EdgeMemory
-import EdgeTypes
+public import EdgeTypes
 
 /// A token bucket in thousandths of a token. Time comes in; nothing is scheduled.
-struct TokenBucket {
+public struct TokenBucket: Sendable {
     private var milliTokens: Int64
     private var lastMs: Int64
 
     /// Full, as of `nowMs`.
-    init(_ limit: RateLimit, nowMs: Int64) {
+    public init(_ limit: RateLimit, nowMs: Int64) {
         milliTokens = Int64(limit.burst) * 1_000
         lastMs = nowMs
     }
@@ -17,7 +16,7 @@ struct TokenBucket {
     /// Takes one token.
     ///
     /// - Returns: 0 where there was one, else the milliseconds until there will be.
-    mutating func take(_ limit: RateLimit, nowMs: Int64) -> Int64 {
+    public mutating func take(_ limit: RateLimit, nowMs: Int64) -> Int64 {
         // Elapsed time is bounded before it is multiplied; a clock that went back adds nothing.
         let elapsed = min(max(0, nowMs - lastMs), 1_000_000)
         lastMs = nowMs
@@ -35,7 +34,7 @@ struct TokenBucket {
 /// The buckets of the users last seen: four places for each hash, the longest quiet one gives way.
 ///
 /// Bounded memory for any number of users: one that was displaced starts with a full bucket.
-struct UserBuckets {
+public struct UserBuckets: Sendable {
     private struct Entry {
         var user: UserID
         var bucket: TokenBucket
@@ -45,14 +44,14 @@ struct UserBuckets {
     private let limit: RateLimit
     private var entries: [Entry]
 
-    init(_ limit: RateLimit, users: Int) {
+    public init(_ limit: RateLimit, users: Int) {
         self.limit = limit
         let empty = Entry(user: 0, bucket: TokenBucket(limit, nowMs: 0), used: false)
         entries = limit.isOff ? [] : Array(repeating: empty, count: max(1, users / 4) * 4)
     }
 
     /// - Returns: 0, or the milliseconds to wait.
-    mutating func take(_ user: UserID, nowMs: Int64) -> Int64 {
+    public mutating func take(_ user: UserID, nowMs: Int64) -> Int64 {
         guard !limit.isOff else { return 0 }
         let sets = UInt64(entries.count / 4)
         let first = Int(Hash64.reduce(Hash64.keyed(user, salt: 0x7261_7465), below: sets)) * 4

@@ -1,0 +1,54 @@
+import ViewerProtocol
+
+/// A room's latest events, for subscribers that recover. Offsets count from 1.
+struct EventRing {
+    /// The entries before `first` are forgotten, and are removed in bulk.
+    private var entries: [(data: [UInt8], atMs: Int64)] = []
+    private var first = 0
+    private(set) var lastOffset: UInt64 = 0
+    private(set) var bytes = 0
+
+    private var count: Int { entries.count - first }
+
+    mutating func append(_ data: [UInt8], nowMs: Int64) {
+        entries.append((data, nowMs))
+        lastOffset += 1
+        bytes += data.count + RoomLimits.eventOverheadBytes
+        trim(toBytes: RoomLimits.historyBytes, nowMs: nowMs)
+    }
+
+    mutating func trim(toBytes limit: Int, nowMs: Int64) {
+        while count > 0 {
+            let isOld =
+                count > RoomLimits.historyEvents
+                && nowMs - entries[first].atMs > RoomLimits.historyMs
+            guard isOld || bytes > limit else { break }
+            bytes -= entries[first].data.count + RoomLimits.eventOverheadBytes
+            entries[first].data = []
+            first += 1
+        }
+        if first > count {
+            entries.removeFirst(first)
+            first = 0
+        }
+    }
+
+    /// The events after `offset` that are still kept, oldest first.
+    func publications(after offset: UInt64) -> [Publication] {
+        let wanted = Int(min(UInt64(count), lastOffset - min(offset, lastOffset)))
+        return entries.suffix(wanted).enumerated().map { index, entry in
+            Publication(offset: lastOffset - UInt64(wanted - 1 - index), data: entry.data)
+        }
+    }
+
+    /// A page of history. `since` is left out: the page follows it, or in reverse precedes it.
+    ///
+    /// - Parameter limit: negative means all.
+    func page(since: UInt64?, limit: Int, isReversed: Bool) -> [Publication] {
+        guard limit != 0 else { return [] }
+        let limit = limit < 0 ? Int.max : limit
+        guard isReversed else { return Array(publications(after: since ?? 0).prefix(limit)) }
+        let earlier = publications(after: 0).prefix { $0.offset < since ?? .max }
+        return Array(earlier.reversed().prefix(limit))
+    }
+}

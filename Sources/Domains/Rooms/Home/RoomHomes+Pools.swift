@@ -1,0 +1,145 @@
+public import EdgeTypes
+
+/// What a pool's INFO says, as far as rooms care.
+public enum PoolReport: Sendable {
+    /// A paused pool has no state: viewers keep the one that they were told last.
+    case found(PoolAnnouncement.State?, opensAtMs: UnixMs)
+    case failed(ErrorCode, String)
+
+    /// Reads the map of `RAIN.INFO` or `STOCK.INFO`.
+    public init(info fields: [Value.Field]) {
+        func number(_ key: String) -> Int64 {
+            guard case .integer(let value)? = fields.first(where: { $0.key == key })?.value else {
+                return 0
+            }
+            return value
+        }
+        // Units in transit between slices are in no count, so "nothing remains" could be premature.
+        let taken = ["granted", "sold", "pending", "quarantined", "returned"].map(number)
+        let isSoldOut = taken.reduce(0, +) >= number("count") + number("units")
+        let state: PoolAnnouncement.State? =
+            switch fields.first(where: { $0.key == "state" })?.value {
+            case .text("scheduled")?: .early
+            case .text("open")?: isSoldOut ? .soldout : .open
+            case .text("closing")?, .text("closed")?: .closed
+            default: nil
+            }
+        self = .found(state, opensAtMs: number("opens"))
+    }
+}
+
+/// A pool whose state is read again and again, once for all rooms of this event loop.
+struct PoolWatch {
+    var rooms: [RoomID] = []
+    /// `ROOM.ATTACH` calls that wait for the next report.
+    var attaching: [(room: RoomID, caller: Caller)] = []
+    /// When the next query is due; nil while one is under way.
+    var dueMs: Int64? = .max
+}
+
+/// Rains and sales that are attached to rooms.
+extension RoomHomes {
+    /// The reply waits for the pool's state, which also shows that the pool exists.
+    mutating func attach(
+        _ slot: Int, _ pool: PoolName, _ caller: Caller, _ context: inout RoomContext
+    ) -> RoomResult? {
+        let index = watches.slot(of: pool)
+        guard index != nil || watches.count < RoomLimits.watchedPoolsPerCore else {
+            let limit = RoomLimits.watchedPoolsPerCore
+            return .failure(.full, "\(limit) pools are attached on one core; close some")
+        }
+        let watch = poll(pool, atMs: context.nowMs)
+        watches[watch].attaching.append((rooms[slot].id, caller))
+        return nil
+    }
+
+    mutating func watch(_ pool: PoolName, for room: RoomID, _ context: inout RoomContext) {
+        let watch = poll(pool, atMs: context.nowMs)
+        if !watches[watch].rooms.contains(room) { watches[watch].rooms.append(room) }
+    }
+
+    /// Makes sure that the pool is queried at this time or sooner.
+    private mutating func poll(_ pool: PoolName, atMs: Int64) -> Int {
+        let watch = watches.slot(of: pool) { PoolWatch() }
+        if let dueMs = watches[watch].dueMs, atMs < dueMs {
+            watches[watch].dueMs = atMs
+            polls.push(pool, dueMs: atMs)
+        }
+        return watch
+    }
+
+    mutating func pollDuePools(_ context: inout RoomContext) {
+        while let pool = polls.pop(nowMs: context.nowMs) {
+            guard let watch = watches.slot(of: pool), let dueMs = watches[watch].dueMs,
+                dueMs <= context.nowMs
+            else { continue }
+            watches[watch].dueMs = nil
+            context.effects.poolQueries.append(pool)
+        }
+    }
+
+    mutating func take(_ report: PoolReport, of pool: PoolName, _ context: inout RoomContext) {
+        guard let index = watches.slot(of: pool) else { return }
+        var watch = watches[index]
+        for (room, caller) in watch.attaching {
+            let result = finishAttach(room, pool, report, &context)
+            if result == .ok, !watch.rooms.contains(room) { watch.rooms.append(room) }
+            context.reply(result, to: caller)
+        }
+        watch.rooms.removeAll { !update($0, pool, report, &context) }
+        guard !watch.rooms.isEmpty else { return watches.remove(at: index) }
+        watches[index] = PoolWatch(rooms: watch.rooms)
+        let isWatched = watch.rooms.contains { id in
+            rooms.slot(of: id).map { rooms[$0].hasMembers } ?? false
+        }
+        var delayMs = isWatched ? RoomTimes.poolPollMs : RoomTimes.idlePoolPollMs
+        if case .found(.early, let opensAtMs) = report {
+            // The pool's clock may be a little behind this node's.
+            delayMs = min(delayMs, max(opensAtMs - context.wallMs, 10))
+        }
+        _ = poll(pool, atMs: context.nowMs + delayMs)
+    }
+
+    private mutating func finishAttach(
+        _ room: RoomID, _ pool: PoolName, _ report: PoolReport, _ context: inout RoomContext
+    ) -> RoomResult {
+        guard let slot = rooms.slot(of: room) else { return .noLeader }
+        switch report {
+        case .failed(let code, let text): return .failure(code == .unknown ? .tryAgain : code, text)
+        case .found(let state, let opensAtMs):
+            guard !rooms[slot].pools.contains(where: { $0.pool == pool }) else { return .ok }
+            if rooms[slot].pools.count == RoomLimits.poolsPerRoom {
+                guard let spent = rooms[slot].pools.first(where: { $0.state == .soldout }) else {
+                    let limit = RoomLimits.poolsPerRoom
+                    return .failure(.full, "room \(room.name) has \(limit) pools; close one")
+                }
+                rooms[slot].apply(.detached(spent.pool), &context)
+            }
+            let first = PoolAnnouncement(pool: pool, state: state ?? .early, opensAtMs: opensAtMs)
+            rooms[slot].apply(.announced(first, atMs: context.wallMs), &context)
+            return .ok
+        }
+    }
+
+    /// Announces a change of state.
+    ///
+    /// - Returns: false if the room does not have the pool any more.
+    private mutating func update(
+        _ room: RoomID, _ pool: PoolName, _ report: PoolReport, _ context: inout RoomContext
+    ) -> Bool {
+        guard let slot = rooms.slot(of: room),
+            let told = rooms[slot].pools.first(where: { $0.pool == pool })
+        else { return false }
+        var latest = told
+        switch report {
+        case .found(let state, let opensAtMs):
+            latest.state = state ?? told.state
+            latest.opensAtMs = opensAtMs
+        case .failed(let code, _): if code == .noRain || code == .noStock { latest.state = .closed }
+        }
+        if latest != told { rooms[slot].apply(.announced(latest, atMs: context.wallMs), &context) }
+        if latest.state == .closed { rooms[slot].apply(.detached(pool), &context) }
+        scheduleFlush(slot, &context)
+        return latest.state != .closed
+    }
+}

@@ -1,0 +1,153 @@
+import ViewerProtocol
+
+/// One room on one event loop: its members, and the messages on their way to them.
+///
+/// Messages leave in rounds. A round writes once to each member, however many messages it has.
+struct HubRoom {
+    struct Member {
+        var slot: UInt32
+        /// The last round that has dealt with this member.
+        var round: UInt32
+        /// Up to here the member has every event. Each round checks it, so no gap is silent.
+        var position: StreamPosition
+    }
+
+    struct Round {
+        var batch: RoomBatch
+        var end: StreamPosition
+        /// The number of items that every member gets.
+        var publicCount: Int
+        /// The slots of viewers that have an item of their own.
+        var senders: Set<UInt32>
+        /// The public items as one WebSocket message, by wire format.
+        var encoded: [[UInt8]?] = [nil, nil]
+        /// The members from this index on have been dealt with.
+        var cursor: Int
+    }
+
+    let channel: String
+    private(set) var members: [Member] = []
+    var round: Round?
+    private(set) var roundNumber: UInt32 = 0
+    private var roundStartMs = Int64.min
+    private var gatherMs = RoomTimes.hubGatherMs.lowerBound
+    /// True while the room is in one of the hub's queues.
+    var isQueued = false
+
+    private var pending: RoomBatch
+    private var pendingEnd: StreamPosition
+    private var pendingBytes = 0
+    /// True if `pending` does not follow the last round, so the members must be checked.
+    private var hasGap = false
+
+    init(_ id: RoomID, at position: StreamPosition) {
+        channel = id.channel
+        pending = RoomBatch(room: id, start: position, items: [])
+        pendingEnd = position
+    }
+
+    // MARK: Members
+
+    /// - Returns: the member's index.
+    mutating func add(_ slot: UInt32, at position: StreamPosition) -> Int {
+        members.append(Member(slot: slot, round: roundNumber, position: position))
+        return members.count - 1
+    }
+
+    /// - Returns: the slot of the member that has moved to `index`, if any.
+    mutating func remove(at index: Int) -> UInt32? {
+        members.swapAt(index, members.count - 1)
+        members.removeLast()
+        return index < members.count ? members[index].slot : nil
+    }
+
+    /// The next member of the round, as it was before the round. Its position is advanced.
+    ///
+    /// The round goes from the last index to the first. A removal moves only the last member, so no
+    /// member is passed over; one that has moved is recognised by its round number.
+    mutating func nextMember() -> Member? {
+        guard let end = round?.end, var cursor = round?.cursor else { return nil }
+        cursor = min(cursor, members.count)
+        defer { round?.cursor = cursor }
+        while cursor > 0 {
+            cursor -= 1
+            let member = members[cursor]
+            if member.round == roundNumber { continue }
+            members[cursor].round = roundNumber
+            members[cursor].position.offset = max(member.position.offset, end.offset)
+            return member
+        }
+        return nil
+    }
+
+    // MARK: Messages
+
+    /// - Parameter core: this event loop's number. Private items for other loops are left out.
+    mutating func take(_ batch: RoomBatch, core: UInt16) {
+        if batch.start != pendingEnd || pendingBytes > RoomLimits.pendingBytesPerRoom {
+            pending = RoomBatch(room: batch.room, start: batch.start, items: [])
+            pendingBytes = 0
+            hasGap = true
+        }
+        for item in batch.items where item.lane != .senderOnly || item.sender?.core == core {
+            pending.items.append(item)
+            pendingBytes += item.size
+        }
+        pendingEnd = batch.end
+    }
+
+    /// When the next round should begin; nil if there is nothing to send. A quiet room's time has
+    /// already passed.
+    var nextRoundMs: Int64? {
+        guard hasGap || !pending.items.isEmpty else { return nil }
+        return pendingBytes >= RoomLimits.batchBytes ? roundStartMs : roundStartMs + gatherMs
+    }
+
+    mutating func beginRound(nowMs: Int64) {
+        var publicBytes = 0
+        let count = pending.items.prefix { item in
+            defer { if item.lane != .senderOnly { publicBytes += item.size } }
+            return publicBytes == 0 || publicBytes + item.size <= RoomLimits.batchBytes
+        }.count
+        var batch = pending
+        batch.items = Array(pending.items[..<count])
+        pending.items = Array(pending.items[count...])
+        pending.start = batch.end
+        pendingBytes -= batch.items.reduce(0) { $0 + $1.size }
+        hasGap = false
+        let own = batch.items.filter { $0.lane == .senderOnly }
+        round = Round(
+            batch: batch, end: pending.start, publicCount: count - own.count,
+            senders: Set(own.compactMap { $0.sender?.slot }), cursor: members.count)
+        roundNumber &+= 1
+        roundStartMs = nowMs
+    }
+
+    /// A room whose rounds take long gathers for longer, so that it uses half of the loop at most.
+    mutating func endRound(nowMs: Int64) {
+        round = nil
+        let limits = RoomTimes.hubGatherMs
+        gatherMs = min(max(2 * (nowMs - roundStartMs), limits.lowerBound), limits.upperBound)
+    }
+}
+
+extension ReplyEncoder {
+    /// Writes the items of a batch that `isWanted` picks; it is given an event's offset.
+    ///
+    /// - Returns: how many were written.
+    mutating func publications(
+        of batch: RoomBatch, channel: String, where isWanted: (LaneItem, UInt64) -> Bool
+    ) -> Int {
+        var offset = batch.start.offset
+        var count = 0
+        for item in batch.items {
+            if item.lane == .event { offset &+= 1 }
+            guard isWanted(item, offset) else { continue }
+            publication(
+                Publication(offset: item.lane == .event ? offset : 0, data: item.data),
+                channel: channel)
+            count += 1
+        }
+        return count
+    }
+}

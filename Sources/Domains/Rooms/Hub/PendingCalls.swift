@@ -1,0 +1,45 @@
+/// The calls of one hub that wait for their result.
+struct PendingCalls {
+    enum Purpose {
+        /// A command of a back end, by the shell's token.
+        case backEnd(UInt64)
+        case viewer(ViewerRef, commandID: UInt32, Command)
+    }
+
+    enum Command {
+        case connect
+        case subscribe(RoomID, recoverFrom: StreamPosition?)
+        /// `publish`, `presence`, `presence_stats` or `history`.
+        case channel
+        case rpc
+    }
+
+    private var purposes: [UInt64: Purpose] = [:]
+    private var deadlines = DueQueue<UInt64>()
+    private var nextID: UInt64
+
+    /// - Parameter firstID: random, so that results for an earlier process are not accepted.
+    init(firstID: UInt64) { nextID = firstID }
+
+    var isEmpty: Bool { deadlines.nextDueMs == .max }
+    var isFull: Bool { purposes.count >= RoomLimits.callsPerCore }
+
+    mutating func add(_ purpose: Purpose, timeoutMs: Int64, _ context: borrowing RoomContext)
+        -> Caller
+    {
+        nextID &+= 1
+        purposes[nextID] = purpose
+        deadlines.push(nextID, dueMs: context.nowMs + timeoutMs)
+        return Caller(node: context.place.node, core: context.place.core, id: nextID)
+    }
+
+    /// Nil if the call has already ended.
+    mutating func take(_ id: UInt64) -> Purpose? { purposes.removeValue(forKey: id) }
+
+    mutating func popExpired(nowMs: Int64) -> Purpose? {
+        while let id = deadlines.pop(nowMs: nowMs) {
+            if let purpose = take(id) { return purpose }
+        }
+        return nil
+    }
+}

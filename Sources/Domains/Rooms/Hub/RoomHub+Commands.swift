@@ -1,0 +1,177 @@
+import EdgeMemory
+import EdgeTypes
+import ViewerProtocol
+import WordFilter
+
+/// The commands of the client protocol, from a frame to a reply or a call.
+extension RoomHub {
+    /// Runs the commands of one message in order. Those behind an unfinished one wait.
+    mutating func receive(
+        _ frame: UnsafeRawBufferPointer, _ slot: Int, _ context: inout RoomContext
+    ) {
+        var reader = CommandReader(frame, format: self[slot].format)
+        do {
+            while self[slot].wait == nil {
+                guard let command = try reader.next() else { return }
+                run(command, slot, &context)
+                guard isOpen(slot) else { return }
+            }
+        } catch {
+            return close(slot, .badRequest, &context)
+        }
+        let rest = frame[reader.offset...]
+        guard !rest.isEmpty else { return }
+        guard self[slot].backlog.count + rest.count <= RoomLimits.backlogBytes else {
+            return close(slot, .tooManyRequests, &context)
+        }
+        self[slot].backlog.append(contentsOf: rest)
+    }
+
+    /// Runs the commands that have waited.
+    mutating func resume(_ slot: Int, _ context: inout RoomContext) {
+        guard isOpen(slot), self[slot].wait == nil, !self[slot].backlog.isEmpty else { return }
+        let backlog = self[slot].backlog
+        self[slot].backlog = []
+        backlog.withUnsafeBytes { receive($0, slot, &context) }
+    }
+
+    private mutating func run(_ command: ClientCommand, _ slot: Int, _ context: inout RoomContext) {
+        guard command.id != 0 else {
+            // Without an id there is no reply: it is a pong, or a `send`, which has no use here.
+            if command.kind == .none { return pong(slot, &context) }
+            if command.kind != .send { close(slot, .badRequest, &context) }
+            return
+        }
+        switch (self[slot].phase, command.kind) {
+        case (.new, .connect), (.rejected, .connect): connect(command, slot, &context)
+        case (.rejected, _): break
+        case (.new, _), (.connected, .connect): close(slot, .badRequest, &context)
+        case (.connected, _):
+            do {
+                try serve(command, slot, &context)
+            } catch {
+                self[slot].fail(command.id, error, &context)
+            }
+        }
+    }
+
+    private mutating func serve(
+        _ command: ClientCommand, _ slot: Int, _ context: inout RoomContext
+    ) throws(ReplyError) {
+        switch command.kind {
+        case .rpc: try rpc(command, slot, &context)
+        case .publish: try publish(command, slot, &context)
+        case .unsubscribe:
+            if let id = RoomID(channel: command.channel), let room = subscription(id, of: slot) {
+                leave(room, slot, &context)
+            }
+            self[slot].write(&context) { $0.done(id: command.id, .unsubscribe) }
+        case .subscribe, .presence, .presenceStats, .history, .refresh:
+            if let text = throttle(slot, context) { throw .tooFast(text) }
+            if command.kind == .refresh { return verify(command, slot, &context) }
+            guard let room = RoomID(channel: command.channel) else {
+                throw command.channel.equals("inbox") && command.kind == .subscribe
+                    && self[slot].identity != nil ? .alreadySubscribed : .unknownChannel
+            }
+            guard self[slot].identity?.mayEnter(room) ?? true else {
+                throw .notAllowed("the token's rooms claim does not list \(room.name)")
+            }
+            if command.kind == .subscribe { return try subscribe(command, room, slot, &context) }
+            try query(command, room, slot, &context)
+        case .ping: self[slot].write(&context) { $0.done(id: command.id, .ping) }
+        case .none, .send, .connect: throw .unknownCommand
+        }
+    }
+
+    /// Counts a call against the user's rate on this event loop.
+    ///
+    /// - Returns: the error text if the call is one too many.
+    mutating func throttle(_ slot: Int, _ context: borrowing RoomContext) -> String? {
+        let key = self[slot].identity?.user.key ?? self[slot].ref.serial
+        let waitMs = callRates.take(key, nowMs: context.nowMs)
+        return waitMs == 0 ? nil : "too many calls; wait \(waitMs) ms"
+    }
+
+    private mutating func subscribe(
+        _ command: ClientCommand, _ room: RoomID, _ slot: Int, _ context: inout RoomContext
+    ) throws(ReplyError) {
+        guard subscription(room, of: slot) == nil else { throw .alreadySubscribed }
+        let limit = context.settings.roomsPerConnection
+        guard self[slot].subscriptions.count < limit else {
+            throw .overLimit("a connection may be in \(limit) rooms; leave one first")
+        }
+        guard context.isEnabled else { throw .unavailable(RoomResult.notEnabledText) }
+        let (ref, identity) = (self[slot].ref, self[slot].identity)
+        let caller = calls.add(
+            .viewer(ref, commandID: command.id, .subscribe(room, recoverFrom: command.position)),
+            timeoutMs: RoomTimes.callMs, context)
+        self[slot].wait = .join(room)
+        let joiner = Joiner(
+            viewer: ref, user: identity?.user, info: identity?.info ?? [], callID: caller.id,
+            recoverFrom: command.position)
+        context.send(.join(room, joiner), to: context.roster(of: room))
+    }
+
+    private mutating func query(
+        _ command: ClientCommand, _ room: RoomID, _ slot: Int, _ context: inout RoomContext
+    ) throws(ReplyError) {
+        var request = RoomCall.info(room)
+        if command.kind == .presence {
+            guard self[slot].identity != nil else {
+                throw .notAllowed("guests cannot list members; connect with a token")
+            }
+            request = .visit(room, .presence)
+        } else if command.kind == .history {
+            request = .history(
+                room, since: command.position, limit: command.limit, isReversed: command.isReversed)
+        }
+        call(request, .viewer(self[slot].ref, commandID: command.id, .channel), &context)
+    }
+
+    private mutating func publish(
+        _ command: ClientCommand, _ slot: Int, _ context: inout RoomContext
+    ) throws(ReplyError) {
+        guard let user = self[slot].identity?.user else {
+            throw .notAllowed("guests cannot chat; connect with a token")
+        }
+        guard let room = RoomID(channel: command.channel), let place = subscription(room, of: slot)
+        else { throw .notAllowed("subscribe to the room before you publish to it") }
+        guard let text = Self.chatText(JSONSlice(validating: command.data)) else {
+            throw .badRequest(Self.textRule)
+        }
+        let waitMs = chatRates.take(user.key &+ UInt64(place), nowMs: context.nowMs)
+        guard waitMs == 0 else { throw .tooFast("too many chat messages; wait \(waitMs) ms") }
+        let ref = self[slot].ref
+        call(
+            .chat(room, ref, user, text: try Self.filtered(text, &context)),
+            .viewer(ref, commandID: command.id, .channel), &context)
+    }
+
+    static let textRule =
+        "data must be a JSON object whose text has 1 to \(RoomLimits.chatCharacters) characters"
+
+    /// The field `text`, if it has the right length in Unicode scalars.
+    static func chatText(_ data: JSONSlice?) -> [UInt8]? {
+        guard let text = data?["text"]?.text?.bytes else { return nil }
+        let characters = text.count { $0 & 0xc0 != 0x80 }
+        return (1...RoomLimits.chatCharacters).contains(characters) ? text : nil
+    }
+
+    static func filtered(
+        _ text: [UInt8], _ context: inout RoomContext
+    ) throws(ReplyError) -> [UInt8] {
+        guard let masked = context.settings.bannedWords?.masking(text) else { return text }
+        context.counters.bannedMessages += 1
+        guard context.settings.bannedWordAction == .mask else { throw .bannedWord }
+        return masked
+    }
+}
+
+extension ClientCommand {
+    /// An empty epoch reads as 0, and one that no home can have drawn as 2: drawn epochs are odd.
+    fileprivate var position: StreamPosition? {
+        guard hasPosition else { return nil }
+        let number = epoch.withBytes { UInt64(String(decoding: $0, as: UTF8.self), radix: 16) }
+        return StreamPosition(epoch: epoch.isEmpty ? 0 : number ?? 2, offset: offset)
+    }
+}

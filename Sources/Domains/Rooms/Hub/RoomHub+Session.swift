@@ -1,0 +1,109 @@
+import ViewerProtocol
+
+/// `connect` and `refresh`: who a viewer is.
+extension RoomHub {
+    mutating func connect(_ command: ClientCommand, _ slot: Int, _ context: inout RoomContext) {
+        if !command.token.isEmpty { return verify(command, slot, &context) }
+        if self[slot].mayNameUser, let named = JSONSlice(validating: command.data)?["user"] {
+            guard let user = named.idBytes.flatMap(RoomUser.init) else {
+                return close(slot, .badToken, &context)
+            }
+            return signIn(ViewerIdentity(user: user), command.id, slot, &context)
+        }
+        guard context.settings.admitsGuests else { return close(slot, .badToken, &context) }
+        welcome(command.id, slot, &context)
+    }
+
+    /// Asks the shell to check the token of a `connect` or a `refresh`.
+    mutating func verify(_ command: ClientCommand, _ slot: Int, _ context: inout RoomContext) {
+        self[slot].wait = .token(commandID: command.id)
+        context.effects.outputs.append(
+            .verify(slot: UInt32(slot), token: command.token.bytes ?? []))
+    }
+
+    mutating func verified(_ slot: Int, _ verdict: TokenVerdict, _ context: inout RoomContext) {
+        guard isOpen(slot), case .token(let id) = self[slot].wait else { return }
+        self[slot].wait = nil
+        switch (verdict, self[slot].phase == .connected) {
+        case (.invalid, _): return close(slot, .badToken, &context)
+        case (.expired, true): return close(slot, .tokenExpired, &context)
+        case (.expired, false): reject(id, .tokenExpired, slot, &context)
+        case (.valid(let identity), false): signIn(identity, id, slot, &context)
+        case (.valid(let identity), true):
+            guard identity.user == self[slot].identity?.user else {
+                return close(slot, .badToken, &context)
+            }
+            refresh(identity, id, slot, &context)
+        }
+        resume(slot, &context)
+    }
+
+    /// The connect reply waits for the user's directory, so that a message that is sent right after
+    /// it finds the user, and so that the limit of connections holds for the whole cluster.
+    private mutating func signIn(
+        _ identity: ViewerIdentity, _ id: UInt32, _ slot: Int, _ context: inout RoomContext
+    ) {
+        self[slot].identity = identity
+        self[slot].wait = .admission
+        let ref = self[slot].ref
+        let caller = calls.add(
+            .viewer(ref, commandID: id, .connect), timeoutMs: RoomTimes.admissionMs, context)
+        context.send(
+            .connected(identity.user, ref, caller), to: context.connections(of: identity.user))
+    }
+
+    mutating func admit(
+        _ id: UInt32, _ slot: Int, _ result: RoomResult, _ context: inout RoomContext
+    ) {
+        let limit = context.settings.connectionsPerUser
+        guard case .connections(let count) = result, count > limit else {
+            return welcome(id, slot, &context)
+        }
+        signOut(slot, &context)
+        reject(id, .overLimit("this user already has \(limit) connections"), slot, &context)
+    }
+
+    mutating func signOut(_ slot: Int, _ context: inout RoomContext) {
+        guard let user = self[slot].identity.take()?.user else { return }
+        context.send(.disconnected(user, self[slot].ref), to: context.connections(of: user))
+    }
+
+    private mutating func reject(
+        _ id: UInt32, _ error: ReplyError, _ slot: Int, _ context: inout RoomContext
+    ) {
+        self[slot].phase = .rejected
+        self[slot].fail(id, error, &context)
+    }
+
+    private mutating func welcome(_ id: UInt32, _ slot: Int, _ context: inout RoomContext) {
+        let (place, wallMs, pingMs) = (
+            context.place, context.wallMs, context.settings.pingIntervalMs
+        )
+        let (identity, client) = (self[slot].identity, self[slot].ref.clientID)
+        self[slot].phase = .connected
+        self[slot].heartbeatMs = context.nowMs + pingMs
+        self[slot].write(&context) {
+            $0.connected(
+                id: id, client: client, version: place.version, node: place.nodeName,
+                ttlSeconds: identity?.ttlSeconds(nowMs: wallMs),
+                pingSeconds: UInt32(clamping: (pingMs + 999) / 1_000),
+                channels: identity == nil ? [] : ["inbox"], timeMs: wallMs)
+        }
+    }
+
+    /// The new token's claims replace the old ones, so it can also take rooms away.
+    private mutating func refresh(
+        _ identity: ViewerIdentity, _ id: UInt32, _ slot: Int, _ context: inout RoomContext
+    ) {
+        self[slot].identity = identity
+        let (client, version) = (self[slot].ref.clientID, context.place.version)
+        let ttlSeconds = identity.ttlSeconds(nowMs: context.wallMs)
+        self[slot].write(&context) {
+            $0.refreshed(id: id, client: client, version: version, ttlSeconds: ttlSeconds)
+        }
+        for room in self[slot].subscriptions.map({ Int($0.room) })
+        where !identity.mayEnter(rooms.key(at: room)) {
+            evict(room, slot, .kicked, &context)
+        }
+    }
+}

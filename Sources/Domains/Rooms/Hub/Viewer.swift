@@ -1,0 +1,105 @@
+public import EdgeTypes
+import ViewerProtocol
+
+/// What a verified token says about a viewer.
+public struct ViewerIdentity: Sendable {
+    public var user: RoomUser
+    /// The `info` claim as compact JSON, or empty.
+    public var info: [UInt8] = []
+    /// The only rooms that the user may enter; nil for all.
+    public var rooms: [RoomID]?
+    /// The hash of the home region's name, or 0.
+    public var region: UInt32 = 0
+    /// `UnixMs.max` for never.
+    public var expiresMs: UnixMs = .max
+
+    public init(user: RoomUser) { self.user = user }
+
+    /// Reads the claims `info` and `rooms` from a verified token's payload.
+    ///
+    /// - Returns: false if `info` is too long, or `rooms` is not a list of room ids.
+    public mutating func readClaims(_ payload: UnsafeRawBufferPointer) -> Bool {
+        guard let claims = JSONSlice(validating: payload) else { return false }
+        info = claims["info"]?.compacted() ?? []
+        if let list = claims["rooms"] {
+            let elements = list.elements
+            rooms = elements.compactMap { $0.idBytes.flatMap { RoomID($0) } }
+            guard list.isArray, rooms?.count == elements.count else { return false }
+        }
+        return info.count <= RoomLimits.infoBytes
+    }
+
+    func mayEnter(_ room: RoomID) -> Bool { rooms?.contains(room) ?? true }
+
+    func ttlSeconds(nowMs: UnixMs) -> UInt32? {
+        expiresMs == .max ? nil : UInt32(clamping: max(1, (expiresMs - nowMs) / 1_000))
+    }
+}
+
+public enum TokenVerdict: Sendable {
+    case valid(ViewerIdentity)
+    case expired
+    case invalid
+}
+
+/// One WebSocket connection of a hub.
+struct Viewer {
+    enum Phase {
+        /// No `connect` has come yet.
+        case new
+        /// The last `connect` got an error. Other commands are ignored until one succeeds.
+        case rejected
+        case connected
+    }
+
+    /// A command that must finish before the next one begins.
+    enum Wait {
+        case token(commandID: UInt32)
+        case admission
+        case join(RoomID)
+    }
+
+    struct Subscription {
+        /// The room's slot in the hub, and this viewer's index among its members.
+        var room: Int32
+        var index: Int32
+    }
+
+    let ref: ViewerRef
+    let format: WireFormat
+    /// True if `connect.data` may name the user instead of a token.
+    let mayNameUser: Bool
+    var phase = Phase.new
+    var awaitsPong = false
+    /// True once so much was written to a full socket that the connection must close.
+    var isTooSlow = false
+    /// Nil for a guest. From when it is set, the viewer is in the node's table of users.
+    var identity: ViewerIdentity?
+    var wait: Wait?
+    /// Commands that came during `wait`, still encoded.
+    var backlog: [UInt8] = []
+    var subscriptions: [Subscription] = []
+    /// When the connect or the pong is overdue, or the next ping is due.
+    var heartbeatMs: Int64
+    /// When a draining node closes this connection.
+    var drainMs = Int64.max
+    /// The bytes written since the socket became full; nil while it takes what is written.
+    var queuedBytes: Int?
+
+    /// Sends one WebSocket message, unless `body` writes nothing.
+    mutating func write(_ context: inout RoomContext, _ body: (inout ReplyEncoder) -> Void) {
+        guard !isTooSlow else { return }
+        context.effects.encoder.begin(format)
+        body(&context.effects.encoder)
+        let range = context.effects.encoder.end()
+        guard !range.isEmpty else { return }
+        context.effects.outputs.append(.message(slot: ref.slot, range))
+        guard let queued = queuedBytes else { return }
+        queuedBytes = queued + range.count
+        isTooSlow = queued > 2 * context.settings.queueBytes + RoomLimits.batchBytes
+    }
+
+    mutating func fail(_ id: UInt32, _ error: ReplyError, _ context: inout RoomContext) {
+        write(&context) { $0.error(id: id, error) }
+    }
+}

@@ -1,0 +1,146 @@
+import EdgeMemory
+import EdgeTypes
+import ViewerProtocol
+
+// The form of calls and results on the bus (cluster protocol 12). Tags are never reused.
+
+extension RoomCall: WireValue {
+    init(from reader: inout WireReader) throws {
+        switch try UInt8(from: &reader) {
+        case 1: self = try .publish(reader.get(), request: reader.get(), data: reader.get())
+        case 2: self = try .attach(reader.get(), reader.get())
+        case 3: self = try .chat(reader.get(), reader.get(), reader.get(), text: reader.get())
+        case 4: self = try .info(reader.get())
+        case 5:
+            self = try .history(
+                reader.get(), since: reader.get(), limit: reader.get(), isReversed: reader.get())
+        case 6: self = try .visit(reader.get(), reader.get())
+        case 7:
+            self = try .direct(
+                from: reader.get(), to: reader.get(), request: reader.get(), text: reader.get())
+        case 8:
+            self = try .deliver(
+                from: reader.get(), to: reader.get(), request: reader.get(), body: reader.get())
+        case 9: self = try .userInfo(reader.get())
+        case 10: self = try .disconnect(reader.get())
+        default: throw MalformedRoomMessage()
+        }
+    }
+
+    func write(to sink: inout ByteSink) {
+        switch self {
+        case .publish(let room, let request, let data): sink.put(tag: 1, room, request, data)
+        case .attach(let room, let pool): sink.put(tag: 2, room, pool)
+        case .chat(let room, let viewer, let user, let text):
+            sink.put(tag: 3, room, viewer, user, text)
+        case .info(let room): sink.put(tag: 4, room)
+        case .history(let room, let since, let limit, let isReversed):
+            sink.put(tag: 5, room, since, limit, isReversed)
+        case .visit(let room, let task): sink.put(tag: 6, room, task)
+        case .direct(let from, let to, let request, let text):
+            sink.put(tag: 7, from, to, request, text)
+        case .deliver(let from, let to, let request, let body):
+            sink.put(tag: 8, from, to, request, body)
+        case .userInfo(let user): sink.put(tag: 9, user)
+        case .disconnect(let user): sink.put(tag: 10, user)
+        }
+    }
+}
+
+extension RoomResult: WireValue {
+    init(from reader: inout WireReader) throws {
+        switch try UInt8(from: &reader) {
+        case 1: self = .ok
+        case 2: self = try .failure(reader.get(), reader.get())
+        case 3: self = try .published(offset: reader.get(), isRepeat: reader.get())
+        case 4: self = try .info(reader.get())
+        case 5: self = try .history(reader.get(), reader.get())
+        case 6: self = try .members(cursor: reader.get(), reader.get())
+        case 7: self = try .presence(reader.get())
+        case 8: self = try .connections(reader.get())
+        case 9: self = try .sent(id: reader.get(), isRepeat: reader.get())
+        case 10: self = .offline
+        case 11: self = try .userInfo(connections: reader.get(), nodes: reader.get())
+        default: throw MalformedRoomMessage()
+        }
+    }
+
+    func write(to sink: inout ByteSink) {
+        switch self {
+        case .ok: sink.put(tag: 1)
+        case .failure(let code, let text): sink.put(tag: 2, code, text)
+        case .published(let offset, let isRepeat): sink.put(tag: 3, offset, isRepeat)
+        case .info(let info): sink.put(tag: 4, info)
+        case .history(let position, let publications): sink.put(tag: 5, position, publications)
+        case .members(let cursor, let users): sink.put(tag: 6, cursor, users)
+        case .presence(let clients): sink.put(tag: 7, clients)
+        case .connections(let count): sink.put(tag: 8, count)
+        case .sent(let id, let isRepeat): sink.put(tag: 9, id, isRepeat)
+        case .offline: sink.put(tag: 10)
+        case .userInfo(let connections, let nodes): sink.put(tag: 11, connections, nodes)
+        }
+    }
+}
+
+extension RosterTask: WireValue {
+    init(from reader: inout WireReader) throws {
+        switch try UInt8(from: &reader) {
+        case 1: self = try .members(cursor: reader.get(), count: reader.get())
+        case 2: self = .presence
+        case 3: self = try .kick(reader.get())
+        default: throw MalformedRoomMessage()
+        }
+    }
+
+    func write(to sink: inout ByteSink) {
+        switch self {
+        case .members(let cursor, let count): sink.put(tag: 1, cursor, count)
+        case .presence: sink.put(tag: 2)
+        case .kick(let user): sink.put(tag: 3, user)
+        }
+    }
+}
+
+extension RosterVisit: WireValue {
+    init(from reader: inout WireReader) throws {
+        try self.init(
+            room: reader.get(), task: reader.get(), remaining: reader.get(), result: reader.get())
+    }
+
+    func write(to sink: inout ByteSink) {
+        sink.put(room, task, remaining, result)
+    }
+}
+
+extension RoomInfo: WireValue {
+    init(from reader: inout WireReader) throws {
+        try self.init(
+            members: reader.get(), users: reader.get(), likes: reader.get(), position: reader.get())
+    }
+
+    func write(to sink: inout ByteSink) {
+        sink.put(members, users, likes, position)
+    }
+}
+
+extension Publication: WireValue {
+    init(from reader: inout WireReader) throws {
+        try self.init(offset: reader.get(), data: reader.get())
+    }
+
+    func write(to sink: inout ByteSink) {
+        sink.put(offset, data)
+    }
+}
+
+extension ClientInfo: WireValue {
+    init(from reader: inout WireReader) throws {
+        try self.init(client: reader.get(), user: reader.get(), connectionInfo: reader.get())
+    }
+
+    func write(to sink: inout ByteSink) {
+        sink.put(client, user, connectionInfo)
+    }
+}
+
+extension ErrorCode: WireValue {}

@@ -1,0 +1,203 @@
+public import EdgeMemory
+import EdgeTypes
+
+/// The form of room messages on the bus (cluster protocol 12). Tags are never reused.
+extension RoomMessage {
+    /// Never traps, whatever the bytes contain.
+    public init(decoding bytes: UnsafeRawBufferPointer) throws(MalformedRoomMessage) {
+        var reader = WireReader(bytes)
+        guard let message = try? RoomMessage(from: &reader), reader.remaining == 0 else {
+            throw MalformedRoomMessage()
+        }
+        self = message
+    }
+
+    /// - Precondition: the message is one of those that go between nodes.
+    public func encode(into sink: inout ByteSink) { write(to: &sink) }
+}
+
+extension RoomMessage: WireValue {
+    init(from reader: inout WireReader) throws {
+        switch try UInt8(from: &reader) {
+        case 1: self = try .interest(reader.get())
+        case 2: self = try .status(reader.get())
+        case 3: self = try .batch(reader.get())
+        case 4: self = try .call(reader.get(), reader.get())
+        case 5: self = try .visit(reader.get(), reader.get())
+        case 6: self = try .result(callID: reader.get(), reader.get())
+        case 7:
+            self = try .userCount(
+                reader.get(), reader.get(), connections: reader.get(), admit: reader.get())
+        case 8: self = try .userDigest(reader.get(), reader.get(), digest: reader.get())
+        case 9: self = try .resendUsers(reader.get())
+        case 10: self = try .toUser(reader.get(), reader.get())
+        default: throw MalformedRoomMessage()
+        }
+    }
+
+    func write(to sink: inout ByteSink) {
+        switch self {
+        case .interest(let interest): sink.put(tag: 1, interest)
+        case .status(let status): sink.put(tag: 2, status)
+        case .batch(let batch): sink.put(tag: 3, batch)
+        case .call(let caller, let call): sink.put(tag: 4, caller, call)
+        case .visit(let caller, let visit): sink.put(tag: 5, caller, visit)
+        case .result(let callID, let result): sink.put(tag: 6, callID, result)
+        case .userCount(let origin, let user, let connections, let admit):
+            sink.put(tag: 7, origin, user, connections, admit)
+        case .userDigest(let origin, let shard, let digest): sink.put(tag: 8, origin, shard, digest)
+        case .resendUsers(let shard): sink.put(tag: 9, shard)
+        case .toUser(let user, let action): sink.put(tag: 10, user, action)
+        case .join, .leave, .like, .callAfterCounts, .joined, .fanOut, .kick, .connected,
+            .disconnected, .toViewer:
+            preconditionFailure("this message stays within a node")
+        }
+    }
+}
+
+extension UserAction: WireValue {
+    init(from reader: inout WireReader) throws {
+        switch try UInt8(from: &reader) {
+        case 1: self = try .deliver(reader.get())
+        case 2: self = .disconnect
+        default: throw MalformedRoomMessage()
+        }
+    }
+
+    func write(to sink: inout ByteSink) {
+        switch self {
+        case .deliver(let data): sink.put(tag: 1, data)
+        case .disconnect: sink.put(tag: 2)
+        }
+    }
+}
+
+extension Origin: WireValue {
+    init(from reader: inout WireReader) throws {
+        try self.init(node: reader.get(), boot: reader.get())
+    }
+
+    func write(to sink: inout ByteSink) {
+        sink.put(node, boot)
+    }
+}
+
+extension Caller: WireValue {
+    init(from reader: inout WireReader) throws {
+        try self.init(node: reader.get(), core: reader.get(), id: reader.get())
+    }
+
+    func write(to sink: inout ByteSink) {
+        sink.put(node, core, id)
+    }
+}
+
+extension StreamPosition: WireValue {
+    init(from reader: inout WireReader) throws {
+        try self.init(epoch: reader.get(), offset: reader.get())
+    }
+
+    func write(to sink: inout ByteSink) {
+        sink.put(epoch, offset)
+    }
+}
+
+extension ViewerRef: WireValue {
+    init(from reader: inout WireReader) throws {
+        try self.init(
+            node: reader.get(), core: reader.get(), slot: reader.get(), serial: reader.get())
+    }
+
+    func write(to sink: inout ByteSink) {
+        sink.put(node, core, slot, serial)
+    }
+}
+
+extension Interest: WireValue {
+    init(from reader: inout WireReader) throws {
+        try self.init(
+            room: reader.get(), origin: reader.get(), version: reader.get(), session: reader.get(),
+            members: reader.get(), users: reader.get(), likes: reader.get(),
+            confirmedLikes: reader.get(), wanted: reader.get(), knownEpoch: reader.get(),
+            knownLikes: reader.get(), knownPools: reader.get())
+    }
+
+    func write(to sink: inout ByteSink) {
+        sink.put(
+            room, origin, version, session, members, users, likes, confirmedLikes, wanted,
+            knownEpoch, knownLikes, knownPools)
+    }
+}
+
+extension RoomStatus: WireValue {
+    init(from reader: inout WireReader) throws {
+        try self.init(
+            room: reader.get(), version: reader.get(), position: reader.get(), events: reader.get(),
+            likes: reader.get(), pools: reader.get())
+    }
+
+    func write(to sink: inout ByteSink) {
+        sink.put(room, version, position, events, likes, pools)
+    }
+}
+
+extension RoomBatch: WireValue {
+    init(from reader: inout WireReader) throws {
+        try self.init(room: reader.get(), start: reader.get(), items: reader.get())
+    }
+
+    func write(to sink: inout ByteSink) {
+        sink.put(room, start, items)
+    }
+}
+
+extension LaneItem: WireValue {
+    init(from reader: inout WireReader) throws {
+        try self.init(lane: reader.get(), data: reader.get(), sender: reader.get())
+    }
+
+    func write(to sink: inout ByteSink) {
+        sink.put(lane, data, sender)
+    }
+}
+
+extension PoolAnnouncement: WireValue {
+    init(from reader: inout WireReader) throws {
+        try self.init(pool: reader.get(), state: reader.get(), opensAtMs: reader.get())
+    }
+
+    func write(to sink: inout ByteSink) {
+        sink.put(pool, state, opensAtMs)
+    }
+}
+
+extension LaneItem.Lane: WireValue {}
+extension PoolAnnouncement.State: WireValue {}
+extension PoolFamily: WireValue {}
+
+extension RoomID: WireValue {
+    init(from reader: inout WireReader) throws {
+        let bytes: [UInt8] = try reader.get()
+        self = try reader.required(RoomID(bytes))
+    }
+
+    func write(to sink: inout ByteSink) { name.write(to: &sink) }
+}
+
+extension RoomUser: WireValue {
+    init(from reader: inout WireReader) throws {
+        let bytes: [UInt8] = try reader.get()
+        self = try reader.required(RoomUser(bytes))
+    }
+
+    func write(to sink: inout ByteSink) { bytes.write(to: &sink) }
+}
+
+extension PoolName: WireValue {
+    /// Pool ids follow the same rule as room ids.
+    init(from reader: inout WireReader) throws {
+        try self.init(reader.get(), RoomID(from: &reader).name)
+    }
+
+    func write(to sink: inout ByteSink) { sink.put(family, id) }
+}

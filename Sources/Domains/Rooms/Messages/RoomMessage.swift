@@ -1,0 +1,178 @@
+public import EdgeTypes
+import ViewerProtocol
+
+/// What the parts of the room system send to each other.
+///
+/// Between the event loops of one node, messages arrive once and in order. Between nodes they
+/// arrive in order but can be lost, so all state that crosses nodes is repeated until it is right.
+public enum RoomMessage: Hashable, Sendable {
+    // MARK: Between nodes
+
+    /// From a node's roster to the room's home.
+    case interest(Interest)
+    /// The home's reply to an interest.
+    case status(RoomStatus)
+    /// From the home to a node's roster.
+    case batch(RoomBatch)
+    /// To a home or a directory.
+    case call(Caller, RoomCall)
+    /// From roster to roster; the last one replies to the caller.
+    case visit(Caller, RosterVisit)
+    case result(callID: UInt64, RoomResult)
+    /// From a node to a directory: how many connections a user has there.
+    case userCount(Origin, RoomUser, connections: UInt32, admit: Caller?)
+    /// From a node to a directory: a checksum of its users in a shard. It renews their lease.
+    case userDigest(Origin, ShardID, digest: UInt64)
+    /// The directory's reply to a wrong checksum: it has forgotten these users, and wants them all.
+    case resendUsers(ShardID)
+    /// From a directory to a node that holds the user.
+    case toUser(RoomUser, UserAction)
+
+    // MARK: Within a node
+
+    /// From a hub to the roster.
+    case join(RoomID, Joiner)
+    case leave(RoomID, ViewerRef, RoomUser?)
+    case like(RoomID, count: UInt32)
+    /// A call that the roster passes to the home after it has reported its latest counts.
+    case callAfterCounts(RoomID, Caller, RoomCall)
+    /// From the roster to a hub.
+    case joined(callID: UInt64, JoinResult)
+    case fanOut(RoomBatch)
+    case kick(RoomID, ViewerRef)
+    /// From a hub to the node's table of users.
+    case connected(RoomUser, ViewerRef, Caller)
+    case disconnected(RoomUser, ViewerRef)
+    /// From that table to a hub.
+    case toViewer(ViewerRef, UserAction)
+}
+
+/// One process of a node.
+public struct Origin: Hashable, Sendable {
+    public var node: UInt16
+    public var boot: UInt64
+}
+
+/// Where the result of a call goes.
+public struct Caller: Hashable, Sendable {
+    public var node: UInt16
+    public var core: UInt16
+    public var id: UInt64
+}
+
+/// A place in a room's events. A home draws a new epoch when it creates the room.
+public struct StreamPosition: Hashable, Sendable {
+    public var epoch: UInt64
+    public var offset: UInt64
+}
+
+/// A node's claim to a room's messages, and its counts. All values are absolute, so a lost or
+/// repeated interest does no harm.
+public struct Interest: Hashable, Sendable {
+    public var room: RoomID
+    public var origin: Origin
+    /// Grows with every interest that this roster sends.
+    public var version: UInt64
+    /// Changes when the roster forgets the room and learns it again.
+    public var session: UInt64
+    /// With 0 members the node withdraws.
+    public var members: UInt32
+    public var users: UInt32
+    /// The likes of this session, and how many of them a home has confirmed.
+    public var likes: UInt64
+    public var confirmedLikes: UInt64
+    /// The roster wants the events after each of these positions that is in the home's epoch.
+    public var wanted: [StreamPosition]
+    /// What the roster last learned. A home with another epoch takes over the likes and pools.
+    public var knownEpoch: UInt64
+    public var knownLikes: UInt64
+    public var knownPools: [PoolAnnouncement]
+}
+
+/// A room as its home has it. Every batch up to `position` was sent before this.
+public struct RoomStatus: Hashable, Sendable {
+    public var room: RoomID
+    /// The version of the interest that this answers.
+    public var version: UInt64
+    public var position: StreamPosition
+    /// The last events up to `position`, as far as they were wanted and are still kept.
+    public var events: [[UInt8]]
+    public var likes: UInt64
+    public var pools: [PoolAnnouncement]
+}
+
+/// A run of a room's messages in their one order.
+public struct RoomBatch: Hashable, Sendable {
+    public var room: RoomID
+    /// The position before the first item. Each event advances it by one.
+    public var start: StreamPosition
+    public var items: [LaneItem]
+
+    var end: StreamPosition {
+        StreamPosition(
+            epoch: start.epoch, offset: start.offset &+ UInt64(items.count { $0.lane == .event }))
+    }
+}
+
+public struct LaneItem: Hashable, Sendable {
+    public enum Lane: UInt8, Sendable {
+        case event = 0
+        /// Chat and counts, for every subscriber that keeps up.
+        case chat
+        /// A chat message that was sampled out. Only its sender gets it.
+        case senderOnly
+    }
+
+    public var lane: Lane
+    /// Compact JSON.
+    public var data: [UInt8]
+    public var sender: ViewerRef?
+
+    /// What the item counts against limits in bytes.
+    var size: Int { data.count + RoomLimits.eventOverheadBytes }
+}
+
+/// The state of an attached pool, as viewers see it.
+public struct PoolAnnouncement: Hashable, Sendable {
+    public enum State: UInt8, Sendable {
+        case early = 0
+        case open, soldout, closed
+    }
+
+    public var pool: PoolName
+    public var state: State
+    public var opensAtMs: UnixMs
+
+    func json(nowMs: UnixMs) -> [UInt8] {
+        JSONObject.make {
+            $0.add("type", pool.family == .rain ? "rain" : "stock")
+            $0.add("id", pool.id)
+            $0.add("state", "\(state)")
+            $0.add("opensAt", opensAtMs)
+            $0.add("now", nowMs)
+        }
+    }
+}
+
+/// A connection that subscribes.
+public struct Joiner: Hashable, Sendable {
+    var viewer: ViewerRef
+    /// Nil for a guest.
+    var user: RoomUser?
+    var info: [UInt8]
+    var callID: UInt64
+    var recoverFrom: StreamPosition?
+}
+
+public struct JoinResult: Hashable, Sendable {
+    var position: StreamPosition
+    /// The events after the position that was asked for; nil if they cannot all be replayed.
+    var missed: [Publication]?
+    var pools: [PoolAnnouncement]
+}
+
+public enum UserAction: Hashable, Sendable {
+    /// Publish this JSON on the channel `inbox`.
+    case deliver([UInt8])
+    case disconnect
+}

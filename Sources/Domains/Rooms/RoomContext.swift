@@ -1,0 +1,85 @@
+import EdgeMemory
+import EdgeTypes
+
+/// Where a `RoomCore` runs.
+public struct RoomPlace: Sendable {
+    public var node: UInt16
+    public var core: UInt16
+    public var cores: UInt16
+    public var shards: Int
+    /// Different for each start of the node, and the same on all of its event loops.
+    public var boot: UInt64
+    /// What the connect reply says about the server.
+    public var nodeName = ""
+    public var version = ""
+
+    public init(node: UInt16, core: UInt16, cores: UInt16, shards: Int, boot: UInt64) {
+        precondition(core < cores)
+        self.node = node
+        self.core = core
+        self.cores = cores
+        self.shards = shards
+        self.boot = boot
+    }
+}
+
+/// What the parts of a `RoomCore` share: the time, the settings, and the way out.
+struct RoomContext: ~Copyable {
+    enum Address {
+        /// The primary of a shard, on the event loop that owns the shard.
+        case leader(ShardID)
+        /// The event loop `key` modulo the number of that node's loops.
+        case node(UInt16, key: UInt16)
+    }
+
+    let place: RoomPlace
+    var settings: RoomSettings
+    /// False until every node of the cluster speaks a protocol that has rooms.
+    var isEnabled = true
+    /// The monotonic clock.
+    var nowMs: Int64 = 0
+    var wallMs: UnixMs = 0
+    var outbox: [(to: Address, message: RoomMessage)] = []
+    var effects = RoomEffects()
+    var counters = RoomCounters()
+    private var draws: UInt64 = 0
+
+    init(place: RoomPlace, settings: RoomSettings) {
+        self.place = place
+        self.settings = settings
+    }
+
+    mutating func setTime(_ now: Instant) {
+        nowMs = Int64(now.monotonicNs / 1_000_000)
+        wallMs = now.wallMs
+    }
+
+    /// A number that is not 0, and that no other core or process is likely to draw.
+    mutating func random() -> UInt64 {
+        draws += 1
+        let origin = (UInt64(place.node) << 16) | UInt64(place.core)
+        return Hash64.keyed(draws, salt: Hash64.keyed(origin, salt: place.boot)) | 1
+    }
+
+    mutating func send(_ message: RoomMessage, to address: Address) {
+        outbox.append((address, message))
+    }
+
+    mutating func reply(_ result: RoomResult, to caller: Caller) {
+        send(.result(callID: caller.id, result), to: .node(caller.node, key: caller.core))
+    }
+
+    func home(of room: RoomID) -> Address { .leader(room.shard(of: place.shards)) }
+
+    func directory(of user: RoomUser) -> Address { .leader(user.shard(of: place.shards)) }
+
+    /// A node's roster of the room; this node's if none is named.
+    func roster(of room: RoomID, on node: UInt16? = nil) -> Address {
+        .node(node ?? place.node, key: room.shard(of: place.shards))
+    }
+
+    /// A node's table of the user's connections; this node's if none is named.
+    func connections(of user: RoomUser, on node: UInt16? = nil) -> Address {
+        .node(node ?? place.node, key: user.shard(of: place.shards))
+    }
+}

@@ -1,0 +1,302 @@
+public import EdgeTypes
+public import ViewerProtocol
+public import WordFilter
+
+/// Everything about rooms on one event loop: a hub, relays, homes, and the router's two halves.
+///
+/// It does no IO, reads no clock and draws no system randomness. The shell calls the methods for
+/// what has happened, then `run`, and then carries out the effects. The server and the simulator
+/// run it unchanged. `README.md` beside this file explains the protocol.
+public struct RoomCore: ~Copyable {
+    private var context: RoomContext
+    private var hub: RoomHub
+    private var relays: RoomRelays
+    private var homes: RoomHomes
+    private var users = LocalUsers()
+    private var directory: UserDirectory
+    /// The shards for which this loop has acted as the leader, and their epoch when last checked.
+    private var led = SlotMap<ShardID, UInt32>()
+    /// Messages from other event loops and nodes, until the next `run`.
+    private var inbox: [RoomMessage] = []
+    private var housekeptMs: Int64 = 0
+
+    public init(place: RoomPlace, settings: RoomSettings) {
+        var context = RoomContext(place: place, settings: settings)
+        hub = RoomHub(&context)
+        relays = RoomRelays(firstVersion: context.random())
+        homes = RoomHomes(settings)
+        directory = UserDirectory(settings)
+        self.context = context
+    }
+
+    // MARK: What has happened
+
+    /// A WebSocket has opened.
+    ///
+    /// - Parameters:
+    ///   - slot: a small number that no open viewer has. Effects name the viewer by it.
+    ///   - mayNameUser: true if the viewer may name its user without a token.
+    public mutating func open(slot: UInt32, format: WireFormat, mayNameUser: Bool, now: Instant) {
+        context.setTime(now)
+        hub.open(Int(slot), format: format, mayNameUser: mayNameUser, &context)
+    }
+
+    /// A viewer has sent a complete WebSocket message.
+    public mutating func receive(_ message: UnsafeRawBufferPointer, slot: UInt32, now: Instant) {
+        context.setTime(now)
+        if hub.isOpen(Int(slot)) { hub.receive(message, Int(slot), &context) }
+    }
+
+    /// The result of `RoomEffects.Output.verify`.
+    public mutating func verified(slot: UInt32, _ verdict: TokenVerdict) {
+        hub.verified(Int(slot), verdict, &context)
+    }
+
+    /// A viewer's socket has become full, or takes bytes again.
+    public mutating func setBlocked(_ isBlocked: Bool, slot: UInt32) {
+        if hub.isOpen(Int(slot)) { hub[Int(slot)].queuedBytes = isBlocked ? 0 : nil }
+    }
+
+    public mutating func closed(slot: UInt32) {
+        if hub.isOpen(Int(slot)) { hub.forget(Int(slot), &context) }
+    }
+
+    /// A back end's command. Its result comes in `RoomEffects.results`, within five seconds.
+    public mutating func submit(_ call: RoomCall, token: UInt64, now: Instant) {
+        context.setTime(now)
+        hub.call(call, .backEnd(token), &context)
+    }
+
+    /// A message from another event loop or node.
+    public mutating func receive(_ message: RoomMessage) { inbox.append(message) }
+
+    /// A message was not sent, because its node cannot be reached.
+    public mutating func undeliverable(_ message: RoomMessage) {
+        switch message {
+        case .call(let caller, _), .visit(let caller, _), .userCount(_, _, _, let caller?):
+            context.reply(.noLeader, to: caller)
+        default: break
+        }
+    }
+
+    /// The result of one of `RoomEffects.poolQueries`.
+    public mutating func poolReported(_ pool: PoolName, _ report: PoolReport, now: Instant) {
+        context.setTime(now)
+        homes.take(report, of: pool, &context)
+    }
+
+    /// Closes all connections with code 3001, spread over `withinMs`.
+    public mutating func drain(withinMs: Int64, now: Instant) {
+        context.setTime(now)
+        hub.drain(withinMs: withinMs, &context)
+    }
+
+    public mutating func setBannedWords(_ filter: WordFilter?) {
+        context.settings.bannedWords = filter
+    }
+
+    /// While it is false, subscribes and calls fail as temporary, and nothing goes to other nodes.
+    public var isEnabled: Bool {
+        get { context.isEnabled }
+        set { context.isEnabled = newValue }
+    }
+
+    // MARK: What follows from it
+
+    /// Delivers messages, runs what is due, and sends one slice of fan-out.
+    ///
+    /// - Parameter leader: nil for a shard that no node serves.
+    public mutating func run(now: Instant, leader: (ShardID) -> ShardLeader?) {
+        context.setTime(now)
+        if context.nowMs - housekeptMs >= RoomTimes.housekeepingMs { housekeep(leader) }
+        if !inbox.isEmpty {
+            let arrived = inbox
+            inbox = []
+            for message in arrived { dispatch(message, leader) }
+        }
+        homes.runDue(&context)
+        settle(leader)
+        hub.fanOut(&context)
+        settle(leader)
+    }
+
+    /// Hands over the rpcs for pools ahead of the other effects, which they do not depend on.
+    public mutating func takePoolCalls(_ body: (RoomEffects.PoolCall) -> Void) {
+        for call in context.effects.poolCalls { body(call) }
+        context.effects.poolCalls.removeAll(keepingCapacity: true)
+    }
+
+    /// True if a viewer's message has left something for `run`, or an output for the shell.
+    public var hasWork: Bool { !context.outbox.isEmpty || !context.effects.outputs.isEmpty }
+
+    /// Exchanges the effects so far for an empty buffer.
+    public mutating func takeEffects(into empty: inout RoomEffects) {
+        swap(&context.effects, &empty)
+    }
+
+    /// When `run` must be called even if nothing happens, in ms of the monotonic clock.
+    ///
+    /// It is in the past while a fan-out is under way, and `Int64.max` if the core is empty.
+    public var nextDueMs: Int64 {
+        let isEmpty =
+            hub.viewerCount == 0 && hub.calls.isEmpty && relays.isEmpty && users.isEmpty
+            && homes.rooms.isEmpty && directory.isEmpty
+        return min(
+            hub.nextDueMs, homes.nextDueMs, isEmpty ? .max : housekeptMs + RoomTimes.housekeepingMs)
+    }
+
+    public var counters: RoomCounters {
+        var counters = context.counters
+        counters.connections = hub.viewerCount
+        counters.subscriptions = hub.subscriptionCount
+        counters.rooms = homes.rooms.count
+        return counters
+    }
+
+    private mutating func housekeep(_ leader: (ShardID) -> ShardLeader?) {
+        housekeptMs = context.nowMs
+        checkLeadership(leader)
+        hub.housekeep(&context)
+        relays.housekeep(&context)
+        homes.housekeep(&context)
+        users.housekeep(&context)
+        directory.housekeep(nowMs: context.nowMs)
+    }
+
+    /// Routes messages until this event loop has nothing left to say to itself.
+    private mutating func settle(_ leader: (ShardID) -> ShardLeader?) {
+        relays.reportChanges(&context)
+        while !context.outbox.isEmpty {
+            let sent = context.outbox
+            context.outbox = []
+            for (address, message) in sent {
+                switch address {
+                case .node(let node, let key): route(message, node, key, leader)
+                case .leader(let shard):
+                    if context.isEnabled, let node = leader(shard)?.node {
+                        route(message, node, shard, leader)
+                    } else {
+                        undeliverable(message)
+                    }
+                }
+            }
+            relays.reportChanges(&context)
+        }
+    }
+
+    private mutating func route(
+        _ message: RoomMessage, _ node: UInt16, _ key: UInt16, _ leader: (ShardID) -> ShardLeader?
+    ) {
+        let place = context.place
+        if node == place.node, key % place.cores == place.core {
+            dispatch(message, leader)
+        } else if node == place.node || context.isEnabled {
+            context.effects.outbound.append(.init(node: node, key: key, message: message))
+        }
+    }
+
+    // MARK: Leadership
+
+    /// True if this event loop may act for the shard.
+    private mutating func leads(_ shard: ShardID, _ leader: (ShardID) -> ShardLeader?) -> Bool {
+        let place = context.place
+        guard Int(shard) < place.shards, shard % place.cores == place.core,
+            let current = leader(shard), current.node == place.node, current.isLeased
+        else { return false }
+        if let slot = led.slot(of: shard), led[slot] != current.epoch { checkLeadership(leader) }
+        _ = led.slot(of: shard) { current.epoch }
+        return true
+    }
+
+    /// Forgets the rooms and users of shards that another node leads, or may have led since the
+    /// last check. That takes two changes of epoch: one to give the shard away, one to get it back.
+    /// A room that went on under its old epoch would hide the other home's events.
+    private mutating func checkLeadership(_ leader: (ShardID) -> ShardLeader?) {
+        var lost: Set<ShardID> = []
+        for slot in led.slots where led.isUsed(slot) {
+            let shard = led.key(at: slot)
+            if let current = leader(shard), current.node == context.place.node,
+                current.epoch &- led[slot] <= 1
+            {
+                led[slot] = current.epoch
+            } else {
+                lost.insert(shard)
+                led.remove(at: slot)
+            }
+        }
+        guard !lost.isEmpty else { return }
+        homes.forget(lost)
+        directory.forget(lost)
+    }
+
+    // MARK: Messages
+
+    private mutating func dispatch(_ message: RoomMessage, _ leader: (ShardID) -> ShardLeader?) {
+        let shards = context.place.shards
+        switch message {
+        case .interest(let interest):
+            if leads(interest.room.shard(of: shards), leader) { homes.take(interest, &context) }
+        case .call(let caller, let call):
+            guard leads(call.shard(of: shards), leader) else { return undeliverable(message) }
+            serve(call, caller)
+        case .userCount(let origin, let user, let connections, let admit):
+            guard leads(user.shard(of: shards), leader) else { return undeliverable(message) }
+            directory.set(user, connections: connections, at: origin, admit: admit, &context)
+        case .userDigest(let origin, let shard, let digest):
+            guard leads(shard, leader) else { return }
+            directory.check(digest: digest, of: shard, at: origin, &context)
+
+        case .status(let status): relays.update(status.room) { $0.take(status, &context) }
+        case .batch(let batch): relays.update(batch.room) { $0.take(batch, &context) }
+        case .visit(let caller, let visit): relays.visit(visit, caller, &context)
+        case .join(let room, let joiner): relays.join(room, joiner, &context)
+        case .leave(let room, let viewer, let user): relays.update(room) { $0.remove(viewer, user) }
+        case .like(let room, let count): relays.update(room) { $0.like(count) }
+        case .callAfterCounts(let room, let caller, let call):
+            relays.reportNow(room, &context)
+            context.send(.call(caller, call), to: context.home(of: room))
+
+        case .connected(let user, let viewer, let caller): users.add(user, viewer, caller, &context)
+        case .disconnected(let user, let viewer): users.remove(user, viewer, &context)
+        case .toUser(let user, let action): users.perform(action, for: user, &context)
+        case .resendUsers(let shard): users.resend(shard, &context)
+
+        case .result(let callID, let result):
+            if let purpose = hub.calls.take(callID) { hub.finish(purpose, result, &context) }
+        case .joined(let callID, let result): hub.joined(callID: callID, result, &context)
+        case .fanOut(let batch): hub.take(batch, &context)
+        case .kick(let room, let viewer): hub.kick(viewer, from: room, &context)
+        case .toViewer(let viewer, let action): hub.perform(action, on: viewer, &context)
+        }
+    }
+
+    private mutating func serve(_ call: RoomCall, _ caller: Caller) {
+        switch call {
+        case .publish(let room, let request, let data):
+            homes.serve(room, caller, &context) { $0.publish($1, request: request, data, &$2) }
+        case .attach(let room, let pool):
+            homes.serve(room, caller, &context) { $0.attach($1, pool, caller, &$2) }
+        case .chat(let room, let viewer, let user, let text):
+            homes.serve(room, caller, &context) { $0.chat($1, viewer, user, text, &$2) }
+        case .info(let room):
+            homes.serve(room, caller, &context) { homes, slot, _ in .info(homes.rooms[slot].info) }
+        case .history(let room, let since, let limit, let isReversed):
+            homes.serve(room, caller, &context) { homes, slot, _ in
+                homes.history(slot, since: since, limit: limit, isReversed: isReversed)
+            }
+        case .visit(let room, let task):
+            homes.serve(room, caller, &context) { $0.visit($1, task, caller, &$2) }
+        case .direct(let sender, let recipient, let request, let text):
+            directory.direct(
+                from: sender, to: recipient, request: request, text: text, caller, &context)
+        case .deliver(let sender, let recipient, let request, let body):
+            let result = directory.deliver(
+                from: sender, to: recipient, request: request, body: body, &context)
+            context.reply(result, to: caller)
+        case .userInfo(let user): context.reply(directory.info(user, context.place), to: caller)
+        case .disconnect(let user):
+            let count = directory.perform(.disconnect, for: user, &context)
+            context.reply(.connections(count), to: caller)
+        }
+    }
+}

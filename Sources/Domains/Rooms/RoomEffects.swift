@@ -1,0 +1,78 @@
+public import EdgeTypes
+public import ViewerProtocol
+
+/// What a `RoomCore` wants its shell to do. The buffers are reused.
+public struct RoomEffects: ~Copyable {
+    /// Something for a viewer's socket. `slot` is the number that the shell gave to `open`.
+    public enum Output: Sendable {
+        /// One WebSocket message; the range is in `encoder.sink`.
+        case message(slot: UInt32, Range<Int>)
+        /// The same message for many viewers; the range is in `recipients`.
+        case fanOut([UInt8], WireFormat, slots: Range<Int>)
+        /// Close the socket. The core has already forgotten the viewer.
+        case close(slot: UInt32, CloseCode)
+        /// Verify this token and call `RoomCore.verified`.
+        case verify(slot: UInt32, token: [UInt8])
+    }
+
+    /// An rpc for the pools. The shell sends the reply to the viewer once it is durable.
+    public struct PoolCall: Sendable {
+        public var slot: UInt32
+        public var commandID: UInt32
+        /// Complete but for its ticket and its user.
+        public var request: Request
+        public var user: RoomUser
+    }
+
+    /// A message for another event loop or node. The event loop is `key` modulo that node's loops.
+    public struct Outbound: Sendable {
+        public var node: UInt16
+        public var key: UInt16
+        public var message: RoomMessage
+    }
+
+    public var encoder = ReplyEncoder()
+    /// In order.
+    public var outputs: [Output] = []
+    public var recipients: [UInt32] = []
+    public var poolCalls: [PoolCall] = []
+    /// In order. If a node cannot be reached, pass the message to `RoomCore.undeliverable`.
+    public var outbound: [Outbound] = []
+    /// Read these pools' INFO and call `RoomCore.poolReported`, once for each.
+    public var poolQueries: [PoolName] = []
+    /// The results of `RoomCore.submit`, by its token.
+    public var results: [(token: UInt64, result: RoomResult)] = []
+
+    public init() {}
+
+    public mutating func removeAll() {
+        encoder.removeAll()
+        if !outputs.isEmpty { outputs.removeAll(keepingCapacity: true) }
+        if !recipients.isEmpty { recipients.removeAll(keepingCapacity: true) }
+        if !poolCalls.isEmpty { poolCalls.removeAll(keepingCapacity: true) }
+        if !outbound.isEmpty { outbound.removeAll(keepingCapacity: true) }
+        if !poolQueries.isEmpty { poolQueries.removeAll(keepingCapacity: true) }
+        if !results.isEmpty { results.removeAll(keepingCapacity: true) }
+    }
+}
+
+/// What one `RoomCore` holds, and what it has counted since it started.
+public struct RoomCounters: Sendable {
+    public var connections = 0
+    public var subscriptions = 0
+    /// Rooms whose home is here.
+    public var rooms = 0
+    /// Publications that were written to viewers.
+    public var deliveries: UInt64 = 0
+    public var events: UInt64 = 0
+    public var chatAccepted: UInt64 = 0
+    /// Accepted chat messages that only their sender saw.
+    public var chatSampled: UInt64 = 0
+    /// Chat messages that a slow reader did not get.
+    public var chatDropped: UInt64 = 0
+    /// Subscriptions and connections that were ended because the viewer did not read.
+    public var slowReaders: UInt64 = 0
+    public var bannedMessages: UInt64 = 0
+
+    public init() {}
+}

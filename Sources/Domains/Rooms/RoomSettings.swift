@@ -1,0 +1,96 @@
+public import EdgeTypes
+public import WordFilter
+
+/// What an operator can set about rooms.
+public struct RoomSettings: Sendable {
+    public enum BannedWordAction: String, Sendable, CaseIterable {
+        case mask, refuse
+    }
+
+    /// True if a connection without a token may watch.
+    public var admitsGuests = false
+    public var connectionsPerUser = 8
+    public var roomsPerConnection = 16
+    /// The longest event or notice, as compact JSON.
+    public var eventBytes = 4_096
+    public var chatRate = RateLimit(perSecond: 1, burst: 3)
+    public var directRate = RateLimit(perSecond: 1, burst: 3)
+    public var callRate = RateLimit(perSecond: 10, burst: 20)
+    /// The chat messages of one room that reach everyone.
+    public var sampleRate = RateLimit(perSecond: 100, burst: 100)
+    public var pingIntervalMs: Int64 = 25_000
+    public var pongTimeoutMs: Int64 = 8_000
+    /// The events that may wait for a viewer whose socket is full.
+    public var queueBytes = 256 * 1_024
+    public var bannedWords: WordFilter?
+    public var bannedWordAction = BannedWordAction.mask
+
+    public init() {}
+}
+
+/// The fixed limits of rooms.
+public enum RoomLimits {
+    /// The longest WebSocket message of a viewer.
+    public static let frameBytes = 64 * 1_024
+    /// The largest value of `RoomSettings.eventBytes`.
+    public static let eventBytes = 60 * 1_024
+    static let chatCharacters = 500
+    /// The longest `info` claim of a token.
+    public static let infoBytes = 512
+    /// Commands that wait behind a connection's unfinished `connect` or `subscribe`.
+    static let backlogBytes = 2 * frameBytes
+    /// Rooms whose home is on one event loop.
+    static let homesPerCore = 200_000
+    /// A room keeps `historyEvents`, or those of `historyMs` if they are more, up to `historyBytes`.
+    static let historyEvents = 300
+    static let historyMs: Int64 = 60_000
+    static let historyBytes = 1_000_000
+    static let historyBytesPerCore = 256 << 20
+    /// What an event counts beyond its payload: its framing in a reply.
+    static let eventOverheadBytes = 40
+    static let poolsPerRoom = 16
+    static let watchedPoolsPerCore = 4_096
+    /// The most connections in a `presence`, and users in a page of members.
+    static let pageEntries = 1_000
+    /// Request ids that the homes, and the directory, of one event loop remember.
+    static let requestIDs = 262_144
+    /// Users whose rate one table remembers.
+    static let ratedUsers = 32_768
+    /// Calls of one event loop that wait for another node.
+    static let callsPerCore = 262_144
+    /// A room's messages that wait for fan-out on one event loop. Beyond it they are dropped, and
+    /// subscribers are told that they have lost their position.
+    static let pendingBytesPerRoom = 8 << 20
+    /// A home flushes, and a hub ends a frame, once a batch is this large.
+    static let batchBytes = 60 * 1_024
+}
+
+/// The fixed times of rooms.
+enum RoomTimes {
+    static let connectMs: Int64 = 10_000
+    /// SDKs begin to fetch a new token only when the old one has expired.
+    static let refreshGraceMs: Int64 = 5_000
+    static let housekeepingMs: Int64 = 250
+    /// How often a node renews its interest in a room, and its users in a directory.
+    static let renewMs: Int64 = 1_000
+    /// How long such a registration lasts.
+    static let leaseMs: Int64 = 3_250
+    /// After this long without a reply from a room's home, subscribers are told that they have lost
+    /// their position.
+    static let homeSilenceMs: Int64 = 15_000
+    /// Shorter than the 5 s after which SDKs give up on a command.
+    static let callMs: Int64 = 4_000
+    /// How long a connect waits for the user's directory. It is then admitted without it.
+    static let admissionMs: Int64 = 500
+    /// How long a busy room's home gathers messages, and how long a hub does.
+    static let homeGatherMs: Int64 = 10
+    static let hubGatherMs: ClosedRange<Int64> = 100...1_000
+    static let statsMs: Int64 = 1_000
+    /// How often an attached pool's state is read, in rooms with and without viewers.
+    static let poolPollMs: Int64 = 500
+    static let idlePoolPollMs: Int64 = 2_000
+    /// How long an unused room is kept: with nothing in it, with events, and with attached pools.
+    static let emptyRoomMs: Int64 = 60_000
+    static let idleRoomMs: Int64 = 600_000
+    static let attachedRoomMs: Int64 = 24 * 3_600_000
+}

@@ -1,0 +1,161 @@
+import ViewerProtocol
+
+/// One node's link to one room. It holds the node's roster, reports the counts to the home, and
+/// passes the home's batches to the hubs that have members.
+///
+/// At most one interest is unanswered. Subscribers that arrive meanwhile share the next one, so a
+/// crowd costs the home one message per node and round trip. The status that answers an interest
+/// also repairs what a broken link has lost.
+struct RoomRelay {
+    let id: RoomID
+    private(set) var roster: Roster
+    private let session: UInt64
+    /// Up to here the hubs have been given the room's events. Epoch 0: no home has replied yet.
+    private var position = StreamPosition(epoch: 0, offset: 0)
+    private var pools: [PoolAnnouncement] = []
+    private var knownLikes: UInt64 = 0
+    private var likes: UInt64 = 0
+    private var confirmedLikes: UInt64 = 0
+
+    /// Subscribers in the order of arrival, each with the last interest that was sent before it.
+    private var waiting: [(joiner: Joiner, after: UInt64, sinceMs: Int64)] = []
+    private var sent: (version: UInt64, likes: UInt64, atMs: Int64)
+    private var answered: (version: UInt64, atMs: Int64)
+    /// True if the home has not been sent the latest counts, or a batch was lost.
+    private(set) var isStale = false
+
+    /// - Parameter version: the last version that any relay of this event loop has used.
+    init(_ id: RoomID, version: UInt64, _ context: inout RoomContext) {
+        self.id = id
+        roster = Roster(cores: context.place.cores)
+        session = context.random()
+        sent = (version, 0, context.nowMs)
+        answered = (version, context.nowMs)
+    }
+
+    var isAwaitingStatus: Bool { answered.version < sent.version }
+
+    mutating func add(_ joiner: Joiner, nowMs: Int64) {
+        roster.add(joiner)
+        waiting.append((joiner, sent.version, nowMs))
+        isStale = true
+    }
+
+    mutating func remove(_ viewer: ViewerRef, _ user: RoomUser?) {
+        roster.remove(viewer, user)
+        isStale = true
+    }
+
+    mutating func like(_ count: UInt32) {
+        likes += UInt64(count)
+        isStale = true
+    }
+
+    // MARK: To the home
+
+    /// True if it is time to renew the interest, or to repeat one that got no reply.
+    func isDue(nowMs: Int64) -> Bool {
+        nowMs - sent.atMs >= (isAwaitingStatus ? RoomTimes.housekeepingMs : RoomTimes.renewMs)
+    }
+
+    mutating func report(version: UInt64, _ context: inout RoomContext) {
+        sent = (version, likes, context.nowMs)
+        isStale = false
+        let place = context.place
+        let interest = Interest(
+            room: id, origin: Origin(node: place.node, boot: place.boot), version: version,
+            session: session, members: roster.memberCount, users: roster.userCount, likes: likes,
+            confirmedLikes: confirmedLikes, wanted: wantedPositions, knownEpoch: position.epoch,
+            knownLikes: knownLikes, knownPools: pools)
+        context.send(.interest(interest), to: context.home(of: id))
+    }
+
+    /// The earliest position that is needed in each epoch. Subscribers can name any epoch, so only
+    /// a few are passed on; the others are not recovered.
+    private var wantedPositions: [StreamPosition] {
+        var wanted = [position]
+        for case let from? in waiting.lazy.map(\.joiner.recoverFrom) {
+            if let index = wanted.firstIndex(where: { $0.epoch == from.epoch }) {
+                wanted[index].offset = min(wanted[index].offset, from.offset)
+            } else if wanted.count < 16 {
+                wanted.append(from)
+            }
+        }
+        return wanted
+    }
+
+    // MARK: From the home
+
+    mutating func take(_ batch: RoomBatch, _ context: inout RoomContext) {
+        guard batch.start == position else { return isStale = true }
+        forward(batch, &context)
+    }
+
+    mutating func take(_ status: RoomStatus, _ context: inout RoomContext) {
+        guard status.version > answered.version, status.version <= sent.version,
+            UInt64(status.events.count) <= status.position.offset
+        else { return }
+        // A status can come late on a link that has been replaced.
+        if position.epoch == status.position.epoch, position.offset > status.position.offset {
+            return
+        }
+        answered = (status.version, context.nowMs)
+        if status.version == sent.version { confirmedLikes = sent.likes }
+        knownLikes = status.likes
+        pools = status.pools
+        catchUp(with: status, &context)
+        let served = waiting.prefix { $0.after < status.version }
+        for (joiner, _, _) in served {
+            let result = JoinResult(
+                position: status.position,
+                missed: joiner.recoverFrom.flatMap(status.events(after:)),
+                pools: pools)
+            context.send(
+                .joined(callID: joiner.callID, result),
+                to: .node(joiner.viewer.node, key: joiner.viewer.core))
+        }
+        waiting.removeFirst(served.count)
+    }
+
+    /// Gives the hubs the events that were lost. If they cannot be had, an empty batch at the new
+    /// position shows the hubs that their subscribers have a gap.
+    private mutating func catchUp(with status: RoomStatus, _ context: inout RoomContext) {
+        guard position != status.position else { return }
+        guard let missed = status.events(after: position) else {
+            return forward(RoomBatch(room: id, start: status.position, items: []), &context)
+        }
+        let items = missed.map { LaneItem(lane: .event, data: $0.data) }
+        forward(RoomBatch(room: id, start: position, items: items), &context)
+    }
+
+    /// Forgets subscribers whose hub has given up on them, and ends all subscriptions if the home
+    /// has been silent for too long.
+    mutating func checkSilence(_ context: inout RoomContext) {
+        let expiredMs = context.nowMs - RoomTimes.callMs
+        waiting.removeFirst(waiting.prefix { $0.sinceMs < expiredMs }.count)
+        guard position.epoch != 0, context.nowMs - answered.atMs >= RoomTimes.homeSilenceMs else {
+            return
+        }
+        let nowhere = StreamPosition(epoch: 0, offset: 0)
+        forward(RoomBatch(room: id, start: nowhere, items: []), &context)
+    }
+
+    private mutating func forward(_ batch: RoomBatch, _ context: inout RoomContext) {
+        position = batch.end
+        for (core, members) in roster.membersByCore.enumerated() where members > 0 {
+            context.send(.fanOut(batch), to: .node(context.place.node, key: UInt16(core)))
+        }
+    }
+}
+
+extension RoomStatus {
+    /// All events after `start`; nil if this status does not have them all.
+    fileprivate func events(after start: StreamPosition) -> [Publication]? {
+        guard start.epoch == position.epoch, start.offset <= position.offset,
+            position.offset - start.offset <= UInt64(events.count)
+        else { return nil }
+        return events.suffix(Int(position.offset - start.offset)).enumerated().map { index, data in
+            Publication(offset: start.offset + 1 + UInt64(index), data: data)
+        }
+    }
+}

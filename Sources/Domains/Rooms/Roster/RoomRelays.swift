@@ -1,0 +1,93 @@
+/// The relays of one event loop: those of the rooms whose shard number leads to this loop, and in
+/// which the node has members.
+struct RoomRelays {
+    private var relays = SlotMap<RoomID, RoomRelay>()
+    /// Relays that have changed since `reportChanges`.
+    private var changed: [Int] = []
+    private var version: UInt64
+
+    /// - Parameter firstVersion: random, so that replies to an earlier process are not accepted.
+    init(firstVersion: UInt64) { version = firstVersion >> 1 }
+
+    var isEmpty: Bool { relays.isEmpty }
+
+    mutating func join(_ room: RoomID, _ joiner: Joiner, _ context: inout RoomContext) {
+        let slot = relays.slot(of: room) { [version] in
+            RoomRelay(room, version: version, &context)
+        }
+        relays[slot].add(joiner, nowMs: context.nowMs)
+        markChanged(slot)
+    }
+
+    /// Runs `body` on the room's relay, if there is one.
+    mutating func update(_ room: RoomID, _ body: (inout RoomRelay) -> Void) {
+        guard let slot = relays.slot(of: room) else { return }
+        body(&relays[slot])
+        markChanged(slot)
+    }
+
+    private mutating func markChanged(_ slot: Int) {
+        if relays[slot].isStale, changed.last != slot { changed.append(slot) }
+    }
+
+    /// Reports at once, so that a call that follows sees the latest counts.
+    mutating func reportNow(_ room: RoomID, _ context: inout RoomContext) {
+        if let slot = relays.slot(of: room), relays[slot].isStale { report(slot, &context) }
+    }
+
+    mutating func reportChanges(_ context: inout RoomContext) {
+        guard !changed.isEmpty else { return }
+        for slot in changed where relays.isUsed(slot) && relays[slot].isStale {
+            if !relays[slot].isAwaitingStatus || relays[slot].roster.memberCount == 0 {
+                report(slot, &context)
+            }
+        }
+        changed.removeAll(keepingCapacity: true)
+    }
+
+    mutating func housekeep(_ context: inout RoomContext) {
+        for slot in relays.slots where relays.isUsed(slot) {
+            relays[slot].checkSilence(&context)
+            if relays[slot].isDue(nowMs: context.nowMs) { report(slot, &context) }
+        }
+    }
+
+    /// The last report of a relay withdraws the node. If it is lost, the interest expires.
+    private mutating func report(_ slot: Int, _ context: inout RoomContext) {
+        version += 1
+        relays[slot].report(version: version, &context)
+        if relays[slot].roster.memberCount == 0 { relays.remove(at: slot) }
+    }
+
+    /// Does this node's part of a task, and passes it to the next node or replies.
+    func visit(_ visit: RosterVisit, _ caller: Caller, _ context: inout RoomContext) {
+        var visit = visit
+        let roster = relays.slot(of: visit.room).map { relays[$0].roster } ?? Roster(cores: 0)
+        let node = UInt64(context.place.node)
+        var isComplete = false
+        switch (visit.task, visit.result) {
+        case (.members(let cursor, let count), .members(_, var page)):
+            let start = cursor >> 32 == node ? Int(cursor & 0xffff_ffff) : 0
+            let count = max(1, min(Int(count), RoomLimits.pageEntries))
+            let next = roster.list(from: start, count: count, into: &page)
+            visit.result = .members(cursor: next.map { (node << 32) | UInt64($0) } ?? 0, page)
+            isComplete = next != nil
+        case (.presence, .presence(var clients)):
+            roster.list(into: &clients)
+            visit.result = .presence(clients)
+            isComplete = clients.count >= RoomLimits.pageEntries
+        case (.kick(let user), .connections(let before)):
+            let viewers = roster.connections(of: user)
+            for viewer in viewers {
+                context.send(.kick(visit.room, viewer), to: .node(viewer.node, key: viewer.core))
+            }
+            visit.result = .connections(before &+ UInt32(viewers.count))
+        case (.members, _), (.presence, _), (.kick, _): return
+        }
+        guard !isComplete, !visit.remaining.isEmpty else {
+            return context.reply(visit.result, to: caller)
+        }
+        let next = visit.remaining.removeFirst()
+        context.send(.visit(caller, visit), to: context.roster(of: visit.room, on: next))
+    }
+}

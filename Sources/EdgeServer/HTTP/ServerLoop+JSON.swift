@@ -1,0 +1,101 @@
+import EdgeMemory
+import EdgeTypes
+import EdgeWire
+
+/// The JSON of the pools' replies. HTTP and a viewer's rpc send the same.
+extension ServerLoop {
+    /// Writes a reply's JSON to `body`.
+    ///
+    /// - Returns: the problem to send instead, if the reply is an error.
+    final func writeJSON(_ reply: Reply, _ value: Value?, shape: HTTPExchange.Shape) -> HTTPProblem?
+    {
+        body.removeAll()
+        switch reply.shape {
+        case .grab: writeGrab(reply)
+        case .reserve: writeReserve(reply)
+        case .outcome: writeOutcome(reply.outcome)
+        case .ok: body.append("{}")
+        case .error:
+            guard case .text(let text)? = value else {
+                return HTTPProblem(reply.error, reply.error.detail)
+            }
+            return HTTPProblem(reply.error, text)
+        case .body: writeBody(value ?? .null, shape)
+        case .archived: return HTTPProblem(.tryAgain, RESPEncoder.archivedDetail)
+        }
+        return nil
+    }
+
+    /// `{"outcome":"granted","amount":1234,"packet":17,"at":ms,"now":ms}`
+    private func writeGrab(_ reply: Reply) {
+        switch reply.outcome {
+        case .granted, .repeat:
+            body.append("{\"outcome\":\"granted\",\"amount\":")
+            body.append(decimal: reply.fen)
+            body.append(",\"packet\":")
+            body.append(decimal: reply.packet)
+            body.append(",\"at\":")
+            body.append(decimal: reply.timeMs)
+            writeNow(isReplay: reply.outcome == .repeat)
+        default: writeMissed(reply)
+        }
+    }
+
+    /// `{"outcome":"reserved","order":"…","expiresAt":ms,"now":ms}`
+    private func writeReserve(_ reply: Reply) {
+        switch reply.outcome {
+        case .reserved, .repeat: body.append("{\"outcome\":\"reserved\"")
+        case .limit where reply.order.rawValue != 0:
+            body.append("{\"outcome\":\"limit\"")
+        default: return writeMissed(reply)
+        }
+        body.append(",\"order\":\"")
+        reply.order.write(into: body.extend(by: OrderID.textBytes))
+        body.append("\",\"expiresAt\":")
+        body.append(decimal: reply.timeMs)
+        writeNow(isReplay: reply.outcome == .repeat)
+    }
+
+    private func writeMissed(_ reply: Reply) {
+        body.append("{\"outcome\":\"")
+        body.append(text: reply.outcome.text)
+        body.append("\"")
+        if reply.outcome == .early {
+            body.append(",\"opensAt\":")
+            body.append(decimal: reply.timeMs)
+        }
+        writeNow(isReplay: false)
+    }
+
+    private func writeOutcome(_ outcome: Outcome) {
+        body.append("{\"outcome\":\"")
+        body.append(text: outcome.text)
+        body.append("\"")
+        writeNow(isReplay: false)
+    }
+
+    private func writeNow(isReplay: Bool) {
+        body.append(",\"now\":")
+        body.append(decimal: now.wallMs)
+        if isReplay { body.append(",\"replayed\":true}") } else { body.append("}") }
+    }
+
+    private func writeBody(_ value: Value, _ shape: HTTPExchange.Shape) {
+        switch (shape, value) {
+        case (.claims, _):
+            body.append("{\"claims\":")
+            JSONWriter.append(rows: value, keys: ["packet", "amount", "at"], to: &body)
+        case (.orders, _):
+            body.append("{\"orders\":")
+            JSONWriter.append(
+                rows: value, keys: ["order", "state", "qty", "expiresAt"], to: &body)
+        case (_, .map(let fields)) where !fields.isEmpty:
+            body.append("{")
+            JSONWriter.append(fields: fields, to: &body)
+        default:
+            body.append("{\"value\":")
+            JSONWriter.append(value, to: &body)
+        }
+        writeNow(isReplay: false)
+    }
+}

@@ -1,0 +1,86 @@
+import EdgeWebSocket
+import NIOCore
+import NIOHTTP1
+import NIOWebSocket
+import Rooms
+import ViewerProtocol
+
+/// From an HTTP request to a viewer's WebSocket.
+extension HTTPConnection {
+    func upgrade() {
+        let handshake: WebSocketHandshake
+        do throws(HTTPProblem) {
+            handshake = try checkedHandshake()
+        } catch {
+            return refuse(error)
+        }
+        guard let channel = context?.channel else { return }
+        let settings = loop.shared.settings
+        let mayNameUser =
+            settings.acceptsUserHeader && (isLoopback || settings.acceptsRemoteUserHeader)
+            && !fields.isForwarded
+        let subprotocol = handshake.subprotocols.first {
+            $0 == "centrifuge-protobuf" || $0 == "centrifuge-json"
+        }
+        let response = handshake.response(
+            subprotocol: subprotocol, headers: "Downpour-Node: \(settings.profile.name)\r\n")
+        loop.closeRun()
+        flush()
+        closed()
+        // This handler stays, and ignores its input, until the HTTP decoder is gone.
+        let pipeline = channel.pipeline.syncOperations
+        guard
+            let decoder = try? pipeline.context(
+                handlerType: ByteToMessageHandler<HTTPRequestDecoder>.self)
+        else { return channel.close(promise: nil) }
+        pipeline.removeHandler(context: decoder).assumeIsolated().whenComplete { [self] _ in
+            guard channel.isActive else { return }
+            pipeline.removeHandler(self, promise: nil)
+            let viewer = ViewerConnection(
+                loop: loop, format: subprotocol == "centrifuge-protobuf" ? .protobuf : .json)
+            let frames = WebSocketFrameDecoder(maxFrameSize: RoomLimits.frameBytes)
+            // Reading may have been paused for this handler's reasons.
+            try? channel.syncOptions?.setOption(.autoRead, value: true)
+            guard (try? pipeline.addHandlers(ByteToMessageHandler(frames), viewer)) != nil,
+                viewer.context != nil
+            else { return channel.close(promise: nil) }
+            loop.rooms.open(viewer, mayNameUser: mayNameUser)
+            viewer.write(ByteBuffer(string: response))
+        }
+    }
+
+    private func checkedHandshake() throws(HTTPProblem) -> WebSocketHandshake {
+        let required = HTTPProblem(
+            .upgradeRequired, "upgrade-required", "this path needs a WebSocket client (version 13)")
+        guard let head = fields.upgradeHead else { throw required }
+        let handshake: WebSocketHandshake
+        do {
+            handshake = try WebSocketHandshake(head)
+        } catch {
+            guard error == .badKey else { throw required }
+            throw .init(.badRequest, "bad-request", "Sec-WebSocket-Key must be 16 bytes in base64")
+        }
+        guard outstanding == 0, !hasUnsentOutput else {
+            throw .init(.badRequest, "bad-request", "wait for earlier replies before upgrading")
+        }
+        if let origin = fields.origin, current.origin == nil,
+            !Self.isSame(origin, host: head.headers.first(name: "host") ?? "")
+        {
+            throw .init(
+                .forbidden, "forbidden",
+                "this origin may not connect; add it to DOWNPOUR_CORS_ORIGINS")
+        }
+        guard !loop.rooms.isDraining, !loop.shared.isClosingNow else {
+            throw .init(
+                .unavailable, "not-ready", "this node is draining; connect to another one",
+                retryAfterSeconds: 1)
+        }
+        return handshake
+    }
+
+    /// The scheme is not compared, because a proxy may have ended TLS.
+    private static func isSame(_ origin: String, host: String) -> Bool {
+        let origin = origin.lowercased()
+        return origin == "http://" + host.lowercased() || origin == "https://" + host.lowercased()
+    }
+}

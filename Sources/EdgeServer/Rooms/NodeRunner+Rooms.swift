@@ -1,0 +1,61 @@
+import EdgeTypes
+import Foundation
+import Logging
+import NIOCore
+import Rooms
+import WordFilter
+
+/// The file of banned words cannot be used.
+struct BannedWordsError: Error, CustomStringConvertible {
+    let description: String
+}
+
+extension NodeOptions {
+    /// Reads and compiles the list; nil if there is none. It can take seconds.
+    func readBannedWords() throws(BannedWordsError) -> WordFilter? {
+        guard let path = bannedWordsPath else { return nil }
+        guard let data = FileManager.default.contents(atPath: path) else {
+            throw BannedWordsError(description: "cannot read \(path); check its name and owner")
+        }
+        do {
+            return try WordFilter(list: Array(data))
+        } catch {
+            throw BannedWordsError(description: "\(path): \(error)")
+        }
+    }
+}
+
+extension NodeRunner {
+    /// Runs a back end's command.
+    func ask(_ call: RoomCall) async -> CoreAnswer {
+        await withCheckedContinuation { continuation in
+            loops[0].eventLoop.execute { [loop = loops[0]] in
+                guard !loop.isHalted else {
+                    return continuation.resume(returning: .error(.tryAgain, "the node is stopping"))
+                }
+                loop.rooms.submit(call, for: .task(continuation))
+            }
+        }
+    }
+
+    /// Closes the viewers' connections over most of the drain time, so that they come back to the
+    /// other nodes a few at a time.
+    func drainViewers(ms: Int64) {
+        for loop in loops { loop.eventLoop.execute { loop.rooms.drain(withinMs: ms * 4 / 5) } }
+    }
+
+    /// A list that cannot be read leaves the present one in place.
+    func reloadBannedWords() async {
+        guard options.bannedWordsPath != nil else { return }
+        do {
+            let filter = try await BackgroundThread.run { [options] in try options.readBannedWords()
+            }
+            for loop in loops {
+                try await loop.eventLoop.submit { loop.rooms.core.setBannedWords(filter) }.get()
+            }
+            log.info("banned words read again", metadata: ["entries": "\(filter?.count ?? 0)"])
+        } catch {
+            log.error("the banned words are kept as they were", metadata: ["error": "\(error)"])
+        }
+    }
+}

@@ -1,0 +1,40 @@
+import EdgeMachine
+import EdgeTypes
+import EdgeWire
+import Rooms
+
+/// The commands that are declared by a `CommandSpec`, over RESP.
+extension RoomCommand {
+    static let byName = NameTable(allCases.map { ($0.spec.name, $0) })
+    private static let specs = Dictionary(uniqueKeysWithValues: allCases.map { ($0, $0.spec) })
+
+    var declared: CommandSpec { Self.specs[self] ?? spec }
+
+    /// True if the command must see what earlier commands of its connection have done. Events and
+    /// notices need no wait: those for one room or user take one path.
+    var waitsForEarlierCommands: Bool { self != .publish && self != .userSend }
+}
+
+extension RESPConnection {
+    func submit(_ command: RoomCommand, _ bytes: RawSpan) {
+        let spec = command.declared
+        let count = loop.arguments.count
+        guard spec.arity >= 0 ? count == spec.arity : count >= -spec.arity else {
+            return refuse(
+                RESPRefusal("ERR", "wrong number of arguments for '\(spec.name)' command"))
+        }
+        var words: [[UInt8]] = []
+        for index in 1..<count {
+            words.append(
+                bytes.extracting(loop.arguments.range(index)).withUnsafeBytes { Array($0) })
+        }
+        do {
+            let call = try command.call(
+                CommandArguments(spec, words: words), settings: loop.shared.settings.rooms)
+            loop.rooms.submit(call, for: .connection(ticket))
+            sent()
+        } catch {
+            refuse(RESPRefusal("BADARG", error.description))
+        }
+    }
+}

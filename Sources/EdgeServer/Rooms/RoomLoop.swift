@@ -1,0 +1,208 @@
+import EdgeMemory
+import EdgeTypes
+import EdgeWebSocket
+import NIOCore
+import Rooms
+import ViewerProtocol
+
+/// The shell around one event loop's `RoomCore`: it carries out the core's effects with sockets,
+/// mail, the bus and timers. Everything here runs on that event loop.
+final class RoomLoop {
+    /// Who gets the result of a back end's command.
+    enum Waiter {
+        case connection(Ticket)
+        case task(CheckedContinuation<CoreAnswer, Never>)
+    }
+
+    unowned let loop: ServerLoop
+    var core: RoomCore
+    var bus = RoomBusCounters()
+    /// Scratch space for the replies of pools.
+    var replies = ReplyEncoder()
+    /// True if the core has been given something since it last ran.
+    private(set) var needsRun = false
+    private(set) var isDraining = false
+
+    private var effects = RoomEffects()
+    /// By the connection's slot.
+    private var viewers: [ViewerConnection?] = []
+    private var waiters: [UInt64: Waiter] = [:]
+    private var nextToken: UInt64 = 0
+    private var poolQueries: [UInt32: PoolName] = [:]
+    private var nextQuery: UInt32 = 0
+    private var timer: (dueMs: Int64, task: Scheduled<Void>)?
+
+    /// With `ServerLoop.askSlot`, this generation marks the tickets of queries about pools.
+    static let queryGeneration: UInt16 = 1
+
+    init(_ loop: ServerLoop) {
+        self.loop = loop
+        let settings = loop.shared.settings
+        var place = RoomPlace(
+            node: UInt16(loop.bus?.plan.own ?? 0), core: loop.index,
+            cores: UInt16(max(1, loop.peers.count)), shards: settings.profile.shards,
+            boot: loop.shared.roomBoot)
+        place.nodeName = settings.profile.name
+        place.version = settings.profile.version
+        core = RoomCore(place: place, settings: settings.rooms)
+    }
+
+    /// Has the core run at the end of this tick.
+    func wake() {
+        needsRun = true
+        loop.scheduleTick()
+    }
+
+    /// The time for an input. The loop's own is as old as its last tick.
+    private var now: Instant { loop.shared.settings.clock() }
+
+    // MARK: Viewers
+
+    func open(_ viewer: ViewerConnection, mayNameUser: Bool) {
+        // Effects for the slot's last holder must not reach this one.
+        execute()
+        while viewers.count <= viewer.slot { viewers.append(nil) }
+        viewers[Int(viewer.slot)] = viewer
+        core.open(slot: viewer.slot, format: viewer.format, mayNameUser: mayNameUser, now: now)
+        wake()
+    }
+
+    func receive(_ message: UnsafeRawBufferPointer, from viewer: ViewerConnection) {
+        core.isEnabled = loop.speaksRooms
+        core.receive(message, slot: viewer.slot, now: now)
+        // Grabs join this tick's batch, and need no run of the core.
+        core.takePoolCalls { viewer.send($0) }
+        loop.stepIfFull()
+        if core.hasWork { wake() }
+    }
+
+    func remove(_ viewer: ViewerConnection) {
+        guard self.viewer(viewer.slot) === viewer else { return }
+        viewers[Int(viewer.slot)] = nil
+        core.closed(slot: viewer.slot)
+        wake()
+    }
+
+    private func viewer(_ slot: UInt32) -> ViewerConnection? {
+        slot < viewers.count ? viewers[Int(slot)] : nil
+    }
+
+    /// Accepts no more viewers, and closes the present ones over `withinMs`.
+    func drain(withinMs: Int64) {
+        isDraining = true
+        core.drain(withinMs: withinMs, now: now)
+        wake()
+    }
+
+    // MARK: Back ends and pools
+
+    func submit(_ call: RoomCall, for waiter: Waiter) {
+        nextToken += 1
+        waiters[nextToken] = waiter
+        core.isEnabled = loop.speaksRooms
+        core.submit(call, token: nextToken, now: now)
+        wake()
+    }
+
+    private func finish(_ token: UInt64, _ result: RoomResult) {
+        guard let waiter = waiters.removeValue(forKey: token) else { return }
+        let (shape, error, body) = result.reply
+        var reply = Reply(ticket: queryTicket(0), shape: shape, error: error)
+        switch waiter {
+        case .connection(let ticket):
+            reply.ticket = ticket
+            loop.deliver(reply, body: body, needs: .now)
+        case .task(let continuation): continuation.resume(returning: CoreAnswer(reply, body))
+        }
+    }
+
+    private func queryTicket(_ position: UInt32) -> Ticket {
+        Ticket(
+            core: loop.index, generation: Self.queryGeneration, connection: ServerLoop.askSlot,
+            position: position)
+    }
+
+    private func query(_ pool: PoolName) {
+        nextQuery &+= 1
+        poolQueries[nextQuery] = pool
+        loop.batch.requests.append(
+            Request(
+                ticket: queryTicket(nextQuery), operation: .poolInfo, family: pool.family,
+                pool: .of(pool.family, Text64(pool.id))))
+        loop.scheduleTick()
+    }
+
+    /// The reply to a query. An announcement promises nothing, so it does not wait for the disk.
+    func poolReplied(_ reply: Reply, _ body: Value?) {
+        guard let pool = poolQueries.removeValue(forKey: reply.ticket.position) else { return }
+        let report: PoolReport =
+            switch CoreAnswer(reply, body) {
+            case .body(.map(let fields)): PoolReport(info: fields)
+            case .error(let code, let text): .failed(code, text)
+            default: .failed(.tryAgain, "the pool's state cannot be read; try again")
+            }
+        core.poolReported(pool, report, now: now)
+        wake()
+    }
+
+    // MARK: Running
+
+    func run() {
+        needsRun = false
+        let now = now
+        core.isEnabled = loop.speaksRooms
+        core.run(now: now) { [loop] in loop.leader(of: $0, now: now) }
+        execute()
+        setTimer(nowMs: Int64(now.monotonicNs / 1_000_000))
+    }
+
+    /// Writing to a socket can call back into the core, which then has a fresh buffer.
+    private func execute() {
+        core.takeEffects(into: &effects)
+        for call in effects.poolCalls { viewer(call.slot)?.send(call) }
+        for outbound in effects.outbound { send(outbound) }
+        for pool in effects.poolQueries { query(pool) }
+        for (token, result) in effects.results { finish(token, result) }
+        loop.closeRun()
+        for output in effects.outputs { perform(output) }
+        effects.removeAll()
+    }
+
+    private func perform(_ output: RoomEffects.Output) {
+        switch output {
+        case .message(let slot, let range):
+            guard let viewer = viewer(slot) else { return }
+            let payload = UnsafeRawBufferPointer(rebasing: effects.encoder.sink.bytes[range])
+            viewer.write(ServerFrame(viewer.format).encode(payload))
+        case .fanOut(let payload, let format, let slots):
+            let frame = payload.withUnsafeBytes(ServerFrame(format).encode)
+            for index in slots { viewer(effects.recipients[index])?.write(frame) }
+        case .close(let slot, let code): viewer(slot)?.close(code.rawValue, reason: code.reason)
+        case .verify(let slot, let token):
+            let tokens = loop.shared.settings.tokens
+            core.verified(slot: slot, tokens?.verdict(on: token, nowMs: now.wallMs) ?? .invalid)
+            wake()
+        }
+    }
+
+    /// NIO reads no socket while a timer is due, so the next slice of a fan-out waits this long.
+    private static let shortestWait = TimeAmount.microseconds(20)
+
+    private func setTimer(nowMs: Int64) {
+        let dueMs = max(core.nextDueMs, nowMs)
+        guard dueMs < timer?.dueMs ?? .max else { return }
+        timer?.task.cancel()
+        let wait = max(.milliseconds(dueMs - nowMs), Self.shortestWait)
+        let task = loop.eventLoop.assumeIsolated().scheduleTask(in: wait) { [self] in
+            // NIO also runs a task that was cancelled in the turn in which it came due.
+            guard timer?.dueMs == dueMs else { return }
+            timer = nil
+            wake()
+        }
+        timer = (dueMs, task)
+    }
+}
+
+extension ServerFrame {
+    init(_ format: WireFormat) { self = format == .json ? .text : .binary }
+}

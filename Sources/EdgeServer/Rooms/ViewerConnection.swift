@@ -1,0 +1,134 @@
+import EdgeMemory
+import EdgeTypes
+import EdgeWebSocket
+import EdgeWire
+import Glibc
+import NIOCore
+import NIOWebSocket
+import Rooms
+import ViewerProtocol
+
+/// A viewer's WebSocket, behind NIO's frame decoder.
+///
+/// The hub's messages are written at once. Replies from pools take the path of every client's
+/// replies, so they wait until they are durable. Both paths write whole frames only.
+final class ViewerConnection: ClientConnection, ChannelInboundHandler {
+    typealias InboundIn = WebSocketFrame
+    typealias OutboundOut = ByteBuffer
+
+    let format: WireFormat
+    private var assembler = WebSocketAssembler(maximumBytes: RoomLimits.frameBytes)
+    /// The command ids of pool calls, oldest first. Those before `answered` have their reply.
+    private var commandIDs: [UInt32] = []
+    private var answered = 0
+
+    /// Bytes that the kernel keeps for a viewer that does not read, beyond those in flight.
+    private static let unsentKernelBytes = 64 * 1_024
+
+    init(loop: ServerLoop, format: WireFormat) {
+        self.format = format
+        super.init(loop: loop, rate: .off)
+    }
+
+    // MARK: Channel events
+
+    func handlerAdded(context: ChannelHandlerContext) {
+        guard loop.shared.enter() else { return context.close(promise: nil) }
+        opened(context)
+        // Without it a stalled reader would hold megabytes in the kernel. Not every socket has it.
+        try? context.channel.syncOptions?.setOption(
+            .tcpOption(.init(rawValue: TCP_NOTSENT_LOWAT)), value: Self.unsentKernelBytes)
+    }
+
+    func channelInactive(context: ChannelHandlerContext) {
+        loop.rooms.remove(self)
+        closed()
+    }
+
+    func channelWritabilityChanged(context: ChannelHandlerContext) {
+        guard self.context != nil else { return }
+        writabilityChanged(context)
+        loop.rooms.core.setBlocked(!isWritable, slot: slot)
+    }
+
+    func userInboundEventTriggered(context: ChannelHandlerContext, event: Any) {
+        if case .inputClosed? = event as? ChannelEvent {
+            loop.rooms.remove(self)
+            finish()
+        }
+        context.fireUserInboundEventTriggered(event)
+    }
+
+    func errorCaught(context: ChannelHandlerContext, error: any Error) {
+        guard let action = WebSocketAssembler.action(for: error) else {
+            return context.close(promise: nil)
+        }
+        perform(action)
+    }
+
+    func channelRead(context: ChannelHandlerContext, data: NIOAny) {
+        guard !isFinishing, self.context != nil else { return }
+        perform(assembler.take(unwrapInboundIn(data)))
+    }
+
+    private func perform(_ action: WebSocketAssembler.Action) {
+        switch action {
+        case .none: break
+        case .message(let message, _):
+            message.withUnsafeReadableBytes { loop.rooms.receive($0, from: self) }
+        case .pong(let payload): write(payload.withUnsafeReadableBytes(ServerFrame.pong.encode))
+        case .close(let code, let reason):
+            if !reason.isEmpty { loop.statistics.protocolErrors &+= 1 }
+            close(code, reason: reason)
+        }
+    }
+
+    // MARK: Output
+
+    func write(_ frame: ByteBuffer) { context?.writeAndFlush(NIOAny(frame), promise: nil) }
+
+    /// Leaves the hub at once. The close frame follows the replies that are still to come.
+    func close(_ code: UInt16, reason: String) {
+        guard !isFinishing, context != nil else { return }
+        loop.rooms.remove(self)
+        answer { sink in
+            ServerFrame.closing(code, reason: reason).withUnsafeReadableBytes { sink.append($0) }
+        }
+        finish()
+    }
+
+    override func finishAnswers(nowMs: Int64) {
+        close(CloseCode.shutdown.rawValue, reason: CloseCode.shutdown.reason)
+    }
+
+    // MARK: Rains and sales
+
+    /// Appends an rpc to the loop's batch.
+    func send(_ call: RoomEffects.PoolCall) {
+        var request = call.request
+        request.ticket = ticket
+        call.user.bytes.withUnsafeBytes { loop.enqueue(request, user: $0) }
+        commandIDs.append(call.commandID)
+        nextIn &+= 1
+        loop.scheduleTick()
+        if outstanding >= UInt32(loop.limits.pipelineDepth) { pause(.depth) }
+    }
+
+    override func encode(_ reply: Reply, body: Value?, to sink: inout ByteSink) {
+        let id = commandIDs[answered]
+        answered += 1
+        if answered * 2 >= commandIDs.count {
+            commandIDs.removeFirst(answered)
+            answered = 0
+        }
+        let rooms = loop.rooms
+        rooms.replies.removeAll()
+        rooms.replies.begin(format)
+        if let problem = loop.writeJSON(reply, body, shape: .grab) {
+            rooms.replies.error(id: id, .http(UInt32(problem.status.rawValue), problem.detail))
+        } else {
+            rooms.replies.rpcResult(id: id, loop.body.bytes)
+        }
+        ServerFrame(format).append(rooms.replies.sink.bytes, to: &sink)
+    }
+}
