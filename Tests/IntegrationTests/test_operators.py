@@ -341,11 +341,22 @@ def test_the_demo_kills_one_of_three_nodes_and_holds():
     assert [one["grants"] > 0 for one in report["shares"]] == [True, False, True]
     assert sum(one["shards"] for one in report["shares"]) == 64
     assert report["crash"]["node"] == "demo-2"
+    room = report["room"]
+    assert room["viewers"] == 300 and room["granted"] >= 225 and room["chatReceived"] >= 600
+    assert [one["before"] for one in room["nodes"]] == [100, 100, 100]
+    assert room["moved"] == 100 and room["nodes"][1]["after"] == 0
+    assert room["membersBefore"] == [300] * 3 and room["membersAfter"] == [300] * 2
+    assert sum(report["outcomes"].values()) == report["users"]
 
 
 def test_the_demo_of_one_node_holds():
     report = demo("--nodes", 1)
     assert report["granted"] == 10000 and report["crash"] is None and report["delayed"] == 0
+    assert report["room"]["membersAfter"] == [300] and report["room"]["moved"] == 0
+
+
+def test_the_demo_without_viewers_has_no_room():
+    assert demo("--nodes", 1, "--viewers", 0)["room"] is None
 
 
 def test_the_demo_of_two_nodes_goes_on_with_one():

@@ -1,3 +1,4 @@
+import ArgumentParser
 import EdgeServer
 import Foundation
 import Glibc
@@ -11,49 +12,71 @@ final class DemoCluster: Sendable {
     /// The store that all nodes fill.
     let storeURL: String
     private let children: ChildProcesses
+    private let tokens: DemoTokens
+    /// The host that the nodes' HTTP listeners are bound to.
+    private let httpHost: String
 
     private init(
-        _ nodes: [DemoNode], _ topology: String?, _ storeURL: String, _ children: ChildProcesses
+        _ nodes: [DemoNode], _ topology: String?, _ storeURL: String, _ children: ChildProcesses,
+        tokens: DemoTokens, httpHost: String
     ) {
+        self.tokens = tokens
+        self.httpHost = httpHost
         self.nodes = nodes
         self.topology = topology
         self.storeURL = storeURL
         self.children = children
     }
 
+    static func name(ofNode index: Int) -> String { "demo-\(index + 1)" }
+
     /// Starts them all, and waits until they serve and reach each other.
+    ///
+    /// - Parameter page: the address of the viewer's page, if browsers are to connect.
     static func start(
-        _ count: Int, in directory: URL, store: String?, redis: String?,
+        _ count: Int, in directory: URL, store: String?, redis: String?, page: DemoAddress?,
         _ children: ChildProcesses
     ) async throws -> DemoCluster {
-        let names = (1...count).map { "demo-\($0)" }
+        let names = (0..<count).map(name(ofNode:))
+        let ports = try Ports.free(nodes: count)
+        let tokens = DemoTokens()
         let storeURL = store ?? "sqlite:" + directory.appendingPathComponent("store.sqlite").path
         var environment = ProcessInfo.processInfo.environment
         for key in environment.keys where key.hasPrefix("DOWNPOUR_") { environment[key] = nil }
         environment["DOWNPOUR_STORE_URL"] = storeURL
         environment["DOWNPOUR_REDIS_URL"] = redis
+        environment["DOWNPOUR_TOKEN_KEY"] = tokens.key
+        environment["DOWNPOUR_CORS_ORIGINS"] = page?.origins
         var topology: String?
         if count > 1 {
             let path = directory.appendingPathComponent("topology.yaml").path
-            try topologyText(names).write(toFile: path, atomically: true, encoding: .utf8)
+            try topologyText(names, ports).write(toFile: path, atomically: true, encoding: .utf8)
             topology = path
             environment["DOWNPOUR_TOPOLOGY"] = path
             environment["DOWNPOUR_CLUSTER_KEY"] = (0..<32).map { _ in
                 String(format: "%02x", UInt8.random(in: .min ... .max))
             }.joined()
         }
-        let nodes = names.map { name in
+        let nodes = zip(names, ports).map { name, ports in
             var environment = environment
             if topology == nil {
                 for listener in ["HTTP", "RESP", "ADMIN"] {
                     environment["DOWNPOUR_\(listener)"] = "127.0.0.1:0"
                 }
             }
+            if let page {
+                // Fixed ports: a node that is restarted keeps its addresses.
+                environment["DOWNPOUR_HTTP"] = DemoAddress.authority(page.host, ports.http)
+                environment["DOWNPOUR_RESP"] = "127.0.0.1:\(ports.resp)"
+                environment["DOWNPOUR_ADMIN"] = "127.0.0.1:\(ports.admin)"
+            }
             return DemoNode(
                 name, directory: directory.appendingPathComponent(name), environment: environment,
                 children)
         }
-        let cluster = DemoCluster(nodes, topology, storeURL, children)
+        let cluster = DemoCluster(
+            nodes, topology, storeURL, children, tokens: tokens, httpHost: page?.host ?? "127.0.0.1"
+        )
         do {
             for node in nodes { try node.launch() }
             for node in nodes { try await node.waitUntilReady() }
@@ -65,13 +88,35 @@ final class DemoCluster: Sendable {
         return cluster
     }
 
-    /// Each node in a zone of its own, on ports that are free.
-    private static func topologyText(_ names: [String]) throws -> String {
-        var ports = freePorts(names.count * 4)[...]
-        guard ports.count == names.count * 4 else {
-            Console.note("downpour demo: no free ports on 127.0.0.1")
-            throw Exit.unreachable
+    /// Returns what a viewer needs to enter `room` on these nodes.
+    func venue(room: String) -> DemoViewer.Venue {
+        DemoViewer.Venue(
+            room: room, host: DemoAddress.local(httpHost), ports: nodes.map(\.httpPort),
+            tokens: tokens)
+    }
+
+    /// The listeners of one node.
+    private struct Ports {
+        let http: Int
+        let resp: Int
+        let bus: Int
+        let admin: Int
+
+        static func free(nodes: Int) throws -> [Ports] {
+            let ports = freePorts(nodes * 4)
+            guard ports.count == nodes * 4 else {
+                Console.note("downpour demo: no free ports on 127.0.0.1")
+                throw Exit.unreachable
+            }
+            return stride(from: 0, to: ports.count, by: 4).map {
+                Ports(
+                    http: ports[$0], resp: ports[$0 + 1], bus: ports[$0 + 2], admin: ports[$0 + 3])
+            }
         }
+    }
+
+    /// Each node in a zone of its own.
+    private static func topologyText(_ names: [String], _ ports: [Ports]) -> String {
         var text = """
             version: 1
             cluster: demo
@@ -83,11 +128,9 @@ final class DemoCluster: Sendable {
                 nodes:
 
             """
-        for name in names {
-            let own = Array(ports.prefix(4))
-            ports = ports.dropFirst(4)
-            text += "      - {name: \(name), zone: \(name), host: 127.0.0.1, http: \(own[0]), "
-            text += "resp: \(own[1]), bus: \(own[2]), admin: \(own[3])}\n"
+        for (name, own) in zip(names, ports) {
+            text += "      - {name: \(name), zone: \(name), host: 127.0.0.1, http: \(own.http), "
+            text += "resp: \(own.resp), bus: \(own.bus), admin: \(own.admin)}\n"
         }
         return text
     }
@@ -222,6 +265,8 @@ final class DemoNode: @unchecked Sendable {
     var resp: String { ready["resp"] as? String ?? "" }
     var client: AdminClient { AdminClient(base: "http://\(ready["admin"] as? String ?? "")") }
     var isRunning: Bool { process.isRunning }
+    var pid: Int { Int(process.processIdentifier) }
+    var httpPort: Int { DemoAddress(argument: ready["http"] as? String ?? "")?.port ?? 0 }
 
     func launch() throws {
         let files = FileManager.default
@@ -267,6 +312,9 @@ final class DemoNode: @unchecked Sendable {
         guard !process.isRunning, process.terminationStatus != 0 else { return text }
         return text + "\(name) ended with \(process.terminationStatus)\n"
     }
+
+    /// Call when the process has ended by itself: its id may be given to another process.
+    func forgetProcess() { children.forget(process) }
 
     func terminate() { process.terminate() }
 

@@ -26,21 +26,29 @@ struct DemoResult {
     let shares: [Share]
     /// nil: nobody was killed.
     let crash: String?
+    /// nil if there were no viewers. Their grabs are part of the rain's outcomes and totals.
+    let room: DemoRoomResult?
     /// Of all journals against the store, after the nodes' end.
     var audit: AuditReport?
 
-    private func counts(_ key: String) -> [String: Int] { load[key] as? [String: Int] ?? [:] }
+    private func counts(_ key: String) -> [String: Int] {
+        let crowd = load[key] as? [String: Int] ?? [:]
+        guard key == "outcomes", let room else { return crowd }
+        return crowd.merging(room.outcomes, uniquingKeysWith: +)
+    }
     private var granted: Int { counts("outcomes")["granted"] ?? 0 }
     private var errors: Int {
         ["error", "unanswered"].reduce(0) {
             $0 + (counts("outcomes")[$1] ?? 0) + (counts("sale")[$1] ?? 0)
         }
     }
-    private var fen: Int64 { (load["fen"] as? NSNumber)?.int64Value ?? -1 }
+    private var fen: Int64 { ((load["fen"] as? NSNumber)?.int64Value ?? -1) + (room?.fen ?? 0) }
     private var wrongRetries: Int { load["wrongRetries"] as? Int ?? -1 }
 
     /// Everything that must be so.
-    var checks: [(name: String, holds: Bool)] {
+    var checks: [(name: String, holds: Bool)] { poolChecks + (room?.checks ?? []) }
+
+    private var poolChecks: [(name: String, holds: Bool)] {
         let sold = sale.integer("sold") ?? -1
         let pending = sale.integer("pending") ?? -1
         let available = sale.integer("available") ?? -1
@@ -84,6 +92,7 @@ struct DemoResult {
                 ["node": $0.node, "shards": $0.shards, "grants": $0.grants, "fen": $0.fen]
             },
             "crash": crash.map { ["node": $0] as [String: Any] } ?? NSNull(),
+            "room": room?.document ?? NSNull(),
             "checks": Dictionary(uniqueKeysWithValues: checks.map { ($0.name, $0.holds) }),
         ]
     }
@@ -109,23 +118,27 @@ struct DemoResult {
                 + "available \(sale.integer("available") ?? -1)")
         lines += shareLines
         lines += crashLines
+        lines += room?.lines ?? []
         lines += ["", "Checks"]
         lines += Figures.checks(checks)
         for finding in audit?.findings ?? [] { lines.append("    \(finding)") }
+        for problem in room?.problems ?? [] { lines.append("    \(problem)") }
         if let problem = verdict.problem { lines.append("    \(problem)") }
         return lines.joined(separator: "\n")
     }
 
     private var rainLines: [String] {
         let seconds = load["seconds"] as? Double ?? 0
-        let rate = seconds > 0 ? Double(users) / seconds : 0
+        let crowd = users - (room?.viewers ?? 0)
+        let rate = seconds > 0 ? Double(crowd) / seconds : 0
+        let viewers = room.map { ["  \($0.viewers) more grabbed in the live room"] } ?? []
         let nodes = shares.count == 1 ? "one node" : "\(shares.count) nodes"
         return [
             "", "Red packet rain: \(Figures.grouped(packets)) packets, \(Figures.yuan(amountFen))",
-            "  \(Figures.grouped(Int64(users))) users came within "
+            "  \(Figures.grouped(Int64(crowd))) users came within "
                 + "\(String(format: "%.1f", seconds)) s "
                 + "(\(Figures.grouped(Int64(rate))) grabs/s), \(nodes), 50 connections",
-        ] + Self.outcomes(counts("outcomes")) + [
+        ] + viewers + Self.outcomes(counts("outcomes")) + [
             "  paid out  \(Figures.yuan(fen)), returned "
                 + Figures.yuan(rain.integer("returnedFen") ?? 0)
         ]

@@ -16,7 +16,11 @@ struct DemoCommand: AsyncParsableCommand {
         abstract: "Start nodes, let a crowd loose on a rain and a sale, kill one, audit it all.",
         discussion: """
             With several nodes, each shard has two copies; one node is killed with kill -9 when half \
-            of the users have come, and the others take over.
+            of the users have come, and the others take over. Some of the users are viewers in a live room: they \
+            chat, see the rain announced, grab over their WebSocket, and reconnect after the crash.
+
+            With --serve there is no crowd and no audit. The nodes keep running until Ctrl-C, and a \
+            web page shows the room with its chat, a sale and a new rain at intervals.
             """)
 
     @Option(help: "Nodes, one cluster where there are several: 1 to 9.") var nodes = 3
@@ -34,8 +38,24 @@ struct DemoCommand: AsyncParsableCommand {
     var redis: String?
     @Flag(help: "Keep the data directory.") var keep = false
     @Flag(help: "Print one JSON document.") var json = false
+    @Option(
+        help: """
+            Simulated viewers in the live room: 0 to 500. They count as users, and are at most half \
+            of --users. (default: 300, or 12 with --serve)
+            """)
+    var viewers: Int?
+    @Flag(help: "Keep the nodes running and serve a viewer's page.") var serve = false
+    @Option(
+        help: ArgumentHelp(
+            """
+            With --serve: the page's address. With 0.0.0.0:PORT, every device on your network can \
+            open it and join the room. (default: 127.0.0.1:7680)
+            """, valueName: "host:port"))
+    var listen: DemoAddress?
+    @Option(help: "With --serve: seconds from one rain to the next, 4 to 3600. (default: 30)")
+    var rainEvery: Int?
 
-    private static let price: Int64 = 19_900
+    static let price: Int64 = 19_900
 
     func validate() throws {
         guard (1...9).contains(nodes) else { throw ValidationError("--nodes: 1 to 9") }
@@ -45,12 +65,22 @@ struct DemoCommand: AsyncParsableCommand {
         guard packets >= 1, amount >= packets, units >= 1 else {
             throw ValidationError("--packets, --amount and --units: at least 1, a fen a packet")
         }
+        guard (0...500).contains(viewers ?? 0) else { throw ValidationError("--viewers: 0 to 500") }
+        guard serve || (listen == nil && rainEvery == nil) else {
+            throw ValidationError("--listen and --rain-every need --serve")
+        }
+        if let rainEvery, !(4...3_600).contains(rainEvery) {
+            throw ValidationError("--rain-every: 4 to 3600 seconds")
+        }
     }
 
     func run() async throws {
         let place = FileManager.default.temporaryDirectory
             .appendingPathComponent("downpour-demo-\(ProcessInfo.processInfo.processIdentifier)")
         try expectEmpty()
+        // The page's port is bound first: the nodes must know its origin.
+        let web = DemoWebServer()
+        let page = serve ? try await web.listen(on: listen ?? DemoAddress()) : nil
         try FileManager.default.createDirectory(at: place, withIntermediateDirectories: true)
         let (children, keep) = (ChildProcesses(), keep)
         let signals = EndSignals.handle { signal in
@@ -69,7 +99,7 @@ struct DemoCommand: AsyncParsableCommand {
         let cluster: DemoCluster
         do {
             cluster = try await DemoCluster.start(
-                nodes, in: place, store: store, redis: redis, children)
+                nodes, in: place, store: store, redis: redis, page: page, children)
         } catch {
             await children.standStillIfOver()
             throw error
@@ -77,6 +107,15 @@ struct DemoCommand: AsyncParsableCommand {
         defer { cluster.kill() }
         var result: DemoResult
         do {
+            if let page {
+                web.admit(to: cluster.venue(room: DemoRoom.id))
+                if keep { Console.note("the data is kept in \(place.path)") }
+                var show = DemoShow(
+                    cluster, viewers: viewers ?? 12, units: units, rainEverySeconds: rainEvery ?? 30
+                )
+                try show.announce(page, json: json)
+                return try await show.run()
+            }
             result = try await play(cluster)
             try await cluster.stop()
             let data = cluster.nodes.map(\.data)
@@ -146,31 +185,44 @@ struct DemoCommand: AsyncParsableCommand {
         _ = try await first.require(
             "POST", "/v1/stock", ["sku": "demo-sku", "units": units, "price": Self.price])
         Console.note("\(users) users are coming for \(packets) packets and \(units) units …")
+        let watching = min(viewers ?? 300, users / 2)
+        let room = watching > 0 ? DemoRoom(viewers: watching, cluster) : nil
+        var seen = try await room?.open(rain: "demo-rain")
+        if room != nil { Console.note("\(watching) of them are in the live room, and chat …") }
         let buyers = min(Int(units) * 5, 100_000)
         let crash = DemoCrash(cluster)
         let load = try await cluster.crowd(
             [
                 "load-worker", "--resp", cluster.nodes.map(\.resp).joined(separator: ","),
-                "--rain", "demo-rain", "--sku", "demo-sku", "--users", "\(users)",
+                "--rain", "demo-rain", "--sku", "demo-sku", "--users", "\(users - watching)",
                 "--buyers", "\(buyers)", "--price", "\(Self.price)",
-            ], halfway: { await crash.begin() })
+            ],
+            halfway: {
+                room?.startLateGrabs()
+                await crash.begin()
+            })
         let crashed = crash.end()
         try await cluster.waitUntilLinked()
+        if let room, let before = seen { seen = try await room.recover(before) }
         Console.note("closing the rain; the store catches up …")
         _ = try await first.require("POST", "/v1/rains/demo-rain/close")
         let rain = try await first.require("GET", "/v1/rains/demo-rain")
         let shares = try await drain(cluster, claims: rain.integer("granted") ?? 0)
         let sale = try await first.require("GET", "/v1/stock/demo-sku")
+        if let room, let before = seen { seen = try await room.close(before) }
         Console.note("verifying every amount, auditing …")
         let verdict = try await RainVerify.verify("demo-rain", first)
         return DemoResult(
             users: users, packets: packets, amountFen: amount, units: units, price: Self.price,
-            wanted: wanted(slices), load: load, rain: rain, sale: sale, verdict: verdict,
-            shares: shares, crash: crashed)
+            wanted: wanted(slices, crowd: users - watching), load: load, rain: rain, sale: sale,
+            verdict: verdict,
+            shares: shares, crash: crashed, room: seen)
     }
 
     /// Packets for which somebody came: a user draws from the slice that their id leads to.
-    private func wanted(_ slices: Int64) -> Int64 {
+    ///
+    /// A lower bound: it leaves out the viewers, whose slices depend on a secret of the pool.
+    private func wanted(_ slices: Int64, crowd: Int) -> Int64 {
         let name: Text64 = "demo-rain"
         let definition = PoolDefinition(
             name: name, kind: .spread, units: packets, amountFen: amount, minFen: 1, maxFen: amount,
@@ -179,7 +231,7 @@ struct DemoCommand: AsyncParsableCommand {
             initial: PoolTerms())
         let map = SliceMap(definition, pool: PoolKey.of(.rain, name))
         var came = [Int64](repeating: 0, count: Int(slices))
-        for user in 0..<users {
+        for user in 0..<crowd {
             if let slice = map.slice(of: UserID(user), region: 0) { came[Int(slice)] += 1 }
         }
         return zip(came, map.shares(of: packets)).reduce(0) { $0 + min($1.0, $1.1.count) }

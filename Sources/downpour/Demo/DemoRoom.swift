@@ -1,0 +1,123 @@
+import Foundation
+
+/// The live room's part of the demo: viewers enter and chat, grab from the announced rain, and
+/// carry on after the crash.
+struct DemoRoom: Sendable {
+    static let id = "demo-room"
+
+    private let cluster: DemoCluster
+    private let audience: DemoAudience
+    /// The demo never kills the first node.
+    private var admin: AdminClient { cluster.nodes[0].client }
+
+    /// Connects the viewers. Three in four grab when the rain is announced, the others at the crash.
+    init(viewers: Int, _ cluster: DemoCluster) {
+        self.cluster = cluster
+        audience = DemoAudience(count: viewers, venue: cluster.venue(room: Self.id)) {
+            $0 % 4 == 3 ? nil : .milliseconds(Int.random(in: 0...200))
+        }
+    }
+
+    /// Waits for the viewers, lets them chat, announces the rain and waits for the first grabs.
+    func open(rain: String) async throws -> DemoRoomResult {
+        guard try await audience.wait(until: { $1.node != nil }) else {
+            let error = await audience.states().compactMap(\.lastError).first ?? "none"
+            Console.note("downpour demo: viewers could not enter the room; last error: \(error)")
+            throw Exit.unreachable
+        }
+        var result = DemoRoomResult(room: Self.id)
+        result.membersBefore = try await members()
+        result.chatReachedAll = try await chat()
+        try await admin.retrying(
+            "POST", "/v1/rooms/\(Self.id)/attach", ["kind": "rain", "id": rain])
+        try await audience.wait { number, state in
+            audience.viewers[number].reaction == nil ? state.rain != nil : state.grab != nil
+        }
+        result.before = await audience.states()
+        return result
+    }
+
+    /// Starts the remaining grabs, so that some of them are in flight when the node is killed.
+    func startLateGrabs() {
+        for viewer in audience.viewers {
+            Task { await viewer.grab(after: .milliseconds(Int.random(in: 0...100))) }
+        }
+    }
+
+    /// Waits until every viewer is back and has an outcome; then counts and chats again.
+    func recover(_ earlier: DemoRoomResult) async throws -> DemoRoomResult {
+        var result = earlier
+        let running = cluster.nodes.map(\.isRunning)
+        try await audience.wait { _, state in
+            state.node.map { running[$0] } == true && state.grab != nil
+        }
+        await withDiscardingTaskGroup { group in
+            for viewer in audience.viewers { group.addTask { await viewer.repeatGrab() } }
+        }
+        result.membersAfter = try await members()
+        let reachedAll = try await chat()
+        result.chatReachedAll = result.chatReachedAll && reachedAll
+        return result
+    }
+
+    /// Waits until the viewers have seen the rain close, and disconnects them.
+    func close(_ earlier: DemoRoomResult) async throws -> DemoRoomResult {
+        var result = earlier
+        try await audience.wait(upTo: .seconds(30)) { $1.node != nil && $1.rainState == "closed" }
+        result.after = await audience.states()
+        result.nodes = cluster.nodes.map { ($0.name, $0.isRunning) }
+        await audience.leave()
+        return result
+    }
+
+    /// Returns the member count that each running node reports, once all are exact or after 30 s.
+    private func members() async throws -> [Int] {
+        let deadline = ContinuousClock.now + .seconds(30)
+        while true {
+            var counts: [Int] = []
+            for node in cluster.nodes where node.isRunning {
+                let info = try await node.client.retrying("GET", "/v1/rooms/\(Self.id)")
+                counts.append(Int(info.integer("members") ?? -1))
+            }
+            let isExact = counts.allSatisfy { $0 == audience.viewers.count }
+            if isExact || ContinuousClock.now > deadline { return counts }
+            try await Task.sleep(for: .milliseconds(50))
+        }
+    }
+
+    /// Lets up to 20 viewers speak, and returns whether every viewer received chat.
+    ///
+    /// Chat is not replayed to a viewer that is resubscribing, so the round may be repeated.
+    private func chat() async throws -> Bool {
+        let before = await audience.states().map(\.chatReceived)
+        for _ in 0..<15 {
+            await withDiscardingTaskGroup { group in
+                for (number, viewer) in audience.viewers.shuffled().prefix(20).enumerated() {
+                    group.addTask { await viewer.say(DemoAudience.remark(number)) }
+                }
+            }
+            let reachedAll = try await audience.wait(upTo: .seconds(2)) {
+                $1.chatReceived > before[$0]
+            }
+            if reachedAll { return true }
+        }
+        return false
+    }
+}
+
+extension AdminClient {
+    /// Like `require`, but repeats the request for up to 30 s while the node asks for a retry.
+    @discardableResult
+    fileprivate func retrying(
+        _ method: String, _ path: String, _ body: [String: Any]? = nil
+    ) async throws -> Answer {
+        let deadline = ContinuousClock.now + .seconds(30)
+        while true {
+            let reply = try await send(method, path, body)
+            guard [429, 503, 504].contains(reply.status), ContinuousClock.now < deadline else {
+                return try checked(reply)
+            }
+            try await Task.sleep(for: .milliseconds(100))
+        }
+    }
+}

@@ -1,0 +1,138 @@
+import Foundation
+
+/// Keeps the room of `demo --serve` alive: a sale, a rain at intervals, and viewers who chat.
+/// It also restarts a node that has ended, so that a failover can be tried more than once.
+struct DemoShow {
+    private let cluster: DemoCluster
+    private let units: Int64
+    private let intervalMs: Int64
+    private let audience: DemoAudience
+    private var rains = 0
+    /// When each node that is down was first seen down, by name.
+    private var downSince: [String: ContinuousClock.Instant] = [:]
+
+    private static let sku = "tea-set"
+    private static let restartDelay = Duration.seconds(10)
+    private static let roomPath = "/v1/rooms/\(DemoRoom.id)"
+
+    init(_ cluster: DemoCluster, viewers: Int, units: Int64, rainEverySeconds: Int) {
+        self.cluster = cluster
+        self.units = units
+        intervalMs = Int64(rainEverySeconds) * 1_000
+        audience = DemoAudience(count: viewers, venue: cluster.venue(room: DemoRoom.id)) { _ in
+            .milliseconds(Int.random(in: 300...3_000))
+        }
+    }
+
+    /// Prints where the page and the nodes are.
+    func announce(_ address: DemoAddress, json: Bool) throws {
+        let urls = address.urls
+        if json {
+            let nodes = cluster.nodes.map { node -> [String: Any] in
+                ["name": node.name, "pid": node.pid, "admin": node.client.base, "resp": node.resp]
+            }
+            let document: [String: Any] = [
+                "url": urls[0], "urls": urls, "room": DemoRoom.id, "sku": Self.sku, "nodes": nodes,
+            ]
+            let data = try JSONSerialization.data(
+                withJSONObject: document, options: [.sortedKeys, .withoutEscapingSlashes])
+            return Console.say(String(decoding: data, as: UTF8.self))
+        }
+        let rows = cluster.nodes.map { [$0.name, "\($0.pid)", $0.client.base, $0.resp] }
+        var lines = urls.map { "Open \($0)" }
+        if urls.count == 1, address.origins != "*" {
+            lines.append("To open the page on a phone, add --listen 0.0.0.0:\(address.port).")
+        }
+        lines += [""] + Figures.table([["", "pid", "admin API", "RESP"]] + rows)
+        lines += [
+            "", "The room is \(DemoRoom.id). Kill a node to see its viewers reconnect; it is",
+            "restarted after \(Self.restartDelay.components.seconds) s. Ctrl-C ends the demo.",
+        ]
+        Console.say(lines.joined(separator: "\n"))
+    }
+
+    /// Runs until the process ends.
+    mutating func run() async throws {
+        var nextRain = ContinuousClock.now
+        var remarks = 0
+        while true {
+            try restartEndedNodes()
+            // A step that fails during a failover is tried again in the next round.
+            if ContinuousClock.now >= nextRain, await startRain() {
+                nextRain = .now + .milliseconds(intervalMs)
+            }
+            if let viewer = audience.viewers.randomElement() {
+                Task { await viewer.like(times: Int.random(in: 1...5)) }
+                if Int.random(in: 0..<5) == 0 {
+                    remarks += 1
+                    Task { [remarks] in await viewer.say(DemoAudience.remark(remarks)) }
+                }
+            }
+            try await Task.sleep(for: .milliseconds(500))
+        }
+    }
+
+    private mutating func restartEndedNodes() throws {
+        for node in cluster.nodes where !node.isRunning {
+            guard let since = downSince[node.name] else {
+                node.forgetProcess()
+                downSince[node.name] = .now
+                Console.note("\(node.name) has ended")
+                continue
+            }
+            guard ContinuousClock.now - since >= Self.restartDelay else { continue }
+            downSince[node.name] = nil
+            try node.launch()
+            Console.note("\(node.name) was restarted with pid \(node.pid)")
+        }
+    }
+
+    /// Announces the next rain: a countdown for a quarter of the interval, then open for half.
+    private mutating func startRain() async -> Bool {
+        let sale: [String: Any] = [
+            "sku": Self.sku, "units": units, "price": DemoCommand.price, "limit": 1, "hold": 120,
+        ]
+        // Both are idempotent. A room forgets its pools when its last viewer leaves.
+        guard await send("POST", "/v1/stock", sale) != nil,
+            await send("POST", Self.roomPath + "/attach", ["kind": "stock", "id": Self.sku]) != nil
+        else { return false }
+        if rains > 0 { await finishRain("rain-\(rains)") }
+        rains += 1
+        let id = "rain-\(rains)"
+        let opensMs = Int64(Date().timeIntervalSince1970 * 1_000) + intervalMs / 4
+        let packets = 100 + audience.viewers.count
+        let rain: [String: Any] = [
+            "id": id, "count": packets, "amount": packets * 888, "limit": 5, "slices": 1,
+            "opens": opensMs, "closes": opensMs + intervalMs / 2,
+        ]
+        guard await send("POST", "/v1/rains", rain) != nil else { return false }
+        return await send("POST", Self.roomPath + "/attach", ["kind": "rain", "id": id]) != nil
+    }
+
+    /// Closes a rain, which lets the nodes archive it, and publishes its totals in the room.
+    private func finishRain(_ id: String) async {
+        guard await send("POST", "/v1/rains/\(id)/close") != nil,
+            let rain = await send("GET", "/v1/rains/\(id)"), let packets = rain.integer("granted"),
+            packets > 0, let fen = rain.integer("grantedFen")
+        else { return }
+        let text = "The last rain paid out \(Figures.yuan(fen)). Here comes the next!"
+        await send(
+            "POST", Self.roomPath + "/publish",
+            ["request": id, "data": ["type": "host", "text": text]])
+    }
+
+    /// Sends a request to any running node. Returns nil unless it succeeds.
+    @discardableResult
+    private func send(
+        _ method: String, _ path: String, _ body: [String: Any]? = nil
+    ) async -> AdminClient.Answer? {
+        guard let node = cluster.nodes.filter(\.isRunning).randomElement(),
+            let reply = try? await node.client.send(method, path, body, timeoutSeconds: 5)
+        else { return nil }
+        if (200..<300).contains(reply.status) { return reply }
+        if ![429, 503, 504].contains(reply.status) {
+            Console.note("downpour demo: \(method) \(path): \(reply.string("detail") ?? "failed")")
+        }
+        return nil
+    }
+}

@@ -1,0 +1,42 @@
+import COpenSSL
+import Foundation
+
+/// Signs viewers' tokens, as an app's back end does. The demo's nodes verify them with the same key.
+struct DemoTokens: Sendable {
+    /// The value of `DOWNPOUR_TOKEN_KEY`, random for each run.
+    let key = (0..<32).map { _ in String(format: "%02x", UInt8.random(in: .min ... .max)) }.joined()
+
+    private static let lifetimeSeconds = 600
+
+    private struct Claims: Encodable {
+        let sub: String
+        let exp: Int
+        let rooms: [String]
+    }
+
+    /// Returns a JSON Web Token (HS256) that admits `user` to `room` and to no other room.
+    func token(user: String, room: String) throws -> String {
+        let expiry = Int(Date().timeIntervalSince1970) + Self.lifetimeSeconds
+        let claims = try JSONEncoder().encode(Claims(sub: user, exp: expiry, rooms: [room]))
+        let header = Data(#"{"alg":"HS256","typ":"JWT"}"#.utf8)
+        let signed = Self.base64URL(header) + "." + Self.base64URL(claims)
+        return signed + "." + Self.base64URL(Data(digest(of: signed)))
+    }
+
+    /// Returns the 32 bytes of HMAC-SHA-256 of `text` under the key.
+    func digest(of text: String) -> [UInt8] {
+        let (secret, input) = (Array(key.utf8), Array(text.utf8))
+        var digest = [UInt8](repeating: 0, count: 32)
+        var size: UInt32 = 0
+        // SAFETY: the digest has room for SHA-256's 32 bytes.
+        let made = HMAC(
+            EVP_sha256(), secret, Int32(secret.count), input, input.count, &digest, &size)
+        precondition(made != nil && size == 32)
+        return digest
+    }
+
+    private static func base64URL(_ data: Data) -> String {
+        data.base64EncodedString().replacingOccurrences(of: "+", with: "-")
+            .replacingOccurrences(of: "/", with: "_").replacingOccurrences(of: "=", with: "")
+    }
+}

@@ -1,0 +1,120 @@
+import Foundation
+import HTTPTypes
+import Hummingbird
+import Logging
+import NIOCore
+import Synchronization
+
+/// Serves the viewer's page and plays the app's back end, which signs visitors in.
+final class DemoWebServer: Sendable {
+    /// The reply to `POST /session`: all that the page needs to enter the room.
+    private struct Session: Encodable {
+        let user: String
+        let token: String
+        let room: String
+        let nodes: [Node]
+        let priceFen: Int64
+        let now: Int64
+    }
+
+    private struct Node: Encodable {
+        let name: String
+        let url: String
+    }
+
+    private let venue = Mutex<DemoViewer.Venue?>(nil)
+
+    private static let secretBytes = 16...128
+    private static let adjectives = [
+        "Lucky", "Golden", "Merry", "Swift", "Jade", "Bright", "Gentle", "Bold",
+    ]
+    private static let animals = [
+        "Ox", "Tiger", "Rabbit", "Dragon", "Horse", "Monkey", "Panda", "Crane",
+    ]
+
+    /// Starts signing visitors in. Until then, `POST /session` replies 503.
+    func admit(to venue: DemoViewer.Venue) { self.venue.withLock { $0 = venue } }
+
+    /// Serves until the process ends, and returns the address with the port that was bound.
+    func listen(on address: DemoAddress) async throws -> DemoAddress {
+        let (ports, bound) = AsyncThrowingStream<Int, any Error>.makeStream()
+        let application = Application(
+            router: router(),
+            configuration: .init(address: .hostname(address.host, port: address.port)),
+            onServerRunning: { channel in
+                bound.yield(channel.localAddress?.port ?? address.port)
+                bound.finish()
+            }, logger: Logger(label: "demo") { _ in SwiftLogNoOpLogHandler() })
+        Task {
+            do { try await application.runService(gracefulShutdownSignals: []) } catch {
+                bound.finish(throwing: error)
+            }
+        }
+        var address = address
+        do {
+            for try await port in ports { address.port = port }
+        } catch {
+            let name = DemoAddress.authority(address.host, address.port)
+            Console.note(
+                "downpour demo: cannot listen on \(name): \(error); choose another with --listen")
+            throw Exit.ofStart(error)
+        }
+        return address
+    }
+
+    private func router() -> Router<BasicRequestContext> {
+        let router = Router()
+        let files: [(path: RouterPath, type: String, bytes: [UInt8])] = [
+            ("/", "text/html", PackageResources.index_html),
+            ("/style.css", "text/css", PackageResources.style_css),
+            ("/room.js", "text/javascript", PackageResources.room_js),
+            ("/app.js", "text/javascript", PackageResources.app_js),
+            ("/stage.svg", "image/svg+xml", PackageResources.stage_svg),
+        ]
+        for (path, type, bytes) in files {
+            router.get(path) { _, _ in Self.response(type, bytes) }
+        }
+        router.post("/session") { request, _ in try await self.session(for: request) }
+        return router
+    }
+
+    /// A real back end checks its own login here. The demo derives the user from a random secret
+    /// that the tab keeps, so a visitor stays the same user and cannot choose to be another.
+    private func session(for request: Request) async throws -> Response {
+        guard let venue = venue.withLock({ $0 }) else {
+            throw HTTPError(.serviceUnavailable, message: "the nodes are starting; try again")
+        }
+        guard let secret = try? await request.body.collect(upTo: Self.secretBytes.upperBound),
+            Self.secretBytes.contains(secret.readableBytes)
+        else {
+            throw HTTPError(.badRequest, message: "the body must be a secret of 16 to 128 bytes")
+        }
+        let digest = venue.tokens.digest(of: "visitor " + String(buffer: secret)).map(Int.init)
+        let user =
+            Self.adjectives[digest[0] % Self.adjectives.count]
+            + Self.animals[digest[1] % Self.animals.count] + "\((digest[2] << 8) | digest[3])"
+        // The nodes are on this machine, so the visitor reaches them under the page's host name.
+        let named = URLComponents(string: "http://" + (request.head.authority ?? ""))?.host
+        let host = named?.trimmingCharacters(in: ["[", "]"]) ?? venue.host
+        let nodes = venue.ports.enumerated().map { index, port in
+            Node(
+                name: DemoCluster.name(ofNode: index),
+                url: "ws://\(DemoAddress.authority(host, port))/v1/ws")
+        }
+        let session = Session(
+            user: user, token: try venue.tokens.token(user: user, room: venue.room),
+            room: venue.room, nodes: nodes, priceFen: DemoCommand.price,
+            now: Int64(Date().timeIntervalSince1970 * 1_000))
+        return Self.response("application/json", Array(try JSONEncoder().encode(session)))
+    }
+
+    private static func response(_ type: String, _ bytes: [UInt8]) -> Response {
+        Response(
+            status: .ok,
+            headers: [
+                .contentType: type + "; charset=utf-8", .cacheControl: "no-store",
+                .xContentTypeOptions: "nosniff",
+                .contentSecurityPolicy: "default-src 'self'; connect-src 'self' ws:",
+            ], body: .init(byteBuffer: ByteBuffer(bytes: bytes)))
+    }
+}

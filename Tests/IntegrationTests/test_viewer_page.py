@@ -1,0 +1,286 @@
+"""The page of `downpour demo --serve`, in headless Chromium against the demo's real nodes."""
+
+import contextlib
+import json
+import os
+import re
+import select
+import shutil
+import signal
+import socket
+import subprocess
+import tempfile
+import urllib.error
+import urllib.request
+from pathlib import Path
+
+import pytest
+from playwright.sync_api import expect, sync_playwright
+
+from node import BINARY, clean_environment, downpour, eventually
+from resp import Connection
+
+WAIT_MS = 60_000
+expect.set_options(timeout=WAIT_MS)
+
+# Lets a test break the page's connection.
+KEEP_SOCKET = """
+window.WebSocket = class extends WebSocket {
+  constructor(...options) { super(...options); window.lastSocket = this; }
+};
+"""
+
+
+class Demo:
+    """A running `downpour demo --serve`, as its JSON document describes it."""
+
+    def __init__(self, process):
+        self.process = process
+        assert select.select([process.stdout], [], [], 120)[0], "the demo printed no URL"
+        document = json.loads(process.stdout.readline())
+        self.url, self.room, self.sku = document["url"], document["room"], document["sku"]
+        self.nodes = {node["name"]: node for node in document["nodes"]}
+
+    def admin(self, path, body=None):
+        request = urllib.request.Request(
+            self.nodes["demo-1"]["admin"] + path,
+            data=body and json.dumps(body).encode(),
+            headers={"Content-Type": "application/json"},
+        )
+
+        def send():
+            with urllib.request.urlopen(request, timeout=20) as response:
+                return json.load(response)
+
+        return eventually(send, 30, path)
+
+    def publish(self, request, text):
+        event = {"request": request, "data": {"type": "host", "text": text}}
+        self.admin(f"/v1/rooms/{self.room}/publish", event)
+
+    def resp(self):
+        return Connection(int(self.nodes["demo-1"]["resp"].rsplit(":", 1)[1]))
+
+
+@contextlib.contextmanager
+def serve(*options, listen="127.0.0.1:0"):
+    command = [BINARY, "demo", "--serve", "--json", "--listen", listen, *map(str, options)]
+    with subprocess.Popen(
+        command, stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, env=clean_environment()
+    ) as process:
+        try:
+            yield Demo(process)
+        finally:
+            process.terminate()
+
+
+@pytest.fixture(scope="module")
+def demo():
+    """Three nodes without simulated viewers, so that all counts are the tests' own."""
+    with serve("--viewers", 0, "--rain-every", 12) as running:
+        yield running
+
+
+@pytest.fixture(scope="module")
+def browser():
+    chromium = shutil.which("chromium")
+    assert chromium, "chromium is not installed: see ./topology/install-packages"
+    with sync_playwright() as playwright:
+        yield playwright.chromium.launch(executable_path=chromium)
+
+
+@pytest.fixture
+def open_tab(browser):
+    """Opens phone-sized tabs. A script error, a dialog or a foreign request fails the test."""
+    context = browser.new_context(viewport={"width": 390, "height": 844}, has_touch=True)
+    context.set_default_timeout(WAIT_MS)
+    context.add_init_script(KEEP_SOCKET)
+    problems = []
+
+    def open_one(demo):
+        def check_request(request):
+            if not request.url.startswith(demo.url):
+                problems.append(request.url)
+
+        tab = context.new_page()
+        tab.on("pageerror", lambda error: problems.append(error))
+        tab.on("dialog", lambda dialog: (problems.append(dialog.message), dialog.dismiss()))
+        tab.on("request", check_request)
+        tab.goto(demo.url)
+        expect_status(tab, "live")
+        return tab
+
+    yield open_one
+    context.close()
+    assert not problems
+
+
+def expect_status(tab, status):
+    expect(tab.locator("#status")).to_have_attribute("data-status", status)
+
+
+def user_of(tab):
+    return tab.locator("#text").get_attribute("placeholder").removeprefix("Chat as ")
+
+
+def say(tab, text):
+    tab.locator("#text").fill(text)
+    tab.locator("#text").press("Enter")
+
+
+def lines(tab, text):
+    return tab.locator("#chat li", has_text=text)
+
+
+def tap_a_packet(tab):
+    """Touches the screen where a falling packet is."""
+    for box in tab.evaluate(
+        "[...document.querySelectorAll('.packet')].map(p => p.getBoundingClientRect().toJSON())"
+    ):
+        if 150 < box["y"] < 500:
+            tab.touchscreen.tap(box["x"] + box["width"] / 2, box["bottom"] - 10)
+            return
+
+
+def test_two_tabs_share_chat_counts_and_likes(demo, open_tab):
+    first, second = open_tab(demo), open_tab(demo)
+    assert user_of(first) != user_of(second)
+    say(first, "新年快乐, second tab")
+    for tab in (first, second):
+        expect(tab.locator("#members")).to_have_text("2")
+        expect(lines(tab, "新年快乐, second tab").locator("bdi")).to_have_text(user_of(first))
+    for _ in range(3):
+        second.get_by_label("Like").tap()
+    expect(first.locator("#likes")).to_have_text("3")
+    second.close()
+    expect(first.locator("#members")).to_have_text("1")
+
+
+def test_markup_in_chat_stays_text(demo, open_tab):
+    sender, reader = open_tab(demo), open_tab(demo)
+    markup = "<script>alert(1)</script><img src=x onerror=alert(2)> &amp; <b>bold</b>"
+    say(sender, markup)
+    for tab in (sender, reader):
+        expect(lines(tab, "bold")).to_have_text(user_of(sender) + markup)
+        assert tab.locator("#chat script, #chat img, #chat b").count() == 0
+
+
+def test_a_tapped_packet_shows_the_amount_that_the_node_granted(demo, open_tab):
+    tab = open_tab(demo)
+    expect(tab.locator("#countdown")).to_be_visible()
+    expect(tab.locator("#seconds")).to_have_text(re.compile(r"^[1-3]$"))
+    won = tab.locator("#won")
+    eventually(lambda: won.text_content() or tap_a_packet(tab), 60, "a win")
+    with demo.resp() as back_end:
+
+        def page_agrees():
+            newest = max(int(id_[5:]) for id_ in back_end.call("RAIN.LIST COUNT 1000")[1])
+            claims = back_end.call("RAIN.CLAIMS", f"rain-{newest}", user_of(tab))
+            if not claims:
+                tap_a_packet(tab)
+            fen = sum(claim[1] for claim in claims)
+            return won.text_content() == f"You won ¥{fen / 100:.2f}"
+
+        eventually(page_agrees, 60, "the same total on the page and on the node")
+
+
+def test_a_reservation_holds_a_unit_until_it_is_cancelled(demo, open_tab):
+    tab = open_tab(demo)
+    tab.get_by_role("button", name="Reserve").tap()
+    expect(tab.locator("#terms")).to_contain_text("Reserved for")
+    path = "/v1/orders/" + tab.locator("#sale").get_attribute("data-order")
+    order = demo.admin(path)
+    assert (order["sku"], order["state"]) == (demo.sku, "pending")
+    # After a reload the visitor is the same user, and gets the same order.
+    tab.reload()
+    tab.get_by_role("button", name="Reserve").tap()
+    expect(tab.locator("#sale")).to_have_attribute("data-order", path.rsplit("/", 1)[1])
+    tab.get_by_role("button", name="Cancel").tap()
+    expect(tab.locator("#terms")).to_have_text("One per viewer")
+    assert demo.admin(path)["state"] == "cancelled"
+
+
+def test_events_missed_while_offline_are_recovered_once_on_another_node(demo, open_tab):
+    tab, witness = open_tab(demo), open_tab(demo)
+    node = tab.locator("#status").text_content()
+    demo.publish("before", "Event before the break")
+    expect(lines(tab, "Event before")).to_have_count(1)
+    tab.route("**/session", lambda route: route.abort())
+    tab.evaluate("lastSocket.close()")
+    expect_status(tab, "connecting")
+    demo.publish("during", "Event during the break")
+    expect(lines(witness, "Event during")).to_have_count(1)
+    assert lines(tab, "Event during").count() == 0
+    tab.unroute("**/session")
+    expect_status(tab, "live")
+    assert tab.locator("#status").text_content() != node
+    expect(lines(tab, "the break")).to_have_text(
+        ["HostEvent before the break", "HostEvent during the break"]
+    )
+
+
+def test_the_page_outlives_its_node_and_the_node_is_restarted(open_tab):
+    with serve("--viewers", 5) as demo:
+        tab = open_tab(demo)
+        expect(tab.locator("#members")).to_have_text("6")
+        node = demo.nodes[tab.locator("#status").text_content()]
+        os.kill(node["pid"], signal.SIGKILL)
+        expect(tab.locator("#status")).to_have_text(re.compile(rf"^(?!{node['name']})demo-\d$"))
+
+        def chat_works():
+            say(tab, "Still here")
+            tab.wait_for_timeout(1_100)
+            return lines(tab, "Still here").count()
+
+        eventually(chat_works, 60, "chat after the crash")
+        expect(tab.locator("#members")).to_have_text("6")
+        eventually(
+            lambda: urllib.request.urlopen(node["admin"] + "/readyz", timeout=5).status == 200,
+            60,
+            "the restarted node",
+        )
+
+
+def test_one_node_serves_on_the_given_host_until_interrupted(open_tab):
+    with serve("--nodes", 1, listen="127.0.0.2:0") as demo:
+        assert demo.url.startswith("http://127.0.0.2:")
+        tab = open_tab(demo)
+        assert tab.evaluate("lastSocket.url").startswith("ws://127.0.0.2:")
+        expect(tab.locator("#members")).to_have_text("13")
+        expect(tab.locator("#chat li:not(.host, .note)").first).to_be_visible()
+        demo.process.send_signal(signal.SIGINT)
+        assert demo.process.wait(20) == 128 + signal.SIGINT
+        expect_status(tab, "connecting")
+        assert not (Path(tempfile.gettempdir()) / f"downpour-demo-{demo.process.pid}").exists()
+
+
+@pytest.mark.parametrize("secret", [b"", b"short", b"x" * 129])
+def test_a_session_needs_a_secret_of_the_right_length(demo, secret):
+    with pytest.raises(urllib.error.HTTPError) as raised:
+        urllib.request.urlopen(demo.url + "session", data=secret, timeout=20)
+    assert raised.value.code == 400
+    assert b"16 to 128 bytes" in raised.value.read()
+
+
+@pytest.mark.parametrize(
+    "options",
+    [
+        ["--listen", "127.0.0.1:0"],
+        ["--serve", "--listen", "nonsense"],
+        ["--serve", "--listen", "127.0.0.1:70000"],
+        ["--serve", "--rain-every", "0"],
+        ["--viewers", "501"],
+    ],
+)
+def test_a_bad_option_is_named(options):
+    result = downpour("demo", *options)
+    assert result.returncode == 64
+    assert options[-2] in result.stderr.splitlines()[0]
+
+
+def test_a_port_that_is_taken_is_reported():
+    with socket.create_server(("127.0.0.1", 0)) as taken:
+        address = f"127.0.0.1:{taken.getsockname()[1]}"
+        result = downpour("demo", "--serve", "--listen", address)
+    assert result.returncode == 75
+    assert f"cannot listen on {address}" in result.stderr
