@@ -69,9 +69,9 @@ var targets: [Target] = [
         name: "Simulator",
         dependencies: [
             "EdgeRecovery", "EdgeCore", "EdgeReconciler", "EdgeJournal", "EdgeLedger", "EdgeWire",
-            "EdgeDomain", "EdgeCluster", "EdgeMemory", "EdgeTypes",
+            "EdgeDomain", "EdgeCluster", "EdgeMemory", "EdgeTypes", "Rooms", "ViewerProtocol",
         ],
-        path: "simulator/Simulator", swiftSettings: strict),
+        path: "simulator/Simulator", exclude: ["Domains/Rooms/README.md"], swiftSettings: strict),
     .executableTarget(
         name: "downpour-swarm", dependencies: ["Simulator", "EdgeTypes"],
         path: "simulator/Swarm", swiftSettings: strict),

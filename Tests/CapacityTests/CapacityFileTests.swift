@@ -108,7 +108,12 @@ struct CapacityFileTests {
         #expect(names.count >= 4)
         for name in names {
             let text = try String(contentsOf: place.appendingPathComponent(name), encoding: .utf8)
-            let file = try CapacityFile.read(StrictYAML.read(text, file: name)) { path in
+            let value = try StrictYAML.read(text, file: name)
+            if try ScenarioKind.of(value) == .room {
+                _ = try RoomCapacityFile.read(value)
+                continue
+            }
+            let file = try CapacityFile.read(value) { path in
                 try? String(contentsOf: place.appendingPathComponent(path), encoding: .utf8)
             }
             #expect(file.calibration == "../../calibration/default.json")

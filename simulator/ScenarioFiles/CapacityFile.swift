@@ -8,6 +8,8 @@ public enum ScenarioKind: String, Sendable, CaseIterable {
     case capacity
     case faults
     case regression
+    /// The capacity of one large room.
+    case room
 
     /// - Throws: where there is no kind, or an unknown one.
     public static func of(_ root: StrictValue) throws(StrictYAMLError) -> ScenarioKind {

@@ -24,6 +24,7 @@ public import StrictYAML
 ///     absence: 40s      # one node is away for so long after the crowd; more than 20s
 ///     archive-orders: 500ms # likewise the orders of closed SKUs
 ///     upgrade: true     # nodes begin with the oldest protocol; each restart upgrades its node
+///     rooms: {count: 3, viewers: 24} # live rooms beside the pools; needs a cluster
 ///     faults: {from: 500ms, until: 20s, most: 3, only: [crash], without: [bitRot]}
 ///     links: {users: mobile, back-ends: crossZone, mobile: {log-normal: {median: 30ms, sigma: 1}}}
 ///
@@ -177,6 +178,14 @@ public enum FaultScenarioFile {
             scenario.recentBytes = try recent.count(in: 1_000...(4 << 20))
         }
         if let upgrade = map.optional("upgrade") { scenario.isUpgraded = try upgrade.bool() }
+        if let rooms = map.optional("rooms") {
+            scenario.rooms = try rooms.map { map throws(StrictYAMLError) in
+                RoomWorkload(
+                    rooms: try map.required("count").count(in: RoomWorkload.roomRange),
+                    viewers: try map.required("viewers").count(in: RoomWorkload.viewerRange))
+            }
+            if let problem = scenario.rooms?.problem(scenario) { throw rooms.error(problem) }
+        }
         let faults = try map.required("faults")
         try faults.map { map throws(StrictYAMLError) in
             scenario.faultsStartNs = try map.required("from").durationNs()

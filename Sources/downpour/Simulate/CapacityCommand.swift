@@ -1,5 +1,6 @@
 import ArgumentParser
 import CapacitySimulator
+import Simulator
 
 /// Answers whether so many nodes are enough for so many users.
 struct CapacityCommand: ParsableCommand {
@@ -12,7 +13,7 @@ struct CapacityCommand: ParsableCommand {
             counted and take calibrated time.
             """)
 
-    @Argument(help: "The scenario file (kind: capacity).") var scenario: String
+    @Argument(help: "The scenario file (kind: capacity or room).") var scenario: String
     @Option(help: "The first replication's seed; the file's otherwise.") var seed: UInt64?
     @Option(help: "Replications, each with the next seed.") var replications: Int?
     @Flag(help: "Print one JSON document.") var json = false
@@ -35,6 +36,7 @@ struct CapacityCommand: ParsableCommand {
     func run() throws {
         HugePages.use()
         let root = try CapacityInput.root(scenario)
+        if let room = try CapacityInput.room(root) { return try run(room) }
         let (wanted, calibration) = try CapacityInput.scenario(root, path: scenario)
         let first = seed ?? wanted.seed
         var results: [CapacityResult] = []
@@ -58,6 +60,18 @@ struct CapacityCommand: ParsableCommand {
         Console.say(json ? try CapacityInput.json(report) : report.text)
         guard report.isClean else { throw Exit.contradiction }
         guard report.holds else { throw Exit.failed }
+    }
+
+    private func run(_ room: RoomCapacityScenario) throws {
+        guard replications == nil, html == nil, !plan, queue == "ladder" else {
+            throw ValidationError("a scenario of kind room takes only --seed and --json")
+        }
+        var room = room
+        room.seed = seed ?? room.seed
+        let result = room.run()
+        Console.say(json ? try CapacityInput.json(result) : result.text(room))
+        guard result.isClean else { throw Exit.contradiction }
+        guard result.holds(room) else { throw Exit.failed }
     }
 }
 

@@ -1,6 +1,7 @@
 import CapacitySimulator
 import Foundation
 import ScenarioFiles
+import Simulator
 import StrictYAML
 
 /// Scenario files and what they name, from disk. Errors are told and end with 65.
@@ -28,6 +29,16 @@ enum CapacityInput {
             let file = try CapacityFile.read(root) { text(beside(path, $0)) }
             return (file.scenario, try calibration(file.calibration, path))
         } catch let error as StrictYAMLError {
+            Console.note("downpour: \(error)")
+            throw Exit.badInput
+        }
+    }
+
+    /// - Returns: nil if the scenario is not of kind `room`.
+    static func room(_ root: StrictValue) throws -> RoomCapacityScenario? {
+        do {
+            return try ScenarioKind.of(root) == .room ? RoomCapacityFile.read(root) : nil
+        } catch {
             Console.note("downpour: \(error)")
             throw Exit.badInput
         }

@@ -38,6 +38,9 @@ struct ValidateCommand: ParsableCommand {
         case .capacity:
             let (scenario, _) = try CapacityInput.scenario(root, path: file)
             return "capacity, \(scenario.users) users, \(scenario.nodes) nodes"
+        case .room:
+            guard let room = try CapacityInput.room(root) else { throw Exit.badInput }
+            return "room, \(room.viewers) viewers, \(room.nodes) nodes"
         case .faults, .regression:
             let pinned = try SimulationFiles.pinned(file)
             let what = pinned.seed.map { "regression, seed \($0), of" } ?? "faults,"

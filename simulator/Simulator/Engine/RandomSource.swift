@@ -34,6 +34,8 @@ public enum RandomStream: UInt64, Sendable {
     case redis
     /// When nodes hear of each other.
     case gossip
+    /// What viewers and back ends of rooms do.
+    case rooms
 }
 
 /// Random numbers without state: `hash(seed, stream, entity, counter)`.

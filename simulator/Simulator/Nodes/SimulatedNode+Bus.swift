@@ -133,7 +133,10 @@ extension SimulatedNode {
             back(reply, body, core)
         case .replica, .entries, .copy, .beacon, .beaconAnswer:
             about(message, attached, peer, core)
-        case .ping, .pong, .closing, .rooms: world.fail("bus", "a message that nobody sends here")
+        case .rooms:
+            world.rooms?.receive(attached, at: self, core: core)
+            return
+        case .ping, .pong, .closing: world.fail("bus", "a message that nobody sends here")
         }
         scheduleTick(core)
     }

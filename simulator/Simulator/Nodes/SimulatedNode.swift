@@ -156,6 +156,7 @@ final class SimulatedNode {
             return
         }
         state = .running
+        world.rooms?.started(self)
         if boot > 1 { world.probe(.restarted) }
         for oracle in world.oracles { oracle.restarted(world, self) }
         for core in cores.indices { execute(core) }
@@ -299,6 +300,7 @@ final class SimulatedNode {
         owed = BusLedger()
         askedStore = BusLedger()
         breakConnections()
+        world.rooms?.died(self)
     }
 
     /// Its own end: a supervisor starts it again.
@@ -328,6 +330,7 @@ final class SimulatedNode {
     }
 
     func breakConnections() {
+        world.rooms?.breakConnections(of: self)
         for slot in connections.indices {
             guard let connection = connections[slot] else { continue }
             close(slot)

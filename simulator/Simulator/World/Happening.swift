@@ -57,6 +57,7 @@ enum Happening {
     case redisCommand(server: Int, number: Int)
     /// Consumers of events, and operators, come to a Redis.
     case consume(server: Int)
+    case rooms(RoomStep)
 
     /// A core in one life of its process.
     struct Place {
@@ -109,6 +110,7 @@ enum Happening {
             return pack(31, node, boot, Int(truncatingIfNeeded: number))
         case .hears(let node, let boot, let other): return pack(32, node, boot, other)
         case .leaves(let node, let boot): return pack(33, node, boot)
+        case .rooms(let step): return pack(34, step.subject, step.name.utf8CodeUnitCount)
         case .resend(let place): return pack(20, place.node, place.boot, place.core)
         }
     }
@@ -147,6 +149,7 @@ enum Happening {
         case .faultEnds(let index): "fault \(index) ends"
         case .faultStrikes(let index, _): "fault \(index) strikes"
         case .restart(let node, _): "restart of \(node)"
+        case .rooms(let step): "\(step.name) (\(step.subject))"
         case .progress: "progress?"
         case .decideMove: "another topology is applied"
         case .follow(let node, _): "follower of \(node)"

@@ -58,6 +58,8 @@ public struct Scenario: Sendable, Hashable, Codable {
     public var links: ScenarioLinks?
     /// Where the nodes of a cluster stand and who should hold which shard; nil: all is alike.
     public var topology: ScenarioTopology?
+    /// Nil if the run has no rooms.
+    public var rooms: RoomWorkload?
 
     public init() {}
 

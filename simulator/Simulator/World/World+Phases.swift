@@ -18,6 +18,7 @@ extension World {
         switch phase {
         case .crowd:
             guard nowNs > scenario.crowdEndNs, nowNs > scenario.faultsEndNs else { return }
+            if rooms?.isFinished == false { return }
             enter(.answers)
         case .answers:
             guard clients.isIdle, misplaced == nil else { return }
@@ -183,6 +184,7 @@ extension World {
                 + "\(arbiter.rows[shard].map { "\($0)" } ?? "nowhere")"
         }
         if phase == .archiving, let unarchived { return "\(unarchived) stays in memory" }
+        if rooms?.isFinished == false { return "rooms wait for stable leaders and links" }
         return "nothing moves in phase \(phase)"
     }
 }

@@ -20,6 +20,11 @@ public final class World {
     var nodes: [SimulatedNode] = []
     var pools: [PoolPlan] = []
     var clients: Clients!
+    var rooms: RoomSimulation?
+    /// A bug to wrap around every room core. Set it before `run`.
+    public var roomDefect: RoomDefect?
+    /// Nil if the scenario has no rooms.
+    public var roomReport: RoomReport? { rooms?.report }
     /// Of the events of each Redis.
     var consumers: [EventConsumers] = []
     /// Something has its turn within that of another: not deeper.
@@ -134,6 +139,7 @@ public final class World {
             move = TopologyMove(from: topology.members, to: wanted.members)
         }
         clients = Clients(world: self, users: users ?? Array(0..<scenario.users))
+        rooms = scenario.rooms.map { RoomSimulation(self, $0) }
     }
 
     // MARK: The loop
@@ -158,6 +164,7 @@ public final class World {
             schedule(fault.endNs, .faultEnds(index))
         }
         clients.start()
+        rooms?.start()
         for consumer in consumers { consumer.start() }
         if let wanted = scenario.topology?.move { schedule(wanted.atNs, .decideMove) }
         schedule(scenario.crowdEndNs, .progress)
@@ -259,6 +266,7 @@ public final class World {
         case .redisCommand(let server, let number):
             nodes[server].redis?.executeLate(number)
         case .consume(let server): consumers(of: server)?.turn()
+        case .rooms(let step): if rooms?.isFinished == false { step.action() }
         }
     }
 

@@ -1,0 +1,50 @@
+/// No gap is silent: a subscriber reads every event once and in order, or is told that it has not.
+final class RoomGapOracle {
+    private unowned let world: World
+    /// By viewer.
+    private var positions: [ViewerPosition?]
+    private var lastEvents: [UInt64?]
+
+    init(_ world: World, viewers: Int) {
+        self.world = world
+        positions = Array(repeating: nil, count: viewers)
+        lastEvents = Array(repeating: nil, count: viewers)
+    }
+
+    /// Where the viewer asks to recover from.
+    func position(of viewer: RoomViewer) -> ViewerPosition? { positions[viewer.index] }
+
+    /// A reply that says `recovered` must continue exactly where the viewer was.
+    func subscribed(_ viewer: RoomViewer, at position: ViewerPosition, isRecovered: Bool) {
+        if isRecovered, positions[viewer.index] != position {
+            let before = positions[viewer.index].map { "\($0)" } ?? "no position"
+            world.fail(
+                "room-recovery", "viewer \(viewer.index) had \(before), and recovers at \(position)"
+            )
+        }
+        positions[viewer.index] = position
+    }
+
+    /// - Returns: the position of the event.
+    func read(_ viewer: RoomViewer, offset: UInt64, number: UInt64) -> ViewerPosition {
+        guard var position = positions[viewer.index] else {
+            preconditionFailure("only subscribers read events")
+        }
+        if offset != position.offset + 1 {
+            world.fail("room-gap", "viewer \(viewer.index) at \(position) reads offset \(offset)")
+        }
+        position.offset = offset
+        positions[viewer.index] = position
+        lastEvents[viewer.index] = number
+        return position
+    }
+
+    /// After faults have healed, the viewer must have its room's last event.
+    func expect(_ viewer: RoomViewer, toHaveRead number: Int) {
+        guard !viewer.isSubscribed || lastEvents[viewer.index] != UInt64(number) else { return }
+        let state = viewer.isSubscribed ? "subscribed" : "not subscribed"
+        world.fail(
+            "room-last-event", "viewer \(viewer.index) is \(state) and lacks event \(number)",
+            kind: .liveness)
+    }
+}

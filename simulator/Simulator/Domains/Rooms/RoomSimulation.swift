@@ -1,0 +1,207 @@
+import EdgeMemory
+import EdgeTypes
+import Rooms
+
+/// What the viewers of a fault run have experienced.
+public struct RoomReport: Sendable {
+    /// Events and chat messages that viewers have read.
+    public var events = 0
+    public var chat = 0
+    /// Subscribes that replayed missed events.
+    public var recoveries = 0
+    /// Unsubscribes with code 2500.
+    public var lostPositions = 0
+    /// Publishes that a home recognised by their request id.
+    public var repeats = 0
+    /// True once the checks after healing have been made.
+    public var isFinished = false
+}
+
+/// Rooms in a fault world: a `RoomCore` on each event loop, viewers, back ends and oracles.
+///
+/// The world stays in its first phase until the cluster has healed and the last checks are made.
+final class RoomSimulation {
+    private enum Stage {
+        case healing
+        /// Each room's last event has been published.
+        case published(first: Int)
+        case queried
+    }
+
+    unowned let world: World
+    let ids: [RoomID]
+    /// By node and event loop; empty for a node that is down.
+    private(set) var hosts: [[RoomHost]]
+    private(set) var viewers: [RoomViewer] = []
+    let order: RoomOrderOracle
+    let gaps: RoomGapOracle
+    let counts: RoomCountsOracle
+    var report = RoomReport()
+
+    private var draws = DrawCounter()
+    private var eventCount = 0
+    private var stage = Stage.healing
+    private var calmSinceNs: UInt64 = 0
+    private var epochs: [UInt32] = []
+
+    private static let second: UInt64 = 1_000_000_000
+    /// Time for heartbeats to find broken connections, and for leases to end.
+    private static let healingNs = 15 * second
+
+    init(_ world: World, _ workload: RoomWorkload) {
+        self.world = world
+        ids = (0..<workload.rooms).compactMap { RoomID("live-\($0)".utf8) }
+        hosts = world.nodes.map { _ in [] }
+        order = RoomOrderOracle(world, viewers: workload.viewers)
+        gaps = RoomGapOracle(world, viewers: workload.viewers)
+        counts = RoomCountsOracle(world, rooms: workload.rooms)
+        viewers = (0..<workload.viewers).map { RoomViewer(self, index: $0) }
+    }
+
+    deinit { for host in hosts.joined() { host.release() } }
+
+    var isFinished: Bool { report.isFinished }
+
+    /// True while viewers chat, stall and leave, and back ends publish.
+    var isBusy: Bool { world.nowNs < max(world.scenario.crowdEndNs, world.scenario.faultsEndNs) }
+
+    /// True while the replies to the last queries count.
+    var isChecking: Bool { if case .queried = stage { true } else { false } }
+
+    func word() -> UInt64 { world.random.word(.rooms, 0, draws.next()) }
+
+    func below(_ bound: UInt64) -> UInt64 { Hash64.reduce(word(), below: bound) }
+
+    func schedule(
+        _ name: StaticString, _ subject: Int, atNs: UInt64, _ action: @escaping () -> Void
+    ) {
+        world.schedule(atNs, .rooms(RoomStep(name: name, subject: subject, action: action)))
+    }
+
+    func start() {
+        let opensNs = world.scenario.opensNs
+        for viewer in viewers {
+            schedule("turn of a viewer", viewer.index, atNs: below(opensNs + 1), viewer.turn)
+        }
+        schedule("a back end publishes", 0, atNs: opensNs, publishNext)
+        schedule("rooms are checked", 0, atNs: opensNs, watch)
+    }
+
+    // MARK: Nodes
+
+    func started(_ node: SimulatedNode) {
+        guard !isFinished else { return }
+        hosts[node.index] = node.cores.indices.map { RoomHost(self, node, core: $0) }
+    }
+
+    func died(_ node: SimulatedNode) {
+        for host in hosts[node.index] { host.release() }
+        hosts[node.index] = []
+        counts.died(node.index)
+    }
+
+    func breakConnections(of node: SimulatedNode) {
+        for host in hosts[node.index] where !isFinished { host.breakConnections() }
+    }
+
+    func receive(_ bytes: [UInt8], at node: SimulatedNode, core: Int) {
+        if !isFinished { hosts[node.index][core].receive(fromBus: bytes) }
+    }
+
+    /// An event loop of a random node; nil if that node is down.
+    func anyHost() -> RoomHost? {
+        let loops = hosts[Int(below(UInt64(hosts.count)))]
+        return loops.isEmpty ? nil : loops[Int(below(UInt64(loops.count)))]
+    }
+
+    /// The event loop that is the room's home, if the node leads the room's shard.
+    func home(of room: RoomID, on node: SimulatedNode) -> RoomHost? {
+        let shard = room.shard(of: world.scenario.shards)
+        let host = hosts[node.index][Int(shard) % node.coreCount]
+        guard let leader = host.leader(of: shard) else { return nil }
+        return leader.node == node.index && leader.isLeased ? host : nil
+    }
+
+    // MARK: Back ends
+
+    private func publishNext() {
+        guard isBusy else { return }
+        eventCount += 1
+        publish(eventCount, to: ids[Int(below(UInt64(ids.count)))])
+        // About four events a second in each room.
+        let pauseNs = below(Self.second / 2 / UInt64(ids.count))
+        schedule("a back end publishes", 0, atNs: world.nowNs + pauseNs, publishNext)
+    }
+
+    /// Sends an event to a random node, and again under the same request id until it succeeds.
+    private func publish(_ number: Int, to room: RoomID, attempt: Int = 1) {
+        var isDone = false
+        let call = RoomCall.publish(
+            room, request: UInt64(number), data: ViewerReply.eventData(number))
+        if let host = anyHost() {
+            host.perform("a publish arrives") { [unowned self] in
+                host.submit(call) { [unowned self] result in
+                    guard case .published(_, let isRepeat) = result else { return }
+                    if isRepeat { report.repeats += 1 }
+                    // One reply in five is lost.
+                    isDone = below(5) > 0
+                }
+            }
+        }
+        guard attempt < 6 else { return }
+        schedule("a publish times out", number, atNs: world.nowNs + Self.second) { [self] in
+            if !isDone { publish(number, to: room, attempt: attempt + 1) }
+        }
+    }
+
+    // MARK: The end
+
+    /// The shards' epochs, if all nodes run, are linked, and agree on leaders that hold leases.
+    private var settledEpochs: [UInt32]? {
+        guard world.misplaced == nil,
+            world.nodes.allSatisfy({ node in
+                node.isRunning && !node.isHalted && !node.isLeaving
+                    && (0..<node.index).allSatisfy {
+                        world.bus.isUp($0, node.index) && !world.bus.isDoomed($0, node.index)
+                    }
+            })
+        else { return nil }
+        var epochs: [UInt32] = []
+        for shard in (0..<world.scenario.shards).map({ ShardID($0) }) {
+            guard let named = hosts[0][0].leader(of: shard)?.node,
+                hosts.joined().allSatisfy({ $0.leader(of: shard)?.node == named })
+            else { return nil }
+            let loops = hosts[Int(named)]
+            guard let leader = loops[Int(shard) % loops.count].leader(of: shard), leader.isLeased
+            else { return nil }
+            epochs.append(leader.epoch)
+        }
+        return epochs
+    }
+
+    private func watch() {
+        schedule("rooms are checked", 0, atNs: world.nowNs + Self.second / 4, watch)
+        counts.checkBounds(self)
+        let settled = isBusy ? nil : settledEpochs
+        guard settled == epochs else {
+            (epochs, calmSinceNs, stage) = (settled ?? [], world.nowNs, .healing)
+            return
+        }
+        let calmNs = world.nowNs - calmSinceNs
+        switch stage {
+        case .healing where calmNs >= Self.healingNs:
+            stage = .published(first: eventCount + 1)
+            for room in ids {
+                eventCount += 1
+                publish(eventCount, to: room)
+            }
+        case .published(let first) where calmNs >= Self.healingNs + 3 * Self.second:
+            order.check()
+            for viewer in viewers { gaps.expect(viewer, toHaveRead: first + viewer.room) }
+            stage = .queried
+            counts.checkExactly(self)
+        case .queried where counts.unanswered == 0: report.isFinished = true
+        case .healing, .published, .queried: break
+        }
+    }
+}

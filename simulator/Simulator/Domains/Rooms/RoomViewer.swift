@@ -1,0 +1,122 @@
+import Rooms
+
+/// A viewer of one room that behaves like an SDK: it answers pings, reconnects to any node, and
+/// subscribes again with recovery.
+final class RoomViewer {
+    private enum State {
+        case offline, connecting, connected, subscribing, subscribed, unsubscribing
+    }
+
+    unowned let rooms: RoomSimulation
+    let index: Int
+    let room: Int
+    /// Some users have two viewers of the same room.
+    let user: String
+    private(set) var socket: RoomSocket?
+    private var state = State.offline
+    /// When the viewer gives up on the connection.
+    private var deadlineNs: UInt64 = 0
+
+    private static let commandNs: UInt64 = 5_000_000_000
+    /// A ping interval and a pong timeout.
+    private static let silenceNs: UInt64 = 7_000_000_000
+
+    init(_ rooms: RoomSimulation, index: Int) {
+        self.rooms = rooms
+        self.index = index
+        room = index % rooms.ids.count
+        user = "u\(room)-\(index / rooms.ids.count * 3 / 4)"
+    }
+
+    private var world: World { rooms.world }
+    private var channel: String { rooms.ids[room].channel }
+    var isSubscribed: Bool { state == .subscribed }
+
+    /// Acts about twice a second.
+    func turn() {
+        let nextNs = world.nowNs + 200_000_000 + rooms.below(600_000_000)
+        rooms.schedule("turn of a viewer", index, atNs: nextNs) { [self] in turn() }
+        if state != .offline, world.nowNs > deadlineNs { disconnect() }
+        switch state {
+        case .offline:
+            guard let host = rooms.anyHost() else { return }
+            socket = RoomSocket(self, host)
+            send(ViewerCommand.connect(user: user), awaiting: .connecting)
+        case .connected: subscribe()
+        case .subscribed: if rooms.isBusy { act() }
+        case .connecting, .subscribing, .unsubscribing: break
+        }
+    }
+
+    private func act() {
+        switch rooms.below(100) {
+        case 0..<2: disconnect()
+        case 2..<4: send(ViewerCommand.unsubscribe(channel), awaiting: .unsubscribing)
+        case 4..<30: socket?.sendToServer(ViewerCommand.chat(channel))
+        case 30..<45 where index % 4 == 3: socket?.stall(forNs: rooms.below(5_000_000_000))
+        default: break
+        }
+    }
+
+    private func subscribe() {
+        send(
+            ViewerCommand.subscribe(channel, from: rooms.gaps.position(of: self)),
+            awaiting: .subscribing)
+    }
+
+    private func send(_ command: [UInt8], awaiting next: State) {
+        socket?.sendToServer(command)
+        state = next
+        deadlineNs = world.nowNs + Self.commandNs
+    }
+
+    func disconnect() {
+        socket.take()?.closeFromViewer()
+        state = .offline
+    }
+
+    func receive(_ message: [UInt8]) {
+        world.digest(message)
+        world.note("viewer \(index) reads \(String(decoding: message, as: UTF8.self))")
+        for reply in ViewerReply.parse(message) where socket != nil { take(reply) }
+        if state == .subscribed || state == .connected { deadlineNs = world.nowNs + Self.silenceNs }
+    }
+
+    private func take(_ reply: ViewerReply) {
+        switch (reply, state) {
+        case (.ping, _): socket?.sendToServer(ViewerCommand.pong)
+        case (.done(.connect), .connecting): subscribe()
+        // Connections that a partition has left behind count against the user's limit.
+        case (.failed(.connect, code: 106), .connecting): disconnect()
+        case (.failed(.subscribe, code: 100), .subscribing): state = .connected
+        case (.done(.unsubscribe), .unsubscribing): state = .connected
+        case (.done(.chat), _), (.failed(.chat, _), _): break
+        case (.subscribed(let position, let isRecovered, let missed), .subscribing):
+            state = .subscribed
+            rooms.gaps.subscribed(self, at: position, isRecovered: isRecovered)
+            rooms.order.subscribed(self)
+            if !missed.isEmpty { rooms.report.recoveries += 1 }
+            for item in missed { read(item) }
+        case (.publication(let item), .subscribed), (.publication(let item), .unsubscribing):
+            read(item)
+        case (.unsubscribed(code: 2_500), .subscribed):
+            rooms.report.lostPositions += 1
+            subscribe()
+        case (.unsubscribed(code: 2_500), .unsubscribing): break
+        default: world.fail("room-protocol", "viewer \(index) is \(state) and reads \(reply)")
+        }
+    }
+
+    private func read(_ item: ViewerReply.Item) {
+        switch item {
+        case .event(let offset, let number):
+            rooms.report.events += 1
+            let position = rooms.gaps.read(self, offset: offset, number: number)
+            rooms.order.read(self, event: number, at: position)
+        case .chat(let id):
+            rooms.report.chat += 1
+            rooms.order.read(self, chat: id)
+        case .stats: break
+        }
+    }
+}

@@ -1,0 +1,95 @@
+import ViewerProtocol
+
+/// The JSON commands that simulated viewers send. A command's id names its kind.
+enum ViewerCommand: UInt64 {
+    case connect = 1
+    case subscribe, chat, unsubscribe
+
+    static let pong = Array("{}".utf8)
+
+    static func connect(user: String) -> [UInt8] {
+        Self.connect.frame(#""connect":{"data":{"user":"\#(user)"}}"#)
+    }
+
+    static func subscribe(_ channel: String, from position: ViewerPosition?) -> [UInt8] {
+        let recovery = position.map {
+            #","recover":true,"epoch":"\#($0.epoch)","offset":\#($0.offset)"#
+        }
+        return Self.subscribe.frame(#""subscribe":{"channel":"\#(channel)"\#(recovery ?? "")}"#)
+    }
+
+    static func chat(_ channel: String) -> [UInt8] {
+        Self.chat.frame(#""publish":{"channel":"\#(channel)","data":{"text":"hello"}}"#)
+    }
+
+    static func unsubscribe(_ channel: String) -> [UInt8] {
+        Self.unsubscribe.frame(#""unsubscribe":{"channel":"\#(channel)"}"#)
+    }
+
+    private func frame(_ body: String) -> [UInt8] { Array(#"{"id":\#(rawValue),\#(body)}"#.utf8) }
+}
+
+/// A place in a room's events, as an SDK keeps it.
+struct ViewerPosition: Hashable {
+    var epoch: String
+    var offset: UInt64
+}
+
+/// One line of a WebSocket message to a viewer.
+enum ViewerReply {
+    enum Item {
+        /// `number` is the back end's name for the event.
+        case event(offset: UInt64, number: UInt64)
+        case chat(id: String)
+        case stats
+    }
+
+    case ping
+    case done(ViewerCommand)
+    case failed(ViewerCommand, code: UInt64)
+    case subscribed(ViewerPosition, isRecovered: Bool, missed: [Item])
+    case publication(Item)
+    case unsubscribed(code: UInt64)
+    case unreadable(String)
+
+    /// The payload of the event with this number.
+    static func eventData(_ number: Int) -> [UInt8] { Array(#"{"n":\#(number)}"#.utf8) }
+
+    static func parse(_ message: [UInt8]) -> [ViewerReply] {
+        message.split(separator: UInt8(ascii: "\n")).map { line in
+            line.withUnsafeBytes { JSONSlice(validating: $0).flatMap(reply) }
+                ?? .unreadable(String(decoding: line, as: UTF8.self))
+        }
+    }
+
+    private static func reply(_ json: JSONSlice) -> ViewerReply? {
+        if json.bytes.count == 2 { return .ping }
+        if let push = json["push"] {
+            if let code = push["unsubscribe"]?["code"]?.unsigned {
+                return .unsubscribed(code: code)
+            }
+            return push["pub"].flatMap(item).map { .publication($0) }
+        }
+        guard let command = json["id"]?.unsigned.flatMap(ViewerCommand.init) else { return nil }
+        if let code = json["error"]?["code"]?.unsigned { return .failed(command, code: code) }
+        guard command == .subscribe else { return .done(command) }
+        guard let result = json["subscribe"], let epoch = text(result["epoch"]) else { return nil }
+        return .subscribed(
+            ViewerPosition(epoch: epoch, offset: result["offset"]?.unsigned ?? 0),
+            isRecovered: result["recovered"]?.boolean ?? false,
+            missed: result["publications"]?.elements.compactMap(item) ?? [])
+    }
+
+    private static func item(_ publication: JSONSlice) -> Item? {
+        guard let data = publication["data"] else { return nil }
+        if let offset = publication["offset"]?.unsigned {
+            return data["n"]?.unsigned.map { .event(offset: offset, number: $0) }
+        }
+        if text(data["type"]) == "stats" { return .stats }
+        return text(data["id"]).map { .chat(id: $0) }
+    }
+
+    private static func text(_ json: JSONSlice?) -> String? {
+        json?.text?.bytes.map { String(decoding: $0, as: UTF8.self) }
+    }
+}
