@@ -167,8 +167,9 @@ public final class NodeRunner: Sendable {
     /// Segments as asked for, or smaller where the disk could not hold a few of them.
     private static func segmentBytes(_ options: NodeOptions) -> Int {
         var status = statvfs()
-        let parent = (options.dataDirectory as NSString).deletingLastPathComponent
-        let places: [String] = [options.dataDirectory, parent.isEmpty ? "." : parent]
+        // Not by NSString, whose `deletingLastPathComponent` traps on a one-letter path.
+        let parent = URL(fileURLWithPath: options.dataDirectory).deletingLastPathComponent().path
+        let places: [String] = [options.dataDirectory, parent]
         let path = places.first { place in statvfs(place, &status) == 0 }
         guard path != nil else { return options.segmentBytes }
         let free = Int(clamping: UInt64(status.f_bavail) * UInt64(status.f_frsize))
