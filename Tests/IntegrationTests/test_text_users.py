@@ -12,7 +12,7 @@ import tokens
 from cluster import NAMES, Cluster, free_ports
 from node import downpour, eventually
 from resp import Failure
-from servers import MariaDB, Redis, wait_for_lag
+from servers import MariaDB, Redis
 
 OPENID = "oXk3a5Lq9ZtYbW0cVdE1fGhIjK_m"
 # Among them are pairs that a careless comparison takes for one user.
@@ -38,6 +38,14 @@ class Store:
             return self.maria.sql(text, "dp")
         with contextlib.closing(sqlite3.connect(self.path, timeout=30)) as database, database:
             return [[str(value) for value in row] for row in database.execute(text)]
+
+    def wait_for(self, users):
+        """Waits for a claim and a payment of each user. A starved reconciler may report no lag."""
+        def arrived():
+            counts = "SELECT (SELECT count(*) FROM claims), (SELECT count(*) FROM payments)"
+            with contextlib.suppress(sqlite3.OperationalError):
+                return self.sql(counts) == [[str(len(users))] * 2]
+        eventually(arrived, 120, "the rows of all users")
 
     def users(self, table, column):
         """By user: the value of a column."""
@@ -129,7 +137,8 @@ def test_text_users_survive_a_crash_a_restart_and_the_archive(start_node, store)
     check(node, won)
     order = won[OPENID][1]
     assert ask(connection, "ORDER.REFUND", order, "back", 40) == ["refunded"]
-    wait_for_lag([node])
+    # The reply comes once the store has the refund.
+    assert "paid" in ask(connection, "ORDER.INFO", order)
     assert store.users("v1_orders", "order_id") == {user: won[user][1] for user in USERS}
 
     # The numeric user whose id stands beside the text in the store is a different user.
@@ -147,7 +156,7 @@ def test_the_store_events_history_and_audit_have_the_text(start_node, store):
     connection = node.resp()
     create(connection, len(USERS))
     won = take(connection, USERS)
-    wait_for_lag([node])
+    store.wait_for(won)
     amounts = {user: str(prize[0]) for user, (prize, _) in won.items()}
     assert store.users("v1_claims", "amount") == amounts
     assert store.users("v1_users", "claimed_amount") == amounts
@@ -184,7 +193,7 @@ def test_events_in_redis_have_the_text(start_node, directory):
         connection = node.resp()
         create(connection, len(USERS))
         take(connection, USERS)
-        wait_for_lag([node])
+        eventually(lambda: server.client.xlen("downpour:events") == 2 * len(USERS), 120, "events")
         events = [json.loads(fields["event"])
                   for _, fields in server.client.xrange("downpour:events")]
         assert {one["data"]["user"] for one in events} == set(USERS)
@@ -216,7 +225,8 @@ def test_a_token_or_a_header_names_the_same_user_as_resp(start_node, make_node):
             assert node.request("POST", f"{path}/cancel", own).json()["outcome"] == "cancelled"
 
 
-@pytest.mark.parametrize("user", [b"u" * 129, b"caf\xe9", b"\xed\xa0\x80"])
+@pytest.mark.parametrize("user", [b"u" * 129, b"caf\xe9", b"\xed\xa0\x80"],
+                         ids=["too long", "Latin-1", "a surrogate"])
 def test_what_is_not_a_user_gets_a_clear_error(shared, user):
     rule = "a user is 1-128 bytes of UTF-8 text"
     with shared.resp() as connection:
@@ -261,7 +271,7 @@ def test_text_users_survive_a_failover(directory, make_node, store):
     cluster.wait_settled()
     cluster.nodes["n1"].kill()
     check(cluster.nodes["n2"], won)
-    wait_for_lag([cluster.nodes["n2"], cluster.nodes["n3"]])
+    store.wait_for(won)
     assert set(store.users("claims", "amount")) == set(users)
     result = audit(store, *cluster.nodes.values())
     assert result.returncode == 0, result.stdout
@@ -292,7 +302,7 @@ def test_a_lone_node_of_protocol_11_is_upgraded_with_its_pools(make_node, store)
     won |= take(node.resp(), USERS)
     node.kill()
     check(node.start(), won)
-    wait_for_lag([node])
+    store.wait_for(won)
     assert set(store.users("v1_users", "claims")) == set(won)
     assert audit(store, node).returncode == 0
 
@@ -317,7 +327,7 @@ def test_text_users_wait_for_the_last_node_of_a_rolling_upgrade(directory, make_
         cluster.wait_settled()
     won |= take(cluster.nodes["n2"].resp(), USERS)
     check(cluster.nodes["n3"], won)
-    wait_for_lag(cluster.nodes.values())
+    store.wait_for(won)
     assert set(store.users("v1_users", "claims")) == set(won)
     result = audit(store, *cluster.nodes.values())
     assert result.returncode == 0, result.stdout
