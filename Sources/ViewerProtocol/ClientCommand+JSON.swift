@@ -4,7 +4,8 @@ extension ClientCommand {
         self.init()
         try Self.fields(of: object) { (key, value) throws(MalformedCommand) in
             if key.equals("id") {
-                id = try Self.required(value.unsigned.flatMap { UInt32(exactly: $0) })
+                id = try Self.required(
+                    WireText(value.bytes).unsigned.flatMap { UInt32(exactly: $0) })
             } else if kind == .none, let named = Self.kind(named: key) {
                 kind = named
                 try Self.fields(of: value) { (key, value) throws(MalformedCommand) in

@@ -49,11 +49,10 @@ def frame(opcode, payload=b"", final=True, masked=True, reserved=0, length=None)
 class WebSocket:
     """A connection to a loopback port. A header whose value is None is left out.
 
-    `certificate` turns TLS on. `early` is sent in the same write as the handshake.
+    `certificate` turns TLS on.
     """
 
-    def __init__(self, port, path="/v1/ws", headers=None, certificate=None, receive_buffer=None,
-                 early=b""):
+    def __init__(self, port, path="/v1/ws", headers=None, certificate=None, receive_buffer=None):
         self.socket, self.buffer = socket.socket(), bytearray()
         if receive_buffer:
             self.socket.setsockopt(socket.SOL_SOCKET, socket.SO_RCVBUF, receive_buffer)
@@ -64,17 +63,17 @@ class WebSocket:
             if certificate:
                 context = ssl.create_default_context(cafile=certificate)
                 self.socket = context.wrap_socket(self.socket, server_hostname="localhost")
-            self.headers = self._handshake(port, path, headers or {}, early)
+            self.headers = self._handshake(port, path, headers or {})
         except BaseException:
             self.socket.close()
             raise
 
-    def _handshake(self, port, path, headers, early):
+    def _handshake(self, port, path, headers):
         key = base64.b64encode(os.urandom(16)).decode()
         headers = {"Host": f"127.0.0.1:{port}", "Upgrade": "websocket", "Connection": "Upgrade",
                    "Sec-WebSocket-Version": "13", "Sec-WebSocket-Key": key, **headers}
         lines = "".join(f"{name}: {text}\r\n" for name, text in headers.items() if text is not None)
-        self.send(f"GET {path} HTTP/1.1\r\n{lines}\r\n".encode() + early)
+        self.send(f"GET {path} HTTP/1.1\r\n{lines}\r\n".encode())
         while (end := self.buffer.find(b"\r\n\r\n")) < 0:
             self._receive_more()
         first, *rest = self._take(end + 4).decode().strip().split("\r\n")

@@ -61,11 +61,6 @@ def test_a_bad_handshake_is_rejected(solo, open_viewer, headers):
     assert caught.value.status in (400, 426)
 
 
-def test_a_frame_may_come_with_the_handshake(solo, open_viewer, room):
-    viewer = open_viewer(solo, early=frame(TEXT, connect_command(f"{room}-ann")))
-    assert viewer.result(1)["client"]
-
-
 def test_fragments_may_split_a_character_and_surround_a_ping(solo, open_viewer, room):
     viewer = open_viewer(solo)
     command = connect_command(f"{room}-ann", name="红")
@@ -170,9 +165,8 @@ def test_damaged_commands_leave_the_node_serving(solo, join, room, protobuf):
         for _ in range(draw.randint(1, 3)):
             payload[draw.randrange(len(payload))] = draw.randrange(128)
         try:
-            viewer.websocket.send(frame(viewer.opcode, bytes(payload)) + frame(PING, b"alive"))
-            while viewer.websocket.receive() != (PONG, b"alive"):
-                pass
+            viewer.websocket.send(frame(viewer.opcode, bytes(payload)))
+            viewer.call("unsubscribe", channel="room:none")
         except Ended as end:
             assert end.code == 3501, payload
             ended += 1

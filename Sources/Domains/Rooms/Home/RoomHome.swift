@@ -37,6 +37,7 @@ struct RoomHome {
     private var listeners: [Listener] = []
     private var unsent: [LaneItem] = []
     private var unsentBytes = 0
+    private var havePoolsChanged = false
     private var sentOffset: UInt64 = 0
     private var flushedMs = Int64.min
     /// True while the room is in `RoomHomes`' queue of flushes.
@@ -85,6 +86,7 @@ struct RoomHome {
             } else {
                 pools.append(announcement)
             }
+            havePoolsChanged = true
             apply(.published(announcement.json(nowMs: atMs)), &context)
         case .detached(let pool): pools.removeAll { $0.pool == pool }
         }
@@ -217,12 +219,15 @@ struct RoomHome {
                 isSameForAll
                 ? unsent : unsent.filter { $0.lane != .senderOnly || $0.sender?.node == node }
             if items.isEmpty { continue }
+            let batch = RoomBatch(
+                room: id, start: start, items: items, pools: havePoolsChanged ? pools : nil)
             context.send(
-                .batch(RoomBatch(room: id, start: start, items: items)), to: .node(node, key: shard)
+                .batch(batch), to: .node(node, key: shard)
             )
         }
         unsent = []
         unsentBytes = 0
+        havePoolsChanged = false
         sentOffset = history.lastOffset
         flushedMs = context.nowMs
     }

@@ -143,11 +143,12 @@ extension RoomStatus: WireValue {
 
 extension RoomBatch: WireValue {
     init(from reader: inout WireReader) throws {
-        try self.init(room: reader.get(), start: reader.get(), items: reader.get())
+        try self.init(
+            room: reader.get(), start: reader.get(), items: reader.get(), pools: reader.get())
     }
 
     func write(to sink: inout ByteSink) {
-        sink.put(room, start, items)
+        sink.put(room, start, items, pools)
     }
 }
 

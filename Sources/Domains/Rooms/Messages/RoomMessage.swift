@@ -107,6 +107,9 @@ public struct RoomBatch: Hashable, Sendable {
     /// The position before the first item. Each event advances it by one.
     public var start: StreamPosition
     public var items: [LaneItem]
+    /// The attached pools, if they have changed. A relay must know them before its viewers do, or
+    /// it could not tell the next home.
+    public var pools: [PoolAnnouncement]?
 
     var end: StreamPosition {
         StreamPosition(

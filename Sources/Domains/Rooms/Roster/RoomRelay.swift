@@ -88,6 +88,7 @@ struct RoomRelay {
 
     mutating func take(_ batch: RoomBatch, _ context: inout RoomContext) {
         guard batch.start == position else { return isStale = true }
+        pools = batch.pools ?? pools
         forward(batch, &context)
     }
 
