@@ -116,6 +116,12 @@ var targets: [Target] = [
         name: "EdgeWireTests", dependencies: ["EdgeWire", "EdgeMemory", "EdgeTypes"],
         swiftSettings: strict),
     .testTarget(name: "WordFilterTests", dependencies: ["WordFilter"], swiftSettings: strict),
+    .testTarget(
+        name: "ViewerProtocolTests", dependencies: ["ViewerProtocol", "EdgeMemory"],
+        swiftSettings: strict),
+    .testTarget(
+        name: "RoomsTests", dependencies: ["Rooms", "ViewerProtocol", "EdgeMemory", "EdgeTypes"],
+        swiftSettings: strict),
     .target(name: "CAllocationCounter", path: "Tests/CAllocationCounter"),
     .executableTarget(
         name: "AllocationTest",
@@ -184,6 +190,8 @@ if !coreOnly {
                 .product(name: "NIOWebSocket", package: "swift-nio"),
             ],
             swiftSettings: strict),
+        .testTarget(
+            name: "EdgeWebSocketTests", dependencies: ["EdgeWebSocket"], swiftSettings: strict),
         .executableTarget(
             name: "WebSocketEcho",
             dependencies: ["EdgeWebSocket", .product(name: "NIOPosix", package: "swift-nio")],
@@ -313,6 +321,8 @@ if fuzzes {
         fuzzer("FuzzJournal", ["EdgeJournal", "EdgeWire"]),
         fuzzer("FuzzReplay", ["EdgeCore", "EdgeWire"]),
         fuzzer("FuzzBus", ["EdgeWire"]),
+        fuzzer("FuzzViewer", ["Rooms", "ViewerProtocol"]),
+        fuzzer("FuzzRoomMessages", ["Rooms", "ViewerProtocol"]),
     ]
     if !coreOnly {
         targets.append(

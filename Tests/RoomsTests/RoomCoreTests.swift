@@ -1,0 +1,80 @@
+import EdgeTypes
+import Rooms
+import Testing
+
+private func event(_ json: String, _ offset: Int) -> String {
+    #"{"push":{"channel":"room:a","pub":{"data":\#(json),"offset":\#(offset)}}}"#
+}
+
+private let positionLost =
+    #"{"push":{"channel":"room:a","unsubscribe":{"code":2500,"reason":"position lost"}}}"#
+
+@Suite("Rooms")
+struct RoomCoreTests {
+    @Test("events that a link has lost are repaired in order, also the last ones")
+    func repair() {
+        let cluster = TestCluster(nodes: 2)
+        cluster.join(1)
+        cluster.cutOff = 1
+        cluster.publish("1")
+        cluster.publish("2")
+        cluster.cutOff = nil
+        cluster.pass(ms: 1_500)
+        #expect(cluster.take(1) == [event("1", 1), event("2", 2)])
+    }
+
+    @Test("a subscriber is told when its shard may have had another leader", arguments: [2, 3])
+    func epochs(epoch: Int) {
+        let cluster = TestCluster(nodes: 2)
+        cluster.join(1)
+        cluster.leader.epoch = UInt32(epoch)
+        cluster.pass(ms: 1_500)
+        #expect(cluster.take(1) == (epoch == 2 ? [] : [positionLost]))
+    }
+
+    @Test("a silent node leaves the counts within 5 s, and comes back with its viewers")
+    func counts() {
+        let cluster = TestCluster(nodes: 2)
+        func counted() -> [UInt64] {
+            guard case .info(let info)? = cluster.call(.info(TestCluster.room)),
+                case .userInfo(let connections, _)? =
+                    cluster.call(.userInfo(RoomUser(Array("u1".utf8))!))
+            else { return [] }
+            return [info.members, UInt64(connections)]
+        }
+        cluster.join(0)
+        cluster.join(1)
+        #expect(counted() == [2, 1])
+        cluster.cutOff = 1
+        cluster.pass(ms: 4_000)
+        #expect(counted() == [1, 0])
+        cluster.cutOff = nil
+        cluster.pass(ms: 1_500)
+        #expect(counted() == [2, 1])
+    }
+
+    @Test("a slow reader loses chat first, then its subscription")
+    func slowReader() {
+        var settings = RoomSettings()
+        settings.queueBytes = 10
+        let cluster = TestCluster(nodes: 2, settings)
+        cluster.join(0)
+        cluster.join(1)
+        cluster.block(1)
+        cluster.send(#"{"id":3,"publish":{"channel":"room:a","data":{"text":"hi"}}}"#, 0)
+        for json in ["1", "2"] {
+            cluster.publish(json)
+            cluster.pass(ms: 200)
+        }
+        #expect(cluster.take(1) == [event("1", 1), positionLost])
+        #expect(cluster.take(0).count { $0.contains(#""pub":"#) } == 3)
+    }
+
+    @Test("a viewer that never answers a ping is closed within 35 s")
+    func heartbeat() {
+        let cluster = TestCluster(nodes: 1)
+        cluster.join(0)
+        cluster.pass(ms: 33_000)
+        #expect(cluster.take(0) == ["{}", "close 3012"])
+    }
+}

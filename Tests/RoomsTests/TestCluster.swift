@@ -1,0 +1,99 @@
+import EdgeMemory
+import EdgeTypes
+import Rooms
+import ViewerProtocol
+
+/// Nodes of one core each, on a virtual clock. Messages between them are encoded and decoded.
+final class TestCluster {
+    private final class Node {
+        var core: RoomCore
+
+        init(_ number: UInt16, _ settings: RoomSettings) {
+            let place = RoomPlace(node: number, core: 0, cores: 1, shards: 4, boot: 7)
+            core = RoomCore(place: place, settings: settings)
+        }
+    }
+
+    static let room = RoomID("a".utf8)!
+
+    private let nodes: [Node]
+    private var nowMs: Int64 = 1_000
+    private var results: [RoomResult] = []
+    private var lines: [[String]]
+    /// The leader of every shard.
+    var leader = ShardLeader(node: 0, epoch: 1, isLeased: true)
+    /// Messages to and from this node are lost.
+    var cutOff: UInt16?
+
+    init(nodes count: UInt16, _ settings: RoomSettings = RoomSettings()) {
+        nodes = (0..<count).map { Node($0, settings) }
+        lines = Array(repeating: [], count: Int(count))
+    }
+
+    private var now: Instant { Instant(wallMs: nowMs, monotonicNs: UInt64(nowMs) * 1_000_000) }
+
+    /// Gives a node its one viewer, subscribed to the room.
+    func join(_ node: Int) {
+        nodes[node].core.open(slot: 0, format: .json, mayNameUser: true, now: now)
+        send(#"{"id":1,"connect":{"data":{"user":"u\#(node)"}}}"#, node)
+        send(#"{"id":2,"subscribe":{"channel":"room:a"}}"#, node)
+        pass(ms: 1_200)
+        _ = take(node)
+    }
+
+    func send(_ json: String, _ node: Int) {
+        let now = now
+        Array(json.utf8).withUnsafeBytes { nodes[node].core.receive($0, slot: 0, now: now) }
+    }
+
+    func block(_ node: Int) { nodes[node].core.setBlocked(true, slot: 0) }
+
+    @discardableResult
+    func call(_ call: RoomCall) -> RoomResult? {
+        nodes[0].core.submit(call, token: 0, now: now)
+        pass(ms: 20)
+        return results.popLast()
+    }
+
+    func publish(_ json: String) { call(.publish(Self.room, request: 0, data: Array(json.utf8))) }
+
+    /// What the node's viewer has received since the last call, without the counts.
+    func take(_ node: Int) -> [String] {
+        defer { lines[node] = [] }
+        return lines[node].filter { !$0.contains(#""type":"stats""#) }
+    }
+
+    func pass(ms: Int64) {
+        for _ in 0..<(ms / 5) {
+            nowMs += 5
+            for number in nodes.indices { run(number) }
+        }
+    }
+
+    private func run(_ number: Int) {
+        var effects = RoomEffects()
+        let leader = leader
+        nodes[number].core.run(now: now) { _ in leader }
+        nodes[number].core.takeEffects(into: &effects)
+        results += effects.results.map(\.result)
+        for outbound in effects.outbound where cutOff != outbound.node && cutOff != UInt16(number) {
+            var sink = ByteSink()
+            outbound.message.encode(into: &sink)
+            let decoded = try? RoomMessage(decoding: sink.bytes)
+            precondition(decoded == outbound.message)
+            nodes[Int(outbound.node)].core.receive(outbound.message)
+        }
+        for output in effects.outputs {
+            let bytes: [UInt8] =
+                switch output {
+                case .message(_, let range): Array(effects.encoder.sink.bytes[range])
+                case .fanOut(let payload, _, _): payload
+                case .close(_, let code): Array("close \(code.rawValue)".utf8)
+                case .verify: []
+                }
+            lines[number] += bytes.split(separator: 0x0a).map {
+                String(decoding: $0, as: UTF8.self)
+            }
+        }
+    }
+}
