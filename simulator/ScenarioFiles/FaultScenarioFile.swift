@@ -76,7 +76,7 @@ public enum FaultScenarioFile {
                 guard let number = UInt64(try seed.text()) else {
                     throw seed.error("a seed is an unsigned 64-bit integer")
                 }
-                let folder = (path as NSString).deletingLastPathComponent
+                let folder = path.lastIndex(of: "/").map { String(path[...$0]) } ?? ""
                 let file = (folder as NSString).appendingPathComponent(other)
                 var pinned = try pinned((file as NSString).standardizingPath, isNested: true)
                 pinned.seed = number
