@@ -113,6 +113,10 @@ def check(node, won):
 
 
 def audit(store, *nodes):
+    """Stops the nodes first: the audit reads the unused space of open segments too."""
+    for node in nodes:
+        if node.alive():
+            assert node.stop() == 0
     data = [word for node in nodes for word in ("--data", node.data)]
     return downpour("audit", *data, "--store", store.url, timeout=120)
 
@@ -176,7 +180,6 @@ def test_the_store_events_history_and_audit_have_the_text(start_node, store):
         assert [row[1] for row in admin(node, f"/v1/rains/rain/claims?user={name}")] == [prize[0]]
         assert admin(node, f"/v1/orders/{order}")["user"] == user
 
-    assert node.stop() == 0
     assert audit(store, node).returncode == 0
     store.sql("UPDATE claims SET user_text = 'mallory' WHERE user_text = 'auth0|5f7c8ec7'")
     store.sql(f"UPDATE orders SET user_text = NULL WHERE user_text = '{OPENID}'")
