@@ -18,8 +18,8 @@ def test_rooms_begin_once_all_nodes_are_upgraded(directory, make_node, make_app,
     cluster = Cluster(directory, make_node, replicas=2, env=rooms.SIGNED)
     for node in cluster.nodes.values():
         if former == "release":
-            node.binary = os.environ.get("DOWNPOUR_RELEASED_BINARY")
-            assert node.binary, "set DOWNPOUR_RELEASED_BINARY, or use ./Tests/run --long"
+            node.binary = os.environ.get("DOWNPOUR_FORMER_BINARY")
+            assert node.binary, "set DOWNPOUR_FORMER_BINARY, or use ./Tests/run --long"
         else:
             node.env["DOWNPOUR_PROTOCOL"] = "11"
     cluster.start().wait_settled()

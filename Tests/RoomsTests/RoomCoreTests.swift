@@ -53,6 +53,27 @@ struct RoomCoreTests {
         #expect(counted() == [2, 1])
     }
 
+    @Test("a disconnect right after a shard has moved still reaches the user")
+    func afterMove() {
+        let cluster = TestCluster(nodes: 3)
+        cluster.join(1)
+        cluster.move(to: 2)
+        cluster.call(.disconnect(RoomUser(Array("u1".utf8))!))
+        cluster.pass(ms: 2_500)
+        #expect(cluster.take(1).last == "close 3503")
+    }
+
+    @Test("claims: escapes count as the characters they stand for, and null allows no room")
+    func claims() {
+        func read(_ json: String) -> ViewerIdentity? {
+            var identity = ViewerIdentity(user: RoomUser([0x61])!)
+            return Array(json.utf8).withUnsafeBytes { identity.readClaims($0) } ? identity : nil
+        }
+        #expect(read(#"{"info":"\#(String(repeating: #"\u7ea2"#, count: 170))"}"#) != nil)
+        #expect(read(#"{"info":"\#(String(repeating: "a", count: 511))"}"#) == nil)
+        #expect(read(#"{"rooms":null}"#)?.rooms == [])
+    }
+
     @Test("a slow reader loses chat first, then its subscription")
     func slowReader() {
         var settings = RoomSettings()

@@ -46,6 +46,12 @@ final class TestCluster {
         Array(json.utf8).withUnsafeBytes { nodes[node].core.receive($0, slot: 0, now: now) }
     }
 
+    /// Moves every shard to a node.
+    func move(to node: UInt16) {
+        leader = ShardLeader(node: node, epoch: leader.epoch + 1, isLeased: true)
+        for shard in ShardID(0)..<4 { nodes[Int(node)].core.tookOver(shard, now: now) }
+    }
+
     func block(_ node: Int) { nodes[node].core.setBlocked(true, slot: 0) }
 
     @discardableResult

@@ -16,6 +16,7 @@ public struct RoomCore: ~Copyable {
     private var directory: UserDirectory
     /// The shards for which this loop has acted as the leader, and their epoch when last checked.
     private var led = SlotMap<ShardID, UInt32>()
+    private var takeovers = Takeovers()
     /// Messages from other event loops and nodes, until the next `run`.
     private var inbox: [RoomMessage] = []
     private var housekeptMs: Int64 = 0
@@ -85,6 +86,12 @@ public struct RoomCore: ~Copyable {
         homes.take(report, of: pool, &context)
     }
 
+    /// This node has begun to serve a shard of this event loop.
+    public mutating func tookOver(_ shard: ShardID, now: Instant) {
+        context.setTime(now)
+        takeovers.begin(shard, nowMs: context.nowMs)
+    }
+
     /// Closes all connections with code 3001, spread over `withinMs`.
     public mutating func drain(withinMs: Int64, now: Instant) {
         context.setTime(now)
@@ -109,6 +116,7 @@ public struct RoomCore: ~Copyable {
     public mutating func run(now: Instant, leader: (ShardID) -> ShardLeader?) {
         context.setTime(now)
         if context.nowMs - housekeptMs >= RoomTimes.housekeepingMs { housekeep(leader) }
+        for message in takeovers.release(nowMs: context.nowMs) { dispatch(message, leader) }
         if !inbox.isEmpty {
             let arrived = inbox
             inbox = []
@@ -142,7 +150,8 @@ public struct RoomCore: ~Copyable {
             hub.viewerCount == 0 && hub.calls.isEmpty && relays.isEmpty && users.isEmpty
             && homes.rooms.isEmpty && directory.isEmpty
         return min(
-            hub.nextDueMs, homes.nextDueMs, isEmpty ? .max : housekeptMs + RoomTimes.housekeepingMs)
+            hub.nextDueMs, homes.nextDueMs, takeovers.nextDueMs,
+            isEmpty ? .max : housekeptMs + RoomTimes.housekeepingMs)
     }
 
     public var counters: RoomCounters {
@@ -222,6 +231,7 @@ public struct RoomCore: ~Copyable {
             } else {
                 lost.insert(shard)
                 led.remove(at: slot)
+                takeovers.begin(shard, nowMs: context.nowMs)
             }
         }
         guard !lost.isEmpty else { return }
@@ -237,8 +247,14 @@ public struct RoomCore: ~Copyable {
         case .interest(let interest):
             if leads(interest.room.shard(of: shards), leader) { homes.take(interest, &context) }
         case .call(let caller, let call):
-            guard leads(call.shard(of: shards), leader) else { return undeliverable(message) }
-            serve(call, caller)
+            let shard = call.shard(of: shards)
+            guard leads(shard, leader) else { return undeliverable(message) }
+            guard takeovers.mustWait(call, on: shard) else { return serve(call, caller) }
+            if takeovers.isFull {
+                undeliverable(message)
+            } else {
+                takeovers.hold(message, on: shard)
+            }
         case .userCount(let origin, let user, let connections, let admit):
             guard leads(user.shard(of: shards), leader) else { return undeliverable(message) }
             directory.set(user, connections: connections, at: origin, admit: admit, &context)

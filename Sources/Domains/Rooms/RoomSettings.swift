@@ -52,6 +52,7 @@ public enum RoomLimits {
     static let watchedPoolsPerCore = 4_096
     /// The most connections in a `presence`, and users in a page of members.
     static let pageEntries = 1_000
+    static let presenceInfoBytes = 768 * 1_024
     /// Request ids that the homes, and the directory, of one event loop remember.
     static let requestIDs = 262_144
     /// Users whose rate one table remembers.

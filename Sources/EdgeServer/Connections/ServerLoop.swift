@@ -238,6 +238,7 @@ public class ServerLoop: @unchecked Sendable {
         }
         for output in effects.replicas {
             if case .stops(_, let streams) = output { failHeld(streams) }
+            if case .serves(let shard, _, _, isNew: true, _) = output { rooms.tookOver(shard) }
         }
         bus?.replicas?.execute(effects.replicas)
     }

@@ -96,6 +96,11 @@ final class RoomLoop {
 
     // MARK: Back ends and pools
 
+    func tookOver(_ shard: ShardID) {
+        core.tookOver(shard, now: now)
+        wake()
+    }
+
     func submit(_ call: RoomCall, for waiter: Waiter) {
         nextToken += 1
         waiters[nextToken] = waiter

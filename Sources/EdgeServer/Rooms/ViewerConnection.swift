@@ -60,6 +60,9 @@ final class ViewerConnection: ClientConnection, ChannelInboundHandler {
     }
 
     func errorCaught(context: ChannelHandlerContext, error: any Error) {
+        // The decoder reports each read after its first error. Closing then would reset the
+        // connection before the viewer has read the close frame.
+        if isFinishing, error is ByteToMessageDecoderError { return }
         guard let action = WebSocketAssembler.action(for: error) else {
             return context.close(promise: nil)
         }
@@ -105,6 +108,7 @@ final class ViewerConnection: ClientConnection, ChannelInboundHandler {
 
     /// Appends an rpc to the loop's batch.
     func send(_ call: RoomEffects.PoolCall) {
+        guard loop.limits.httpUserRate.isOff || isWithinUserRate(call) else { return }
         var request = call.request
         request.ticket = ticket
         call.user.bytes.withUnsafeBytes { loop.enqueue(request, user: $0) }
@@ -112,6 +116,20 @@ final class ViewerConnection: ClientConnection, ChannelInboundHandler {
         nextIn &+= 1
         loop.scheduleTick()
         if outstanding >= UInt32(loop.limits.pipelineDepth) { pause(.depth) }
+    }
+
+    /// An rpc counts against the same limit as the user's HTTP requests. Sends the error if it is over.
+    private func isWithinUserRate(_ call: RoomEffects.PoolCall) -> Bool {
+        let key = call.user.bytes.withUnsafeBytes { UserName.number($0) ?? UserText($0)?.rateKey }
+        let waitMs = loop.httpUserBuckets.take(key ?? 0, nowMs: loop.nowMs)
+        guard waitMs > 0 else { return true }
+        loop.statistics.throttled &+= 1
+        var encoder = ReplyEncoder()
+        encoder.begin(format)
+        encoder.error(id: call.commandID, .http(429, "too many requests; wait \(waitMs) ms"))
+        let reply = encoder.takeBytes()
+        answer { sink in reply.withUnsafeBytes { ServerFrame(format).append($0, to: &sink) } }
+        return false
     }
 
     override func encode(_ reply: Reply, body: Value?, to sink: inout ByteSink) {

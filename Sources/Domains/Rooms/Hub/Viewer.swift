@@ -21,12 +21,18 @@ public struct ViewerIdentity: Sendable {
     public mutating func readClaims(_ payload: UnsafeRawBufferPointer) -> Bool {
         guard let claims = JSONSlice(validating: payload) else { return false }
         info = claims["info"]?.compacted() ?? []
+        // Some issuers write an empty list as null, which must not open every room.
+        claims.forEachField { key, value in
+            if key.equals("rooms"), value.isNull { rooms = [] }
+        }
         if let list = claims["rooms"] {
             let elements = list.elements
             rooms = elements.compactMap { $0.idBytes.flatMap { RoomID($0) } }
             guard list.isArray, rooms?.count == elements.count else { return false }
         }
-        return info.count <= RoomLimits.infoBytes
+        // Many issuers write each Chinese character as a six-byte escape. It counts as three bytes.
+        let escapes = zip(info, info.dropFirst()).count { $0 == 0x5c && $1 == UInt8(ascii: "u") }
+        return info.count <= min(RoomLimits.infoBytes + 3 * escapes, 2 * RoomLimits.infoBytes)
     }
 
     func mayEnter(_ room: RoomID) -> Bool { rooms?.contains(room) ?? true }

@@ -50,11 +50,15 @@ struct Roster {
         return nil
     }
 
-    /// Appends connections until `clients` has `RoomLimits.pageEntries`.
+    /// Appends connections until `clients` has `RoomLimits.pageEntries`, or would outgrow a message.
     func list(into clients: inout [ClientInfo]) {
+        var infoBytes = clients.reduce(0) { $0 + $1.connectionInfo.count }
         for slot in users.slots where users.isUsed(slot) {
             for connection in users[slot] {
-                guard clients.count < RoomLimits.pageEntries else { return }
+                infoBytes += connection.info.count
+                guard clients.count < RoomLimits.pageEntries,
+                    infoBytes <= RoomLimits.presenceInfoBytes
+                else { return }
                 clients.append(
                     ClientInfo(
                         client: connection.viewer.clientID, user: users.key(at: slot).bytes,
