@@ -122,3 +122,13 @@ def test_what_an_rpc_confirmed_survives_kill_9(start_node, directory, join):
     audit = downpour("audit", "--data", node.data, "--store", store, "--json")
     assert audit.returncode == 0, audit.stdout + audit.stderr
     assert json.loads(audit.stdout)["claims"] == len(users)
+
+
+def test_a_grab_by_rpc_counts_against_the_http_user_rate(start_node, join, room):
+    node = start_node(env={**rooms.SIGNED, "DOWNPOUR_HTTP_USER_RATE": "1:2"},
+                      insecure=False)
+    command(node, "RAIN.CREATE rain AMOUNT 100 COUNT 10")
+    viewer = join(node, "ann", room)
+    calls = viewer.send(*[("rpc", {"method": "rain.grab", "data": {"id": "rain"}})] * 4)
+    replies = [viewer.until(lambda one=one: viewer.replies.pop(one, None)) for one in calls]
+    assert [reply.get("error", {}).get("code") for reply in replies] == [None, None, 429, 429]

@@ -116,6 +116,7 @@ BAD_FRAMES = {
     "surrogate": (frame(TEXT, b'{"a":"\xed\xa0\x80"}'), 1007),
     "truncated-character": (frame(TEXT, b"{}\xe7\xba"), 1007),
     "one-byte-too-long": (frame(TEXT, length=LIMIT + 1), 1009),
+    "too-long-and-sent": (frame(TEXT, b" " * (8 * LIMIT)), 1009),
     "announces-a-terabyte": (frame(TEXT, length=1 << 40), 1009),
     "fragments-too-long": (
         frame(TEXT, b" " * LIMIT, final=False) + frame(CONTINUATION, b"{}"), 1009),
