@@ -115,7 +115,7 @@ extension ServerTests {
                 let cases: [(String, Int)] = [
                     (get("/nothing"), 404), (get("/v1/rains/"), 404),
                     (get("/v1/rains/a/b"), 404), (get("/v1/orders/12"), 404),
-                    (get("/v1/rains/none"), 404), (get("/v1/ws"), 501),
+                    (get("/v1/rains/none"), 404), (get("/v1/ws"), 426),
                     (get("/v1/rains/r1/grab"), 405), (post("/v1/rains/r1"), 405),
                     (post(reserve, json, body: #"{"qty":1}"#), 400),
                     (post(reserve, key, body: #"{"qty":1}"#), 415),

@@ -403,7 +403,7 @@ def test_nothing_but_the_api_is_reachable_through_proxies(cluster, proxies):
             assert answer.json()["type"] == "urn:downpour:problem:not-found"
         assert (get("/healthz").status, get("/readyz").status) == (200, 200)
         assert get("/v1/rains/rain").status == 401
-        assert get("/v1/ws").status == 501
+        assert get("/v1/ws").status == 426
 
 
 # DNS

@@ -127,7 +127,8 @@ struct JournalOverVirtualDiskTests {
         var lost = 0
         var whole = 0
         var cuts = 0
-        for round in 0..<100 as Range<UInt64> {
+        // Few crashes lose nothing, so it takes this many rounds for every seed to have some.
+        for round in 0..<250 as Range<UInt64> {
             let disk = VirtualDisk(number: 1)
             var lane = try DiskLane(disk)
             try lane.append(30)
