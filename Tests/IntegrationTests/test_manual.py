@@ -185,7 +185,7 @@ def test_the_reference_has_exactly_the_commands_of_the_node(resp):
 
 
 def test_the_reference_has_exactly_the_flags_of_the_node():
-    options = downpour("node", "--help").stdout.partition("OPTIONS:")[2]
+    options = downpour("node", "--help").stdout.partition("USAGE:")[2]
     flags = set(re.findall(r"^  (--[a-z-]+)", options, re.MULTILINE)) - {"--version"}
     assert first_cells("Settings.md", "--[a-z-]+") == flags
 
