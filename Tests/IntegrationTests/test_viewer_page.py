@@ -190,7 +190,7 @@ def test_a_reservation_holds_a_unit_until_it_is_cancelled(demo, open_tab):
     expect(tab.locator("#terms")).to_contain_text("Reserved for")
     path = "/v1/orders/" + tab.locator("#sale").get_attribute("data-order")
     order = demo.admin(path)
-    assert (order["sku"], order["state"]) == (demo.sku, "pending")
+    assert (order["sku"], order["state"]) == (demo.sku, "reserved")
     # After a reload the visitor is the same user, and gets the same order.
     tab.reload()
     tab.get_by_role("button", name="Reserve").tap()
