@@ -336,6 +336,12 @@ if fuzzes {
     }
 }
 
+// DOWNPOUR_TEST_TARGETS=A,B keeps only these test targets. All test targets are linked into one
+// program, so testing one of them would otherwise compile them all.
+if let kept = ProcessInfo.processInfo.environment["DOWNPOUR_TEST_TARGETS"]?.split(separator: ",") {
+    targets.removeAll { $0.type == .test && !kept.contains($0.name[...]) }
+}
+
 let package = Package(
     name: "downpour", products: products, dependencies: dependencies, targets: targets,
     cLanguageStandard: .c11)

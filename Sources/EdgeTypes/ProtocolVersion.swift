@@ -39,7 +39,13 @@ public enum ProtocolVersion {
     public static let textUsers: UInt16 = 12
     /// Live rooms: rosters, room messages and direct messages travel between nodes.
     public static let rooms: UInt16 = 12
-    public static let newest: UInt16 = 12
+    /// A refund may name the payment that it settles.
+    public static let namedRefunds: UInt16 = 13
+    /// Archived pools leave memory, and small pools are held only by their own shard's nodes.
+    public static let retiredPools: UInt16 = 13
+    /// A shard that may have lost entries says so in its log.
+    public static let lossReports: UInt16 = 13
+    public static let newest: UInt16 = 13
 }
 
 /// The protocol versions that a member speaks, both ends included.
