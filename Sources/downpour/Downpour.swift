@@ -6,10 +6,11 @@ import EdgeServer
 struct Downpour: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "downpour",
-        abstract: "Red packet rains, flash sales and live rooms from memory, durable and audited.",
+        abstract: "An in-memory cluster for red packet rains, flash sales and live rooms.",
         version: NodeRunner.version,
         subcommands: [
-            NodeCommand.self, RainCommand.self, StockCommand.self, OrderCommand.self,
+            NodeCommand.self, ManualSettings.self, RainCommand.self, StockCommand.self,
+            OrderCommand.self,
             PoolCommand.self, RoomGroup.self, UserGroup.self, AuditCommand.self, StoreCommand.self,
             OutboxCommand.self,
             DemoCommand.self, LoadCommand.self, SimulateCommand.self,

@@ -12,26 +12,15 @@ struct SettingError: Error, CustomStringConvertible {
 
 /// A node's settings by name, from flags, environment and file, in this order of precedence.
 struct NodeSettings {
-    /// Names as flags spell them, without the dashes.
-    static let names: Set<String> = redisNames.union(roomNames).union([
-        "name", "data", "cores", "shards", "http", "resp", "bus", "admin", "advertise", "join",
-        "topology", "durability", "tls-cert", "tls-key", "drain", "trusted-proxies",
-        "log-level", "log-format", "ready-file", "insecure", "cors-origins", "segment-bytes",
-        "store-url", "store-read-url", "resp-rate", "http-rate", "resp-user-rate", "http-user-rate",
-        "max-connections", "retention", "archive-after",
-        "archive-orders-after", "protocol", "extra-events", "accept-loss", "check-config",
-    ])
+    /// The keys of the configuration file: the flags of the settings table, without the dashes.
+    static let names = Set(Setting.all.filter { !$0.isSecret }.map(\.name)).subtracting(["config"])
     /// Of no use without a Redis.
     private static let redisNames: Set<String> = [
         "cache-keys", "event-stream-limit", "dead-letter-limit", "event-deliveries",
         "event-backoff", "invalidation-delay",
     ]
     /// Never by flag and never in a file: `DOWNPOUR_…`, or the path of a file in `DOWNPOUR_…_FILE`.
-    static let secrets: Set<String> = [
-        "token-key", "cluster-key", "resp-users", "admin-token", "admin-read-token", "store-url",
-        "store-read-url",
-        "redis-url",
-    ]
+    static let secrets = Set(Setting.all.filter(\.isSecret).map(\.name))
 
     private var values: [String: (text: String, origin: String)] = [:]
 
@@ -102,7 +91,7 @@ struct NodeSettings {
         try take("cores") { options.cores = try Self.integer($0, 1...64) }
         try take("shards") {
             let shards = try Self.integer($0, 1...Limits.shards)
-            guard shards & (shards - 1) == 0 else { throw Complaint("a power of two") }
+            guard shards & (shards - 1) == 0 else { throw Complaint("expected a power of two") }
             options.shards = shards
         }
         try take("http") { options.http = try Self.address($0) }
@@ -116,7 +105,9 @@ struct NodeSettings {
             guard
                 ["trace", "debug", "info", "notice", "warning", "error", "critical"]
                     .contains($0)
-            else { throw Complaint("trace, debug, info, notice, warning, error or critical") }
+            else {
+                throw Complaint("expected trace, debug, info, notice, warning, error or critical")
+            }
             options.logLevel = $0
         }
         try take("log-format") { options.logFormat = $0 }
@@ -139,7 +130,7 @@ struct NodeSettings {
         try take("trusted-proxies") { text in
             options.trustedProxies = try text.split(separator: ",").map { part in
                 guard let network = IPNetwork(String(part)) else {
-                    throw Complaint("networks such as 10.0.0.0/8,fd00::/8: \(part) is none")
+                    throw Complaint("\(part) is not a network such as 10.0.0.0/8 or fd00::/8")
                 }
                 return network
             }
@@ -171,7 +162,9 @@ struct NodeSettings {
         }
         guard let plan = options.cluster else { return }
         if values["shards"] != nil, options.shards != plan.shards {
-            throw SettingError(description: "--shards: the topology says \(plan.shards)")
+            throw SettingError(
+                description: "--shards \(options.shards) differs from the topology file, which has "
+                    + "\(plan.shards) shards; remove --shards")
         }
         options.shards = plan.shards
         // Where the file says that others reach it; flags say where it binds.
@@ -203,7 +196,8 @@ struct NodeSettings {
         options.redisSettings = try redisSettings()
         for name in Self.redisNames.sorted() where options.redis == nil {
             if let origin = values[name]?.origin {
-                throw SettingError(description: "\(origin): needs DOWNPOUR_REDIS_URL")
+                throw SettingError(
+                    description: "\(origin): needs DOWNPOUR_REDIS_URL; set that, or remove \(name)")
             }
         }
         options.extraEvents = try extraEvents()
@@ -216,7 +210,7 @@ struct NodeSettings {
             for name in text.split(separator: ",") {
                 guard let known = ExtraEvents.byName.first(where: { $0.name == name }) else {
                     let names = ExtraEvents.byName.map(\.name).joined(separator: ", ")
-                    throw Complaint("events beside the usual ones are: \(names)")
+                    throw Complaint("expected a list of these events: \(names)")
                 }
                 events.insert(known.events)
             }
@@ -287,7 +281,10 @@ struct NodeSettings {
     func take(_ name: String, _ body: (String) throws -> Void) throws {
         guard let (text, origin) = values[name] else { return }
         do { try body(text) } catch let complaint as Complaint {
-            throw SettingError(description: "\(origin): \(complaint.text)")
+            // A secret is never quoted, and a complaint may have quoted the value already.
+            let isQuoted = !Self.secrets.contains(name) && !complaint.text.contains("'\(text)'")
+            let value = isQuoted ? "cannot use '\(text)': " : ""
+            throw SettingError(description: "\(origin): \(value)\(complaint.text)")
         }
     }
 
@@ -302,22 +299,22 @@ struct NodeSettings {
         switch text.lowercased() {
         case "true", "1", "yes": true
         case "false", "0", "no": false
-        default: throw Complaint("true or false")
+        default: throw Complaint("expected true or false")
         }
     }
 
     private static func durability(_ text: String) throws -> Durability {
         for value in Durability.allCases where "\(value)" == text { return value }
-        throw Complaint("memory, journal or replicated")
+        throw Complaint("expected memory, journal or replicated")
     }
 
     private static func address(_ text: String) throws -> ClientListeners.Address {
         guard let colon = text.lastIndex(of: ":"),
             let port = Int(text[text.index(after: colon)...]), (0...65_535).contains(port)
-        else { throw Complaint("HOST:PORT") }
+        else { throw Complaint("expected HOST:PORT, such as 0.0.0.0:7600") }
         var host = String(text[..<colon])
         if host.hasPrefix("[") && host.hasSuffix("]") { host = String(host.dropFirst().dropLast()) }
-        guard !host.isEmpty else { throw Complaint("HOST:PORT") }
+        guard !host.isEmpty else { throw Complaint("expected HOST:PORT, such as 0.0.0.0:7600") }
         return ClientListeners.Address(host: host, port: port)
     }
 

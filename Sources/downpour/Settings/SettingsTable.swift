@@ -1,0 +1,266 @@
+// Every setting of `downpour node`. A row here makes the flag, its help, the variable and the key
+// of the configuration file; `NodeSettings` reads the value. After a change, run
+// `downpour manual-settings --update Sources/Manual.docc/Settings.md`.
+
+enum GeneralSection: SettingSection {
+    static let title = "Node"
+    static let settings: [Setting] = [
+        .value(
+            "name", "name", default: "`node-1`",
+            "The node's name. In a cluster, its name in the topology file."),
+        .value(
+            "data", "directory", default: "`downpour-data`",
+            "The [data directory](FileFormats.md#data-directory)."),
+        .value(
+            "cores", "n", default: "1",
+            "Event loops, 1 to 64, and no more than there are shards."),
+        .value(
+            "shards", "n", default: "64",
+            """
+            A power of two, fixed when the data directory is created. A cluster takes it from \
+            the topology file.
+            """),
+        .value(
+            "durability", "durability", default: "`journal`",
+            "The [durability](Durability.md) of pools that do not name one."),
+        .value(
+            "drain", "duration", default: "`10s`",
+            "How long the node keeps serving after SIGTERM, up to `1h`."),
+        .value(
+            "log-level", "level", default: "`info`",
+            "`trace`, `debug`, `info`, `notice`, `warning`, `error` or `critical`."),
+        .value(
+            "log-format", "format", default: "`text`",
+            "`text` or `json`."),
+        .value(
+            "ready-file", "file",
+            "A [file](FileFormats.md#ready-file) that the node writes once it serves."),
+        .value(
+            "config", "file",
+            "The YAML file of settings."),
+        .toggle(
+            "check-config",
+            "Only check the settings."),
+    ]
+}
+
+enum ListenerSection: SettingSection {
+    static let title = "Listeners"
+    static let settings: [Setting] = [
+        .value(
+            "http", "host:port", default: "`127.0.0.1:7600`",
+            "HTTP and WebSocket, for phones and browsers."),
+        .value(
+            "resp", "host:port", default: "`127.0.0.1:7601`",
+            "RESP, for back ends."),
+        .value(
+            "bus", "host:port", default: "port 7602",
+            "TCP and UDP, for other nodes. A single node does not open it."),
+        .value(
+            "admin", "host:port", default: "`127.0.0.1:7603`",
+            "The admin API and metrics."),
+        .value(
+            "tls-cert", "file",
+            """
+            A PEM certificate chain, which turns on TLS for HTTP and RESP. Reread on SIGHUP.
+            """),
+        .value(
+            "tls-key", "file",
+            "The PEM private key of that certificate."),
+        .value(
+            "cors-origins", "origins",
+            "Origins of web pages that may call the node, separated by commas, or `*`."),
+        .value(
+            "trusted-proxies", "networks",
+            "Networks (`10.0.0.0/8,fd00::/8`) whose `X-Forwarded-For` is trusted."),
+        .toggle(
+            "insecure",
+            """
+            For development: allow any address without secrets, and accept [users without \
+            tokens](SigningIn.md#without-tokens).
+            """),
+    ]
+}
+
+enum SecretSection: SettingSection {
+    static let title = "Secrets"
+    static let settings: [Setting] = [
+        .secret(
+            "token-key", for: "HTTP and WebSocket",
+            "The key of [users' tokens](SigningIn.md), or up to 8 as `kid:key,kid:key`."),
+        .secret(
+            "resp-users", for: "RESP",
+            """
+            `name:password:role,…`, with the [roles](Commands.md#roles) `app`, `pay` and \
+            `operator`.
+            """),
+        .secret(
+            "admin-token", for: "admin API",
+            "A bearer token that allows everything."),
+        .secret(
+            "admin-read-token", for: "admin API",
+            "A bearer token that allows reading."),
+        .secret(
+            "cluster-key", for: "bus",
+            """
+            64 hexadecimal digits, or up to 8 such keys separated by commas; the first encrypts. \
+            A cluster always needs it.
+            """),
+        .secret(
+            "store-url", for: "the store",
+            """
+            `sqlite:PATH`, [`mysql://…`](../../topology/deploy/stores/README.md) or `none`. The \
+            default is `store.sqlite` in the data directory.
+            """),
+        .secret(
+            "store-read-url", for: "replicas of the store",
+            "`mysql://…`, used for queries about history."),
+        .secret(
+            "redis-url", for: "Redis",
+            "[`redis://…` or `rediss://…`](../../topology/deploy/redis/README.md)."),
+    ]
+}
+
+enum ClusterSection: SettingSection {
+    static let title = "Cluster"
+    static let settings: [Setting] = [
+        .value(
+            "topology", "file",
+            """
+            The [topology file](FileFormats.md#topology-file). Without one, the node runs alone.
+            """),
+        .value(
+            "advertise", "host", default: "its host in the file",
+            "The host at which other nodes reach this one."),
+        .value(
+            "join", "addresses", default: "all nodes in the file",
+            "Bus addresses to contact first, as `HOST:PORT,…`."),
+        .value(
+            "protocol", "version", default: "the newest",
+            """
+            The highest cluster protocol to use. See \
+            [upgrades](../../topology/README.md#upgrades).
+            """),
+        .toggle(
+            "accept-loss",
+            """
+            Start even though the only copy of a shard is unreadable. That shard's data is lost.
+            """),
+    ]
+}
+
+enum LimitSection: SettingSection {
+    static let title = "Limits and rates"
+    static let settings: [Setting] = [
+        .value(
+            "max-connections", "n", default: "100000",
+            "Client connections of all kinds together."),
+        .value(
+            "http-rate", "rate", default: "off",
+            """
+            Requests on one HTTP connection, or of one client address behind a trusted proxy.
+            """),
+        .value(
+            "http-user-rate", "rate", default: "off",
+            """
+            HTTP requests of one user, and the user's grabs, reservations and cancellations by \
+            rpc.
+            """),
+        .value(
+            "resp-rate", "rate", default: "off",
+            "Commands on one RESP connection."),
+        .value(
+            "resp-user-rate", "rate", default: "off",
+            "Grabs and reservations for one user over RESP."),
+    ]
+}
+
+enum ViewerSection: SettingSection {
+    static let title = "Rooms"
+    static let settings: [Setting] = [
+        .toggle(
+            "room-guests",
+            "Let clients without a token watch rooms."),
+        .value(
+            "banned-words", "file",
+            "A file of [banned words](BannedWords.md). Reread on SIGHUP."),
+        .value(
+            "banned-words-action", "action", default: "`mask`",
+            "`mask` replaces a banned word with asterisks; `refuse` rejects the message."),
+        .value(
+            "room-connections-per-user", "n", default: "8",
+            "One user's WebSockets in the whole cluster."),
+        .value(
+            "rooms-per-connection", "n", default: "16",
+            "Rooms that one connection may be in, up to 1,024."),
+        .value(
+            "room-event-bytes", "bytes", default: "4096",
+            "The longest event or notice, as compact JSON, up to 61,440."),
+        .value(
+            "room-chat-rate", "rate", default: "`1:3`",
+            "Chat messages of one user in one room."),
+        .value(
+            "room-dm-rate", "rate", default: "`1:3`",
+            "Direct messages of one user."),
+        .value(
+            "room-call-rate", "rate", default: "`10:20`",
+            "Other calls of one user, counted on each event loop."),
+        .value(
+            "room-sample-rate", "rate", default: "`100`",
+            "Chat messages of one room that reach everyone. Only their senders see the rest."),
+        .value(
+            "room-ping-interval", "duration", default: "`25s`",
+            "The time between pings, `100ms` to `1h`."),
+        .value(
+            "room-pong-timeout", "duration", default: "`8s`",
+            "How long a viewer has to reply to a ping."),
+        .value(
+            "room-queue-bytes", "bytes", default: "262144",
+            "Events that may wait for a slow viewer, 1 KiB to 64 MiB."),
+    ]
+}
+
+enum JournalSection: SettingSection {
+    static let title = "Journal and memory"
+    static let settings: [Setting] = [
+        .value(
+            "segment-bytes", "bytes", default: "67108864",
+            "The size of a journal file: 128 KiB to 1 GiB, a multiple of 4096."),
+        .value(
+            "retention", "duration", default: "`7d`",
+            "How long journal files are kept at least."),
+        .value(
+            "archive-after", "duration", default: "`10m`",
+            "When a closed rain's claims [leave memory](Store.md#archiving), or `off`."),
+        .value(
+            "archive-orders-after", "duration", default: "`30d`",
+            "When a closed SKU's orders leave memory, or `off`."),
+    ]
+}
+
+enum EventSection: SettingSection {
+    static let title = "Events and caches"
+    static let settings: [Setting] = [
+        .value(
+            "extra-events", "events",
+            "`rain.claimed` adds an [event](Store.md#events) for every claim."),
+        .value(
+            "event-stream-limit", "n", default: "1000000",
+            "The most entries in `downpour:events`, 1,000 to 100,000,000."),
+        .value(
+            "dead-letter-limit", "n", default: "100000",
+            "The most dead letters. Further events stay pending in their group."),
+        .value(
+            "event-deliveries", "n", default: "3",
+            "Deliveries before an event becomes a dead letter, up to 16."),
+        .value(
+            "event-backoff", "first:longest", default: "`1s:60s`",
+            "The first and the longest wait before a redelivery, from `10ms` to `1h`."),
+        .value(
+            "cache-keys", "patterns",
+            "Cache keys to delete on a change, such as `stock=cache:stock:{id}`."),
+        .value(
+            "invalidation-delay", "duration", default: "`1s`",
+            "The time between the first and the second deletion, `1ms` to `60s`."),
+    ]
+}
