@@ -1,4 +1,6 @@
 #pragma once
+// Tokens are hashed with the plain SHA-2 functions, which OpenSSL 3 marks as deprecated.
+#define OPENSSL_SUPPRESS_DEPRECATED
 #include <openssl/crypto.h>
 #include <openssl/err.h>
 #include <openssl/evp.h>

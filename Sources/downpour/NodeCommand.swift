@@ -26,6 +26,7 @@ struct NodeCommand: AsyncParsableCommand {
     // The flags are the rows of Settings/SettingsTable.swift.
     @OptionGroup(title: GeneralSection.title) var general: SettingFlags<GeneralSection>
     @OptionGroup(title: ListenerSection.title) var listeners: SettingFlags<ListenerSection>
+    @OptionGroup(title: TokenSection.title) var tokens: SettingFlags<TokenSection>
     @OptionGroup(title: ClusterSection.title) var cluster: SettingFlags<ClusterSection>
     @OptionGroup(title: LimitSection.title) var limits: SettingFlags<LimitSection>
     @OptionGroup(title: ViewerSection.title) var rooms: SettingFlags<ViewerSection>
@@ -52,6 +53,8 @@ struct NodeCommand: AsyncParsableCommand {
             throw Exit.configuration
         }
         if isCheck {
+            for note in options.tokenNotes() { Console.note("downpour node: \(note)") }
+            for text in options.secretWarnings() { Console.note("downpour node: warning: \(text)") }
             Console.say("the configuration is good")
             return
         }
@@ -68,7 +71,8 @@ struct NodeCommand: AsyncParsableCommand {
 
     private var flags: [String: String] {
         let sections = [
-            general.given, listeners.given, cluster.given, limits.given, rooms.given, journal.given,
+            general.given, listeners.given, tokens.given, cluster.given, limits.given, rooms.given,
+            journal.given,
             events.given,
         ]
         return sections.reduce(into: [:]) { all, given in all.merge(given) { $1 } }

@@ -32,17 +32,18 @@ struct NodeSettings {
             let variable =
                 "DOWNPOUR_" + name.uppercased().replacingOccurrences(of: "-", with: "_")
             if let text = environment[variable] { values[name] = (text, variable) }
-            if Self.secrets.contains(name), let path = environment[variable + "_FILE"] {
-                guard let text = try? String(contentsOfFile: path, encoding: .utf8) else {
-                    throw SettingError(description: "\(variable)_FILE: cannot read \(path)")
-                }
-                values[name] = (
-                    text.trimmingCharacters(in: .whitespacesAndNewlines), variable + "_FILE"
-                )
+            guard Self.secrets.contains(name) || name == "token-public-keys" else { continue }
+            if let text = values[name]?.text {
+                values[name]?.text = Secret.trimmed(text, of: variable)
             }
-            // As if there were none, or as one that everybody knows: neither can be meant.
-            if Self.secrets.contains(name), let (text, origin) = values[name], text.isEmpty {
-                throw SettingError(description: "\(origin) is empty")
+            if let path = environment[variable + "_FILE"] {
+                do { values[name] = (try SecretFile.read(path), variable + "_FILE") } catch {
+                    throw SettingError(description: "\(variable)_FILE: \(error)")
+                }
+            }
+            // It could mean no secret, or a secret that everyone knows.
+            if let (text, origin) = values[name], text.isEmpty {
+                throw SettingError(description: "\(origin) is empty; give it a value, or unset it")
             }
         }
         for (name, text) in flags { values[name] = (text, "--" + name) }
@@ -136,6 +137,7 @@ struct NodeSettings {
             }
         }
         try takeSecrets(&options)
+        try takeTokens(&options)
         try takeLimits(&options)
         try takeRooms(&options)
         try takeCluster(&options)
@@ -145,7 +147,9 @@ struct NodeSettings {
     private func takeCluster(_ options: inout NodeOptions) throws {
         try take("bus") { options.bus = try Self.address($0) }
         try take("cluster-key") { text in
-            do { options.clusterKeys = try ClusterKeys(ring: text) } catch {
+            // A file may have one key a line.
+            let ring = text.split { $0 == "," || $0.isWhitespace }.joined(separator: ",")
+            do { options.clusterKeys = try ClusterKeys(ring: ring) } catch {
                 throw Complaint("\(error)")
             }
         }

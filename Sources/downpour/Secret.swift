@@ -1,3 +1,4 @@
+import EdgeServer
 import Foundation
 
 /// What operators' commands are told as nodes are: in `DOWNPOUR_…`, or in the file that
@@ -8,15 +9,19 @@ enum Secret {
     /// - Throws: `Exit.configuration`, said, where the file cannot be read.
     static func read(_ name: String) throws -> String? {
         let environment = ProcessInfo.processInfo.environment
-        var text = environment["DOWNPOUR_" + name]
+        var text = environment["DOWNPOUR_" + name].map { trimmed($0, of: "DOWNPOUR_" + name) }
         if let path = environment["DOWNPOUR_\(name)_FILE"] {
-            text = try? String(contentsOfFile: path, encoding: .utf8)
-                .trimmingCharacters(in: .whitespacesAndNewlines)
-            guard text != nil else {
-                Console.note("downpour: DOWNPOUR_\(name)_FILE: cannot read \(path)")
+            do { text = try SecretFile.read(path) } catch {
+                Console.note("downpour: DOWNPOUR_\(name)_FILE: \(error)")
                 throw Exit.configuration
             }
         }
         return text?.isEmpty == true ? nil : text
+    }
+
+    /// Drops the line ending that a file of variables saved by Windows leaves in a value. A token
+    /// key stays as it is, because its issuer may have the same bytes.
+    static func trimmed(_ text: String, of variable: String) -> String {
+        variable == "DOWNPOUR_TOKEN_KEY" ? text : text.trimmingCharacters(in: .newlines)
     }
 }

@@ -21,7 +21,9 @@ struct TokenTests {
     private func verify(
         _ verifier: TokenVerifier, _ token: String, nowMs: Int64 = 1_000_000
     ) -> Result<TokenClaims, TokenFailure> {
-        Array(token.utf8).withUnsafeBytes { verifier.verify($0, nowMs: nowMs) }
+        Array(token.utf8).withUnsafeBytes {
+            verifier.verify($0, nowMs: nowMs, gate: SignatureGate())
+        }
     }
 
     private let verifier: TokenVerifier
@@ -36,7 +38,7 @@ struct TokenTests {
     @Test("the example of RFC 7515 has a right signature, and no user")
     func example() {
         let verifier = TokenVerifier(key: Self.decode(Self.rfcKey))
-        #expect(verify(verifier, Self.rfcToken) == .failure(.claims))
+        #expect(verify(verifier, Self.rfcToken) == .failure(.subject))
         let other = TokenVerifier(key: Self.decode(Self.rfcKey).map { $0 ^ 1 })
         #expect(verify(other, Self.rfcToken) == .failure(.signature))
         for index in [0, 50, Self.rfcToken.utf8.count - 1] {
@@ -59,8 +61,7 @@ struct TokenTests {
         #expect(verify(verifier, token, nowMs: 1_999_999).isSuccess)
         #expect(verify(verifier, token, nowMs: 2_000_000) == .failure(.expired))
         #expect(verify(verifier, token, nowMs: 989_000) == .failure(.tooEarly))
-        #expect(
-            verify(verifier, sign(#"{"sub":18446744073709551615,"exp":2e3}"#)) == .failure(.claims))
+        #expect(verify(verifier, sign(#"{"sub":18446744073709551615,"exp":2e3}"#)).isSuccess)
         #expect(verify(verifier, sign(#"{"sub":18446744073709551615,"exp":2000.5}"#)).isSuccess)
     }
 
@@ -74,19 +75,19 @@ struct TokenTests {
             #"{"sub":42,"exp":2000,"nbf":"1"}"#,
         ])
     func incomplete(_ payload: String) {
-        #expect(verify(verifier, sign(payload)) == .failure(.claims))
+        #expect(!verify(verifier, sign(payload)).isSuccess)
     }
 
-    @Test("only HS256 counts, whatever the header asks for")
+    @Test("a shared secret verifies only HMAC, whatever the header asks for")
     func algorithms() {
         let payload = #"{"sub":"1","exp":2000}"#
-        for header in [#"{"alg":"none"}"#, #"{"alg":"hs256"}"#, #"{"alg":"HS512"}"#, "{}"] {
+        for header in [#"{"alg":"none"}"#, #"{"alg":"hs256"}"#, #"{"alg":"RS256"}"#, "{}"] {
             #expect(verify(verifier, sign(payload, header: header)) == .failure(.algorithm))
         }
         let twice = #"{"alg":"HS256","alg":"none"}"#
-        #expect(verify(verifier, sign(payload, header: twice)) == .failure(.malformed))
+        #expect(verify(verifier, sign(payload, header: twice)) == .failure(.repeated))
         let critical = #"{"alg":"HS256","crit":["b64"]}"#
-        #expect(verify(verifier, sign(payload, header: critical)) == .failure(.malformed))
+        #expect(verify(verifier, sign(payload, header: critical)) == .failure(.critical))
     }
 
     @Test("the form is strict: parts, padding, spare bits, size")
@@ -110,7 +111,7 @@ struct TokenTests {
 
     @Test("a ring knows its keys by kid, and tries all where a token names none")
     func ring() throws {
-        let ring = try TokenVerifier(ring: "k1:first-key,k2:second-key")
+        let ring = TokenVerifier(ring: try TokenKeyRing("k1:first-key,k2:second-key"))
         let payload = #"{"sub":"1","exp":2000}"#
         let second = Array("second-key".utf8)
         let named = #"{"alg":"HS256","kid":"k2"}"#
@@ -120,9 +121,8 @@ struct TokenTests {
         #expect(verify(ring, sign(payload, header: wrong, key: second)) == .failure(.signature))
         let unknown = #"{"alg":"HS256","kid":"k3"}"#
         #expect(verify(ring, sign(payload, header: unknown, key: second)) == .failure(.unknownKey))
-        #expect(ring.hasShortKey)
         for bad in ["", "a:", ":b", "a:b,c", "a:b,a:c"] {
-            #expect(throws: TokenVerifier.FormatError.self) { try TokenVerifier(ring: bad) }
+            #expect(throws: TokenKeyError.self) { try TokenKeyRing(bad) }
         }
     }
 
@@ -142,6 +142,10 @@ struct TokenTests {
             var json = Array(#"{"a":[1,{"b":"\u00e9\n"}],"c":-1.5e+3,"d":true}"#.utf8)
             json[next(below: json.count)] = UInt8(next(below: 256))
             _ = json.withUnsafeBytes { JSONReader.object($0) }
+            var claims = Array(#"{"sub":"\ud83d\ude00","exp":2.5e+3,"aud":["a",{"b":null}]}"#.utf8)
+            claims[next(below: claims.count)] = UInt8(next(below: 128))
+            let cut = claims.dropLast(next(below: 2) * next(below: claims.count))
+            _ = verify(verifier, sign(String(decoding: cut, as: UTF8.self)))
         }
     }
 }

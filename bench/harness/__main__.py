@@ -9,7 +9,7 @@ import tempfile
 import time
 from pathlib import Path
 
-from . import baseline, report, results, rooms
+from . import baseline, report, results, rooms, tokens
 from .chart import chart
 from .downpour import find_binary
 from .process import BenchError
@@ -17,7 +17,7 @@ from .rows import OURS, PEER, ROWS, Context, sampler
 
 BENCH = Path(__file__).resolve().parent.parent
 ROOT = BENCH.parent
-ALL_ROWS = ROWS + rooms.ROWS + baseline.ROWS
+ALL_ROWS = ROWS + rooms.ROWS + tokens.ROWS + baseline.ROWS
 KEYS = [row.key for row in ALL_ROWS]
 
 
@@ -66,6 +66,8 @@ def repetitions(row, options):
 def any_sampler(row, context, options):
     if row in rooms.ROWS:
         return lambda side: rooms.sample(row, context, side), lambda: None
+    if row in tokens.ROWS:
+        return lambda side: tokens.sample(context, side), lambda: None
     if row in baseline.ROWS:
         return lambda side: baseline.sample(row, context, side, options.baseline), lambda: None
     return sampler(row, context)

@@ -23,6 +23,7 @@ public class ServerLoop: @unchecked Sendable {
     final var now = Instant(wallMs: 0)
     /// Commands are decoded into it, one at a time.
     final var arguments = RESPArguments()
+    final let signatures = SignatureGate()
     final var statistics = LoopStatistics()
 
     // Answers on their way into a connection's output: one connection's run at a time.

@@ -215,41 +215,7 @@ extension HTTPConnection {
     /// - Returns: nil where the request was refused.
     private func authenticate() -> TokenClaims? {
         guard let tokens = loop.shared.settings.tokens else { return trustedCaller() }
-        guard let authorization = fields.authorization else {
-            refuse(.init(.unauthorized, "unauthorized", "a bearer token is needed"))
-            return nil
-        }
-        if let claims = lastClaims, authorization == lastAuthorization {
-            if loop.now.wallMs / 1_000 < claims.expiresSeconds { return claims }
-            refuse(.init(.unauthorized, "unauthorized", TokenFailure.expired.rawValue))
-            return nil
-        }
-        var token = authorization
-        let verified = token.withUTF8 { bytes -> Result<TokenClaims, TokenFailure>? in
-            let token = UnsafeRawBufferPointer(bytes)
-            guard token.count > 7, Self.isBearer(token) else { return nil }
-            return tokens.verify(
-                UnsafeRawBufferPointer(rebasing: token[7...]), nowMs: loop.now.wallMs)
-        }
-        switch verified {
-        case .success(let claims)?:
-            lastAuthorization = authorization
-            lastClaims = claims
-            return claims
-        case .failure(let failure)?:
-            refuse(.init(.unauthorized, "unauthorized", failure.rawValue))
-        case nil: refuse(.init(.unauthorized, "unauthorized", "a bearer token is needed"))
-        }
-        return nil
-    }
-
-    /// Whether the bytes begin with `Bearer `, in any case.
-    private static func isBearer(_ bytes: UnsafeRawBufferPointer) -> Bool {
-        let scheme: StaticString = "bearer "
-        for index in 0..<scheme.utf8CodeUnitCount {
-            guard bytes[index] | 0x20 == scheme.utf8Start[index] | 0x20 else { return false }
-        }
-        return true
+        return caller(authorization: fields.authorization, tokens)
     }
 
     /// Without a token key: `X-User`, where the node was started so, never through a proxy.

@@ -25,9 +25,7 @@ final class HTTPConnection: ClientConnection, ChannelInboundHandler, RemovableCh
     /// Requests that wait for their answers, by number modulo the size (a power of two).
     private var exchanges = [HTTPExchange](repeating: HTTPExchange(), count: 4)
 
-    /// The Authorization header verified last, and what it said.
-    var lastAuthorization = ""
-    var lastClaims: TokenClaims?
+    var lastToken = LastToken()
 
     init(loop: ServerLoop) { super.init(loop: loop, rate: loop.limits.httpRate) }
 

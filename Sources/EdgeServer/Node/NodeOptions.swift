@@ -29,6 +29,11 @@ public struct NodeOptions: Sendable {
     /// Whether a start goes on without shards whose only copy cannot be read.
     public var acceptsLoss = false
     public var tokenKeys: String?
+    /// A URL, a path, or the PEM or JWKS itself.
+    public var tokenPublicKeys: String?
+    /// A token's `aud` must name one of these; empty: it is not checked.
+    public var tokenAudiences: [String] = []
+    public var tokenIssuer: String?
     public var respUsers: String?
     public var adminToken: String?
     public var adminReadToken: String?
@@ -66,31 +71,45 @@ public struct NodeOptions: Sendable {
     public func problems() -> [String] {
         var found: [String] = []
         if name.isEmpty || name.utf8.count > 64 || !name.utf8.allSatisfy(Self.isNameByte) {
-            found.append("--name: 1-64 of A-Z a-z 0-9 . _ : -")
+            found.append("--name: expected 1-64 of A-Z a-z 0-9 . _ : -, got '\(name)'")
         }
-        if dataDirectory.isEmpty { found.append("--data: a directory") }
-        if cores < 1 || cores > 64 || cores > shards { found.append("--cores: 1 to 64") }
+        if dataDirectory.isEmpty { found.append("--data is empty; name a directory") }
+        if cores < 1 || cores > 64 {
+            found.append("--cores: expected 1 to 64, got \(cores)")
+        } else if cores > shards {
+            found.append("--cores \(cores) exceeds the \(shards) shards; use at most \(shards)")
+        }
         if durability == .replicated, cluster?.replicas == nil {
             found.append(
                 "--durability replicated needs a topology with `arbiter: store`")
         }
         if cluster?.replicas != nil, storeURL == nil {
             found.append(
-                "a topology with `arbiter: store`, which is usual, needs a store that all nodes share: "
-                    + "DOWNPOUR_STORE_URL, such as sqlite:/path for nodes on one machine")
+                "a topology with `arbiter: store` (the default) needs a store that all nodes share; "
+                    + "set DOWNPOUR_STORE_URL to mysql://…, or to sqlite:PATH on one machine")
         }
         if redis != nil, storeURL == "none" {
-            found.append("DOWNPOUR_REDIS_URL needs a store: what Redis shows comes from there")
+            found.append(
+                "DOWNPOUR_REDIS_URL needs a store, from which Redis is filled; "
+                    + "remove DOWNPOUR_STORE_URL=none")
         }
         if cluster != nil, clusterKeys == nil {
-            found.append("--topology needs DOWNPOUR_CLUSTER_KEY: 64 hexadecimal digits")
+            found.append(
+                "--topology needs DOWNPOUR_CLUSTER_KEY; give all nodes the same key, "
+                    + "made with `openssl rand -hex 32`")
         }
         if cluster == nil, !join.isEmpty { found.append("--join needs --topology") }
         found += unreadable()
-        if drainMs < 0 || drainMs > 3_600_000 { found.append("--drain: 0s to 1h") }
-        if !["text", "json"].contains(logFormat) { found.append("--log-format: json or text") }
+        if drainMs < 0 || drainMs > 3_600_000 {
+            found.append("--drain: expected 0s to 1h, got \(drainMs) ms")
+        }
+        if !["text", "json"].contains(logFormat) {
+            found.append("--log-format: expected json or text, got '\(logFormat)'")
+        }
         if segmentBytes < 1 << 17 || segmentBytes > 1 << 30 || segmentBytes % 4_096 != 0 {
-            found.append("--segment-bytes: 128 KiB to 1 GiB, a multiple of 4096")
+            found.append(
+                "--segment-bytes: expected a multiple of 4096 from 131072 to 1073741824, "
+                    + "got \(segmentBytes)")
         }
         found += openListeners()
         return found
@@ -103,7 +122,10 @@ public struct NodeOptions: Sendable {
             do { try body() } catch { found.append("\(name): \(error)") }
         }
         if let respUsers { check("DOWNPOUR_RESP_USERS") { _ = try RESPUser.parse(respUsers) } }
-        if let tokenKeys { check("DOWNPOUR_TOKEN_KEY") { _ = try TokenVerifier(ring: tokenKeys) } }
+        if let tokenKeys { check("DOWNPOUR_TOKEN_KEY") { _ = try TokenKeyRing(tokenKeys) } }
+        if let tokenPublicKeys {
+            check("DOWNPOUR_TOKEN_PUBLIC_KEYS") { _ = try IssuerKeys(tokenPublicKeys) }
+        }
         if let storeURL, storeURL != "none" {
             check("DOWNPOUR_STORE_URL") { _ = try StoreURL(storeURL) }
         }
@@ -113,7 +135,7 @@ public struct NodeOptions: Sendable {
                 _ = try TLSHolder(certificatePath: tlsCertificate, keyPath: tlsKey)
             }
         } else if tlsCertificate != nil || tlsKey != nil {
-            found.append("--tls-cert and --tls-key go together")
+            found.append("only one of --tls-cert and --tls-key is set; TLS needs both")
         }
         return found
     }
@@ -121,9 +143,11 @@ public struct NodeOptions: Sendable {
     /// A listener on a non-loopback address wants its secret.
     private func openListeners() -> [String] {
         guard !insecure else { return [] }
-        var found: [String] = []
-        if !Self.isLoopback(http.host), tokenKeys == nil {
-            found.append("--http on \(http.host) needs DOWNPOUR_TOKEN_KEY (or --insecure)")
+        var found = placeholderProblems()
+        if !Self.isLoopback(http.host), !hasTokenKeys {
+            found.append(
+                "--http on \(http.host) needs DOWNPOUR_TOKEN_KEY or DOWNPOUR_TOKEN_PUBLIC_KEYS "
+                    + "(or --insecure)")
         }
         if !Self.isLoopback(resp.host), respUsers == nil {
             found.append("--resp on \(resp.host) needs DOWNPOUR_RESP_USERS (or --insecure)")

@@ -84,6 +84,7 @@ public final class NodeRunner: Sendable {
         }
         archive = history.map { ArchiveReader($0) }
         var settings = try Self.settings(options)
+        settings.tokens = try options.tokenVerifier(log: log)
         settings.archive = archive
         settings.log = log
         shared = ServerShared(settings)
@@ -193,11 +194,7 @@ public final class NodeRunner: Sendable {
         settings.corsOrigins = options.corsOrigins
         settings.trustedProxies = options.trustedProxies
         if let users = options.respUsers { settings.respUsers = try RESPUser.parse(users) }
-        if let keys = options.tokenKeys {
-            settings.tokens = try TokenVerifier(ring: keys)
-        } else {
-            settings.acceptsUserHeader = options.insecure
-        }
+        settings.acceptsUserHeader = options.insecure && !options.hasTokenKeys
         return settings
     }
 

@@ -15,8 +15,14 @@ public enum NodeService {
         let handler = NodeLog(options)
         defer { handler.writer.flush() }
         let log = Logger(label: options.name) { _ in handler }
+        for note in options.tokenNotes() { log.info("\(note)") }
+        for warning in options.secretWarnings() { log.warning("\(warning)") }
         let runner = try await NodeRunner(options, log: log)
         defer { runner.removeReadyFile() }
+        let issuerKeys = runner.shared.settings.tokens?.issuerKeys
+        await issuerKeys?.load(log)
+        let refreshing = Task { await issuerKeys?.follow(log) }
+        defer { refreshing.cancel() }
         let addresses = try await runner.listen()
         let admin = try await AdminServer.start(runner)
         runner.shared.addresses = {
@@ -45,6 +51,7 @@ public enum NodeService {
         for await signal in signals {
             guard signal == .sighup else { break }
             reload(runner, log)
+            issuerKeys?.requestRefresh()
             await runner.reloadBannedWords()
         }
         log.info("draining", metadata: ["milliseconds": "\(options.drainMs)"])

@@ -1,6 +1,7 @@
 import COpenSSL
 public import EdgeTypes
 public import EdgeWire
+import Foundation
 
 /// Somebody who may log in on the RESP listener.
 public struct RESPUser: Sendable {
@@ -18,36 +19,53 @@ public struct RESPUser: Sendable {
         public var description: String
     }
 
-    /// Reads `name:password:role,…` (`DOWNPOUR_RESP_USERS`). The password may hold colons.
+    /// Reads `name:password:role,…` (`DOWNPOUR_RESP_USERS`), or one user a line. The password may
+    /// hold colons.
     public static func parse(_ text: String) throws(FormatError) -> [RESPUser] {
         var users: [RESPUser] = []
-        for (index, entry) in text.split(separator: ",").enumerated() {
+        for (index, entry) in entries(text).enumerated() {
             // Errors say which entry, never what is in it: it holds a password.
             guard let first = entry.firstIndex(of: ":"), let last = entry.lastIndex(of: ":"),
                 first != last
-            else { throw FormatError(description: "user \(index + 1): not name:password:role") }
+            else {
+                throw FormatError(description: "user \(index + 1): expected name:password:role")
+            }
             let role: RESPRole
-            switch entry[entry.index(after: last)...] {
+            switch entry[entry.index(after: last)...].lowercased() {
             case "app": role = .app
             case "pay": role = .pay
             case "operator": role = .operator
             default:
                 throw FormatError(
-                    description: "user \(index + 1): the role is app, pay or operator")
+                    description: "user \(index + 1): the role must be app, pay or operator")
             }
             guard let name = Text64(entry[..<first].utf8), PoolDraft.isName(name) else {
-                throw FormatError(description: "user \(index + 1): not a name")
+                throw FormatError(
+                    description: "user \(index + 1): the name must be 1-64 of A-Z a-z 0-9 . _ : -")
             }
             guard !users.contains(where: { $0.name == name }) else {
-                throw FormatError(description: "user \(index + 1): named twice")
+                throw FormatError(
+                    description: "user \(index + 1): an earlier user has the same name")
             }
             let password = String(entry[entry.index(after: first)..<last])
             guard !password.isEmpty else {
-                throw FormatError(description: "user \(index + 1): no password")
+                throw FormatError(description: "user \(index + 1): the password is empty")
             }
             users.append(RESPUser(name: name, password: password, role: role))
         }
+        // An empty list would turn signing in off.
+        guard !users.isEmpty else {
+            throw FormatError(description: "there is no user; expected name:password:role")
+        }
         return users
+    }
+
+    /// Leaves out blank lines, lines that begin with `#`, and white space around an entry.
+    private static func entries(_ text: String) -> [String] {
+        text.split { $0 == "\n" || $0 == "\r\n" || $0 == "\r" }
+            .filter { $0.first { !$0.isWhitespace } != "#" }
+            .flatMap { $0.split(separator: ",") }
+            .map { $0.trimmingCharacters(in: .whitespaces) }.filter { !$0.isEmpty }
     }
 
     /// Finds whom a name and password belong to; the time does not tell how much was right.

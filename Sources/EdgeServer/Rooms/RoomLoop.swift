@@ -183,10 +183,39 @@ final class RoomLoop {
             let frame = payload.withUnsafeBytes(ServerFrame(format).encode)
             for index in slots { viewer(effects.recipients[index])?.write(frame) }
         case .close(let slot, let code): viewer(slot)?.close(code.rawValue, reason: code.reason)
-        case .verify(let slot, let token):
-            let tokens = loop.shared.settings.tokens
-            core.verified(slot: slot, tokens?.verdict(on: token, nowMs: now.wallMs) ?? .invalid)
-            wake()
+        case .verify(let slot, let token): verify(token, slot: slot, mayWait: true)
+        }
+    }
+
+    /// - Parameter mayWait: false once the token has waited for the issuer's keys to be refreshed.
+    private func verify(_ token: [UInt8], slot: UInt32, mayWait: Bool) {
+        guard let viewer = viewer(slot) else { return }
+        defer { wake() }
+        guard let tokens = loop.shared.settings.tokens else {
+            return core.verified(slot: slot, .invalid)
+        }
+        switch tokens.viewer(token, nowMs: now.wallMs, gate: loop.signatures) {
+        case .success(let identity): core.verified(slot: slot, .valid(identity))
+        case .failure(.expired): core.verified(slot: slot, .expired)
+        case .failure(.unknownKey) where mayWait && tokens.issuerKeys?.isRefreshing == true:
+            // SDKs do not reconnect after a bad token, so a key that is merely new must not fail.
+            verifyAfterRefresh(token, of: viewer, checksLeft: 30)
+        case .failure(let failure):
+            let isTemporary = failure == .noKeys || failure == .throttled
+            let code: CloseCode = isTemporary ? .tooManyRequests : .badToken
+            let prefix = isTemporary ? "" : code.reason + ": "
+            viewer.close(code.rawValue, reason: prefix + failure.rawValue)
+        }
+    }
+
+    private func verifyAfterRefresh(_ token: [UInt8], of viewer: ViewerConnection, checksLeft: Int)
+    {
+        _ = loop.eventLoop.assumeIsolated().scheduleTask(in: .milliseconds(200)) { [self] in
+            guard self.viewer(viewer.slot) === viewer else { return }
+            if checksLeft > 1, loop.shared.settings.tokens?.issuerKeys?.isRefreshing == true {
+                return verifyAfterRefresh(token, of: viewer, checksLeft: checksLeft - 1)
+            }
+            verify(token, slot: viewer.slot, mayWait: false)
         }
     }
 

@@ -1,217 +1,289 @@
-import COpenSSL
 import EdgeMemory
-public import EdgeTypes
+import EdgeTypes
 import EdgeWire
+import Logging
+import Synchronization
 
-/// What a verified token says.
-public struct TokenClaims: Hashable, Sendable {
-    /// A numeric user's id. For a text user it is a hash that serves this process's rate limits
-    /// only: requests must carry `name`.
-    public var user: UserID
-    /// Hash of the home region's name; 0 where the token names none.
-    public var region: UInt32
-    /// Seconds since 1970 from which on it is worthless.
-    public var expiresSeconds: Int64
-    /// The id of a text user; nil for a numeric user.
-    public var text: String?
+/// Verifies JSON Web Tokens (RFC 7519). All event loops of a node share one verifier.
+///
+/// Shared secrets verify only HS256, HS384 and HS512, and a public key only the algorithm of its
+/// type. Keys and key addresses in a token's header are ignored. A token with a shared secret and a
+/// numeric user is verified without allocating.
+public final class TokenVerifier: Sendable {
+    static let tokenBytes = 8_192
 
-    /// The user's canonical id: the text, or a number's digits without leading zeros. Two names
-    /// are the same user only if their UTF-8 bytes are equal, which `==` does not check.
-    public var name: String { text ?? String(user) }
-}
+    let issuerKeys: IssuerKeys?
+    private let secrets: [HMACKey]
+    /// Empty if the claim is not checked.
+    private let audiences: [[UInt8]]
+    private let issuers: [[UInt8]]
+    private let log: Logger?
+    private let hasReportedAudience = Atomic<Bool>(false)
+    private let reported = Mutex<Set<TokenFailure>>([])
 
-extension TokenClaims {
-    /// - Returns: nil if `name` is not a user id.
-    public init?(name: String, region: UInt32, expiresSeconds: Int64) {
-        var name = name
-        if let number = name.withUTF8({ UserName.number(UnsafeRawBufferPointer($0)) }) {
-            self.init(user: number, region: region, expiresSeconds: expiresSeconds)
-        } else if let text = UserText(name) {
-            self.init(
-                user: text.rateKey, region: region, expiresSeconds: expiresSeconds, text: name)
-        } else {
-            return nil
-        }
-    }
-}
-
-/// Why a token is not believed. Clients are told; nothing of the token is.
-public enum TokenFailure: String, Error, Hashable, Sendable {
-    case malformed = "the token is malformed"
-    case algorithm = "the token is not signed with HS256"
-    case unknownKey = "the token names an unknown key"
-    case signature = "the token's signature is wrong"
-    case expired = "the token has expired"
-    case tooEarly = "the token is not valid yet"
-    case claims = "the token lacks a sub of 1-128 bytes or an exp"
-}
-
-/// Verifies JSON Web Tokens (RFC 7519) signed with HMAC-SHA-256, and with nothing else.
-public struct TokenVerifier: Sendable {
-    public struct FormatError: Error, CustomStringConvertible {
-        public var description: String
+    init(
+        ring: TokenKeyRing?, issuerKeys: IssuerKeys? = nil, audiences: [String] = [],
+        issuer: String? = nil, log: Logger? = nil
+    ) {
+        secrets = ring?.keys ?? []
+        self.issuerKeys = issuerKeys
+        self.audiences = audiences.map { Array($0.utf8) }
+        issuers = issuer.map { [Array($0.utf8)] } ?? []
+        self.log = log
     }
 
-    private struct Key {
-        /// nil: the only key, whatever a token's `kid` says.
-        var kid: String?
-        var bytes: [UInt8]
-    }
+    /// One shared secret, as bytes.
+    public convenience init(key: [UInt8]) { self.init(ring: TokenKeyRing(key: key)) }
 
-    private let keys: [Key]
-    public static let keyCount = 8
-    public static let tokenBytes = 4_096
+    /// Changes when keys change, after which a remembered token must be verified again.
+    var generation: UInt32 { issuerKeys?.generation ?? 0 }
 
-    /// Reads `DOWNPOUR_TOKEN_KEY`: one key, or a ring `kid:key,kid:key…`.
-    public init(ring text: String) throws(FormatError) {
-        guard !text.isEmpty else { throw FormatError(description: "the token key is empty") }
-        guard text.contains(":") else {
-            keys = [Key(kid: nil, bytes: Array(text.utf8))]
-            return
-        }
-        var keys: [Key] = []
-        for (index, entry) in text.split(separator: ",").enumerated() {
-            guard let colon = entry.firstIndex(of: ":") else {
-                throw FormatError(description: "token key \(index + 1): not kid:key")
-            }
-            let kid = String(entry[..<colon])
-            let bytes = Array(entry[entry.index(after: colon)...].utf8)
-            guard !kid.isEmpty, !bytes.isEmpty else {
-                throw FormatError(description: "token key \(index + 1): empty kid or key")
-            }
-            guard !keys.contains(where: { $0.kid == kid }) else {
-                throw FormatError(description: "token key \(index + 1): its kid comes twice")
-            }
-            keys.append(Key(kid: kid, bytes: bytes))
-        }
-        guard !keys.isEmpty, keys.count <= Self.keyCount else {
-            throw FormatError(description: "a ring holds 1 to \(Self.keyCount) token keys")
-        }
-        self.keys = keys
-    }
-
-    /// One key, as bytes.
-    public init(key: [UInt8]) {
-        precondition(!key.isEmpty)
-        keys = [Key(kid: nil, bytes: key)]
-    }
-
-    /// Whether a key is shorter than the 256 bits that RFC 7518 asks for.
-    public var hasShortKey: Bool { keys.contains { $0.bytes.count < 32 } }
-
-    /// - Parameter token: the compact form: `header.payload.signature`.
-    public func verify(
-        _ token: UnsafeRawBufferPointer, nowMs: UnixMs
+    /// - Parameters:
+    ///   - token: the compact form, `header.payload.signature`.
+    ///   - gate: that of the calling event loop.
+    ///   - isSuspect: true if the connection's last signature was wrong.
+    func verify(
+        _ token: UnsafeRawBufferPointer, nowMs: UnixMs, gate: SignatureGate, isSuspect: Bool = false
     ) -> Result<TokenClaims, TokenFailure> {
-        do throws(TokenFailure) {
-            return .success(try check(token, nowSeconds: nowMs / 1_000))
-        } catch {
-            return .failure(error)
-        }
-    }
-
-    private func check(
-        _ token: UnsafeRawBufferPointer, nowSeconds: Int64
-    ) throws(TokenFailure) -> TokenClaims {
-        let dot = UInt8(ascii: ".")
-        guard token.count <= Self.tokenBytes,
-            let first = token.firstIndex(of: dot), let last = token.lastIndex(of: dot),
-            first < last
-        else { throw .malformed }
-        func part(_ range: Range<Int>) -> UnsafeRawBufferPointer {
-            UnsafeRawBufferPointer(rebasing: token[range])
-        }
-        guard let header = Base64URL.decode(part(0..<first)),
-            let payload = Base64URL.decode(part((first + 1)..<last)),
-            let signature = Base64URL.decode(part((last + 1)..<token.count)),
-            let fields = header.withUnsafeBytes({ JSONReader.object($0) })
-        else { throw .malformed }
-
-        var algorithm: String?
-        var kid: String?
-        for field in fields {
-            switch (field.key, field.value) {
-            case ("alg", .text(let text)): algorithm = text
-            case ("kid", .text(let text)): kid = text
-            // Extensions that must be understood, and are not.
-            case ("crit", _), ("b64", _): throw .malformed
-            default: continue
-            }
-        }
-        guard algorithm == "HS256" else { throw .algorithm }
-        try checkSignature(signature, of: part(0..<last), kid: kid)
-        // Only now is the payload looked at.
-        guard let claims = payload.withUnsafeBytes({ JSONReader.object($0) }) else {
-            throw .malformed
-        }
-        return try read(claims, nowSeconds: nowSeconds)
-    }
-
-    private func checkSignature(
-        _ signature: [UInt8], of input: UnsafeRawBufferPointer, kid: String?
-    ) throws(TokenFailure) {
-        var wasTried = false
-        for key in keys {
-            if let kid, let name = key.kid, name != kid { continue }
-            wasTried = true
-            var digest = [UInt8](repeating: 0, count: 32)
-            var size: UInt32 = 0
-            // SAFETY: the digest has room for SHA-256's 32 bytes.
-            let made = HMAC(
-                EVP_sha256(), key.bytes, Int32(key.bytes.count),
-                input.bindMemory(to: UInt8.self).baseAddress, input.count, &digest, &size)
-            precondition(made != nil && size == 32)
-            if signature.withUnsafeBytes({ ConstantTime.equal($0, digest) }) { return }
-        }
-        throw wasTried ? .signature : .unknownKey
-    }
-
-    private func read(
-        _ claims: [(key: String, value: JSONReader.Scalar)], nowSeconds: Int64
-    ) throws(TokenFailure) -> TokenClaims {
-        var user: String?
-        var expires: Int64?
-        var region: UInt32 = 0
-        for claim in claims {
-            switch (claim.key, claim.value) {
-            case ("sub", .text(let text)): user = text
-            // An issuer may have rounded any other JSON number, and so merged users.
-            case ("sub", .number(let text)): user = UInt64(text) == nil ? nil : Self.digits(text)
-            case ("exp", .number(let text)): expires = Self.seconds(text)
-            case ("nbf", .number(let text)):
-                guard let from = Self.seconds(text) else { throw .claims }
-                // Issuers' clocks may run a minute ahead.
-                guard from <= nowSeconds + 60 else { throw .tooEarly }
-            case ("reg", .text(let text)):
-                guard let name = Text64(text.utf8), PoolDraft.isName(name) else {
-                    throw .claims
+        guard token.count <= Self.tokenBytes else { return .failure(.tooLong) }
+        // Up to 1 KiB, this is on the stack.
+        return withUnsafeTemporaryAllocation(byteCount: max(1, token.count), alignment: 1) {
+            scratch -> Result<TokenClaims, TokenFailure> in
+            do throws(TokenFailure) {
+                let parts = try Parts(token, scratch: scratch)
+                let header = try Header(parts.header)
+                if header.algorithm.isHMAC {
+                    try checkSecret(parts, header)
+                } else {
+                    try checkPublicKey(parts, header, gate, isSuspect: isSuspect)
                 }
-                region = RegionKey.of(name)
-            case ("nbf", _), ("reg", _): throw .claims
-            default: continue
+                return .success(try claims(parts.payload, nowSeconds: nowMs / 1_000))
+            } catch {
+                report(error)
+                return .failure(error)
             }
         }
-        guard let user, let expires,
-            let caller = TokenClaims(name: user, region: region, expiresSeconds: expires)
-        else { throw .claims }
+    }
+
+    // MARK: Form
+
+    /// A token's three parts, decoded.
+    private struct Parts {
+        let token: UnsafeRawBufferPointer
+        /// The bytes that the signature covers.
+        let signed: UnsafeRawBufferPointer
+        let header: UnsafeMutableRawBufferPointer
+        let payload: UnsafeMutableRawBufferPointer
+        let signature: UnsafeRawBufferPointer
+
+        init(
+            _ token: UnsafeRawBufferPointer, scratch: UnsafeMutableRawBufferPointer
+        ) throws(TokenFailure) {
+            let dot = UInt8(ascii: ".")
+            guard let first = token.firstIndex(of: dot), let last = token.lastIndex(of: dot),
+                first < last
+            else { throw .malformed }
+            func decode(_ range: Range<Int>) throws(TokenFailure) -> UnsafeMutableRawBufferPointer {
+                let text = UnsafeRawBufferPointer(rebasing: token[range])
+                let room = UnsafeMutableRawBufferPointer(rebasing: scratch[range])
+                guard let count = Base64URL.decode(text, into: room) else { throw .malformed }
+                return UnsafeMutableRawBufferPointer(rebasing: room[..<count])
+            }
+            self.token = token
+            signed = UnsafeRawBufferPointer(rebasing: token[..<last])
+            header = try decode(0..<first)
+            payload = try decode((first + 1)..<last)
+            signature = UnsafeRawBufferPointer(try decode((last + 1)..<token.count))
+        }
+    }
+
+    /// The names that were seen in one object. Readers disagree on which of two values counts.
+    private struct Names {
+        private var bits: UInt16 = 0
+
+        mutating func add(_ number: UInt16) throws(TokenFailure) {
+            guard bits & (1 << number) == 0 else { throw .repeated }
+            bits |= 1 << number
+        }
+    }
+
+    private struct Header {
+        let algorithm: TokenAlgorithm
+        private(set) var kid: TokenJSON.Text?
+
+        init(_ bytes: UnsafeMutableRawBufferPointer) throws(TokenFailure) {
+            var json = TokenJSON(bytes)
+            var names = Names()
+            var algorithm: TokenAlgorithm?
+            while let key = try json.key() {
+                let value = try json.value()
+                switch key {
+                case "alg":
+                    try names.add(0)
+                    if case .text(let text) = value { algorithm = TokenAlgorithm(text) }
+                case "kid":
+                    try names.add(1)
+                    if case .text(let text) = value { kid = text }
+                case "crit", "b64": throw .critical
+                default: continue
+                }
+            }
+            guard let algorithm else { throw .algorithm }
+            self.algorithm = algorithm
+        }
+
+        /// Whether the key with this id may have signed the token.
+        func allows(_ id: [UInt8]?) -> Bool {
+            guard let kid, let id else { return true }
+            return kid.equals(id)
+        }
+    }
+
+    // MARK: Signatures
+
+    private func checkSecret(_ parts: Parts, _ header: Header) throws(TokenFailure) {
+        var failure: TokenFailure = secrets.isEmpty ? .algorithm : .unknownKey
+        for key in secrets where header.allows(key.kid) {
+            if key.verifies(parts.signature, of: parts.signed, header.algorithm) { return }
+            failure = .signature
+        }
+        throw failure
+    }
+
+    private func checkPublicKey(
+        _ parts: Parts, _ header: Header, _ gate: SignatureGate, isSuspect: Bool
+    ) throws(TokenFailure) {
+        guard let issuerKeys else { throw .algorithm }
+        let generation = issuerKeys.generation
+        let all = issuerKeys.current
+        guard !all.isEmpty else { throw .noKeys }
+        func fits(_ key: PublicKey) -> Bool {
+            key.algorithm == header.algorithm && header.allows(key.kid)
+        }
+        let failure: TokenFailure?
+        if all.contains(where: fits) {
+            failure = gate.check(parts.token, generation: generation, isSuspect: isSuspect) {
+                all.contains { fits($0) && $0.verifies(parts.signature, of: parts.signed) }
+            }
+        } else {
+            failure = all.contains { header.allows($0.kid) } ? .algorithm : .unknownKey
+        }
+        guard let failure else { return }
+        // The issuer may have a new key.
+        issuerKeys.requestRefresh()
+        throw failure
+    }
+
+    // MARK: Claims
+
+    private func claims(
+        _ payload: UnsafeMutableRawBufferPointer, nowSeconds: Int64
+    ) throws(TokenFailure) -> TokenClaims {
+        var json = TokenJSON(payload)
+        var names = Names()
+        var subject = TokenJSON.Value.other
+        var expires: Int64?
+        var notBefore: Int64 = 0
+        var region: UInt32 = 0
+        var (hasAudience, isForUs, isFromIssuer) = (false, false, false)
+        while let key = try json.key() {
+            switch key {
+            case "sub":
+                try names.add(0)
+                subject = try json.value()
+            case "exp":
+                try names.add(1)
+                expires = Self.seconds(try json.value())
+            case "nbf":
+                try names.add(2)
+                guard let seconds = Self.seconds(try json.value()) else { throw .notBefore }
+                notBefore = seconds
+            case "reg":
+                try names.add(3)
+                guard case .text(let text) = try json.value(), let name = Text64(text.bytes),
+                    PoolDraft.isName(name)
+                else { throw .region }
+                region = RegionKey.of(name)
+            case "aud":
+                try names.add(4)
+                hasAudience = true
+                isForUs = try json.value(isAmong: audiences)
+            case "iss":
+                try names.add(5)
+                if case .text(let text) = try json.value() {
+                    isFromIssuer = issuers.contains(where: text.equals)
+                }
+            case "rooms", "info":
+                try names.add("rooms" ~= key ? 6 : 7)
+                _ = try json.value()
+            default: _ = try json.value()
+            }
+        }
+        guard isFromIssuer || issuers.isEmpty else { throw .issuer }
+        guard isForUs || audiences.isEmpty else { throw .audience }
+        guard var caller = Self.caller(subject) else { throw .subject }
+        guard let expires else { throw .expiry }
+        // An issuer's clock may be a minute ahead.
+        guard notBefore <= nowSeconds + 60 else { throw .tooEarly }
         guard nowSeconds < expires else { throw .expired }
+        if hasAudience, audiences.isEmpty { reportUncheckedAudience() }
+        caller.region = region
+        caller.expiresSeconds = expires
         return caller
     }
 
-    /// Decimal digits only: no sign, no spaces.
-    private static func digits(_ text: String) -> String? {
-        guard !text.isEmpty, text.utf8.allSatisfy({ $0 >= 0x30 && $0 <= 0x39 }) else {
-            return nil
+    private static func caller(_ subject: TokenJSON.Value) -> TokenClaims? {
+        switch subject {
+        case .text(let text):
+            if let user = UserName.number(text.bytes) {
+                return TokenClaims(user: user, region: 0, expiresSeconds: 0)
+            }
+            guard let user = UserText(text.bytes) else { return nil }
+            let name = String(decoding: text.bytes, as: UTF8.self)
+            return TokenClaims(user: user.rateKey, region: 0, expiresSeconds: 0, text: name)
+        case .number(let number):
+            // From 2^53 on, an issuer that writes floating point has rounded, and so merged users.
+            guard let user = number.whole, !number.isNegative, !number.hasFraction,
+                number.isPlain || user < (1 << 53)
+            else { return nil }
+            return TokenClaims(user: user, region: 0, expiresSeconds: 0)
+        case .other: return nil
         }
-        return text
     }
 
-    /// A NumericDate; a fraction of a second is cut off.
-    private static func seconds(_ text: String) -> Int64? {
-        let whole = text.split(separator: ".", omittingEmptySubsequences: false).first
-        guard let whole, let digits = digits(String(whole)), digits.utf8.count <= 15 else {
-            return nil
+    /// A NumericDate without its fraction, limited so that its milliseconds fit 64 bits.
+    private static func seconds(_ value: TokenJSON.Value) -> Int64? {
+        guard case .number(let number) = value else { return nil }
+        let magnitude = Int64(min(number.whole ?? .max, 1_000_000_000_000_000))
+        return number.isNegative ? -magnitude : magnitude
+    }
+
+    // MARK: Log
+
+    /// Logs the first failure of each kind that wrong settings can cause.
+    private func report(_ failure: TokenFailure) {
+        let setting: String
+        switch failure {
+        case .signature, .unknownKey, .algorithm:
+            setting = "DOWNPOUR_TOKEN_KEY and DOWNPOUR_TOKEN_PUBLIC_KEYS"
+        case .audience: setting = "DOWNPOUR_TOKEN_AUDIENCE"
+        case .issuer: setting = "DOWNPOUR_TOKEN_ISSUER"
+        default: return
         }
-        return Int64(digits)
+        guard reported.withLock({ $0.insert(failure).inserted }) else { return }
+        log?.warning(
+            "rejected a token; if your users cannot sign in, check \(setting) (logged once)",
+            metadata: ["reason": "\(failure.rawValue)"])
+    }
+
+    private func reportUncheckedAudience() {
+        guard !hasReportedAudience.load(ordering: .relaxed),
+            !hasReportedAudience.exchange(true, ordering: .relaxed)
+        else { return }
+        log?.warning(
+            """
+            accepted a token without checking its audience (aud); set DOWNPOUR_TOKEN_AUDIENCE to \
+            reject tokens that were issued for other services (logged once)
+            """)
     }
 }

@@ -34,7 +34,8 @@ struct Setting: Sendable {
     /// In the order of the manual.
     static var sections: [any SettingSection.Type] {
         [
-            GeneralSection.self, ListenerSection.self, SecretSection.self, ClusterSection.self,
+            GeneralSection.self, ListenerSection.self, SecretSection.self, TokenSection.self,
+            ClusterSection.self,
             LimitSection.self, ViewerSection.self, JournalSection.self, EventSection.self,
         ]
     }

@@ -87,7 +87,10 @@ enum SecretSection: SettingSection {
     static let settings: [Setting] = [
         .secret(
             "token-key", for: "HTTP and WebSocket",
-            "The key of [users' tokens](SigningIn.md), or up to 8 as `kid:key,kid:key`."),
+            """
+            The shared secret of [users' tokens](SigningIn.md#shared-secrets), as text or \
+            `base64:…`, or up to 8 as `kid:key,kid:key`.
+            """),
         .secret(
             "resp-users", for: "RESP",
             """
@@ -96,10 +99,10 @@ enum SecretSection: SettingSection {
             """),
         .secret(
             "admin-token", for: "admin API",
-            "A bearer token that allows everything."),
+            "A bearer token that allows everything on the admin API."),
         .secret(
             "admin-read-token", for: "admin API",
-            "A bearer token that allows reading."),
+            "A bearer token that allows reading on the admin API."),
         .secret(
             "cluster-key", for: "bus",
             """
@@ -118,6 +121,23 @@ enum SecretSection: SettingSection {
         .secret(
             "redis-url", for: "Redis",
             "[`redis://…` or `rediss://…`](../../topology/deploy/redis/README.md)."),
+    ]
+}
+
+enum TokenSection: SettingSection {
+    static let title = "Users' tokens"
+    static let settings: [Setting] = [
+        .value(
+            "token-public-keys", "source",
+            """
+            The [issuer's keys](SigningIn.md#public-keys) for RS256, ES256 and EdDSA: a PEM file, a \
+            JWKS file or a JWKS URL.
+            """),
+        .value(
+            "token-audience", "names", default: "not checked",
+            "A token's `aud` must contain one of these, separated by commas."),
+        .value(
+            "token-issuer", "name", default: "not checked", "A token's `iss` must be exactly this."),
     ]
 }
 

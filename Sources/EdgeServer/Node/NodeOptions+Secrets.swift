@@ -1,0 +1,112 @@
+import Foundation
+import Logging
+
+/// Checks of a node's secrets. No message quotes one.
+extension NodeOptions {
+    private struct Credential {
+        let name: String
+        let bytes: [UInt8]
+        var advisedBytes = 16
+
+        /// True for the values that examples and unfilled templates leave behind.
+        var isPlaceholder: Bool {
+            guard let text = String(validating: bytes, as: UTF8.self)?.lowercased() else {
+                return false
+            }
+            let word = String(text.filter { $0.isLetter || $0.isNumber })
+            let marks = [
+                "replaceme", "replacethis", "replacewith", "changeme", "changeit", "changethis",
+                "placeholder", "yoursecret", "yourpassword", "yourtoken", "yourapikey", "yourkey",
+                "yourjwt", "youradmin", "bitsecret", "astringsecretatleast",
+            ]
+            if marks.contains(where: word.contains) { return true }
+            if ["todo", "tbd", "fixme", "example", "dummy"].contains(word) { return true }
+            if text.count >= 3, text.allSatisfy({ "x*.…".contains($0) }) { return true }
+            let template = #"^(<[\w .-]+>|\$\{[\w.:-]+\}|\{\{[\w .-]+\}\}|\$\([\w ./-]+\))$"#
+            return text.range(of: template, options: .regularExpression) != nil
+        }
+
+        var weakness: String? {
+            if isPlaceholder { return "it is a placeholder" }
+            if bytes.count < advisedBytes {
+                return "it is shorter than \(advisedBytes) bytes"
+            }
+            return Set(bytes).count <= 4 ? "it repeats a few characters" : nil
+        }
+    }
+
+    private static let advice = "make a random one with `openssl rand -hex 32`"
+
+    private var credentials: [Credential] {
+        var found: [Credential] = []
+        let keys = tokenKeys.flatMap { try? TokenKeyRing($0) }?.keys ?? []
+        for (index, key) in keys.enumerated() {
+            let name = (keys.count > 1 ? "key \(index + 1) of " : "") + "DOWNPOUR_TOKEN_KEY"
+            found.append(Credential(name: name, bytes: key.bytes, advisedBytes: 32))
+        }
+        for user in respUsers.flatMap({ try? RESPUser.parse($0) }) ?? [] {
+            let name = "the password of \(user.name) in DOWNPOUR_RESP_USERS"
+            found.append(Credential(name: name, bytes: user.password))
+        }
+        for (name, token) in [("ADMIN_TOKEN", adminToken), ("ADMIN_READ_TOKEN", adminReadToken)] {
+            guard let token else { continue }
+            found.append(Credential(name: "DOWNPOUR_" + name, bytes: Array(token.utf8)))
+        }
+        if let key = clusterKeys?.first {
+            let digits = key.bytes.map { String(format: "%02x", $0) }.joined()
+            found.append(Credential(name: "DOWNPOUR_CLUSTER_KEY", bytes: Array(digits.utf8)))
+        }
+        return found
+    }
+
+    /// Placeholders among the secrets of a node that other machines can reach.
+    func placeholderProblems() -> [String] {
+        guard let host = [http, resp, admin].map(\.host).first(where: { !Self.isLoopback($0) })
+        else { return [] }
+        return credentials.filter(\.isPlaceholder).map {
+            "\($0.name) is a placeholder, and the node listens on \(host); \(Self.advice)"
+        }
+    }
+
+    /// Secrets that are weak, or used for more than one purpose.
+    public func secretWarnings() -> [String] {
+        var warnings: [String] = []
+        var owners: [[UInt8]: String] = [:]
+        for credential in credentials {
+            if let weakness = credential.weakness {
+                warnings.append("\(credential.name) is weak: \(weakness); \(Self.advice)")
+            }
+            if let other = owners[credential.bytes] {
+                warnings.append(
+                    "\(credential.name) and \(other) are identical, so the holder of one can use "
+                        + "both; do not use the same secret twice")
+            } else {
+                owners[credential.bytes] = credential.name
+            }
+        }
+        return warnings
+    }
+
+    /// How the keys of users' tokens were read.
+    public func tokenNotes() -> [String] {
+        var notes: [String] = []
+        if let ring = tokenKeys.flatMap({ try? TokenKeyRing($0) }) {
+            notes.append("read the token key (DOWNPOUR_TOKEN_KEY) as \(ring.reading)")
+        }
+        if let keys = tokenPublicKeys.flatMap({ try? IssuerKeys($0) }), !keys.current.isEmpty {
+            notes.append("read DOWNPOUR_TOKEN_PUBLIC_KEYS as these keys: \(keys.summary)")
+        }
+        return notes
+    }
+
+    var hasTokenKeys: Bool { tokenKeys != nil || tokenPublicKeys != nil }
+
+    /// nil if the node has no key for users' tokens.
+    func tokenVerifier(log: Logger) throws -> TokenVerifier? {
+        guard hasTokenKeys else { return nil }
+        return TokenVerifier(
+            ring: try tokenKeys.map { try TokenKeyRing($0) },
+            issuerKeys: try tokenPublicKeys.map { try IssuerKeys($0) },
+            audiences: tokenAudiences, issuer: tokenIssuer, log: log)
+    }
+}

@@ -1,0 +1,133 @@
+import Foundation
+import Logging
+import Synchronization
+
+/// The public keys of `DOWNPOUR_TOKEN_PUBLIC_KEYS`, kept current by a background task.
+///
+/// A refresh that fails changes nothing, so the last good keys outlast an outage of the issuer.
+final class IssuerKeys: Sendable {
+    private enum Source {
+        case text
+        case file(String)
+        case url(KeySetURL)
+    }
+
+    /// The keys are read again at least this often, and at most this often.
+    private static let longestPause = Duration.seconds(300)
+    private static let shortestPause = Duration.seconds(5)
+
+    private let source: Source
+    private let keys: Mutex<[PublicKey]>
+    private let changes = Atomic<UInt32>(0)
+    private let lastProblem = Mutex<String?>(nil)
+    private let isRequested = Atomic<Bool>(false)
+    private let requests = AsyncStream.makeStream(
+        of: Void.self, bufferingPolicy: .bufferingNewest(1))
+
+    /// Reads a file at once. A URL is only checked for its form.
+    ///
+    /// - Parameter setting: a URL, a path, or the PEM or JWKS itself.
+    init(_ setting: String) throws(TokenKeyError) {
+        var found: [PublicKey] = []
+        if setting.contains("-----BEGIN ") || setting.hasPrefix("{") {
+            found = try PublicKeyDocument.keys(in: setting)
+            source = .text
+        } else if setting.contains("://") {
+            source = .url(try KeySetURL(setting))
+        } else {
+            found = try Self.read(setting)
+            source = .file(setting)
+        }
+        keys = Mutex(found)
+    }
+
+    /// Empty until a URL has been downloaded once.
+    var current: [PublicKey] { keys.withLock { $0 } }
+
+    /// Grows when the keys change. Read it before `current`, and remember a verified token with it.
+    var generation: UInt32 { changes.load(ordering: .acquiring) }
+
+    /// True from `requestRefresh` until that refresh has ended.
+    var isRefreshing: Bool { isRequested.load(ordering: .acquiring) }
+
+    /// The algorithms and ids of the keys, for the operator.
+    var summary: String {
+        current.map { key in
+            let kid = key.kid.map { " " + String(decoding: $0, as: UTF8.self).debugDescription }
+            return key.algorithm.rawValue + (kid ?? "")
+        }.joined(separator: ", ")
+    }
+
+    /// Asks for the keys to be read again soon. Never blocks; from any thread.
+    func requestRefresh() {
+        if case .text = source { return }
+        guard !isRequested.exchange(true, ordering: .acquiringAndReleasing) else { return }
+        requests.continuation.yield()
+    }
+
+    /// Tries the first download. If that fails, the node starts anyway and `follow` tries again.
+    func load(_ log: Logger) async {
+        if case .url = source { await refresh(log) }
+    }
+
+    /// Refreshes the keys on request and periodically, until the task is cancelled.
+    func follow(_ log: Logger) async {
+        let timer = Task {
+            while (try? await Task.sleep(for: Self.longestPause)) != nil { requestRefresh() }
+        }
+        defer { timer.cancel() }
+        for await _ in requests.stream {
+            await refresh(log)
+            try? await Task.sleep(for: current.isEmpty ? .seconds(1) : Self.shortestPause)
+        }
+    }
+
+    private func refresh(_ log: Logger) async {
+        let fresh: [PublicKey]
+        do {
+            fresh = try await fetch()
+        } catch {
+            isRequested.store(false, ordering: .releasing)
+            requestRefresh()
+            let problem = "\(error)"
+            guard lastProblem.withLock({ exchange(&$0, with: problem) }) != problem else { return }
+            let effect =
+                current.isEmpty
+                ? "its tokens get status 503 until a retry succeeds" : "the last keys stay in use"
+            log.warning(
+                "cannot read the issuer's keys (DOWNPOUR_TOKEN_PUBLIC_KEYS); \(effect)",
+                metadata: ["error": "\(problem)"])
+            return
+        }
+        let isSame = fresh.elementsEqual(current) { $0.kid == $1.kid && $0.encoded == $1.encoded }
+        if !isSame {
+            keys.withLock { $0 = fresh }
+            changes.wrappingAdd(1, ordering: .releasing)
+        }
+        isRequested.store(false, ordering: .releasing)
+        if lastProblem.withLock({ $0.take() }) != nil || !isSame {
+            log.info("read the issuer's keys", metadata: ["keys": "\(summary)"])
+        }
+    }
+
+    private func fetch() async throws -> [PublicKey] {
+        switch source {
+        case .text: return current
+        case .file(let path): return try await BackgroundThread.run { try Self.read(path) }
+        case .url(let url):
+            do {
+                return try PublicKeyDocument.keys(in: SecretFile.text(of: await url.download()))
+            } catch {
+                throw TokenKeyError("\(url): \(error)")
+            }
+        }
+    }
+
+    private static func read(_ path: String) throws(TokenKeyError) -> [PublicKey] {
+        let text: String
+        do { text = try SecretFile.read(path) } catch { throw TokenKeyError("\(error)") }
+        do { return try PublicKeyDocument.keys(in: text) } catch {
+            throw TokenKeyError("\(path): \(error)")
+        }
+    }
+}
