@@ -139,10 +139,16 @@ extension EdgeNode {
     ) {
         var text = Text64()
         if case .text(let given) = payload { text = given }
-        if case .recalled(let given, var recalled) = payload {
+        var stored: RecalledOrder?
+        var named: NamedRefund?
+        if case .recalled(let given, let order) = payload { (text, stored) = (given, order) }
+        if case .namedRefund(let refund) = payload {
+            (text, stored, named) = (refund.request, refund.recalled, refund)
+        }
+        if var recalled = stored {
             if has(.recalledLosesPayment), recalled.known == .bought { recalled.known = .new }
             if books[local].believes(recalled, request.order) || has(.recalledStale) {
-                return decide(request, given, recalled, local, now: now, into: &effects)
+                return decide(request, text, named, recalled, local, now: now, into: &effects)
             }
             if books[local].touchedAt(order: request.order) <= recalled.asOf {
                 // It is not older: memory and store contradict each other.
@@ -155,7 +161,7 @@ extension EdgeNode {
         }
         ask(
             ArchivedOrders(
-                request, text: text, userText: payload?.userText,
+                request, text: text, payment: named?.payment, userText: payload?.userText,
                 last: EntryID.of(
                     shard: shards[local].id,
                     sequence: books[local].touchedAt(order: request.order))),
@@ -176,8 +182,8 @@ extension EdgeNode {
     // MARK: Deciding
 
     private mutating func decide(
-        _ request: Request, _ text: Text64, _ recalled: RecalledOrder, _ local: Int,
-        now: Instant, into effects: inout EffectBuffer
+        _ request: Request, _ text: Text64, _ named: NamedRefund?, _ recalled: RecalledOrder,
+        _ local: Int, now: Instant, into effects: inout EffectBuffer
     ) {
         counters.recalledOrders &+= 1
         if has(.evictionForgets) { books[local].forgetOldestTouch() }
@@ -189,20 +195,30 @@ extension EdgeNode {
                 apply(.paymentRefused(entry), local, now: now, into: &effects)
                 answer(request, .refund, into: &effects)
             case .answer(let outcome): answer(request, outcome, into: &effects)
-            case .error(let code): fail(request, code, into: &effects)
+            case .error(let code):
+                fail(request, code, OrderErrors(request, recalled).ofPayment(code), into: &effects)
             case .pay, .needsUnits: preconditionFailure("an archived order is bought")
             }
             return
         }
-        let decision = books[local].decideRefund(
-            recalled, order: request.order, request: text, amountFen: request.amountFen,
-            restock: request.quantity)
+        let decision =
+            if let named {
+                books[local].decideSettlement(
+                    recalled, order: request.order, named, amountFen: request.amountFen,
+                    restock: request.quantity)
+            } else {
+                books[local].decideRefund(
+                    recalled, order: request.order, request: text, amountFen: request.amountFen,
+                    restock: request.quantity)
+            }
         switch decision {
         case .refund(let entry):
             apply(.orderRefunded(entry), local, now: now, into: &effects)
             answer(request, .refunded, into: &effects)
         case .answer(let outcome): answer(request, outcome, into: &effects)
-        case .error(let code): fail(request, code, into: &effects)
+        case .error(let code):
+            let detail = OrderErrors(request, recalled).ofRefund(code, text, named)
+            fail(request, code, detail, into: &effects)
         }
     }
 

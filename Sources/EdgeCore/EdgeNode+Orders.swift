@@ -28,6 +28,9 @@ extension EdgeNode {
                 request, payload, units: request.quantity, stock: slot, local, into: &effects)
         case .reserve(var entry):
             if isFull { return refuseFull(request.ticket, true, into: &effects) }
+            if books[local].awaitsFirstOrder, let first = firstOrder(local, nowMs: nowMs) {
+                entry.order = first
+            }
             entry.trace = payload?.trace
             entry.userText = payload?.userText
             told.forget(local, slot)
@@ -55,6 +58,15 @@ extension EdgeNode {
         case .archived: askArchive(request, payload, stock: slot, local, into: &effects)
         case .error(let code): fail(request, code, into: &effects)
         }
+    }
+
+    /// The id of a shard's first order; nil if orders count from 0. Replicas learn it from the entry.
+    private func firstOrder(_ local: Int, nowMs: UnixMs) -> OrderID? {
+        guard let salt = configuration.orderSalt, spoken >= ProtocolVersion.randomOrderNumbers
+        else { return nil }
+        let ofShard = Hash64.keyed(UInt64(shards[local].id), salt: salt)
+        let random = Hash64.keyed(UInt64(bitPattern: nowMs), salt: ofShard)
+        return books[local].firstOrder(random: random)
     }
 
     /// Where a request's SKU slice is; answers or forwards the request where it is not here.
@@ -102,6 +114,9 @@ extension EdgeNode {
         guard request.order.isWellFormed, Int(shard) < placement.shards else {
             return fail(request, .noOrder, into: &effects)
         }
+        if case .namedRefund = payload, spoken < ProtocolVersion.namedRefunds {
+            return fail(request, .tryAgain, OrderErrors.needsProtocol, into: &effects)
+        }
         guard isLocal(shard) else {
             return forward(request, payload, to: shard, into: &effects)
         }
@@ -117,10 +132,13 @@ extension EdgeNode {
         var text = Text64()
         if case .text(let given) = payload { text = given }
         if case .recalled(let given, _) = payload { text = given }
+        if case .namedRefund(let named) = payload {
+            return refund(request, named.request, named.payment, local, now: now, into: &effects)
+        }
         switch request.operation {
         case .orderPay: pay(request, text, local, now: now, into: &effects)
         case .orderCancel: cancel(request, local, now: now, into: &effects)
-        case .orderRefund: refund(request, text, local, now: now, into: &effects)
+        case .orderRefund: refund(request, text, nil, local, now: now, into: &effects)
         default: info(request, owner, local, into: &effects)
         }
     }
@@ -156,7 +174,9 @@ extension EdgeNode {
             queue(
                 request, .text(payment), units: books[local].holdings(slot: slot) + units,
                 stock: slot, local, into: &effects)
-        case .error(let code): fail(request, code, into: &effects)
+        case .error(let code):
+            let errors = OrderErrors(request, books[local].info(request.order))
+            fail(request, code, errors?.ofPayment(code), into: &effects)
         }
     }
 
@@ -193,16 +213,23 @@ extension EdgeNode {
     }
 
     private mutating func refund(
-        _ request: Request, _ id: Text64, _ local: Int, now: Instant,
+        _ request: Request, _ id: Text64, _ payment: Text64?, _ local: Int, now: Instant,
         into effects: inout EffectBuffer
     ) {
         var request = request
         if has(.restocksLess), request.amountFen > 0 {
             request.quantity = max(0, request.quantity - 1)
         }
-        var decision = books[local].decideRefund(
-            order: request.order, request: id, amountFen: request.amountFen,
-            restock: request.quantity)
+        var decision =
+            if let payment {
+                books[local].decideRefund(
+                    order: request.order, request: id, payment: payment,
+                    amountFen: request.amountFen, restock: request.quantity)
+            } else {
+                books[local].decideRefund(
+                    order: request.order, request: id, amountFen: request.amountFen,
+                    restock: request.quantity)
+            }
         if configuration.mutant != .none { decision = mutated(decision, request, local) }
         switch decision {
         case .refund(let entry):
@@ -213,7 +240,13 @@ extension EdgeNode {
             answer(request, .refunded, into: &effects)
             freed(request.order, local, into: &effects)
         case .answer(let outcome): answer(request, outcome, into: &effects)
-        case .error(let code): fail(request, code, into: &effects)
+        case .error(let code):
+            let info = books[local].info(request.order)
+            var named = NamedRefund(request: id, payment: payment ?? Text64())
+            named.dueFen = books[local].dueFen(of: named.payment, order: request.order)
+            let isPlain = payment == nil || payment == info?.payment
+            let detail = OrderErrors(request, info)?.ofRefund(code, id, isPlain ? nil : named)
+            fail(request, code, detail, into: &effects)
         }
     }
 
@@ -229,7 +262,7 @@ extension EdgeNode {
                 request.order, state: "\(info.state)", sku: info.sku, user: owner.description,
                 quantity: info.quantity, priceFen: info.priceFen, expiresMs: info.expiresMs,
                 payment: info.payment, refundedFen: info.refundedFen,
-                restocked: info.restocked))
+                restocked: info.restocked, due: books[local].duePayments(of: request.order)))
     }
 
     /// A user's orders of a SKU.
@@ -307,7 +340,7 @@ extension EdgeNode {
         case .noOrder: detail = "no such order"
         case .exists: detail = "it exists with other values"
         case .badArgument: detail = Self.badArgument(request.operation)
-        case .mismatch: detail = Self.mismatch(request.operation)
+        case .mismatch: detail = "the same request id came with other values before"
         case .noPermission: detail = "not permitted"
         case .tryAgain: detail = "nothing was applied; retry the same"
         case .unknown: detail = "perhaps applied; retry with the same request id"
@@ -320,15 +353,7 @@ extension EdgeNode {
     private static func badArgument(_ operation: Operation) -> String {
         switch operation {
         case .reserve: "qty must be 1 to \(Limits.unitsPerOrder)"
-        case .orderRefund: "more than was paid or sold, or nothing at all"
         default: "bad argument"
-        }
-    }
-
-    private static func mismatch(_ operation: Operation) -> String {
-        switch operation {
-        case .orderPay: "the amount is not quantity x price"
-        default: "the same request id came with other values before"
         }
     }
 }

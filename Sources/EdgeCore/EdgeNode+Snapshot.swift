@@ -17,7 +17,7 @@ extension EdgeNode {
     /// Whether a snapshot of a shard has to say which orders are archived, or since when slices have
     /// been closed. An earlier release cannot read such a one: none is in the cluster then.
     private func isPlain(_ local: Int) -> Bool {
-        !books[local].hasArchived && !books[local].hasTextUsers
+        !books[local].hasArchived && !books[local].hasTextUsers && !books[local].hasSettlements
             && (!archivesOrders || spoken < ProtocolVersion.archiveOrders)
     }
 

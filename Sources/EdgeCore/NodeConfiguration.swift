@@ -22,6 +22,8 @@ public struct NodeConfiguration: Sendable {
     public var archiveOrdersAfterMs = Int64.max
     /// Archived orders of a shard with late payments and refunds that are told apart.
     public var touchedOrders = Limits.touchedOrders
+    /// Random bits from which a shard's first order number is drawn; nil: orders count from 0.
+    public var orderSalt: UInt64?
     /// Orders and payments that a compaction reads in a step, of which there is at most one a millisecond.
     public var compactedRecords = Limits.compactedRecords
     /// Bytes of entries that are kept for followers whose connection broke. Whoever misses more is sent

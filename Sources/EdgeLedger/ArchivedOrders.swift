@@ -50,12 +50,15 @@ public struct ArchivedOrders: Hashable, Sendable {
     public var requestHash: UInt64
     /// `orderPay`: the payment's id; `orderRefund`: the request's.
     public var text: Text64
+    /// `orderRefund`: the payment that it names, if any.
+    public var payment: Text64?
     public var last: Int64
 
     public init(
         _ request: Request, sku: Text64 = Text64(), slice: UInt32 = 0, text: Text64 = Text64(),
-        userText: UserText? = nil, last: Int64
+        payment: Text64? = nil, userText: UserText? = nil, last: Int64
     ) {
+        self.payment = payment
         operation = request.operation
         self.sku = sku
         self.slice = slice
@@ -74,18 +77,21 @@ public struct ArchivedOrders: Hashable, Sendable {
 
     /// As it travels with a reply.
     public var value: Value {
-        .array([
+        var items: [Value] = [
             .text("orders"), .integer(Int64(operation.rawValue)), .text(sku.description),
             .integer(Int64(slice)), UserName.value(user, userText),
             .integer(Int64(bitPattern: order.rawValue)), .integer(ownOnly ? 1 : 0),
             .integer(quantity), .integer(amountFen), .integer(Int64(bitPattern: requestHash)),
             .text(text.description), .integer(last),
-        ])
+        ]
+        if let payment { items.append(.text(payment.description)) }
+        return .array(items)
     }
 
     /// nil where the value is none.
     public init?(_ value: Value) {
-        guard case .array(let items) = value, items.count == 12, items[0] == .text("orders"),
+        guard case .array(let items) = value, (12...13).contains(items.count),
+            items[0] == .text("orders"),
             case .integer(let kind) = items[1], let raw = UInt8(exactly: kind),
             let operation = Operation(rawValue: raw), case .text(let name) = items[2],
             let sku = Text64(name.utf8), case .integer(let number) = items[3],
@@ -106,6 +112,11 @@ public struct ArchivedOrders: Hashable, Sendable {
         default: return nil
         }
         self.init(request, sku: sku, slice: slice, text: text, userText: user.text, last: last)
+        guard items.count == 13 else { return }
+        guard case .text(let named) = items[12], let payment = Text64(named.utf8) else {
+            return nil
+        }
+        self.payment = payment
     }
 
     // MARK: The answer
@@ -170,7 +181,7 @@ public struct ArchivedOrders: Hashable, Sendable {
                     quantity: record.quantity, priceFen: record.priceFen,
                     expiresMs: record.expiresMs,
                     payment: record.payment.isEmpty ? nil : record.payment,
-                    refundedFen: record.refundedFen, restocked: record.restocked))
+                    refundedFen: record.refundedFen, restocked: record.restocked, due: order.due))
         case .orderCancel:
             // It holds nothing that a cancellation could give back.
             let outcome: Outcome =
@@ -195,7 +206,13 @@ public struct ArchivedOrders: Hashable, Sendable {
                 state: record.state.rawValue, paidFen: record.paidFen,
                 refundedFen: record.refundedFen, restocked: record.restocked, known: order.known,
                 asOf: asOf)
-            return .decide(request, .recalled(text, recalled))
+            guard let payment, payment != record.payment else {
+                return .decide(request, .recalled(text, recalled))
+            }
+            let refund = NamedRefund(
+                request: text, payment: payment, recalled: recalled,
+                dueFen: order.due.first { $0.payment == payment }?.dueFen)
+            return .decide(request, .namedRefund(refund))
         }
     }
 
@@ -216,6 +233,8 @@ public struct StoredOrder: Hashable, Sendable {
     public var sku: Text64
     /// What became of the payment or refund that is asked about.
     public var known: RecalledOrder.Known
+    /// For `orderInfo`, the payments whose refund is due. For a refund, the one that it names.
+    public var due: [DuePayment] = []
 
     public init(record: OrderRecord, sku: Text64, known: RecalledOrder.Known = .new) {
         self.record = record
@@ -236,9 +255,16 @@ public enum OrderAnswers {
 
     public static func info(
         _ order: OrderID, state: String, sku: Text64, user: String, quantity: UInt32,
-        priceFen: Fen, expiresMs: UnixMs, payment: Text64?, refundedFen: Fen, restocked: UInt32
+        priceFen: Fen, expiresMs: UnixMs, payment: Text64?, refundedFen: Fen, restocked: UInt32,
+        due: [DuePayment]
     ) -> Value {
-        .map([
+        let due = due.map { one in
+            Value.map([
+                .init("payment", .text(one.payment.description)),
+                .init("fen", .integer(one.dueFen)),
+            ])
+        }
+        return .map([
             .init("order", .text(order.text)),
             .init("state", .text(state)),
             .init("sku", .text(sku.description)),
@@ -249,6 +275,7 @@ public enum OrderAnswers {
             .init("payment", payment.map { .text($0.description) } ?? .null),
             .init("refunded", .integer(refundedFen)),
             .init("restocked", .integer(Int64(restocked))),
+            .init("due", .array(due)),
         ])
     }
 }

@@ -148,6 +148,7 @@ public struct OrderRecord: Hashable, Sendable {
     public mutating func refund(
         _ header: EntryHeader, _ refund: OrderRefunded
     ) throws(HistoryFault) {
+        if let due = refund.settles { return try checkSettlement(header, refund, due) }
         guard state == .paid || state == .refunded else {
             throw HistoryFault(header, .transition("refunded", from: state.word))
         }
@@ -160,6 +161,17 @@ public struct OrderRecord: Hashable, Sendable {
         refundedFen += refund.amountFen
         restocked += refund.restock
         if refundedFen == paidFen { state = .refunded }
+    }
+
+    /// A refund of a payment that bought nothing leaves the order as it is.
+    private func checkSettlement(
+        _ header: EntryHeader, _ refund: OrderRefunded, _ due: DuePayment
+    ) throws(HistoryFault) {
+        let (paidFen, overflow) = priceFen.multipliedReportingOverflow(by: Fen(quantity))
+        guard !overflow, due.dueFen >= 0, due.dueFen <= paidFen, refund.amountFen >= 0,
+            refund.amountFen <= paidFen - due.dueFen
+        else { throw HistoryFault(header, .refundAbovePaid) }
+        guard refund.restock == 0 else { throw HistoryFault(header, .restockAboveSold) }
     }
 }
 

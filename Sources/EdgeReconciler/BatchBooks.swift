@@ -331,7 +331,16 @@ public final class BatchBooks {
         refunds.append(
             RefundRow(
                 id: header.id, order: refund.order, request: refund.request,
-                fen: refund.amountFen, restocked: Int64(refund.restock), timeMs: header.timeMs))
+                fen: refund.amountFen, restocked: Int64(refund.restock), timeMs: header.timeMs,
+                settles: refund.settles))
+        if let due = refund.settles {
+            return try event(
+                header, "refund.settled", change.after,
+                [
+                    ("request", .text(refund.request)), ("payment", .text(due.payment)),
+                    ("fen", .integer(refund.amountFen)), ("dueFen", .integer(due.dueFen)),
+                ])
+        }
         if refund.restock > 0 {
             move(header, change.after, .restocked, units: Int64(refund.restock))
         }

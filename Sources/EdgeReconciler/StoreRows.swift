@@ -47,6 +47,8 @@ public struct PaymentRow: Hashable, Sendable {
         case late
         /// It bought nothing and is to be given back.
         case refundDue = "refund_due"
+        /// It bought nothing, and all of it has been given back.
+        case refunded
     }
 
     /// `EntryID` of the entry.
@@ -67,6 +69,8 @@ public struct RefundRow: Hashable, Sendable {
     public var fen: Fen
     public var restocked: Int64
     public var timeMs: UnixMs
+    /// As in `OrderRefunded`.
+    public var settles: DuePayment?
 }
 
 /// Units of a SKU that went from one state to another, in one entry.

@@ -49,6 +49,7 @@ public final class NodeRecovery {
     ///   - archiveAfterMs, archiveOrdersAfterMs: how long closed rains and SKUs stay in memory;
     ///     `Int64.max`: for good.
     ///   - touchedOrders: archived orders of a shard whose last changes are told apart.
+    ///   - orderSalt: see `NodeConfiguration.orderSalt`.
     ///   - compactedRecords: orders and payments that a step of a compaction reads.
     ///   - recentBytes: of entries that each core keeps for replicas which miss a few.
     ///   - mutant: a built-in bug; only simulators set one.
@@ -56,7 +57,7 @@ public final class NodeRecovery {
         shards: Int, cores count: Int, node: Int = 0, nodes: Int = 1, owners: [UInt16] = [],
         replica: ReplicaID? = nil, hasStore: Bool = true, archiveAfterMs: Int64 = .max,
         archiveOrdersAfterMs: Int64 = .max,
-        touchedOrders: Int = Limits.touchedOrders,
+        touchedOrders: Int = Limits.touchedOrders, orderSalt: UInt64? = nil,
         compactedRecords: Int = Limits.compactedRecords, recentBytes: Int = 4 << 20,
         mutant: Mutant = .none
     ) {
@@ -73,6 +74,7 @@ public final class NodeRecovery {
             configuration.archiveAfterMs = hasStore ? archiveAfterMs : .max
             configuration.archiveOrdersAfterMs = hasStore ? archiveOrdersAfterMs : .max
             configuration.touchedOrders = touchedOrders
+            configuration.orderSalt = orderSalt
             configuration.compactedRecords = compactedRecords
             configuration.recentBytes = recentBytes
             cores.append(EdgeNode(configuration))

@@ -195,11 +195,15 @@ public struct OrderRefunded: Hashable, Sendable {
     public var restock: UInt32
     /// As in `PaymentRefused`.
     public var archived: ArchivedSlice?
+    /// The payment that bought nothing, with what is still due after this refund; the order is
+    /// unchanged. nil: the refund is of the payment that bought the order.
+    public var settles: DuePayment?
 
     public init(
         order: OrderID, request: Text64, amountFen: Fen, restock: UInt32,
-        archived: ArchivedSlice? = nil
+        archived: ArchivedSlice? = nil, settles: DuePayment? = nil
     ) {
+        self.settles = settles
         self.order = order
         self.request = request
         self.amountFen = amountFen

@@ -19,7 +19,7 @@ public struct PoolKey: BitwiseCopyable, Hashable, Sendable {
     public init(rawValue: UInt64) { self.rawValue = rawValue }
 }
 
-/// An order's identity: the shard it lives on, and its number there (from 0).
+/// An order's identity: the shard it lives on, and its number there.
 ///
 /// Its text form is 13 letters and digits (Crockford's base 32, lower case): see `OrderID.text`.
 public struct OrderID: BitwiseCopyable, Hashable, Sendable {

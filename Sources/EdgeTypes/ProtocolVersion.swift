@@ -41,6 +41,8 @@ public enum ProtocolVersion {
     public static let rooms: UInt16 = 12
     /// A refund may name the payment that it settles.
     public static let namedRefunds: UInt16 = 13
+    /// A shard's first order has a random number, so that order ids differ between installations.
+    public static let randomOrderNumbers: UInt16 = 13
     /// Archived pools leave memory, and small pools are held only by their own shard's nodes.
     public static let retiredPools: UInt16 = 13
     /// A shard that may have lost entries says so in its log.

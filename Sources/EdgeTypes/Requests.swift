@@ -84,6 +84,8 @@ public enum Payload: Sendable {
     case text(Text64)
     /// The same once more, with what the store says of an order that has left memory.
     case recalled(Text64, RecalledOrder)
+    /// `orderRefund` that names its payment.
+    case namedRefund(NamedRefund)
     /// `reserve`, where its client is traced.
     case trace(TraceContext)
     /// `poolList`: names after this one; only pools in this state.
@@ -112,7 +114,7 @@ extension Operation {
             (.orderInfo, nil), (.poolInfo, nil), (.poolWarm, nil):
             true
         case (.reserve, .trace), (.orderPay, .text), (.orderRefund, .text), (.orderPay, .recalled),
-            (.orderRefund, .recalled), (.poolCreate, .definition),
+            (.orderRefund, .recalled), (.orderRefund, .namedRefund), (.poolCreate, .definition),
             (.poolAlter, .alteration), (.poolList, .listing):
             true
         case (.reserve, .user), (.grab, .user(_, nil)), (.claims, .user(_, nil)),

@@ -37,6 +37,13 @@ extension BusCodec {
         case .user(let text, let trace):
             sink.integer(UInt8(7))
             JournalCodec.write(text, trace, to: &sink)
+        case .namedRefund(let refund):
+            sink.integer(UInt8(12))
+            sink.text(refund.request)
+            sink.text(refund.payment)
+            optional(refund.dueFen, to: &sink)
+            sink.integer(UInt8(refund.recalled == nil ? 0 : 1))
+            if let order = refund.recalled { write(order, to: &sink) }
         }
     }
 
@@ -63,6 +70,12 @@ extension BusCodec {
             return readRecalled(&reader).map { .recalled(text, $0) }
         case 6: return .trace(JournalCodec.readTrace(&reader))
         case 7: return JournalCodec.readUser(&reader).map { .user($0.text, $0.trace) }
+        case 12:
+            var refund = NamedRefund(request: reader.text(), payment: reader.text())
+            refund.dueFen = optional(Fen.self, &reader)
+            guard reader.flag() else { return .namedRefund(refund) }
+            refund.recalled = readRecalled(&reader)
+            return refund.recalled == nil ? nil : .namedRefund(refund)
         default: return nil
         }
     }

@@ -26,6 +26,10 @@ extension JournalCodec {
             sink.integer(refund.restock)
             sink.text(refund.request)
             if let place = refund.archived { write(place, to: &sink) }
+            if let due = refund.settles {
+                sink.text(due.payment)
+                sink.integer(due.dueFen)
+            }
         case .paymentRefused(let refused):
             sink.integer(refused.order.rawValue)
             sink.integer(refused.amountFen)
@@ -102,6 +106,8 @@ extension JournalCodec {
         case .paymentRefused: .paymentRefused(readRefused(&reader))
         case .archivedRefunded:
             .orderRefunded(readArchivedRefunded(&reader))
+        case .refundSettled, .archivedSettled:
+            .orderRefunded(readSettled(&reader, isArchived: kind == .archivedSettled))
         case .archivedRefused:
             .paymentRefused(readArchivedRefused(&reader))
         case .orderNumbersSkipped: .orderNumbersSkipped(next: reader.integer())
@@ -231,6 +237,14 @@ extension JournalCodec {
     private static func readArchivedRefunded(_ reader: inout JournalFieldReader) -> OrderRefunded {
         var refund = readRefunded(&reader)
         refund.archived = readArchived(&reader)
+        return refund
+    }
+
+    private static func readSettled(
+        _ reader: inout JournalFieldReader, isArchived: Bool
+    ) -> OrderRefunded {
+        var refund = isArchived ? readArchivedRefunded(&reader) : readRefunded(&reader)
+        refund.settles = DuePayment(payment: reader.text(), dueFen: reader.integer())
         return refund
     }
 

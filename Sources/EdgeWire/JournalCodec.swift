@@ -89,6 +89,8 @@ public enum JournalCodec {
         case .orderPaid: .orderPaid
         case .orderCancelled: .orderCancelled
         case .orderExpired: .orderExpired
+        case .orderRefunded(let refund) where refund.settles != nil:
+            refund.archived == nil ? .refundSettled : .archivedSettled
         case .orderRefunded(let refund):
             refund.archived == nil ? .orderRefunded : .archivedRefunded
         case .paymentRefused(let refused):

@@ -5,7 +5,7 @@ public import EdgeTypes
 extension RESPRequests {
     enum Keyword: UInt8, Sendable {
         case amount, count, kind, min, max, opens, closes, limit, slices, seed, durability
-        case regions, region, units, hold, price, cursor, state, restock
+        case regions, region, units, hold, price, cursor, state, restock, payment
     }
 
     static let keywordTable = NameTable<Keyword>([
@@ -13,7 +13,7 @@ extension RESPRequests {
         ("opens", .opens), ("closes", .closes), ("limit", .limit), ("slices", .slices),
         ("seed", .seed), ("durability", .durability), ("regions", .regions),
         ("region", .region), ("units", .units), ("hold", .hold), ("price", .price),
-        ("cursor", .cursor), ("state", .state), ("restock", .restock),
+        ("cursor", .cursor), ("state", .state), ("restock", .restock), ("payment", .payment),
     ])
 
     /// Calls `each` with every keyword and where its value lies. No keyword may come twice.

@@ -251,12 +251,17 @@ public enum RESPRequests {
             request.requestHash = Hash64.text(id)
             request.amountFen = try integer(
                 bytes, arguments.range(3), 0...Limits.amountFen, "fen")
+            var payment: Text64?
             try keywords(bytes, arguments, from: 4) { (keyword, value) throws(RESPRefusal) in
+                if keyword == .payment {
+                    payment = try printable(bytes, value, "PAYMENT")
+                    return
+                }
                 guard keyword == .restock else { throw .syntax }
                 request.quantity = try integer(
                     bytes, value, 0...Int64(Limits.unitsPerOrder), "RESTOCK")
             }
-            return .payload(request, .text(id))
+            return .payload(request, .refund(id, payment: payment))
         default: precondition(command == .orderInfo)
         }
         return .request(request)

@@ -111,19 +111,33 @@ struct OrderCommand: AsyncParsableCommand {
         @OptionGroup var options: AdminOptions
         func run() async throws {
             let path = "/v1/orders/\(AdminClient.escaped(order))"
-            options.show(try await options.client.require("GET", path))
+            options.show(Self.readable(try await options.client.require("GET", path)))
+        }
+
+        /// Puts the list of due payments on one line. `--json` prints `text`, which is unchanged.
+        private static func readable(_ answer: AdminClient.Answer) -> AdminClient.Answer {
+            guard var fields = answer.body as? [String: Any],
+                let due = fields["due"] as? [[String: Any]]
+            else { return answer }
+            let parts = due.map { "\($0["payment"] ?? "?") (\($0["fen"] ?? "?") fen)" }
+            fields["due"] = parts.isEmpty ? "-" : parts.joined(separator: ", ")
+            return AdminClient.Answer(status: answer.status, body: fields, text: answer.text)
         }
     }
 
     struct Refund: AsyncParsableCommand {
-        static let configuration = CommandConfiguration(abstract: "Refund a paid order.")
+        static let configuration = CommandConfiguration(
+            abstract: "Record a refund of a paid order, or settle a refund that is due.")
         @Argument var order: String
         @Argument(help: "Fen to give back.") var fen: Int64
         @Option(help: "Recognises a retry.") var request: String
         @Option(help: "Units to put back on the shelf.") var restock: Int64 = 0
+        @Option(help: "The payment to give back; by default, the one that bought the order.")
+        var payment: String?
         @OptionGroup var options: AdminOptions
         func run() async throws {
-            let body: [String: Any] = ["request": request, "fen": fen, "restock": restock]
+            var body: [String: Any] = ["request": request, "fen": fen, "restock": restock]
+            body["payment"] = payment
             let path = "/v1/orders/\(AdminClient.escaped(order))/refund"
             options.show(try await options.client.require("POST", path, body))
         }

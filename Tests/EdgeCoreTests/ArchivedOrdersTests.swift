@@ -74,7 +74,13 @@ struct ArchivedOrdersTests {
                     known = .refund(amountFen: refund.amountFen, restocked: refund.restock)
                 }
             }
-            return [StoredOrder(record: record, sku: Text64(fold.name(record.pool)), known: known)]
+            var order = StoredOrder(
+                record: record, sku: Text64(fold.name(record.pool)), known: known)
+            let paidFen = Fen(record.quantity) * record.priceFen
+            for paid in payments where paid.0 == record.order && !paid.bought && paidFen > 0 {
+                order.due.append(DuePayment(payment: paid.1, dueFen: paidFen))
+            }
+            return [order]
         }
     }
 

@@ -215,10 +215,14 @@ final class StockShop {
 
     func refund(
         _ order: OrderID, _ request: String, _ fen: Fen, restock: Int64 = 0,
-        recalled: RecalledOrder? = nil
+        payment: Text64? = nil, recalled: RecalledOrder? = nil
     ) -> Answer {
         let decision: RefundDecision
-        if let recalled, book.place(of: order) == .archived {
+        if let payment {
+            decision = book.decideRefund(
+                order: order, request: Text64(request), payment: payment, amountFen: fen,
+                restock: restock)
+        } else if let recalled, book.place(of: order) == .archived {
             guard book.believes(recalled, order) else { return .error(.tryAgain) }
             decision = book.decideRefund(
                 recalled, order: order, request: Text64(request), amountFen: fen, restock: restock)

@@ -128,8 +128,8 @@ struct StockSnapshotTests {
         foreign[0] = 0
         #expect(shop.load(foreign) == .foreign)
         var newer = bytes
-        newer[4] = 5
-        #expect(shop.load(newer) == .unsupportedVersion(5))
+        newer[4] = 6
+        #expect(shop.load(newer) == .unsupportedVersion(6))
         var damaged = bytes
         damaged[100] ^= 1
         #expect(shop.load(damaged) == .damaged)

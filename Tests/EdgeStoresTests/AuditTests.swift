@@ -86,7 +86,7 @@ private let injuries = [
         sql: "DELETE FROM payments WHERE id = (SELECT max(id) FROM payments)",
         kind: .paymentMissing, mentions: "none"),
     Injury(
-        sql: "INSERT INTO payments SELECT id + 1000000, order_id, payment, fen, outcome, at "
+        sql: "INSERT INTO payments SELECT id + 1000000, order_id, payment, fen, outcome, at, 0 "
             + "FROM payments WHERE id = (SELECT min(id) FROM payments)",
         kind: .paymentExtra, mentions: "none"),
     Injury(

@@ -14,7 +14,7 @@ struct BusSamples {
 
     /// How many kinds `sample(_:)` tells apart.
     static let kinds = 14 + payloads + frames + replicas
-    private static let payloads = 8
+    private static let payloads = 9
     private static let frames = 22
     private static let replicas = 7
 
@@ -112,6 +112,12 @@ struct BusSamples {
         case 2: .actor(random.text())
         case 3: .text(random.text())
         case 4: .recalled(random.text(), recalled())
+        case 8:
+            .namedRefund(
+                NamedRefund(
+                    request: random.text(), payment: random.text(),
+                    recalled: random.flag() ? recalled() : nil,
+                    dueFen: random.flag() ? random.any() : nil))
         case 5: .trace(random.trace())
         case 6: .user(random.userText(), random.flag() ? random.trace() : nil)
         default:

@@ -107,7 +107,7 @@ struct SampleRandom: RandomNumberGenerator {
         return order
     }
 
-    static let kinds = 32
+    static let kinds = 34
 
     /// One entry of each kind for `kind` in `0 ..< kinds`.
     mutating func entry(_ kind: Int) -> Entry {
@@ -170,6 +170,12 @@ struct SampleRandom: RandomNumberGenerator {
         case 28: .sliceQuarantined(pool(), slice: any())
         case 29: .claim(textClaim())
         case 30: .orderReserved(textReserved())
+        case 32, 33:
+            .orderRefunded(
+                OrderRefunded(
+                    order: order(), request: text(), amountFen: any(), restock: any(),
+                    archived: kind == 32 ? nil : ArchivedSlice(pool: pool(), slice: any()),
+                    settles: DuePayment(payment: text(), dueFen: any())))
         default: .branch(pool(), any(), branchEntry())
         }
     }

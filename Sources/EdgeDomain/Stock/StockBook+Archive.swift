@@ -211,6 +211,13 @@ extension StockBook {
     mutating func applyArchived(
         _ entry: OrderRefunded, _ place: ArchivedSlice, _ header: EntryHeader
     ) -> Bool {
+        if let due = entry.settles {
+            guard let slot = archivedSlot(entry.order, place), Self.isSound(entry, due) else {
+                return false
+            }
+            touch(entry.order, slot, header)
+            return true
+        }
         guard let slot = archivedSlot(entry.order, place), !entry.request.isEmpty,
             entry.amountFen >= 0,
             entry.amountFen <= slices[slot].paidFen - slices[slot].refundedFen,

@@ -12,10 +12,10 @@ extension StockBook {
     ///
     /// - Returns: what does not hold, or nil.
     public func checkBooks() -> String? {
-        checkSlices() ?? checkLedger() ?? checkUsers() ?? checkNumbers()
+        checkSlices() ?? checkLedger() ?? checkSettlements() ?? checkUsers() ?? checkNumbers()
     }
 
-    private func isKept(_ position: Int) -> Bool {
+    func isKept(_ position: Int) -> Bool {
         !slices[Int(orders[position].slot)].isArchived
     }
 
@@ -87,13 +87,14 @@ extension StockBook {
             let record = ledger[position]
             let number = Int(record.order)
             if record.kind == .refused { refused += 1 }
-            if record.kind == .refund { refunds += 1 }
-            if ledgerRecord(number, text(record), isRefund: record.kind == .refund) != position {
+            if record.kind.isRefund { refunds += 1 }
+            if ledgerRecord(number, text(record), isRefund: record.kind.isRefund) != position {
                 return "ledger \(position): not found by its id"
             }
             switch record.kind {
             case .payment: payments[number] += 1
             case .refused: if orders[number].state == .reserved { return "order \(number): open" }
+            case .settlement: break
             case .refund:
                 refundedFen[number] += record.amountFen
                 restocked[number] += Int64(record.restocked)

@@ -72,7 +72,14 @@ final class Compaction {
         guard places[Int(record.order)] != OrderRecord.none else { return }
         let (order, place) = (Int(places[Int(record.order)]), fresh.ledger.count)
         let text = book.text(record)
-        let key = fresh.ledgerKey(order, text, isRefund: record.kind == .refund)
+        let key = fresh.ledgerKey(order, text, isRefund: record.kind.isRefund)
+        if record.kind == .settlement {
+            let payment = book.text(book.ledger[Int(record.link)])
+            guard let refused = fresh.refusedRecord(order, payment) else {
+                preconditionFailure("a settlement precedes its payment")
+            }
+            return fresh.addSettlement(of: refused, text, record.amountFen, key)
+        }
         fresh.addToLedger(record.kind, order, text, record.amountFen, record.restocked, key)
         guard record.kind == .payment else { return }
         fresh.orders[order].payment = UInt32(place)
@@ -134,6 +141,7 @@ extension StockBook {
         swap(&userIndex, &other.userIndex)
         swap(&requestIndex, &other.requestIndex)
         swap(&ledgerIndex, &other.ledgerIndex)
+        swap(&refusedIndex, &other.refusedIndex)
         swap(&holds, &other.holds)
         swap(&compaction, &other.compaction)
         copies = []
@@ -149,6 +157,7 @@ extension StockBook {
             && userTexts.release(bytes: bytes)
             && numbers.release(bytes: bytes) && userIndex.release(bytes: bytes)
             && requestIndex.release(bytes: bytes) && ledgerIndex.release(bytes: bytes)
+            && refusedIndex.release(bytes: bytes)
             && holds.release(bytes: bytes) && compaction?.release(bytes: bytes) != false
     }
 

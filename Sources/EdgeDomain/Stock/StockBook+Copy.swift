@@ -74,12 +74,13 @@ extension StockBook {
     ///   - isPlain: as the releases before orders could be archived write it: an earlier one can read
     ///     it, and since when a slice has been closed is forgotten.
     ///   - forgetsArchive: only a built-in bug does (see `Mutant`).
-    /// - Precondition: `isPlain` only of a book without archived orders and text users.
+    /// - Precondition: `isPlain` only of a book without archived orders, text users and settlements.
     public mutating func beginCopy(
         isPlain: Bool = false, forgetsArchive: Bool = false
     ) -> StockCopy {
         precondition(!isPlain || !hasArchived)
         precondition(!isPlain || !hasTextUsers)
+        precondition(!isPlain || !hasSettlements)
         var head = ByteSink()
         writeHead(isPlain: isPlain, forgetsArchive: forgetsArchive, into: &head)
         var bodyBytes = head.count + liveOrders * StockSnapshot.orderBytes(isPlain: isPlain)

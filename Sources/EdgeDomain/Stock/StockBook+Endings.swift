@@ -93,7 +93,8 @@ extension StockBook {
         guard !request.isEmpty, amountFen >= 0, restock >= 0 else { return .error(.badArgument) }
         if let known = ledgerRecord(number, request, isRefund: true) {
             let same =
-                ledger[known].amountFen == amountFen && Int64(ledger[known].restocked) == restock
+                ledger[known].kind == .refund && ledger[known].amountFen == amountFen
+                && Int64(ledger[known].restocked) == restock
             return same ? .answer(.repeat) : .error(.mismatch)
         }
         guard restock <= Int64(Limits.unitsPerOrder) else { return .error(.badArgument) }
@@ -122,6 +123,7 @@ extension StockBook {
     @usableFromInline
     mutating func apply(_ entry: OrderRefunded, _ header: EntryHeader) -> Bool {
         if let place = entry.archived { return applyArchived(entry, place, header) }
+        if let due = entry.settles { return applySettlement(entry, due, header) }
         guard let number = position(entry.order), !entry.request.isEmpty, permits(entry, number),
             refusedCount + refundCount < ledgerLimit
         else { return false }

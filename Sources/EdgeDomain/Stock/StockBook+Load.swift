@@ -36,6 +36,7 @@ private struct StockLoader: ~Copyable {
     let sequence: UInt64
     var isPlain = false
     var hasTextUsers = false
+    var hasSettlements = false
     /// Units that each order restocked, less those of the refunds read so far.
     var restocks: [UInt16] = []
     /// By order, where the snapshot says them.
@@ -53,7 +54,8 @@ private struct StockLoader: ~Copyable {
         guard try integer(UInt32.self) == StockSnapshot.magic else { throw .foreign }
         let version = try integer(UInt32.self)
         isPlain = version == StockSnapshot.plainVersion
-        hasTextUsers = version == StockSnapshot.textUsersVersion
+        hasSettlements = version == StockSnapshot.settlementsVersion
+        hasTextUsers = hasSettlements || version == StockSnapshot.textUsersVersion
         guard isPlain || hasTextUsers || version == StockSnapshot.version else {
             throw .unsupportedVersion(version)
         }
@@ -81,7 +83,9 @@ private struct StockLoader: ~Copyable {
         try place(nextNumber)
         for _ in 0..<ledgerCount { try readLedger() }
         guard reader.remaining == 0 else { throw .inconsistent("length") }
-        guard hasTextUsers == book.hasTextUsers else { throw .inconsistent("version") }
+        guard hasSettlements == book.hasSettlements,
+            hasSettlements || hasTextUsers == book.hasTextUsers
+        else { throw .inconsistent("version") }
         try check()
     }
 
@@ -248,7 +252,7 @@ private struct StockLoader: ~Copyable {
         let restocked = try integer(UInt16.self)
         let text = try text()
         guard number < book.orders.count else { throw .inconsistent("ledger order") }
-        let isRefund = kind == .refund
+        let isRefund = kind.isRefund
         let key = book.ledgerKey(number, text, isRefund: isRefund)
         guard book.ledgerRecord(number, text, isRefund: isRefund, key) == nil else {
             throw .inconsistent("ledger id")
@@ -262,6 +266,9 @@ private struct StockLoader: ~Copyable {
             book.refusedCount += 1
             book.slices[Int(book.orders[number].slot)].refused += 1
         case .refund: try readRefund(number, amountFen, restocked)
+        case .settlement:
+            guard restocked == 0 else { throw .inconsistent("settlement") }
+            return try readSettlement(number, text, amountFen, key)
         }
         guard book.refusedCount + book.refundCount <= book.ledgerLimit else {
             throw .inconsistent("ledger length")
@@ -298,6 +305,19 @@ private struct StockLoader: ~Copyable {
         book.slices[Int(record.slot)].refundedFen += amountFen
         book.refundCount += 1
         book.slices[Int(record.slot)].refunds += 1
+    }
+
+    mutating func readSettlement(
+        _ number: Int, _ request: Text64, _ amountFen: Fen, _ key: UInt64
+    ) throws(StockSnapshotError) {
+        let payment = try text()
+        guard let refused = book.refusedRecord(number, payment), amountFen >= 0,
+            amountFen <= book.dueFen(refused),
+            book.refusedCount + book.refundCount < book.ledgerLimit
+        else { throw .inconsistent("settlement") }
+        book.addSettlement(of: refused, request, amountFen, key)
+        book.refundCount += 1
+        book.slices[Int(book.orders[number].slot)].refunds += 1
     }
 
     /// What only the whole can tell.

@@ -161,7 +161,7 @@ extension StockBook {
         var probe = ledgerIndex.probe(key)
         while let position = ledgerIndex.next(&probe) {
             let record = ledger[position]
-            if Int(record.order) == number && (record.kind == .refund) == isRefund
+            if Int(record.order) == number && record.kind.isRefund == isRefund
                 && isText(record, text)
             {
                 return position
@@ -207,6 +207,7 @@ extension StockBook {
             LedgerRecord(
                 kind: kind, order: UInt32(number), amountFen: amountFen, restocked: restocked,
                 text: first, textCount: text.count))
+        if kind == .refused { linkRefused(ledger.count - 1) }
     }
 
     /// The id of a ledger record.

@@ -113,7 +113,7 @@ extension StockBook {
 
     /// What is to be journaled where orders that were acknowledged may be lost: their users know their
     /// numbers, and a payment names nothing else, so nobody else may be given them. More are left out
-    /// than can be lost at once. nil: too few numbers are left, after 30,000 such losses.
+    /// than can be lost at once. nil: too few numbers are left, after 17,000 such losses or more.
     public var afterLoss: Entry? {
         let next = nextNumber + UInt64(Limits.ordersPerShard)
         return next < Self.numberLimit / 2 ? .orderNumbersSkipped(next: next) : nil
@@ -133,6 +133,23 @@ extension StockBook {
     @inlinable
     func follows(_ number: UInt64, _ header: EntryHeader) -> Bool {
         number == nextNumber || number == nextNumber + (UInt64(header.epoch) << 16)
+            || (nextNumber < Self.firstNumbers.lowerBound && Self.firstNumbers.contains(number))
+    }
+
+    /// The numbers from which a shard draws that of its first order.
+    @inlinable static var firstNumbers: Range<UInt64> { (1 << 32)..<(1 << 38) }
+
+    /// True if the next order may take `firstOrder` instead of the next number.
+    public var awaitsFirstOrder: Bool {
+        orders.count == 0 && nextNumber < Self.firstNumbers.lowerBound
+    }
+
+    /// A random id for the shard's first order; later orders count on from it. Payment providers
+    /// reject an order id that they have seen, so two installations must not count from the same.
+    public func firstOrder(random: UInt64) -> OrderID {
+        let range = Self.firstNumbers
+        let offset = Hash64.reduce(random, below: range.upperBound - range.lowerBound)
+        return OrderID(shard: shard, number: range.lowerBound + offset)
     }
 
     /// The order at a position has, or will have, a number that does not follow on. O(orders since

@@ -25,8 +25,10 @@ public enum StockSnapshotError: Error, Equatable {
 ///              version 3: its number                                       (41 bytes)
 ///              version 4: then, if the state has `userTextFlag`, the length and text of its user
 ///     ledger:  kind order fen restocked length id                          (16 bytes and the id)
+///              version 5: a settlement ends with the length and id of its payment
 ///     hash of all bytes before
 ///
+/// Version 5 is version 4 with settlements of refused payments, and is written only if there are some.
 /// Version 4 is version 3 with orders of text users, and is written only if there are some.
 /// Version 3 is for nodes that all know it. Archived orders are in neither; an order in the ledger
 /// is its place among those that are.
@@ -34,6 +36,7 @@ enum StockSnapshot {
     static let magic: UInt32 = 0x4253_5044  // "DPSB"
     static let version: UInt32 = 3
     static let textUsersVersion: UInt32 = 4
+    static let settlementsVersion: UInt32 = 5
     static let userTextFlag: UInt8 = 0x80
     /// Without archived slices, times and numbers.
     static let plainVersion: UInt32 = 2
@@ -55,7 +58,8 @@ extension StockBook {
     /// Appends all that comes before the orders. O(slices).
     func writeHead(isPlain: Bool, forgetsArchive: Bool, into sink: inout ByteSink) {
         sink.append(integer: StockSnapshot.magic)
-        let version = hasTextUsers ? StockSnapshot.textUsersVersion : StockSnapshot.version
+        var version = hasTextUsers ? StockSnapshot.textUsersVersion : StockSnapshot.version
+        if hasSettlements { version = StockSnapshot.settlementsVersion }
         sink.append(integer: isPlain ? StockSnapshot.plainVersion : version)
         sink.append(integer: shard)
         sink.append(integer: timeMs)
@@ -175,5 +179,6 @@ extension StockBook {
             region[StockSnapshot.ledgerBytes + index] =
                 UInt8(truncatingIfNeeded: word >> (UInt64(index & 7) * 8))
         }
+        if record.kind == .settlement { Self.write(text(ledger[Int(record.link)]), into: &sink) }
     }
 }

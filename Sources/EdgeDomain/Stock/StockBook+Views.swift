@@ -144,6 +144,7 @@ extension StockBook {
             allocatedBytes: slices.allocatedBytes + orders.allocatedBytes + ledger.allocatedBytes
                 + numbers.allocatedBytes + texts.allocatedBytes + slotIndex.allocatedBytes
                 + userIndex.allocatedBytes + userTexts.allocatedBytes
-                + requestIndex.allocatedBytes + ledgerIndex.allocatedBytes + holds.allocatedBytes)
+                + requestIndex.allocatedBytes + ledgerIndex.allocatedBytes + holds.allocatedBytes
+                + refusedIndex.allocatedBytes)
     }
 }

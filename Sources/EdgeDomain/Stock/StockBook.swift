@@ -42,6 +42,8 @@ public struct StockBook: ~Copyable {
     @usableFromInline var requestIndex = PositionIndex()
     /// (order, kind, id) → ledger record.
     @usableFromInline var ledgerIndex = PositionIndex()
+    /// Order → ledger record of its newest refused payment.
+    @usableFromInline var refusedIndex = PositionIndex()
 
     @usableFromInline var holds = TimingWheel()
     /// Time of the last entry applied.

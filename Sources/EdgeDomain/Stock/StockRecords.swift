@@ -69,13 +69,18 @@ enum LedgerKind: UInt8, BitwiseCopyable {
     case refused = 1
     /// Part of a payment given back.
     case refund = 2
+    /// Part of a refused payment given back.
+    case settlement = 3
+
+    /// True if the record's id is a refund's request id; otherwise it is a payment id.
+    @inlinable var isRefund: Bool { self == .refund || self == .settlement }
 }
 
 /// A payment or a refund, 32 bytes; its id is in the book's `texts`.
 @usableFromInline
 struct LedgerRecord: BitwiseCopyable {
     @usableFromInline var amountFen: Fen
-    /// Payments that bought: the sum of their refunds.
+    /// Payments: the sum of their refunds.
     @usableFromInline var refundedFen: Fen
     @usableFromInline var order: UInt32
     /// First word of the id; the id's last word is padded with zeros.
@@ -84,6 +89,9 @@ struct LedgerRecord: BitwiseCopyable {
     @usableFromInline var restocked: UInt16
     @usableFromInline var textCount: UInt8
     @usableFromInline var kind: LedgerKind
+    /// A position in the ledger. Refused payments: the order's previous one. Settlements: the
+    /// payment that they settle.
+    @usableFromInline var link = OrderRecord.none
 
     @inlinable
     init(
@@ -147,6 +155,8 @@ struct SliceRecord: BitwiseCopyable {
     @usableFromInline var refunds: UInt32 = 0
     /// Some of those orders belong to text users.
     @usableFromInline var hasTextUsers = false
+    /// Some of those refunds settle refused payments.
+    @usableFromInline var hasSettlements = false
     /// Snapshot bytes of the ids of those payments, refunds and text users.
     @usableFromInline var idBytes = 0
     /// The last entry about one of its orders, or that took its units out of play; and when that was.

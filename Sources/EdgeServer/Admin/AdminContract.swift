@@ -65,6 +65,12 @@ enum AdminContract {
               summary: The nodes that hold each shard, whoever serves it first.
               responses:
                 "200": {$ref: "#/components/responses/done"}
+          /v1/store:
+            get:
+              summary: The path of the node's SQLite store, as `sqlite`; null for any other store.
+              responses:
+                "200": {$ref: "#/components/responses/done"}
+                "403": {$ref: "#/components/responses/problem"}
           /v1/journal:
             get:
               summary: The files of the node's journal, for an audit elsewhere.
@@ -162,7 +168,7 @@ enum AdminContract {
                 "404": {$ref: "#/components/responses/problem"}
         \(order("pay", "payment: {type: string}, fen: {type: integer}"))
         \(order("cancel", ""))
-        \(order("refund", "request: {type: string}, fen: {type: integer}, restock: {type: integer}"))
+        \(order("refund", "request: {type: string}, fen: {type: integer}, restock: {type: integer}, payment: {type: string}"))
         \(AdminCommands.contract)
         """
 

@@ -48,8 +48,12 @@ enum AdminOrders {
             }
             let core = try core(
                 .orderRefund, context, fen: fen, quantity: try body.integer("restock") ?? 0)
-            return try AdminJSON.response(await runner.ask(core, payload: .text(id)))
-        default: throw AdminProblem(status: .notFound, code: "not-found", detail: "no such action")
+            let payload = Payload.refund(id, payment: try body.text64("payment"))
+            return try AdminJSON.response(await runner.ask(core, payload: payload))
+        case let action:
+            throw AdminProblem(
+                status: .notFound, code: "not-found",
+                detail: "an order has no action '\(action)'; use pay, cancel or refund")
         }
     }
 }

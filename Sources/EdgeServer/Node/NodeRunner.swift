@@ -67,7 +67,8 @@ public final class NodeRunner: Sendable {
             nodes: cluster?.nodes.count ?? 1, owners: cluster?.owners ?? [],
             replica: parts?.start.me, hasStore: try Self.storeURL(options) != nil,
             archiveAfterMs: options.archiveAfterMs,
-            archiveOrdersAfterMs: options.archiveOrdersAfterMs)
+            archiveOrdersAfterMs: options.archiveOrdersAfterMs,
+            orderSalt: PoolSeed.random().words.0)
         let report = try recovery.run(directory)
         parts?.recovered(recovery, report)
         let boot = try directory.beginBoot()

@@ -25,13 +25,13 @@ extension AuditPass {
         try compare(
             rows: """
                 SELECT o.sku, sum(p.fen) FROM payments p JOIN orders o ON o.order_id = p.order_id
-                WHERE p.outcome <> 'refund_due' GROUP BY o.sku
+                WHERE p.outcome IN ('captured', 'late') GROUP BY o.sku
                 """,
             books: "SELECT sku, sum(paid_fen) FROM orders GROUP BY sku", ["fen paid"], .stock)
         try compare(
             rows: """
                 SELECT o.sku, sum(r.fen) FROM refunds r JOIN orders o ON o.order_id = r.order_id
-                GROUP BY o.sku
+                WHERE r.payment IS NULL GROUP BY o.sku
                 """,
             books: "SELECT sku, sum(refunded_fen) FROM orders GROUP BY sku", ["fen refunded"],
             .stock)

@@ -137,6 +137,7 @@ final class AuditPass {
             try compareOrders(part)
         }
         fold.endOrderPart()
+        try compareSettlements()
         try comparePools()
         try compareSlices()
         if !isComplete { try compareTotals() }
@@ -381,7 +382,7 @@ final class AuditPass {
                 StoredRefund(
                     id: id, order: OrderIDText.text(refund.order), request: refund.request,
                     fen: refund.amountFen, restocked: Int64(refund.restock),
-                    timeMs: header.timeMs), refunds)
+                    timeMs: header.timeMs, payment: refund.settles?.payment ?? Text64()), refunds)
         case .claim, .orderReserved, .orderCancelled, .orderExpired, .orderWithdrawn,
             .orderNumbersSkipped,
             .poolCreated, .poolControlled, .poolFunded, .poolLeased, .poolTookBack, .poolClosed,

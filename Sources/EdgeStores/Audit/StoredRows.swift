@@ -65,10 +65,11 @@ struct StoredPayment: EntryWords {
 }
 
 extension StoredPayment {
+    /// The row as its entry wrote it; `compareSettlements` checks what later refunds changed.
     init(_ row: any SQLRow) {
         self.init(
             id: row.integer(0), order: row.text(1), payment: row.text64(2), fen: row.integer(3),
-            outcome: row.text(4), timeMs: row.integer(5))
+            outcome: row.text(4) == "refunded" ? "refund_due" : row.text(4), timeMs: row.integer(5))
     }
 }
 
@@ -79,8 +80,10 @@ struct StoredRefund: EntryWords {
     var fen: Fen
     var restocked: Int64
     var timeMs: UnixMs
+    /// Empty for a refund of the payment that bought the order.
+    var payment: Text64?
 
-    static let columns = "id, order_id, request, fen, restocked, at"
+    static let columns = "id, order_id, request, fen, restocked, at, payment"
     static let missing = FindingKind.refundMissing
     static let extra = FindingKind.refundExtra
     static let differs = FindingKind.refundDiffers
@@ -92,7 +95,7 @@ extension StoredRefund {
     init(_ row: any SQLRow) {
         self.init(
             id: row.integer(0), order: row.text(1), request: row.text64(2), fen: row.integer(3),
-            restocked: row.integer(4), timeMs: row.integer(5))
+            restocked: row.integer(4), timeMs: row.integer(5), payment: row.text64(6))
     }
 }
 

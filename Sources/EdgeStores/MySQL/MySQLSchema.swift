@@ -67,6 +67,16 @@ struct MySQLSchema: Sendable {
                         table: $0, name: "user_text",
                         definition: "VARCHAR(128) CHARACTER SET utf8mb4", isExact: true)
                 }),
+            // Refunds of payments that bought nothing.
+            MySQLMigration(
+                number: 8, name: "settlements", isAdditive: true,
+                statements: MySQLViews.settlementStatements,
+                columns: [
+                    .init(
+                        table: "payments", name: "settled_fen",
+                        definition: "BIGINT NOT NULL DEFAULT 0"),
+                    .init(table: "refunds", name: "payment", definition: "VARCHAR(64) NULL"),
+                ]),
         ])
 
     /// Longest wait for another node that brings the schema up, seconds.

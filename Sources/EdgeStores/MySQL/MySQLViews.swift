@@ -10,6 +10,12 @@ enum MySQLViews {
         ("v1_users", users(more: ", user_text")),
     ].map(create)
 
+    /// The views that show settlements, which replace their earlier forms once the columns exist.
+    static let settlementStatements = [
+        ("v1_payments", "SELECT order_id, payment, fen, outcome, at, settled_fen FROM payments"),
+        ("v1_refunds", "SELECT order_id, request, fen, restocked, at, payment FROM refunds"),
+    ].map(create)
+
     private static func create(_ name: String, _ sql: String) -> String {
         "CREATE OR REPLACE SQL SECURITY INVOKER VIEW `\(name)` AS \(sql)"
     }

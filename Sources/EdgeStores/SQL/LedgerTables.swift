@@ -63,7 +63,8 @@ enum LedgerTables {
     static let payments = SQLTable(
         "payments", key: ["id"], ["order_id", "payment", "fen", "outcome", "at"], .refuse)
     static let refunds = SQLTable(
-        "refunds", key: ["id"], ["order_id", "request", "fen", "restocked", "at"], .refuse)
+        "refunds", key: ["id"], ["order_id", "request", "fen", "restocked", "at", "payment"],
+        .refuse)
     static let movements = SQLTable(
         "stock_movements", key: ["id"], ["sku", "order_id", "movement", "units", "at"], .refuse)
     static let outbox = SQLTable(

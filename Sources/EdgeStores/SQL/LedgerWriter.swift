@@ -265,6 +265,10 @@ final class LedgerWriter {
             sink.put(refunds[index].fen)
             sink.put(refunds[index].restocked)
             sink.put(refunds[index].timeMs)
+            sink.put(orNull: refunds[index].settles?.payment ?? Text64())
+        }
+        for refund in refunds {
+            if let due = refund.settles { try DuePayments(engine, refund.order).settle(due) }
         }
         let movements = books.movements
         try engine.write(LedgerTables.movements, rows: movements.count) { index, sink in

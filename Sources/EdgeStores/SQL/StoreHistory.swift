@@ -312,7 +312,13 @@ public final class StoreHistory {
         default:
             let id = SQLValue.text(OrderIDText.text(question.order))
             var found = try stored("WHERE order_id = ?", [id])
-            if !found.isEmpty { found[0].known = try known(question, id) }
+            guard let record = found.first?.record else { return [] }
+            // Naming the payment that bought the order is the same as naming none.
+            let named = question.payment == record.payment ? nil : question.payment
+            found[0].known = try known(question, id, settling: named)
+            let payments = DuePayments(engine, question.order)
+            if question.operation == .orderInfo { found[0].due = try run { try payments.open() } }
+            if let named, let due = try run({ try payments.find(named) }) { found[0].due = [due] }
             return found
         }
     }
@@ -332,7 +338,7 @@ public final class StoreHistory {
     /// Whether a payment or a refund was met before. Engines may take ids for equal that differ in
     /// their last spaces.
     private func known(
-        _ question: ArchivedOrders, _ order: SQLValue
+        _ question: ArchivedOrders, _ order: SQLValue, settling payment: Text64?
     ) throws(StoreError) -> RecalledOrder.Known {
         let id = SQLValue.text(question.text.description)
         switch question.operation {
@@ -342,13 +348,16 @@ public final class StoreHistory {
                 [order, id]
             ) { row in (row.text64(0), row.text(1)) }
             guard let end = ends.first(where: { $0.0 == question.text }) else { return .new }
-            return end.1 == PaymentRow.Outcome.refundDue.rawValue ? .refused : .bought
+            let outcome = PaymentRow.Outcome(rawValue: end.1)
+            return outcome == .refundDue || outcome == .refunded ? .refused : .bought
         case .orderRefund:
             let refunds = try fetch(
-                "SELECT request, fen, restocked FROM refunds WHERE order_id = ? AND request = ?",
+                "SELECT request, fen, restocked, payment FROM refunds "
+                    + "WHERE order_id = ? AND request = ?",
                 [order, id]
-            ) { row in (row.text64(0), row.integer(1), row.integer(2)) }
+            ) { row in (row.text64(0), row.integer(1), row.integer(2), row.text64(3)) }
             guard let refund = refunds.first(where: { $0.0 == question.text }) else { return .new }
+            guard refund.3 == payment ?? Text64() else { return .refundOfAnotherPayment }
             guard let restocked = UInt32(exactly: refund.2) else {
                 throw StoreError.badRow("a refund of \(question.order.text)")
             }

@@ -49,6 +49,7 @@ public enum SQLiteSchema {
                     ELSE coalesce(s.retired, 0) END AS returned
                     """)),
         SchemaMigration(number: 7, name: "text users", isAdditive: true, sql: textUsers),
+        SchemaMigration(number: 8, name: "settlements", isAdditive: true, sql: settlements),
     ]
 
     private static let pools = """
@@ -257,6 +258,25 @@ public enum SQLiteSchema {
                 SELECT user, 0, 0, 1, paid_fen, refunded_fen, user_text FROM orders
             )
             GROUP BY user, user_text;
+
+        """
+
+    // Refunds of payments that bought nothing. ALTER TABLE cannot widen the CHECK of `outcome`, so
+    // the table's definition is edited: no row is rewritten, and users' indexes and triggers stay.
+    // The ALTER statements of the same transaction make other connections reload the schema.
+    private static let settlements = """
+        ALTER TABLE payments ADD COLUMN settled_fen INTEGER NOT NULL DEFAULT 0;
+        ALTER TABLE refunds ADD COLUMN payment TEXT;
+        DROP VIEW v1_payments;
+        CREATE VIEW v1_payments AS
+            SELECT order_id, payment, fen, outcome, at, settled_fen FROM payments;
+        DROP VIEW v1_refunds;
+        CREATE VIEW v1_refunds AS
+            SELECT order_id, request, fen, restocked, at, payment FROM refunds;
+        PRAGMA writable_schema = ON;
+        UPDATE sqlite_master SET sql = replace(sql, '''refund_due'')', '''refund_due'', ''refunded'')')
+            WHERE type = 'table' AND name = 'payments';
+        PRAGMA writable_schema = RESET;
 
         """
 

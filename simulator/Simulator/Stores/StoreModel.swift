@@ -112,7 +112,14 @@ public final class StoreModel: LedgerStore {
             guard let record = fold.order(question.order),
                 let sku = Text64(fold.name(record.pool).utf8)
             else { return [] }
-            return [StoredOrder(record: record, sku: sku, known: known(question))]
+            var order = StoredOrder(record: record, sku: sku, known: known(question))
+            guard question.operation == .orderInfo else { return [order] }
+            // Simulated clients settle no refund that is due.
+            let paidFen = Fen(record.quantity) * record.priceFen
+            for one in payments where one.order == record.order && !one.bought && paidFen > 0 {
+                order.due.append(DuePayment(payment: one.payment, dueFen: paidFen))
+            }
+            return [order]
         }
     }
 
