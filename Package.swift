@@ -16,6 +16,17 @@ let strict: [SwiftSetting] = [
 ]
 let lifetimes: [SwiftSetting] = strict + [.enableExperimentalFeature("Lifetimes")]
 
+// Compiled into the executable: the viewer's page of `demo --serve`, and what `init --examples` writes.
+let pageFiles = ["index.html", "style.css", "room.js", "app.js", "stage.svg"]
+let exampleFiles = [
+    "default.json", "arrivals.csv", "rain-10m-16384.yaml", "rain-10m-500.yaml", "rain-1m-50.yaml",
+    "rain-journal-losses.yaml", "rain-recorded.yaml", "room-1m-50.yaml", "sold-out-50.yaml",
+    "cluster.yaml", "node.yaml", "replicas.yaml", "calm.yaml", "downpour.sysusers",
+    "downpour.service", "haproxy.cfg", "nginx.conf", "secrets.env.example", "topology.yaml",
+    "local-3.yaml", "one-machine.yaml", "two-regions.yaml",
+]
+let embeddedFiles = pageFiles.map { "Demo/Page/" + $0 } + exampleFiles.map { "Init/Examples/" + $0 }
+
 // The core: imports point one way, the four siblings never import each other.
 var targets: [Target] = [
     .target(name: "CPrefetch"),
@@ -231,10 +242,7 @@ if !coreOnly {
                 .product(name: "Logging", package: "swift-log"),
                 .product(name: "ServiceLifecycle", package: "swift-service-lifecycle"),
             ],
-            // The viewer's page of `demo --serve` is compiled into the executable.
-            resources: ["index.html", "style.css", "room.js", "app.js", "stage.svg"].map {
-                .embedInCode("Demo/Page/" + $0)
-            },
+            resources: embeddedFiles.map { .embedInCode($0) },
             swiftSettings: strict),
 
         .target(

@@ -14,9 +14,10 @@ struct AuditCommand: AsyncParsableCommand {
         discussion: """
             With --data, the files of nodes, which may go on meanwhile: directories here, or the admin \
             APIs of nodes elsewhere (http://HOST:7603, DOWNPOUR_ADMIN_TOKEN), whose journals are \
-            copied for it. Otherwise a node is asked about its own.
+            copied for it. Otherwise the node at --admin is audited, with all other nodes of its \
+            cluster. A MySQL store must be named, by --store or DOWNPOUR_STORE_URL.
 
-            Exit code 0: no difference; 1: there is one; others: it could not look.
+            Exit code 0: no difference; 1: there is one; 69: a journal is missing; others: it could not look.
             """)
 
     @Option(
@@ -36,6 +37,8 @@ struct AuditCommand: AsyncParsableCommand {
         let isClean: Bool
         if let first = data.first {
             isClean = try offline(first)
+        } else if let cluster = try await ClusterAudit(options) {
+            isClean = try await cluster.run(store: store, redis: redis)
         } else {
             let answer = try await ask()
             isClean = answer.integer("clean") == 1
@@ -45,8 +48,16 @@ struct AuditCommand: AsyncParsableCommand {
     }
 
     private func ask() async throws -> AdminClient.Answer {
+        let answer = try await options.client.send("POST", "/v1/audit", timeoutSeconds: 600)
+        return try Self.checked(answer, of: options.client)
+    }
+
+    /// A node's report; ends the command if the node rejected the audit.
+    static func checked(
+        _ answer: AdminClient.Answer, of client: AdminClient
+    ) throws -> AdminClient.Answer {
         do {
-            return try await options.client.require("POST", "/v1/audit", timeoutSeconds: 600)
+            return try client.checked(answer)
         } catch let code as ExitCode where code == Exit.failed {
             // It was refused: nothing was found.
             throw Exit.configuration
@@ -61,6 +72,11 @@ struct AuditCommand: AsyncParsableCommand {
             Console.say(JSONText.of(AuditJSON.of(report)))
         } else {
             Console.say(report.description)
+        }
+        if report[.journalShort] != nil {
+            Console.note(
+                "downpour audit: the store has entries that these journals lack. If the journal of "
+                    + "a node is missing, add it with --data, or use --admin to find all nodes")
         }
         return report.isClean
     }

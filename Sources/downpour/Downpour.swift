@@ -9,7 +9,8 @@ struct Downpour: AsyncParsableCommand {
         abstract: "An in-memory cluster for red packet rains, flash sales and live rooms.",
         version: NodeRunner.version,
         subcommands: [
-            NodeCommand.self, ManualSettings.self, TokenCommand.self, RainCommand.self,
+            InitCommand.self, NodeCommand.self, ManualSettings.self, TokenCommand.self,
+            RainCommand.self,
             StockCommand.self,
             OrderCommand.self,
             PoolCommand.self, RoomGroup.self, UserGroup.self, AuditCommand.self, StoreCommand.self,

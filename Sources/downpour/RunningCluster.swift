@@ -128,6 +128,12 @@ struct RunningCluster {
         }
     }
 
+    /// The nodes of a topology that have not joined; none if it is the topology of another cluster.
+    func awaited(of topology: Topology) -> [String] {
+        guard topology.cluster == name, topology.arbiter == .store else { return [] }
+        return topology.regions.flatMap(\.nodes).map(\.name).filter { places[$0] == nil }
+    }
+
     private func problem(_ node: String, _ place: [String]) -> String? {
         guard let known = places[node], map.number(ofNode: node) != nil else {
             return "\(node) has not joined: start it with this file, and it waits for shards"

@@ -24,11 +24,16 @@ extension TopologyCommand {
         var shardsAtOnce = 8
         @Option(help: "Bytes a second that each event loop copies at most: 50M.")
         var rate: ByteCount?
+        @Option(help: "Seconds to wait for nodes of the file that have not joined yet: 0 to 3600.")
+        var joinTimeout = 15
         @Flag(help: "Do not wait for the end.") var noWait = false
         @OptionGroup var options: AdminOptions
 
         func validate() throws {
             guard rate?.bytes != 0 else { throw ValidationError("--rate: more than 0") }
+            guard (0...3_600).contains(joinTimeout) else {
+                throw ValidationError("--join-timeout: expected 0 to 3600, got \(joinTimeout)")
+            }
             guard (1...1_024).contains(shardsAtOnce) else {
                 throw ValidationError("--shards-at-once: 1 to 1024")
             }
@@ -36,7 +41,7 @@ extension TopologyCommand {
 
         func run() async throws {
             let topology = try TopologyCommand.read(file).topology
-            let cluster = try await RunningCluster(options.client)
+            let cluster = try await joinedCluster(topology)
             let plan = try cluster.plan(to: topology)
             if let expect, expect != "\(plan.hash)" {
                 Console.note(
@@ -62,6 +67,24 @@ extension TopologyCommand {
             let decided = try RunningCluster(options.client, answer)
             if noWait { return tell(decided, options) }
             try await follow(decided)
+        }
+
+        /// The cluster once it knows every node of the topology, or as it is after `joinTimeout`.
+        /// A node is ready a moment before the others have learned of it.
+        private func joinedCluster(_ topology: Topology) async throws -> RunningCluster {
+            let deadline = ContinuousClock.now + .seconds(joinTimeout)
+            var isAnnounced = false
+            while true {
+                let cluster = try await RunningCluster(options.client)
+                let awaited = cluster.awaited(of: topology)
+                if awaited.isEmpty || ContinuousClock.now >= deadline { return cluster }
+                if !isAnnounced {
+                    let names = awaited.joined(separator: ", ")
+                    Console.note("waiting up to \(joinTimeout) s for \(names) to join")
+                    isAnnounced = true
+                }
+                try await Task.sleep(for: .milliseconds(100))
+            }
         }
 
         /// Shows progress until all shards are where they should be.

@@ -51,8 +51,8 @@ struct TopologyCommand: AsyncParsableCommand {
         static let configuration = CommandConfiguration(
             abstract: "Validate a topology file, and see how it would spread its shards.",
             discussion: """
-                Exit 0: the file is sound; 65: it is not, with line and reason. Notes tell what a
-                sound file cannot have, such as a share that a node's few partners cannot bear.
+                Exit 0: the file is valid; 65: it is not, with line and reason. Notes tell what a
+                valid file cannot have, such as a share that a node's few partners cannot bear.
                 """)
 
         @Argument(help: "The topology file.") var file: String
@@ -66,7 +66,7 @@ struct TopologyCommand: AsyncParsableCommand {
             if json {
                 Console.say(try CapacityInput.json(report.document(withMoves: false)))
             } else {
-                Console.say("\(file): sound\n\n" + report.text(allNodes: nodes))
+                Console.say("\(file) is valid\n\n" + report.text(allNodes: nodes))
             }
         }
     }

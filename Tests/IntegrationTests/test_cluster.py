@@ -259,9 +259,10 @@ def test_nodes_that_share_a_store_fill_it_together(directory, make_node):
     first.call("RAIN.CREATE rain AMOUNT 300000 COUNT 300 SLICES 12")
     for user in range(300):
         cluster.nodes[NAMES[user % 3]].resp().call("RAIN.GRAB", "rain", user)
-    # One node's journal is not all that the store has: nothing is compared, and nothing found.
-    alone = downpour("audit", "--admin", f"127.0.0.1:{cluster.nodes['n1'].port('admin')}")
-    assert alone.returncode == 78 and "--data" in alone.stderr, alone
+    # One node's journal is not all that the store has: the command finds the other two.
+    assert cluster.nodes["n1"].request("POST", "/v1/audit", listener="admin").status == 409
+    found = downpour("audit", "--admin", f"127.0.0.1:{cluster.nodes['n1'].port('admin')}")
+    assert found.returncode == 0 and "3 of 3 nodes" in found.stdout, found
     for node in cluster.nodes.values():
         assert node.stop() == 0
     import sqlite3

@@ -328,7 +328,7 @@ def test_what_cannot_be_carried_out_is_refused(cluster, directory):
     more = directory / "more.yaml"
     more.write_text(cluster.file.read_text()
                     + "      - {name: n4, zone: n4, host: 127.0.0.9}\n")
-    result = topology(cluster, "apply", more)
+    result = topology(cluster, "apply", more, "--join-timeout", 1)
     assert result.returncode == 65 and "n4 has not joined" in result.stderr
     node = cluster.nodes["n1"]
     for body in ({}, {"version": 0, "members": []}, {"version": 0, "members": [["n1", "n1"]] * 64},

@@ -30,7 +30,7 @@ def plan(*arguments):
 def test_the_examples_are_sound(file):
     result = downpour("topology", "check", file)
     assert result.returncode == 0, result.stderr
-    assert result.stdout.startswith(f"{file}: sound\n")
+    assert result.stdout.startswith(f"{file} is valid\n")
     report = json.loads(downpour("topology", "check", file, "--json").stdout)
     assert report["notes"] == []
     for node in report["nodes"]:

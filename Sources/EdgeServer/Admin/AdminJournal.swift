@@ -1,4 +1,5 @@
 import EdgeJournal
+import EdgeStores
 import EdgeTypes
 import Foundation
 import Hummingbird
@@ -21,6 +22,7 @@ enum AdminJournal {
                     try list(folder, committed, try snapshots.coveredSequences(keeping: 1).all)
                 })
         }
+        router.get("v1/store") { _, _ in AdminJSON.response(try store(runner)) }
         router.get("v1/journal/:file") { request, context in
             let name = try context.parameters.require("file")
             guard let place = place(of: name, in: folder) else {
@@ -33,6 +35,15 @@ enum AdminJournal {
                 status: .ok, headers: [.contentType: "application/octet-stream"],
                 body: .init(byteBuffer: ByteBuffer(bytes: bytes)))
         }
+    }
+
+    /// `/v1/store`: where a SQLite store is, for an audit on the same machine. The URL of another
+    /// store is a secret, and is not shown.
+    private static func store(_ runner: NodeRunner) throws -> Value {
+        guard case .sqlite(let path)? = try NodeRunner.storeURL(runner.options) else {
+            return .map([.init("sqlite", .null)])
+        }
+        return .map([.init("sqlite", .text(URL(fileURLWithPath: path).path))])
     }
 
     /// Disks may be slow: neither a loop nor a task waits for one.

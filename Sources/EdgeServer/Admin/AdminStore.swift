@@ -20,7 +20,7 @@ enum AdminStore {
                     status: .conflict, code: "shared",
                     detail:
                         "the store is that of all nodes, and this one's journal holds only what "
-                        + "it has: use downpour audit with --data for each of them")
+                        + "it has; `downpour audit --admin` reads the journals of all nodes")
             }
             do {
                 return AdminJSON.response(AuditJSON.of(try await runner.audit(store)))

@@ -93,7 +93,7 @@ enum AdminTopology {
         guard try await replicas.decide(next) else {
             throw AdminProblem(
                 status: .conflict, code: "stale",
-                detail: "somebody has decided otherwise meanwhile: plan again")
+                detail: "the topology changed after this plan was made; plan again")
         }
         return AdminJSON.response(try await status(runner, cluster, replicas))
     }
@@ -101,7 +101,8 @@ enum AdminTopology {
     /// Names become numbers; every shard has as many different nodes.
     private static func members(_ decision: Decision, _ plan: ClusterPlan) throws -> [[UInt16]] {
         guard decision.members.count == plan.shards else {
-            throw AdminProblem.badRequest("the cluster has \(plan.shards) shards for good")
+            throw AdminProblem.badRequest(
+                "the cluster has \(plan.shards) shards, and that cannot change")
         }
         let count = decision.members[0].count
         guard (1...Topology.replicaLimit).contains(count) else {

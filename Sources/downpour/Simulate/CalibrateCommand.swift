@@ -9,12 +9,15 @@ struct CalibrateCommand: ParsableCommand {
         abstract: "Measure the node's operations on this machine, for capacity scenarios.",
         discussion: "Takes half a minute. The machine should have nothing else to do.")
 
-    @Option(help: "Where the file goes.") var out: String?
+    @Option(
+        help: "The file to write; by default NAME.json, in simulator/calibration if that exists.")
+    var out: String?
     @Option(help: "The calibration's name; the host's otherwise.") var name: String?
 
     func run() throws {
         let name = name ?? ProcessInfo.processInfo.hostName
-        let path = out ?? "simulator/calibration/\(name).json"
+        let isCheckout = FileManager.default.fileExists(atPath: "simulator/calibration")
+        let path = out ?? (isCheckout ? "simulator/calibration/" : "") + "\(name).json"
         var bench = CalibrationBench()
         let measurements = bench.measure { Console.note($0) }
         let calibration = Calibration(

@@ -44,9 +44,11 @@ enum CapacityInput {
         }
     }
 
-    /// - Returns: round figures where the scenario names no calibration.
+    /// - Returns: the built-in calibration if the scenario names none.
     private static func calibration(_ name: String?, _ path: String) throws -> Calibration {
-        guard let name else { return .constant() }
+        guard let name else {
+            return try JSONDecoder().decode(Calibration.self, from: Data(ExampleFiles.calibration))
+        }
         let place = beside(path, name)
         guard let data = FileManager.default.contents(atPath: place) else {
             Console.note("downpour: cannot read \(place)")

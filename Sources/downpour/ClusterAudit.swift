@@ -1,0 +1,173 @@
+import EdgeLedger
+import EdgeServer
+import EdgeTypes
+import Foundation
+
+/// `downpour audit --admin` for a cluster: finds its nodes, and audits the journals of all of them.
+struct ClusterAudit {
+    private struct Member: Sendable {
+        let name: String
+        /// nil if the cluster does not know the node's admin address.
+        let client: AdminClient?
+    }
+
+    private let options: AdminOptions
+    private let own: String
+    /// The node at `--admin` comes first.
+    private let members: [Member]
+
+    /// nil if the node at `--admin` is not one of several.
+    init?(_ options: AdminOptions) async throws {
+        let answer = try await options.client.send("GET", "/v1/cluster")
+        guard answer.status == 200, let own = answer.string("node"),
+            let nodes = answer["nodes"] as? [[String: Any]], nodes.count > 1
+        else { return nil }
+        let scheme = options.client.base.hasPrefix("https:") ? "https://" : "http://"
+        var members = [Member(name: own, client: options.client)]
+        for node in nodes {
+            guard let name = node["name"] as? String, name != own else { continue }
+            let client = (node["admin"] as? String).map { AdminClient(base: scheme + $0) }
+            members.append(Member(name: name, client: client))
+        }
+        self.options = options
+        self.own = own
+        self.members = members
+    }
+
+    /// Prints the report.
+    ///
+    /// - Returns: whether there is no difference.
+    /// - Throws: `Exit.unreachable`, after the report, if the journal of a node is missing.
+    func run(store: String?, redis: String?) async throws -> Bool {
+        try checkTokenPath()
+        let first = try await options.client.send("POST", "/v1/audit", timeoutSeconds: 600)
+        // 409: the nodes share a store, which no single journal can be compared with.
+        let isShared = first.status == 409
+        let store = isShared ? try await sharedStore(store) : nil
+        let present = await reachable()
+        let missing = members.filter { !present.contains($0.name) }
+        let found = members.filter { present.contains($0.name) }
+        var document =
+            if let store {
+                try together(found, store: store, redis: try redis ?? Secret.read("REDIS_URL"))
+            } else {
+                try await separately(found, first: first)
+            }
+        let isClean = (document["clean"] as? NSNumber)?.intValue == 1
+        let lines = missing.map { member in
+            let reason = member.client.map { "no answer from \($0.base)" } ?? "no admin address"
+            return "incomplete: the journal of node \(member.name) is missing: \(reason)"
+        }
+        let heading = "journals of \(found.count) of \(members.count) nodes: "
+        let names = found.map(\.name).sorted()
+        let summary = document["summary"] as? String ?? ""
+        document["summary"] = ([heading + names.joined(separator: ", ")] + [summary] + lines)
+            .joined(separator: "\n")
+        document["nodes"] = names
+        document["missingNodes"] = missing.map(\.name)
+        if !missing.isEmpty { document["clean"] = false }
+        try show(document)
+        guard !missing.isEmpty else { return isClean }
+        Console.note(
+            "downpour audit: incomplete, since the journal of "
+                + missing.map(\.name).joined(separator: ", ")
+                + " is missing. Start the node, or name the data directory or admin URL of every "
+                + "node with --data")
+        throw Exit.unreachable
+    }
+
+    private func show(_ document: [String: Any]) throws {
+        guard options.json else { return Console.say(document["summary"] as? String ?? "") }
+        let data = try JSONSerialization.data(
+            withJSONObject: document, options: [.sortedKeys, .withoutEscapingSlashes])
+        Console.say(String(decoding: data, as: UTF8.self))
+    }
+
+    // MARK: Nodes and store
+
+    /// An operator who reaches the cluster on loopback, as through a tunnel, has not agreed to send
+    /// the admin token over the network unencrypted.
+    private func checkTokenPath() throws {
+        func isExposed(_ client: AdminClient) -> Bool {
+            !client.base.hasPrefix("https:")
+                && !NodeOptions.isLoopback(URL(string: client.base)?.host ?? "")
+        }
+        guard try Secret.read("ADMIN_TOKEN") != nil, !isExposed(options.client),
+            let exposed = members.compactMap(\.client).first(where: isExposed)
+        else { return }
+        Console.note(
+            "downpour audit: DOWNPOUR_ADMIN_TOKEN would go to \(exposed.base) without TLS. To "
+                + "allow that, use --admin \(exposed.base); or name every node with --data")
+        throw Exit.configuration
+    }
+
+    /// The names of the nodes whose admin API answers.
+    private func reachable() async -> Set<String> {
+        await withTaskGroup(of: String?.self) { group in
+            for member in members.dropFirst() {
+                guard let client = member.client else { continue }
+                group.addTask {
+                    let request = try? AdminClient.request(
+                        client.base + "/healthz", timeoutSeconds: 10, mayOnlyRead: true)
+                    guard let request else { return nil }
+                    return await HTTPExchange(request).answer() == nil ? nil : member.name
+                }
+            }
+            var names: Set<String> = [own]
+            for await case let name? in group { names.insert(name) }
+            return names
+        }
+    }
+
+    /// The store that was named, or else the node's SQLite file if this machine has it.
+    private func sharedStore(_ named: String?) async throws -> String {
+        if let url = try named ?? Secret.read("STORE_URL") { return url }
+        let answer = try await options.client.send("GET", "/v1/store")
+        if let path = answer.string("sqlite"), FileManager.default.fileExists(atPath: path) {
+            return "sqlite:" + path
+        }
+        Console.note(
+            "downpour audit: the nodes share a store; set DOWNPOUR_STORE_URL as they have it, "
+                + "or name it with --store")
+        throw Exit.configuration
+    }
+
+    // MARK: Audits
+
+    /// Copies all journals here, and compares them with the one store.
+    private func together(_ found: [Member], store: String, redis: String?) throws -> [String: Any]
+    {
+        let urls = found.compactMap(\.client?.base)
+        let report = try AuditCommand.audit(urls[0], urls.dropFirst(), store: store, redis: redis)
+        let text = JSONText.of(AuditJSON.of(report))
+        return try JSONSerialization.jsonObject(with: Data(text.utf8)) as? [String: Any] ?? [:]
+    }
+
+    /// Has each node audit its own store, and adds the reports up.
+    private func separately(
+        _ found: [Member], first: AdminClient.Answer
+    ) async throws -> [String: Any] {
+        var sums: [String: Int64] = [:]
+        var summaries: [String] = []
+        var findings: [String] = []
+        var isClean = true
+        for member in found {
+            guard let client = member.client else { continue }
+            let answer =
+                member.name == own
+                ? first : try await client.send("POST", "/v1/audit", timeoutSeconds: 600)
+            let report = try AuditCommand.checked(answer, of: client)
+            for (key, value) in report.body as? [String: Any] ?? [:] {
+                if let number = value as? NSNumber { sums[key, default: 0] += number.int64Value }
+            }
+            isClean = isClean && report.integer("clean") == 1
+            summaries.append("\(member.name): \(report.string("summary") ?? "")")
+            findings += (report["findings"] as? [String] ?? []).map { "\(member.name): \($0)" }
+        }
+        var document: [String: Any] = sums
+        document["clean"] = NSNumber(value: isClean)
+        document["summary"] = summaries.joined(separator: "\n")
+        document["findings"] = findings
+        return document
+    }
+}

@@ -1,0 +1,1 @@
+../../../../simulator/scenarios/smoke/calm.yaml

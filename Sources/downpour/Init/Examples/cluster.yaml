@@ -1,0 +1,1 @@
+../../../../simulator/scenarios/faults/cluster.yaml

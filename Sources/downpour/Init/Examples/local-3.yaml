@@ -1,0 +1,1 @@
+../../../../topology/examples/local-3.yaml

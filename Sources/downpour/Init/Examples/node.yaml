@@ -1,0 +1,1 @@
+../../../../simulator/scenarios/faults/node.yaml

@@ -1,0 +1,1 @@
+../../../../topology/examples/one-machine.yaml

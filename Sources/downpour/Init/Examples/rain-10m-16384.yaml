@@ -1,0 +1,1 @@
+../../../../simulator/scenarios/capacity/rain-10m-16384.yaml

@@ -1,0 +1,1 @@
+../../../../simulator/scenarios/capacity/rain-1m-50.yaml

@@ -1,0 +1,1 @@
+../../../../simulator/scenarios/capacity/rain-journal-losses.yaml

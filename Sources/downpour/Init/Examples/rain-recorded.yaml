@@ -1,0 +1,1 @@
+../../../../simulator/scenarios/capacity/rain-recorded.yaml

@@ -1,0 +1,1 @@
+../../../../simulator/scenarios/capacity/room-1m-50.yaml

@@ -1,0 +1,1 @@
+../../../../simulator/scenarios/capacity/sold-out-50.yaml

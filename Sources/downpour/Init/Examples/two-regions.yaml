@@ -1,0 +1,1 @@
+../../../../topology/examples/two-regions.yaml

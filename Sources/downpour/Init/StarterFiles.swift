@@ -1,0 +1,92 @@
+import EdgeServer
+import Foundation
+
+/// The texts of the files that `downpour init` writes.
+enum StarterFiles {
+    /// Each node takes the first four of this many ports.
+    static let portsPerNode = 10
+
+    static func topology(nodes: Int, firstPort: Int) -> String {
+        let rows = (0..<nodes).map { index in
+            let port = firstPort + index * portsPerNode
+            return "      - {name: n\(index + 1), zone: z\(index % 3 + 1), host: 127.0.0.1, "
+                + "http: \(port), resp: \(port + 1), bus: \(port + 2), admin: \(port + 3)}\n"
+        }
+        return """
+            # A cluster on this machine. For several machines, give each node its own host, and
+            # name a MariaDB or MySQL store in secrets.env.
+            version: 1
+            cluster: local
+            shards: 64
+            replicas: \(min(nodes, 2))
+            arbiter: store
+            regions:
+              - name: here
+                nodes:
+
+            """ + rows.joined()
+    }
+
+    /// New random secrets, as both a shell and systemd's `EnvironmentFile` read them.
+    static func secrets(storePath: String) -> String {
+        let password = randomHex(bytes: 16)
+        let users =
+            "app:\(randomHex(bytes: 16)):app,pay:\(randomHex(bytes: 16)):pay,"
+            + "operator:\(password):operator"
+        return """
+            # The secrets of one cluster. Keep this file private, and out of version control.
+            # Encrypts the traffic between nodes.
+            DOWNPOUR_CLUSTER_KEY=\(randomHex(bytes: 32))
+            # Verifies users' tokens (HS256). Your issuer signs with this text as its key.
+            DOWNPOUR_TOKEN_KEY=\(randomHex(bytes: 32))
+            # Redis clients, as name:password:role.
+            DOWNPOUR_RESP_USERS=\(users)
+            # The account that `downpour load` uses.
+            DOWNPOUR_RESP_USER=operator:\(password)
+            # The admin API: the first may do everything, the second only reads.
+            DOWNPOUR_ADMIN_TOKEN=\(randomHex(bytes: 32))
+            DOWNPOUR_ADMIN_READ_TOKEN=\(randomHex(bytes: 32))
+            # The store that all nodes share; mysql://USER:PASSWORD@HOST/DATABASE for several machines.
+            DOWNPOUR_STORE_URL=\(quoted("sqlite:" + storePath))
+
+            """
+    }
+
+    static func scenario(nodes: Int) -> String {
+        """
+        # 20,000 users grab 10,000 packets within about five seconds. `downpour simulate capacity`
+        # predicts the result, and `downpour load` sends the same users to a live cluster.
+        kind: capacity
+        name: first-rain
+        nodes: \(nodes)
+        shards: 64
+
+        pools:
+          - name: rain
+            kind: rain
+            users: 20k
+            packets: 10k
+            amount: 50000.00 CNY
+            slices: 8
+            arrivals:
+              notification: {uniform: {from: 0ms, to: 4s}}
+              reaction: {log-normal: {median: 350ms, sigma: 0.5}}
+
+        slo:
+          p99: 500ms
+
+        """
+    }
+
+    /// A word as a shell reads it back.
+    static func quoted(_ word: String) -> String {
+        let plain = CharacterSet.alphanumerics.union(CharacterSet(charactersIn: "/._-:"))
+        if word.unicodeScalars.allSatisfy(plain.contains) { return word }
+        return "'" + word.replacingOccurrences(of: "'", with: "'\\''") + "'"
+    }
+
+    /// - Precondition: at most 32 bytes.
+    private static func randomHex(bytes count: Int) -> String {
+        PoolSeed.bytes(PoolSeed.random()).prefix(count).map { String(format: "%02x", $0) }.joined()
+    }
+}
