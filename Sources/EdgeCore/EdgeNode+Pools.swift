@@ -136,7 +136,7 @@ extension EdgeNode {
         var definition = wanted
         if let known = pools.home(request.pool) {
             guard isSame(pools[known].definition, wanted) || has(.createOverwrites) else {
-                return fail(request, .exists, into: &effects)
+                return rejectCreation(request, of: wanted, pools[known].definition, into: &effects)
             }
             return awaitSettled(request, pools[known].treasury, now)
         }

@@ -54,7 +54,7 @@ public struct CommandArguments: Sendable {
     ) throws(ArgumentError) -> [UInt8]? {
         let name = argument.name
         switch argument.kind {
-        case .user, .json: return bytes
+        case .user, .json, .text: return bytes
         case .id:
             guard let id = Text64(bytes), PoolDraft.isName(id) else {
                 throw ArgumentError("\(name) must be 1 to 64 of A-Z a-z 0-9 . _ : -")

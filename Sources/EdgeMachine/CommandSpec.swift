@@ -2,8 +2,9 @@ public import EdgeWire
 
 /// The one declaration of a command for back ends and operators.
 ///
-/// The RESP listener, `COMMAND DOCS`, the admin API, its OpenAPI document and the command line are
-/// all derived from it.
+/// `COMMAND DOCS`, the order of a connection's commands and the manual's reference are derived from
+/// it. For a command with a route, so are its parser, the admin API, the OpenAPI document and the
+/// command line.
 public struct CommandSpec: Sendable {
     public struct Argument: Sendable {
         public enum Kind: Sendable, Hashable {
@@ -18,20 +19,76 @@ public struct CommandSpec: Sendable {
             /// One of these lower-case words, in any case.
             case choice([String])
             case number(ClosedRange<UInt64>)
+            /// Anything else, such as a time or an amount. The command's own parser checks it.
+            case text
+        }
+
+        /// How the argument is written in RESP.
+        public enum Form: Sendable {
+            /// `value`
+            case positional
+            /// `[value]`
+            case optional
+            /// `value [value ...]`
+            case oneOrMore
+            /// `[value ...]`
+            case zeroOrMore
+            /// `NAME value`
+            case keyword
+            /// `[NAME value]`
+            case option
         }
 
         public var name: String
         public var kind: Kind
-        /// True if it may be left out. In RESP its name then comes before its value.
-        public var isOption: Bool
+        public var form: Form
+        /// What stands for the value in the syntax, such as `fen`.
+        public var placeholder: String
+        /// The value of an option that is left out, as the manual words it.
+        public var defaultValue: String?
         public var help: String
 
+        /// True if it may be left out, and its name comes before its value in RESP.
+        public var isOption: Bool { form == .option }
+        public var hasKeyword: Bool { form == .keyword || form == .option }
+        public var isRequired: Bool {
+            form == .positional || form == .keyword || form == .oneOrMore
+        }
+
         public init(_ name: String, _ kind: Kind, isOption: Bool = false, help: String) {
+            self.init(name, kind, isOption ? .option : .positional, value: nil, help: help)
+        }
+
+        init(
+            _ name: String, _ kind: Kind, _ form: Form = .positional, value: String? = nil,
+            default defaultValue: String? = nil, help: String = ""
+        ) {
             self.name = name
             self.kind = kind
-            self.isOption = isOption
+            self.form = form
+            self.placeholder = value ?? name
+            self.defaultValue = defaultValue
             self.help = help
         }
+    }
+
+    /// What a command does. Neighbours in a pipeline run together only if their effect is the same.
+    public enum Effect: Sendable {
+        /// The listener replies by itself, and earlier commands cannot change the reply.
+        case local
+        /// Changes how replies are encoded, so it runs alone.
+        case handshake
+        case read
+        /// Takes packets or units, or keeps those that an order holds.
+        case take
+        /// Gives units back.
+        case release
+        /// Changes the pool that its first argument names. Those of different pools run together.
+        case control
+        /// Sends a message. Those for one room or user take one path, which keeps their order.
+        case message
+        /// Any other change. It runs alone.
+        case exclusive
     }
 
     /// The reply in RESP. The names are the keys of the admin API's JSON object.
@@ -40,6 +97,8 @@ public struct CommandSpec: Sendable {
         case value(String)
         case array([String])
         case map([String])
+        /// The command has its own encoder; `replyHelp` describes the reply.
+        case custom
     }
 
     /// A route of the admin API. `{name}` in the path is an argument. The other arguments are in
@@ -47,15 +106,18 @@ public struct CommandSpec: Sendable {
     public enum Route: Sendable, Hashable {
         case get(String)
         case post(String)
+        /// No route is derived: the command has its own parser, and its own route if any.
+        case custom
 
         public var path: String {
             switch self {
             case .get(let path), .post(let path): path
+            case .custom: ""
             }
         }
     }
 
-    /// `group.verb` in lower case.
+    /// In lower case: `group.verb`, one of Redis' names, or `command|subcommand`.
     public var name: String
     /// The first argument is the routing key: the primary of its shard runs the command.
     public var arguments: [Argument]
@@ -64,10 +126,18 @@ public struct CommandSpec: Sendable {
     public var route: Route
     /// One sentence.
     public var help: String
+    /// The reply as the manual describes it, in Markdown.
+    public var replyHelp: String
+    public var effect: Effect
+    public var group: String
+    /// As Redis counts it: with the name, and negative if more words may follow.
+    public var arity: Int
+    public var subcommands: [CommandSpec] = []
 
+    /// - Parameter effect: by default, a GET route reads and any other command runs alone.
     public init(
         _ name: String, _ arguments: [Argument], role: RESPRole, reply: Reply, route: Route,
-        help: String
+        effect: Effect? = nil, help: String, replyHelp: String
     ) {
         self.name = name
         self.arguments = arguments
@@ -75,28 +145,20 @@ public struct CommandSpec: Sendable {
         self.reply = reply
         self.route = route
         self.help = help
+        self.replyHelp = replyHelp
+        self.effect = effect ?? (route == .get(route.path) ? .read : .exclusive)
+        group = String(name.prefix { $0 != "." })
+        let required = arguments.filter(\.isRequired)
+        let words =
+            name.split(separator: "|").count + required.count + required.count(where: \.hasKeyword)
+        arity = arguments.allSatisfy { $0.form == .positional } ? words : -words
     }
 
-    public var group: String { String(name.prefix { $0 != "." }) }
     public var verb: String { String(name.dropFirst(group.count + 1)) }
-    public var isReadOnly: Bool { route == .get(route.path) }
+    public var isReadOnly: Bool { effect == .read }
 
-    /// As Redis counts it: with the name, and negative if more words may follow.
-    public var arity: Int {
-        let required = 1 + arguments.count { !$0.isOption }
-        return arguments.contains(where: \.isOption) ? -required : required
-    }
-
-    /// The arguments as they are written in RESP, such as `room [COUNT count]`.
-    public var syntax: String {
-        arguments.map { argument in
-            if case .choice(let words) = argument.kind {
-                return words.joined(separator: "|").uppercased()
-            }
-            guard argument.isOption else { return argument.name }
-            return "[\(argument.name.uppercased()) \(argument.name)]"
-        }.joined(separator: " ")
-    }
+    /// - Parameter count: the words given, the name included.
+    public func accepts(_ count: Int) -> Bool { arity >= 0 ? count == arity : count >= -arity }
 
     /// True if the admin API takes the argument from the path.
     public func isInPath(_ argument: Argument) -> Bool {

@@ -6,7 +6,8 @@ public enum RESPEncoder {
     /// Longest answer of fixed shape.
     static let fixedBytes = 160
     /// What is said where nobody is there to ask the store.
-    public static let archivedDetail = "it has left memory, and this node has no store to ask"
+    public static let archivedDetail =
+        "the pool is archived, and this node has no store to read it from; set DOWNPOUR_STORE_URL"
 
     /// Writes one reply of a core.
     ///
@@ -213,17 +214,17 @@ extension ErrorCode {
     /// What is said where the core says nothing more.
     public var detail: String {
         switch self {
-        case .noRain: "no such rain"
-        case .noStock: "no such stock"
-        case .noOrder: "no such order"
-        case .exists: "it exists with other values"
+        case .noRain: "the rain does not exist; check its id"
+        case .noStock: "the SKU does not exist; check its id"
+        case .noOrder: "the order does not exist; check its id"
+        case .exists: "the pool already exists with other values; use another id"
         case .badArgument: "an argument is not valid"
-        case .mismatch: "the same request id came with other values"
-        case .noPermission: "not allowed"
-        case .tryAgain: "nothing was applied, retry the same"
-        case .unknown: "perhaps applied, retry with the same request id"
+        case .mismatch: "this request id was used with other values; use a new one"
+        case .noPermission: "this account's role may not run the command"
+        case .tryAgain: "the shard is unavailable and nothing was applied; send the request again"
+        case .unknown: "the request may have been applied; send it again with the same request id"
         case .throttled: "1000"
-        case .full: "a limit of disk or memory was reached"
+        case .full: "a disk or memory limit was reached and nothing was applied; see the node's log"
         }
     }
 }

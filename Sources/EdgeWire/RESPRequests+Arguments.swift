@@ -53,7 +53,8 @@ extension RESPRequests {
 
     static func name(_ bytes: RawSpan, _ range: Range<Int>) throws(RESPRefusal) -> Text64 {
         guard let text = text(bytes, range), PoolDraft.isName(text) else {
-            throw .argument("ids are 1-64 of A-Z a-z 0-9 . _ : -")
+            throw .argument(
+                "\(quoted(bytes, range)) is not an id; ids are 1-64 of A-Z a-z 0-9 . _ : -")
         }
         return text
     }
@@ -76,8 +77,11 @@ extension RESPRequests {
             return (OrderID(text: text), isText)
         }
         if let order { return order }
-        guard isText else { throw .argument("an order is 13 letters and digits") }
-        throw RESPRefusal(ErrorCode.noOrder.token, ErrorCode.noOrder.detail)
+        let given = quoted(bytes, range)
+        guard isText else {
+            throw .argument("\(given) is not an order id; an order id is 13 letters and digits")
+        }
+        throw RESPRefusal(ErrorCode.noOrder.token, "order \(given) does not exist; check the id")
     }
 
     private static func isLetterOrDigit(_ byte: UInt8) -> Bool {
@@ -99,7 +103,7 @@ extension RESPRequests {
         _ bytes: RawSpan, _ range: Range<Int>, _ what: String
     ) throws(RESPRefusal) -> Text64 {
         guard let text = text(bytes, range), isPrintable(text) else {
-            throw .argument("\(what) must be 1-64 printable bytes")
+            throw .argument("\(what) must be 1-64 printable bytes, not \(quoted(bytes, range))")
         }
         return text
     }
@@ -121,7 +125,9 @@ extension RESPRequests {
     static func word<Value>(
         _ bytes: RawSpan, _ range: Range<Int>, _ table: NameTable<Value>, _ what: String
     ) throws(RESPRefusal) -> Value {
-        guard let value = table[bytes, range] else { throw .argument(what) }
+        guard let value = table[bytes, range] else {
+            throw .argument("\(what), not \(quoted(bytes, range))")
+        }
         return value
     }
 

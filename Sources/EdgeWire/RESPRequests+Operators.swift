@@ -121,7 +121,7 @@ extension RESPRequests {
         request.pool = try poolKey(family, bytes, arguments.range(1))
         request.requestHash = try requestHash(bytes, arguments.range(2), "request")
         let resolution = try word(
-            bytes, arguments.range(3), resolutions, "what is quarantined is to RELEASE or RETURN")
+            bytes, arguments.range(3), resolutions, "the last argument must be RELEASE or RETURN")
         request.quantity = Int64(resolution.rawValue)
         return .payload(request, .actor(actor))
     }
@@ -142,7 +142,8 @@ extension RESPRequests {
             case .cursor:
                 // As in Redis' SCAN, 0 starts from the beginning.
                 guard let cursor = text(bytes, value), !cursor.isEmpty else {
-                    throw RESPRefusal("BADARG", "CURSOR is 0 or what a listing gave")
+                    throw RESPRefusal(
+                        "BADARG", "CURSOR must be 0 or the cursor of the previous page")
                 }
                 after = cursor == "0" ? Text64() : cursor
             case .count: request.quantity = try integer(bytes, value, 1...listCount, "COUNT")

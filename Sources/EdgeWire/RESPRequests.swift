@@ -34,7 +34,8 @@ public struct RESPRefusal: Error, Hashable, Sendable {
     }
 
     static func argument(_ text: String) -> RESPRefusal { RESPRefusal("BADARG", text) }
-    static let syntax = RESPRefusal("ERR", "syntax error")
+    /// The listener replaces it with a text that names the keyword: see `CommandSpec.syntaxError`.
+    public static let syntax = RESPRefusal("ERR", "syntax error")
 }
 
 /// Turns arguments into requests. Pure: the same bytes always give the same request.
@@ -161,7 +162,9 @@ public enum RESPRequests {
         case .rainClose: return try control(.poolClose, .rain, bytes, arguments, ticket, actor)
         case .stockClose: return try control(.poolClose, .stock, bytes, arguments, ticket, actor)
         case .ping, .echo, .hello, .auth, .quit, .reset, .select, .command, .config, .info,
-            .client, .orderPay, .orderCancel, .orderRefund, .orderInfo, .nodes, .shards:
+            .client, .orderPay, .orderCancel, .orderRefund, .orderInfo, .nodes, .shards, .multi,
+            .exec, .discard, .watch, .unwatch, .role, .time, .dbsize, .readonly, .readwrite,
+            .cluster:
             preconditionFailure("not a pool's command")
         }
     }

@@ -17,6 +17,7 @@ struct Downpour: AsyncParsableCommand {
             OutboxCommand.self,
             DemoCommand.self, LoadCommand.self, SimulateCommand.self,
             TopologyCommand.self, ClusterCommand.self, LoadWorker.self,
+            ManualCommands.self,
         ])
 }
 

@@ -16,7 +16,7 @@ extension ServerTests {
                 #expect(try client.command("PING") == "+PONG")
                 #expect(try client.command("RAIN.GRAB r1 0042").hasPrefix("[granted 100 42 "))
                 #expect(try client.command("rain.grab r1 42 req REGION hz").hasPrefix("[repeat"))
-                #expect(try client.command("RAIN.GRAB none 1") == "-NORAIN no such pool")
+                #expect(try client.command("RAIN.GRAB none 1").hasPrefix("-NORAIN rain 'none' "))
             }
         }
 
@@ -167,11 +167,11 @@ extension ServerTests {
                 let client = try server.resp()
                 #expect(try client.command("SHARDS").hasPrefix("[[shard 0 node n1 resp "))
                 #expect(try client.command("SHARDS r1 70").hasPrefix("[shard 6 node n1 resp "))
-                #expect(try client.command("SHARDS r1 7 REGION hz") == "-BADARG no such region")
+                #expect(try client.command("SHARDS r1 7 REGION hz").hasPrefix("-BADARG pool 'r1' "))
                 #expect(
                     try client.command("SHARDS none 7")
-                        == "-NORAIN this node knows no such rain or SKU")
-                #expect(try client.command("SHARDS r1") == "-ERR syntax error")
+                        == "-NORAIN this node knows no rain or SKU 'none'; check the id")
+                #expect(try client.command("SHARDS r1").hasPrefix("-ERR syntax error"))
                 #expect(
                     try client.command("SHARDS r1 \(String(repeating: "x", count: 129))")
                         == "-BADARG a user is 1-128 bytes of UTF-8 text")
@@ -184,7 +184,7 @@ extension ServerTests {
                 let client = try server.resp()
                 try client.send(
                     "RAIN.INFO none\r\nHELLO 3 SETNAME x\r\nRAIN.INFO r1\r\nCLIENT GETNAME\r\n")
-                #expect(try client.value() == "-NORAIN no such pool")
+                #expect(try client.value().hasPrefix("-NORAIN rain 'none' "))
                 let hello = try client.value()
                 #expect(hello.hasPrefix("%[server downpour version 9.9.9 proto 3 id "))
                 #expect(hello.hasSuffix(" mode standalone role master modules []]"))
@@ -212,8 +212,8 @@ extension ServerTests {
                 #expect(try client.command("RAIN.GRAB r1 1").hasPrefix("[granted"))
                 let order = OrderID(shard: 1, number: 5).text
                 #expect(
-                    try client.command("ORDER.PAY \(order) p1")
-                        == "-NOPERM this user has no permissions to run the 'order.pay' command")
+                    try client.command("ORDER.PAY \(order) p1").hasPrefix(
+                        "-NOPERM this user has no permissions to run the 'order.pay' command"))
                 #expect(try client.command("AUTH shop p:w") == "+OK")
                 #expect(try client.command("ORDER.PAY \(order) p1") == "[paid]")
                 #expect(try client.command("RAIN.PAUSE r1").hasPrefix("-NOPERM"))

@@ -133,7 +133,7 @@ struct RESPRequestTests {
         }
         #expect(
             refusal("rain.resolve r1 q1 keep")
-                == "BADARG what is quarantined is to RELEASE or RETURN")
+                == "BADARG the last argument must be RELEASE or RETURN, not 'keep'")
         #expect(refusal("rain.resolve r1 q1")?.hasPrefix("ERR wrong number") == true)
     }
 
@@ -141,7 +141,7 @@ struct RESPRequestTests {
         "what is wrong is named",
         arguments: [
             ("rain.grab r1", "ERR wrong number of arguments for 'rain.grab' command"),
-            ("rain.grab r/1 4", "BADARG ids are 1-64 of A-Z a-z 0-9 . _ : -"),
+            ("rain.grab r/1 4", "BADARG 'r/1' is not an id; ids are 1-64 of A-Z a-z 0-9 . _ : -"),
             ("rain.grab r1 \(String(repeating: "u", count: 129))", "BADARG \(UserName.rule)"),
             ("rain.grab r1 4 req REGION", "ERR syntax error"),
             ("rain.grab r1 4 COUNT 5", "ERR syntax error"),
@@ -174,10 +174,22 @@ struct RESPRequestTests {
                 "BADARG REGIONS must be name=weight,… of at most 16"
             ),
             ("stock.reserve s 1 0 r", "BADARG qty must be an integer between 1 and 10000"),
-            ("order.info 123", "BADARG an order is 13 letters and digits"),
-            ("order.info 10000-0000000", "BADARG an order is 13 letters and digits"),
-            ("order.info zzzzzzzzzzzzz", "NOORDER no such order"),
-            ("order.cancel 1LO0000000000", "NOORDER no such order"),
+            (
+                "order.info 123",
+                "BADARG '123' is not an order id; an order id is 13 letters and digits"
+            ),
+            (
+                "order.info 10000-0000000",
+                "BADARG '10000-0000000' is not an order id; an order id is 13 letters and digits"
+            ),
+            (
+                "order.info zzzzzzzzzzzzz",
+                "NOORDER order 'zzzzzzzzzzzzz' does not exist; check the id"
+            ),
+            (
+                "order.cancel 1LO0000000000",
+                "NOORDER order '1LO0000000000' does not exist; check the id"
+            ),
         ])
     func refusals(_ line: String, _ expected: String) {
         #expect(refusal(line) == expected)

@@ -19,7 +19,8 @@ public enum RoomCommand: CaseIterable, Sendable {
             CommandSpec(
                 "room.publish", [room, request, data], role: .app,
                 reply: .array(["outcome", "offset"]), route: .post("/v1/rooms/{room}/publish"),
-                help: "Sends an event to every subscriber of a room.")
+                effect: .message, help: "Sends an event to every subscriber of a room.",
+                replyHelp: "`[outcome, offset]`, with `published` or `repeat`.")
         case .attach:
             CommandSpec(
                 "room.attach",
@@ -27,12 +28,15 @@ public enum RoomCommand: CaseIterable, Sendable {
                     room, .init("kind", .choice(["rain", "stock"]), help: "rain or stock."),
                     .init("id", .id, help: "The id of the rain or the SKU."),
                 ], role: .app, reply: .ok, route: .post("/v1/rooms/{room}/attach"),
-                help: "Announces a rain or a sale in a room, and each change of its state.")
+                help: "Announces a rain or a sale in a room, and each change of its state.",
+                replyHelp: "`OK`")
         case .info:
             CommandSpec(
                 "room.info", [room], role: .app,
                 reply: .map(["members", "users", "likes", "offset", "epoch"]),
-                route: .get("/v1/rooms/{room}"), help: "Shows a room's counts and its position.")
+                route: .get("/v1/rooms/{room}"), help: "Shows a room's counts and its position.",
+                replyHelp: "A map: `members` (connections), `users` (counted once on each node), "
+                    + "`likes`, `offset`, `epoch`.")
         case .members:
             CommandSpec(
                 "room.members",
@@ -45,26 +49,33 @@ public enum RoomCommand: CaseIterable, Sendable {
                         "count", .number(1...UInt64(RoomLimits.pageEntries)), isOption: true,
                         help: "The most users on the page (100)."),
                 ], role: .app, reply: .array(["cursor", "users"]),
-                route: .get("/v1/rooms/{room}/members"), help: "Lists a page of a room's users.")
+                route: .get("/v1/rooms/{room}/members"), help: "Lists a page of a room's users.",
+                replyHelp: "`[cursor, users]`. Cursor `0` starts and ends the listing. "
+                    + "`COUNT` is 100 by default and 1,000 at most.")
         case .kick:
             CommandSpec(
                 "room.kick", [room, user], role: .operator, reply: .value("connections"),
                 route: .post("/v1/rooms/{room}/kick"),
-                help: "Removes a user's connections from a room. The user may come back.")
+                help: "Removes a user's connections from a room. The user may come back.",
+                replyHelp: "The number of connections removed.")
         case .userSend:
             CommandSpec(
                 "user.send", [user, request, data], role: .app, reply: .array(["outcome", "id"]),
                 route: .post("/v1/users/{user}/send"),
-                help: "Sends a notice to every connection of a user.")
+                effect: .message, help: "Sends a notice to every connection of a user.",
+                replyHelp: "`[outcome, id]`, with `sent` or `repeat`; "
+                    + "or `[\"offline\", null]`, and the notice is dropped.")
         case .userInfo:
             CommandSpec(
                 "user.info", [user], role: .app, reply: .map(["online", "connections", "nodes"]),
-                route: .get("/v1/users/{user}"), help: "Shows whether a user is connected.")
+                route: .get("/v1/users/{user}"), help: "Shows whether a user is connected.",
+                replyHelp: "A map: `online` (0 or 1), `connections`, `nodes`.")
         case .userDisconnect:
             CommandSpec(
                 "user.disconnect", [user], role: .operator, reply: .value("connections"),
                 route: .post("/v1/users/{user}/disconnect"),
-                help: "Closes every connection of a user. SDKs do not reconnect.")
+                help: "Closes every connection of a user. SDKs do not reconnect.",
+                replyHelp: "The number of connections closed. The user's token stays valid.")
         }
     }
 

@@ -124,7 +124,7 @@ enum AdminCommands {
     private static func schema(_ argument: CommandSpec.Argument) -> String {
         let type =
             switch argument.kind {
-            case .id, .user, .request: "type: string, "
+            case .id, .user, .request, .text: "type: string, "
             case .json: ""
             case .choice(let words): "enum: [\(words.joined(separator: ", "))], "
             case .number(let range): "type: integer, minimum: \(range.lowerBound), "
@@ -135,7 +135,7 @@ enum AdminCommands {
     private static func description(of reply: CommandSpec.Reply) -> String {
         let keys =
             switch reply {
-            case .ok: ["ok"]
+            case .ok, .custom: ["ok"]
             case .value(let name): [name]
             case .array(let names), .map(let names): names
             }

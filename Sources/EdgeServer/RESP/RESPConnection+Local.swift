@@ -17,6 +17,7 @@ extension RESPConnection {
             logOut()
             isRESP3 = false
             clientName = Text64()
+            endTransaction()
             simple("RESET")
         case .select:
             if word(bytes, 1) == "0" {
@@ -26,7 +27,16 @@ extension RESPConnection {
             }
         case .command: describeCommands(bytes)
         case .config: config(bytes)
-        case .info: value(.text(infoText()))
+        case .info: info(bytes)
+        case .role: value(.array([.text("master"), .integer(0), .array([])]))
+        case .time:
+            let ms = loop.shared.settings.clock().wallMs
+            value(.array([.text(String(ms / 1_000)), .text(String(ms % 1_000 * 1_000))]))
+        case .dbsize: value(.integer(0))
+        case .readonly, .readwrite, .unwatch: simple("OK")
+        // Clients match on this text to fall back to a single server.
+        case .cluster: refuse(RESPRefusal("ERR", "This instance has cluster support disabled"))
+        case .multi, .exec, .discard, .watch: preconditionFailure("a transaction's command")
         case .client: client(bytes)
         case .nodes: value(nodes())
         case .shards: shards(bytes)
@@ -38,13 +48,15 @@ extension RESPConnection {
             .orderInfo:
             preconditionFailure("a core's command")
         }
+        // These replies can be large. Handing them over lets unread output pause the decoding.
+        if loop.sink.count > 64 * 1_024 { loop.closeRun() }
     }
 
-    private func simple(_ text: StaticString) {
+    func simple(_ text: StaticString) {
         answer { RESPEncoder.append(simple: text, to: &$0) }
     }
 
-    private func value(_ value: Value) {
+    func value(_ value: Value) {
         let resp3 = isRESP3
         answer { RESPEncoder.append(value, resp3: resp3, to: &$0) }
     }
@@ -56,7 +68,7 @@ extension RESPConnection {
         answer { sink in copy.withUnsafeBytes { RESPEncoder.append(bulk: $0, to: &sink) } }
     }
 
-    private func wrongArity(_ name: String) {
+    func wrongArity(_ name: String) {
         refuse(RESPRefusal("ERR", "wrong number of arguments for '\(name)' command"))
     }
 
@@ -105,7 +117,7 @@ extension RESPConnection {
         case 3:
             failure = logIn(
                 bytes, name: loop.arguments.range(1), password: loop.arguments.range(2))
-        default: failure = RESPRefusal("ERR", "syntax error")
+        default: failure = RESPRefusal("ERR", "syntax error: use AUTH [name] password")
         }
         if let failure { refuse(failure) } else { simple("OK") }
     }
@@ -160,21 +172,22 @@ extension RESPConnection {
                 .init("version", .text(profile.version)),
                 .init("proto", .integer(resp3 ? 3 : 2)),
                 .init("id", .integer(Int64(id))),
-                .init("mode", .text(profile.isClustered ? "cluster" : "standalone")),
+                // Any node serves any command, so a client must not look for Redis Cluster.
+                .init("mode", .text("standalone")),
                 .init("role", .text("master")),
                 .init("modules", .array([])),
             ]))
     }
 
     /// A connection's name: up to 64 printable bytes without spaces.
-    private func name(_ bytes: RawSpan, _ index: Int) -> Text64? {
+    func name(_ bytes: RawSpan, _ index: Int) -> Text64? {
         let text = bytes.extracting(loop.arguments.range(index)).withUnsafeBytes { Text64($0) }
         guard let text, text.isEmpty || RESPRequests.isPrintable(text) else { return nil }
         for index in 0..<Int(text.count) where text.byte(index) == 0x20 { return nil }
         return text
     }
 
-    private func refuseName() {
+    func refuseName() {
         refuse(
             RESPRefusal(
                 "ERR",
@@ -182,85 +195,7 @@ extension RESPConnection {
                     + "most 64 bytes."))
     }
 
-    private func client(_ bytes: RawSpan) {
-        let count = loop.arguments.count
-        switch word(bytes, 1).lowercased() {
-        case "setname":
-            guard count == 3 else { return wrongArity("client|setname") }
-            guard let given = name(bytes, 2) else { return refuseName() }
-            clientName = given
-            simple("OK")
-        case "getname":
-            guard count == 2 else { return wrongArity("client|getname") }
-            value(clientName.isEmpty ? .null : .text(clientName.description))
-        case "id":
-            guard count == 2 else { return wrongArity("client|id") }
-            value(.integer(Int64(id)))
-        case "setinfo":
-            guard count == 4 else { return wrongArity("client|setinfo") }
-            let attribute = word(bytes, 2).lowercased()
-            guard attribute == "lib-name" || attribute == "lib-ver" else {
-                return refuse(RESPRefusal("ERR", "Unrecognized option '\(word(bytes, 2))'"))
-            }
-            guard name(bytes, 3) != nil else { return refuseName() }
-            simple("OK")
-        default: unknownSubcommand("CLIENT", bytes)
-        }
-    }
-
-    private func unknownSubcommand(_ name: String, _ bytes: RawSpan) {
-        refuse(
-            RESPRefusal("ERR", "unknown subcommand '\(word(bytes, 1))'. Try \(name) HELP."))
-    }
-
-    private func config(_ bytes: RawSpan) {
-        guard word(bytes, 1).lowercased() == "get" else {
-            return unknownSubcommand("CONFIG", bytes)
-        }
-        guard loop.arguments.count >= 3 else { return wrongArity("config|get") }
-        value(.map([]))
-    }
-
     // MARK: facts
-
-    private func describeCommands(_ bytes: RawSpan) {
-        let count = loop.arguments.count
-        guard count > 1 else { return value(.array(CommandDescription.all.map(\.described))) }
-        var chosen = CommandDescription.all.map { Optional($0) }
-        if count > 2 {
-            chosen = (2..<count).map { CommandDescription.byName[bytes, loop.arguments.range($0)] }
-        }
-        switch word(bytes, 1).lowercased() {
-        case "count":
-            guard count == 2 else { return wrongArity("command|count") }
-            value(.integer(Int64(CommandDescription.all.count)))
-        case "info": value(.array(chosen.map { $0?.described ?? .null }))
-        case "docs": value(.map(chosen.compactMap { $0?.documented }))
-        default: unknownSubcommand("COMMAND", bytes)
-        }
-    }
-
-    private func infoText() -> String {
-        let profile = loop.shared.settings.profile
-        let seconds = max(0, loop.now.wallMs - profile.startedMs) / 1_000
-        return """
-            # Server\r
-            downpour_version:\(profile.version)\r
-            node_name:\(profile.name)\r
-            redis_mode:\(profile.isClustered ? "cluster" : "standalone")\r
-            event_loops:\(max(1, loop.peers.count))\r
-            uptime_in_seconds:\(seconds)\r
-            \r
-            # Clients\r
-            connected_clients:\(loop.shared.connectionCount)\r
-            maxclients:\(loop.limits.connections)\r
-            \r
-            # Stats\r
-            loop_requests:\(loop.statistics.requests)\r
-            loop_steps:\(loop.statistics.steps)\r
-
-            """
-    }
 
     private func nodes() -> Value {
         if let cluster = loop.shared.cluster {
@@ -289,7 +224,7 @@ extension RESPConnection {
             let whose = try RESPRequests.whose(bytes, loop.arguments)
             value(row(Int(try shard(whose.pool, whose.user, region: whose.region))))
         } catch {
-            refuse(error)
+            refuse(error, of: .shards, bytes)
         }
     }
 
@@ -300,11 +235,11 @@ extension RESPConnection {
         for family in [PoolFamily.rain, .stock] {
             switch loop.shard(of: user, in: .of(family, name), region: region) {
             case .at(let shard): return shard
-            case .noRegion: throw RESPRefusal("BADARG", "no such region")
+            case .noRegion: throw RESPRefusal("BADARG", Self.unknownRegionText("pool '\(name)'"))
             case .noPool: continue
             }
         }
-        throw RESPRefusal("NORAIN", "this node knows no such rain or SKU")
+        throw RESPRefusal("NORAIN", "this node knows no rain or SKU '\(name)'; check the id")
     }
 
     /// A shard, and who serves it: null where nobody does now.

@@ -13,12 +13,19 @@ final class RESPConnection: ClientConnection, ChannelInboundHandler {
     private let decoder: RESPDecoder
     /// What was read of a command whose rest has not come, or that has to wait.
     private var pending = ByteBuffer()
-    /// Up to this position requests may change something.
-    private var changes: UInt32 = 0
+    var order = CommandOrder()
+    var transaction = RESPTransaction()
+    var subjects = RequestSubjects()
+    /// True if a plain grab needs no check: one flag, so that the hot path has one branch.
+    private(set) var takesPlainGrabs = false
+    /// The client has shut down its output. The commands that it sent before still run.
+    private var hasInputEnded = false
     var isRESP3 = false
-    var role: RESPRole
+    var role: RESPRole { didSet { updateFastPath() } }
     var userName: Text64
     var clientName = Text64()
+    var library = (name: "", version: "")
+    let openedMs: Int64
     private let isRated: Bool
     private let isUserRated: Bool
 
@@ -27,9 +34,17 @@ final class RESPConnection: ClientConnection, ChannelInboundHandler {
         let open = loop.shared.settings.respUsers.isEmpty
         role = open ? .operator : .anyone
         userName = open ? "default" : Text64()
+        openedMs = loop.nowMs
         isRated = !loop.limits.respRate.isOff
         isUserRated = !loop.limits.respUserRate.isOff
         super.init(loop: loop, rate: loop.limits.respRate)
+        updateFastPath()
+    }
+
+    func updateFastPath() {
+        takesPlainGrabs =
+            role >= .app && !isRated && !isUserRated && order.running == .take
+            && !transaction.isOpen
     }
 
     // MARK: channel events
@@ -59,8 +74,15 @@ final class RESPConnection: ClientConnection, ChannelInboundHandler {
     }
 
     func userInboundEventTriggered(context: ChannelHandlerContext, event: Any) {
-        if case .inputClosed? = event as? ChannelEvent { finish() }
+        if case .inputClosed? = event as? ChannelEvent {
+            hasInputEnded = true
+            finishAfterInput()
+        }
         context.fireUserInboundEventTriggered(event)
+    }
+
+    private func finishAfterInput() {
+        if hasInputEnded, pauses.isDisjoint(with: .decoding) { finish() }
     }
 
     func channelRead(context: ChannelHandlerContext, data: NIOAny) {
@@ -81,7 +103,8 @@ final class RESPConnection: ClientConnection, ChannelInboundHandler {
     }
 
     override func decodeMore() {
-        guard pending.readableBytes > 0 else { return }
+        defer { finishAfterInput() }
+        guard runTransaction(), pending.readableBytes > 0 else { return }
         let used = decode(pending)
         pending.moveReaderIndex(forwardBy: used)
         guard !isFinishing, pending.readableBytes > 0 else {
@@ -112,10 +135,13 @@ final class RESPConnection: ClientConnection, ChannelInboundHandler {
     /// Decodes every complete command into the loop's batch.
     ///
     /// - Returns: the bytes used.
-    private func decode(_ buffer: ByteBuffer) -> Int {
+    func decode(_ buffer: ByteBuffer) -> Int {
         let bytes = buffer.readableBytesSpan
         let depth = UInt32(loop.limits.pipelineDepth)
         var at = 0
+        defer {
+            if at > 0 { (lastRequestMs, partialSinceMs) = (loop.nowMs, 0) }
+        }
         while at < bytes.byteCount {
             let inline: Bool
             let end: Int
@@ -158,11 +184,10 @@ final class RESPConnection: ClientConnection, ChannelInboundHandler {
     @inline(__always)
     private func command(_ bytes: RawSpan) -> Bool {
         guard loop.arguments.count > 0 else { return true }
-        lastRequestMs = loop.nowMs
-        partialSinceMs = 0
-        if role >= .app, !isRated, !isUserRated,
+        if takesPlainGrabs,
             let grab = RESPRequests.plainGrab(bytes, loop.arguments, ticket: ticket)
         {
+            if grab.pool != subjects.rain { noteSubject(bytes, rain: grab.pool) }
             enqueue(grab)
             return true
         }
@@ -174,9 +199,11 @@ final class RESPConnection: ClientConnection, ChannelInboundHandler {
     /// - Returns: false if the command is anything else.
     @inline(never)
     private func textGrab(_ bytes: RawSpan) -> Bool {
-        guard role >= .app, !isRated, !isUserRated,
+        guard takesPlainGrabs,
             RESPRequests.plainTextGrab(bytes, loop.arguments, ticket: ticket, into: &loop.batch)
         else { return false }
+        let rain = loop.batch.requests[loop.batch.requests.count - 1].pool
+        if rain != subjects.rain { noteSubject(bytes, rain: rain) }
         sent()
         return true
     }
@@ -195,24 +222,23 @@ final class RESPConnection: ClientConnection, ChannelInboundHandler {
     @inline(__always)
     func sent() {
         nextIn &+= 1
-        changes = nextIn
         loop.scheduleTick()
         loop.stepIfFull()
     }
 
     @inline(never)
     private func otherCommand(_ bytes: RawSpan) -> Bool {
+        if transaction.isOpen, queue(bytes) { return true }
         guard let command = RESPRequests.command(bytes, loop.arguments) else {
             return declaredCommand(bytes)
         }
         guard isPermitted(command.info.role, command.info.name) else { return true }
-        let before = changes
-        let isChanging = Int32(bitPattern: before &- nextOut) > 0
-        if outstanding > 0, command.isBarrier || (command.isReading && isChanging) {
-            pause(.barrier)
-            return false
-        }
-        defer { if command.isReading { changes = before } }
+        if transactionCommand(command) { return true }
+        let wasFast = takesPlainGrabs
+        let effect = command.effect
+        guard mayStart(effect, bytes) else { return false }
+        // The first grab of a run is read as the others are.
+        if takesPlainGrabs, !wasFast, command == .rainGrab { return self.command(bytes) }
         let parsed = RESPRequests.parse(
             command, bytes, loop.arguments, ticket: ticket, actor: userName)
         if let waitMs = throttle(parsed) {
@@ -225,7 +251,7 @@ final class RESPConnection: ClientConnection, ChannelInboundHandler {
         case .payload(let request, let payload): enqueue(request, payload)
         case .create(let request, let draft): create(request, draft)
         case .local(let command): local(command, bytes)
-        case .refused(let refusal): refuse(refusal)
+        case .refused(let refusal): refuse(refusal, of: command, bytes)
         }
         return true
     }
@@ -238,10 +264,7 @@ final class RESPConnection: ClientConnection, ChannelInboundHandler {
         }
         let spec = command.declared
         guard isPermitted(spec.role, spec.name) else { return true }
-        if command.waitsForEarlierCommands, outstanding > 0 {
-            pause(.barrier)
-            return false
-        }
+        guard mayStart(spec.effect, bytes) else { return false }
         let waitMs = isRated ? bucket.take(loop.limits.respRate, nowMs: loop.nowMs) : 0
         if waitMs > 0 {
             loop.statistics.throttled &+= 1
@@ -259,7 +282,9 @@ final class RESPConnection: ClientConnection, ChannelInboundHandler {
             role == .anyone
                 ? RESPRefusal("NOAUTH", "Authentication required.")
                 : RESPRefusal(
-                    "NOPERM", "this user has no permissions to run the '\(name())' command"))
+                    "NOPERM",
+                    "this user has no permissions to run the '\(name())' command; "
+                        + "it needs the role \(needed), and '\(userName)' has \(role)"))
         return false
     }
 
@@ -318,10 +343,14 @@ final class RESPConnection: ClientConnection, ChannelInboundHandler {
     // MARK: answers
 
     override func encode(_ reply: Reply, body: Value?, to sink: inout ByteSink) {
+        if reply.shape == .error { return encodeError(reply, body: body, to: &sink) }
         RESPEncoder.append(reply, body: body, resp3: isRESP3, to: &sink)
     }
 
-    override func finishAnswers(nowMs: Int64) { finish() }
+    override func finishAnswers(nowMs: Int64) {
+        // The reply to EXEC must be complete.
+        if transaction.state != .running { finish() }
+    }
 
     override func sweepProtocol(nowMs: Int64) {
         if partialSinceMs != 0, nowMs - partialSinceMs >= loop.limits.stallMs {
@@ -329,18 +358,5 @@ final class RESPConnection: ClientConnection, ChannelInboundHandler {
         }
         let idleMs = loop.limits.respIdleMs
         if idleMs > 0, outstanding == 0, nowMs - lastRequestMs >= idleMs { cutOff() }
-    }
-}
-
-extension RESPCommand {
-    /// Whether it changes how answers are written, or ends them.
-    fileprivate var isBarrier: Bool { self == .hello || self == .reset }
-
-    /// Whether it tells what those before it have made. A grab may wait for packets meanwhile.
-    fileprivate var isReading: Bool {
-        switch self {
-        case .rainClaims, .rainInfo, .stockOrders, .stockInfo, .orderInfo: true
-        default: false
-        }
     }
 }

@@ -9,17 +9,13 @@ extension RoomCommand {
     private static let specs = Dictionary(uniqueKeysWithValues: allCases.map { ($0, $0.spec) })
 
     var declared: CommandSpec { Self.specs[self] ?? spec }
-
-    /// True if the command must see what earlier commands of its connection have done. Events and
-    /// notices need no wait: those for one room or user take one path.
-    var waitsForEarlierCommands: Bool { self != .publish && self != .userSend }
 }
 
 extension RESPConnection {
     func submit(_ command: RoomCommand, _ bytes: RawSpan) {
         let spec = command.declared
         let count = loop.arguments.count
-        guard spec.arity >= 0 ? count == spec.arity : count >= -spec.arity else {
+        guard spec.accepts(count) else {
             return refuse(
                 RESPRefusal("ERR", "wrong number of arguments for '\(spec.name)' command"))
         }
