@@ -1,3 +1,5 @@
+public import EdgeMemory
+
 /// What a RESP peer may send before it is cut off.
 public struct RESPLimits: Sendable {
     /// Longest argument.
@@ -15,25 +17,20 @@ public struct RESPLimits: Sendable {
 public struct RESPArguments: ~Copyable {
     public static let capacity = 64
 
-    /// Start in the high half, length in the low half.
-    @usableFromInline var ranges = InlineArray<64, UInt64>(repeating: 0)
-    public internal(set) var count = 0
+    /// Start in the high half, length in the low half. Not an `InlineArray`: the compiler copies
+    /// all 512 bytes of one to read an element, several times for each command.
+    @usableFromInline var ranges = PlainList<UInt64>(capacity: RESPArguments.capacity)
+    @inlinable public var count: Int { ranges.count }
     /// The unquoted arguments of an inline command.
     public internal(set) var inlineBytes: [UInt8] = []
 
     public init() {}
 
     @inlinable
-    public func start(_ index: Int) -> Int {
-        precondition(index < count)
-        return Int(ranges[index] >> 32)
-    }
+    public func start(_ index: Int) -> Int { Int(ranges[index] >> 32) }
 
     @inlinable
-    public func length(_ index: Int) -> Int {
-        precondition(index < count)
-        return Int(ranges[index] & 0xffff_ffff)
-    }
+    public func length(_ index: Int) -> Int { Int(ranges[index] & 0xffff_ffff) }
 
     @inlinable
     public func range(_ index: Int) -> Range<Int> {
@@ -41,12 +38,11 @@ public struct RESPArguments: ~Copyable {
         return start..<(start + length(index))
     }
 
-    mutating func removeAll() { count = 0 }
+    mutating func removeAll() { ranges.removeAll() }
 
     mutating func append(start: Int, length: Int) {
         precondition(count < Self.capacity)
-        ranges[count] = (UInt64(start) << 32) | UInt64(length)
-        count += 1
+        ranges.append((UInt64(start) << 32) | UInt64(length))
     }
 }
 
