@@ -29,8 +29,8 @@ extension EdgeNode {
                 ]
             }
         let shared: [String] = [
-            "OPENS \(pool.initial.opensMs)", "CLOSES \(pool.initial.closesMs)",
             "LIMIT \(pool.initial.limit)", "DURABILITY \(pool.durability)",
+            "OPENS \(pool.initial.opensMs)", "CLOSES \(pool.initial.closesMs)",
         ]
         return own + shared
     }

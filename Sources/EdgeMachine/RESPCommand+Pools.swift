@@ -167,14 +167,15 @@ extension RESPCommand {
                     .init("payment", .text, .option, value: "id"),
                 ], .release,
                 "Records a refund. RESTOCK puts n units back on sale. "
-                    + "PAYMENT names the payment to refund; by default it is the captured one.",
+                    + "PAYMENT names a payment that is due; by default it is the captured one.",
                 reply: "`[outcome]`: `refunded` or `repeat`.")
         case .orderInfo:
             return row(
                 [.order], .read, "Shows an order.",
                 reply: "A map with the order's `state` (`reserved`, `paid`, `cancelled`, "
                     + "`expired` or `refunded`), `sku`, `user`, `qty`, `price`, `expires`, "
-                    + "`payment`, `refunded` (fen) and `restocked` (units).")
+                    + "`payment`, `refunded` (fen), `restocked` (units) and `due`: "
+                    + "the payments to give back, as maps of `payment` and `fen`.")
         default: return nil
         }
     }
