@@ -39,7 +39,12 @@ var targets: [Target] = [
     .target(name: "EdgeDomain", dependencies: ["EdgeMemory", "EdgeTypes"], swiftSettings: strict),
     .target(name: "EdgeCluster", dependencies: ["EdgeMemory", "EdgeTypes"], swiftSettings: strict),
     .target(name: "EdgeLedger", dependencies: ["EdgeMemory", "EdgeTypes"], swiftSettings: strict),
-    .target(name: "EdgeWire", dependencies: ["EdgeMemory", "EdgeTypes"], swiftSettings: strict),
+    // Times, money, durations and counts as people write them, for every entrance.
+    .target(name: "Quantities", swiftSettings: strict),
+    .testTarget(name: "QuantitiesTests", dependencies: ["Quantities"], swiftSettings: strict),
+    .target(
+        name: "EdgeWire", dependencies: ["Quantities", "EdgeMemory", "EdgeTypes"],
+        swiftSettings: strict),
     .target(
         name: "EdgeCore",
         dependencies: [
@@ -213,6 +218,7 @@ if !coreOnly {
                 "EdgeRecovery", "EdgeCore", "EdgeJournal", "EdgeReconciler", "EdgeStores",
                 "EdgeLedger", "EdgeWire", "EdgeDomain", "EdgeCluster", "EdgeMemory", "EdgeTypes",
                 "Rooms", "EdgeMachine", "ViewerProtocol", "WordFilter", "EdgeWebSocket", "COpenSSL",
+                "Quantities",
                 .product(name: "NIOConcurrencyHelpers", package: "swift-nio"),
                 .product(name: "NIOCore", package: "swift-nio"),
                 .product(name: "NIOPosix", package: "swift-nio"),
@@ -230,7 +236,7 @@ if !coreOnly {
                 "EdgeServer", "EdgeCore", "EdgeCluster", "EdgeStores", "EdgeReconciler",
                 "EdgeJournal", "EdgeLedger", "EdgeWire", "EdgeDomain", "EdgeMemory", "EdgeTypes",
                 "COpenSSL", "ScenarioFiles", "CapacitySimulator", "Simulator", "TopologyFiles",
-                "StrictYAML", "Rooms", "EdgeMachine",
+                "StrictYAML", "Rooms", "EdgeMachine", "Quantities",
                 .product(name: "ArgumentParser", package: "swift-argument-parser"),
                 .product(name: "NIOCore", package: "swift-nio"),
                 .product(name: "NIOPosix", package: "swift-nio"),
@@ -255,12 +261,14 @@ if !coreOnly {
         .target(
             name: "ScenarioFiles",
             dependencies: [
-                "StrictYAML", "CapacitySimulator", "Simulator", "EdgeTypes",
+                "StrictYAML", "CapacitySimulator", "Simulator", "EdgeTypes", "Quantities",
             ],
             path: "simulator/ScenarioFiles", swiftSettings: strict),
-        // Files that people write: scenarios and topologies.
+        // Files that people write: pools, settings, scenarios and topologies. It uses the libyaml
+        // that comes with Yams.
         .target(
-            name: "StrictYAML", dependencies: [.product(name: "Yams", package: "Yams")],
+            name: "StrictYAML",
+            dependencies: ["Quantities", .product(name: "Yams", package: "Yams")],
             swiftSettings: strict),
         .target(
             name: "TopologyFiles", dependencies: ["StrictYAML", "EdgeCluster", "EdgeTypes"],

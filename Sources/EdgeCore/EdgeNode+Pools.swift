@@ -2,6 +2,7 @@ import EdgeCluster
 import EdgeDomain
 import EdgeMemory
 import EdgeTypes
+import EdgeWire
 
 /// A reply that waits until every slice has confirmed a pool's latest control and leases, or,
 /// for CLOSE, until the pool stops granting everywhere.
@@ -98,6 +99,7 @@ extension EdgeNode {
         _ request: Request, _ payload: Payload?, _ batch: borrowing RequestBatch, now: Instant,
         into effects: inout EffectBuffer
     ) {
+        if rejectsRelativeTime(request, payload, into: &effects) { return }
         let home = placement.home(of: request.pool)
         guard isLocal(home) else {
             return forward(request, payload, to: home, into: &effects)
@@ -135,8 +137,10 @@ extension EdgeNode {
     ) {
         var definition = wanted
         if let known = pools.home(request.pool) {
-            guard isSame(pools[known].definition, wanted) || has(.createOverwrites) else {
-                return rejectCreation(request, of: wanted, pools[known].definition, into: &effects)
+            definition.initial = wanted.initial.resolved(
+                from: treasuries[pools[known].treasury].createdMs)
+            guard isSame(pools[known].definition, definition) || has(.createOverwrites) else {
+                return rejectCreation(request, of: definition, pools[known].definition, into: &effects)
             }
             return awaitSettled(request, pools[known].treasury, now)
         }
@@ -148,6 +152,8 @@ extension EdgeNode {
         guard pools.count < Limits.pools else {
             return effects.fail(request.ticket, .full, "the node knows \(Limits.pools) pools")
         }
+        definition.initial = wanted.initial.resolved(
+            from: nextEntryTimeMs(placement.home(of: request.pool), now: now))
         if definition.slices == 0 { definition.slices = automaticSlices(definition) }
         if let problem = problem(definition) {
             return effects.fail(request.ticket, .badArgument, problem)
@@ -282,6 +288,7 @@ extension EdgeNode {
             control.terms.opensMs = opens ?? control.terms.opensMs
             control.terms.closesMs = closes ?? control.terms.closesMs
             control.terms.limit = limit ?? control.terms.limit
+            control.terms = control.terms.resolved(from: now.wallMs)
             if let problem = PoolRules.problem(
                 control.terms, treasuries[treasury].definition.kind)
             {

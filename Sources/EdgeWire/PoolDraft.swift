@@ -1,4 +1,5 @@
 public import EdgeTypes
+import Quantities
 
 /// A pool as an operator asks for it, before its seed is drawn.
 public struct PoolDraft: Hashable, Sendable {
@@ -41,39 +42,57 @@ public struct PoolDraft: Hashable, Sendable {
     /// Why the draft cannot be a pool; nil where it can.
     public var refusal: String? {
         guard Self.isName(name) else {
-            return "ids are 1-64 of A-Z a-z 0-9 . _ : -"
+            return "the id \(QuantityError.quoted(name.description)) must be \(Self.nameRule)"
         }
         guard units >= 1, units <= Limits.unitsPerPool else {
-            return "the count must be between 1 and \(Limits.unitsPerPool)"
+            return "\(countKeyword) must be between 1 and \(Limits.unitsPerPool), not \(units)"
         }
         let mostPerUser = kind == .stock ? Limits.perUser : Limits.packetsPerUser
         guard terms.limit >= 1, terms.limit <= mostPerUser else {
-            return "LIMIT must be between 1 and \(mostPerUser)"
-        }
-        guard terms.opensMs >= 0, terms.closesMs >= 0 else { return "times cannot be negative" }
-        guard terms.closesMs == 0 || terms.closesMs > terms.opensMs else {
-            return "CLOSES must be later than OPENS"
+            return "LIMIT must be between 1 and \(mostPerUser), not \(terms.limit)"
         }
         guard Int64(slices) <= min(units, Int64(Limits.slices)) else {
-            return "SLICES must be at most the count and \(Limits.slices)"
+            return "SLICES \(slices) must not exceed \(countKeyword) \(units) or \(Limits.slices)"
         }
-        return regionsRefusal ?? (kind == .stock ? stockRefusal : rainRefusal)
+        return timesRefusal ?? regionsRefusal ?? (kind == .stock ? stockRefusal : rainRefusal)
+    }
+
+    private static let nameRule = "1-64 of A-Z a-z 0-9 . _ : -"
+    private var countKeyword: String { kind == .stock ? "UNITS" : "COUNT" }
+
+    /// The message for a region's name that breaks the rule for names.
+    public static func badRegion(_ name: String) -> String {
+        "the region name \(QuantityError.quoted(name)) must be \(nameRule)"
+    }
+
+    /// The pool's home checks relative times, once it has resolved them.
+    private var timesRefusal: String? {
+        guard !terms.hasRelativeTime else { return nil }
+        guard terms.opensMs >= 0, terms.closesMs >= 0 else {
+            return "OPENS and CLOSES must not be negative"
+        }
+        guard terms.closesMs == 0 || terms.closesMs > terms.opensMs else {
+            return "CLOSES must be later than OPENS, but \(Timestamps.text(terms.closesMs)) is not "
+                + "after \(Timestamps.text(terms.opensMs))"
+        }
+        return nil
     }
 
     private var regionsRefusal: String? {
         guard regions.count <= Limits.regions else {
-            return "at most \(Limits.regions) REGIONS"
+            return "REGIONS names \(regions.count) regions; the limit is \(Limits.regions)"
         }
         guard slices == 0 || Int(slices) >= regions.count else {
-            return "SLICES must be at least the count of REGIONS"
+            return "SLICES must be at least the count of REGIONS, \(regions.count), not \(slices)"
         }
         for (index, region) in regions.enumerated() {
-            guard Self.isName(region.name) else { return "not a region's name" }
+            guard Self.isName(region.name) else { return Self.badRegion(region.name.description) }
             guard region.weight >= 1, region.weight <= 1_000_000 else {
-                return "a region's weight must be between 1 and 1000000"
+                return "the weight of region \(region.name) must be between 1 and 1000000, "
+                    + "not \(region.weight)"
             }
             guard !regions[..<index].contains(where: { $0.name == region.name }) else {
-                return "a region is named twice"
+                return "region \(region.name) is named twice"
             }
         }
         return nil
@@ -81,33 +100,37 @@ public struct PoolDraft: Hashable, Sendable {
 
     private var rainRefusal: String? {
         guard kind != .luck || units <= Limits.luckPackets else {
-            return "a luck rain holds at most \(Limits.luckPackets) packets"
+            return "a luck rain holds at most \(Limits.luckPackets) packets, not \(units); "
+                + "use KIND spread"
         }
         guard amountFen >= 1, amountFen <= Limits.amountFen else {
-            return "AMOUNT must be between 1 and \(Limits.amountFen)"
+            return "AMOUNT must be between 1 and \(Limits.amountFen) fen, not \(amountFen)"
         }
-        guard minFen >= 1, minFen <= amountFen / units else {
-            return "MIN must be at least 1 and at most AMOUNT / COUNT"
+        guard minFen >= 1 else { return "MIN must be at least 1 fen, not \(minFen)" }
+        guard minFen <= amountFen / units else {
+            return "AMOUNT of \(amountFen) fen is too small for \(units) packets: AMOUNT / COUNT "
+                + "must be at least \(minFen) fen"
         }
-        guard maxFen == 0 || maxFen >= minFen else { return "MAX must be at least MIN" }
+        guard maxFen == 0 || maxFen >= minFen else {
+            return "MAX of \(maxFen) fen is below MIN of \(minFen) fen"
+        }
         let mean = amountFen / units + (amountFen % units == 0 ? 0 : 1)
         guard maxFen == 0 || maxFen >= mean else {
-            return "MAX must be at least AMOUNT / COUNT"
+            return "MAX must be at least AMOUNT / COUNT, \(mean) fen, not \(maxFen)"
         }
         return nil
     }
 
     private var stockRefusal: String? {
-        guard amountFen >= 0, amountFen <= Limits.amountFen / units else {
-            return "PRICE times UNITS must be between 0 and \(Limits.amountFen)"
-        }
-        guard amountFen <= Limits.amountFen / Int64(Limits.unitsPerOrder) else {
-            return "PRICE is out of range"
+        let mostFen = Limits.amountFen / max(units, Int64(Limits.unitsPerOrder))
+        guard amountFen >= 0, amountFen <= mostFen else {
+            return "PRICE must be between 0 and \(mostFen) fen for \(units) units, not \(amountFen)"
         }
         guard holdMs >= 1_000, holdMs <= Limits.holdMs else {
-            return "HOLD must be between 1 and \(Limits.holdMs / 1_000) seconds"
+            return "HOLD must be between 1 and \(Limits.holdMs / 1_000) seconds, "
+                + "not \(holdMs / 1_000)"
         }
-        guard durability != .memory else { return "stock is never held in memory alone" }
+        guard durability != .memory else { return "a SKU needs DURABILITY journal or replicated" }
         return nil
     }
 

@@ -88,16 +88,6 @@ extension RESPRequests {
         (0x30...0x39).contains(byte) || (0x61...0x7a).contains(byte | 0x20)
     }
 
-    static func integer(
-        _ bytes: RawSpan, _ range: Range<Int>, _ bounds: ClosedRange<Int64>, _ what: String
-    ) throws(RESPRefusal) -> Int64 {
-        guard let value = RESPNumber.signed(bytes, range), bounds.contains(value) else {
-            throw .argument(
-                "\(what) must be an integer between \(bounds.lowerBound) and \(bounds.upperBound)")
-        }
-        return value
-    }
-
     /// 1–64 printable ASCII bytes.
     static func printable(
         _ bytes: RawSpan, _ range: Range<Int>, _ what: String
@@ -143,31 +133,5 @@ extension RESPRequests {
             words[index / 8] |= UInt64((high << 4) | low) << (UInt64(index % 8) * 8)
         }
         return Bits256(words[0], words[1], words[2], words[3])
-    }
-
-    /// `name=weight,name=weight…`
-    static func regions(
-        _ bytes: RawSpan, _ range: Range<Int>
-    ) throws(RESPRefusal) -> [RegionShare] {
-        var shares: [RegionShare] = []
-        var at = range.lowerBound
-        while at < range.upperBound {
-            var stop = at
-            var equals: Int?
-            while stop < range.upperBound, bytes.byte(stop) != UInt8(ascii: ",") {
-                if bytes.byte(stop) == UInt8(ascii: "=") { equals = stop }
-                stop += 1
-            }
-            guard let equals, shares.count < Limits.regions else {
-                throw .argument("REGIONS must be name=weight,… of at most \(Limits.regions)")
-            }
-            let weight = try integer(
-                bytes, (equals + 1)..<stop, 1...1_000_000, "a region's weight")
-            shares.append(
-                RegionShare(name: try name(bytes, at..<equals), weight: UInt32(weight)))
-            at = stop + 1
-        }
-        guard !shares.isEmpty else { throw .argument("REGIONS must be name=weight,…") }
-        return shares
     }
 }

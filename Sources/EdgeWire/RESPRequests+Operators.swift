@@ -1,5 +1,6 @@
 import EdgeMemory
 import EdgeTypes
+import Quantities
 
 /// Operators' commands: creation, alteration, listing.
 extension RESPRequests {
@@ -22,13 +23,13 @@ extension RESPRequests {
         try keywords(bytes, arguments, from: 2) { (keyword, value) throws(RESPRefusal) in
             switch keyword {
             case .amount:
-                draft.amountFen = try integer(bytes, value, 1...Limits.amountFen, "AMOUNT")
+                draft.amountFen = try money(bytes, value, least: 1, "AMOUNT")
             case .count:
                 draft.units = try integer(bytes, value, 1...Limits.unitsPerPool, "COUNT")
             case .kind:
                 draft.kind = try word(bytes, value, kinds, "KIND is spread, luck or equal")
-            case .min: draft.minFen = try integer(bytes, value, 1...Limits.amountFen, "MIN")
-            case .max: draft.maxFen = try integer(bytes, value, 0...Limits.amountFen, "MAX")
+            case .min: draft.minFen = try money(bytes, value, least: 1, "MIN")
+            case .max: draft.maxFen = try money(bytes, value, least: 0, "MAX")
             case .seed: draft.seed = try seed(bytes, value)
             default: try common(keyword, bytes, value, &draft)
             }
@@ -47,10 +48,8 @@ extension RESPRequests {
             switch keyword {
             case .units:
                 draft.units = try integer(bytes, value, 1...Limits.unitsPerPool, "UNITS")
-            case .hold:
-                let seconds = try integer(bytes, value, 1...(Limits.holdMs / 1_000), "HOLD")
-                draft.holdMs = seconds * 1_000
-            case .price: draft.amountFen = try integer(bytes, value, 0...Limits.amountFen, "PRICE")
+            case .hold: draft.holdMs = try holdMs(bytes, value)
+            case .price: draft.amountFen = try money(bytes, value, least: 0, "PRICE")
             default: try common(keyword, bytes, value, &draft)
             }
         }
@@ -62,8 +61,8 @@ extension RESPRequests {
         _ keyword: Keyword, _ bytes: RawSpan, _ value: Range<Int>, _ draft: inout PoolDraft
     ) throws(RESPRefusal) {
         switch keyword {
-        case .opens: draft.terms.opensMs = try integer(bytes, value, 0...(1 << 53), "OPENS")
-        case .closes: draft.terms.closesMs = try integer(bytes, value, 0...(1 << 53), "CLOSES")
+        case .opens: draft.terms.opensMs = try time(bytes, value, .opening)
+        case .closes: draft.terms.closesMs = try time(bytes, value, .closing)
         case .limit:
             draft.terms.limit = UInt32(
                 try integer(bytes, value, 1...Int64(Limits.perUser), "LIMIT"))
@@ -100,8 +99,8 @@ extension RESPRequests {
         var limit: UInt32?
         try keywords(bytes, arguments, from: 3) { (keyword, value) throws(RESPRefusal) in
             switch keyword {
-            case .opens: opens = try integer(bytes, value, 0...(1 << 53), "OPENS")
-            case .closes: closes = try integer(bytes, value, 0...(1 << 53), "CLOSES")
+            case .opens: opens = try time(bytes, value, .opening)
+            case .closes: closes = try time(bytes, value, .closing)
             case .limit:
                 limit = UInt32(try integer(bytes, value, 1...Int64(Limits.perUser), "LIMIT"))
             default: throw .syntax

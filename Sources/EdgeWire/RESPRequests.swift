@@ -244,16 +244,14 @@ public enum RESPRequests {
             let payment = try printable(bytes, arguments.range(2), "payment")
             request.requestHash = Hash64.text(payment)
             if arguments.count == 4 {
-                request.amountFen = try integer(
-                    bytes, arguments.range(3), 0...Limits.amountFen, "fen")
+                request.amountFen = try money(bytes, arguments.range(3), least: 0, "fen")
             }
             return .payload(request, .text(payment))
         case .orderRefund:
             request.operation = .orderRefund
             let id = try printable(bytes, arguments.range(2), "request")
             request.requestHash = Hash64.text(id)
-            request.amountFen = try integer(
-                bytes, arguments.range(3), 0...Limits.amountFen, "fen")
+            request.amountFen = try money(bytes, arguments.range(3), least: 0, "fen")
             var payment: Text64?
             try keywords(bytes, arguments, from: 4) { (keyword, value) throws(RESPRefusal) in
                 if keyword == .payment {

@@ -19,16 +19,17 @@ extension StrictValue {
             return copy
         }
         switch content {
-        case .scalar: throw error("has no key \(key)")
+        case .scalar, .null: throw error("has no key \(key)")
         case .list(var values):
             guard let index = Int(key), values.indices.contains(index) else {
                 throw error("has no element \(key)")
             }
-            values[index] = try values[index].replacing(keys.dropFirst(), by: text)
+            values[index] = try child(values[index], at: index).replacing(
+                keys.dropFirst(), by: text)
             copy.content = .list(values)
         case .map(var fields):
             if let index = fields.firstIndex(where: { $0.key == key }) {
-                fields[index].value = try fields[index].value.replacing(
+                fields[index].value = try child(fields[index]).replacing(
                     keys.dropFirst(), by: text)
             } else {
                 guard keys.count == 1 else { throw error("has no key \(key)") }

@@ -1,25 +1,31 @@
+public import Quantities
+
 /// Values with their units. Everything is exact: digits are never rounded.
 extension StrictValue {
-    /// Nanoseconds: `250us`, `350ms`, `1.5s`, `2m`, `1h`, `90ns`.
+    /// Reads the text with one of the readers of `Quantities`, and puts its error at this value.
+    public func quantity<Result>(
+        _ read: (String) throws(QuantityError) -> Result
+    ) throws(StrictYAMLError) -> Result {
+        let text = try text()
+        do {
+            return try read(text)
+        } catch let problem {
+            throw error(problem.description)
+        }
+    }
+
+    /// Nanoseconds: `250us`, `350ms`, `1.5s`, `2m`, `1h30m`.
     public func durationNs() throws(StrictYAMLError) -> UInt64 {
-        let units: [(String, UInt64)] = [
-            ("ns", 1), ("us", 1_000), ("ms", 1_000_000), ("s", 1_000_000_000),
-            ("m", 60_000_000_000), ("h", 3_600_000_000_000),
-        ]
-        let need = "a duration is needed, such as 350ms or 2s (ns, us, ms, s, m, h)"
-        return try scaled(by: units, plain: nil, need)
+        UInt64(try quantity { text throws(QuantityError) in try Durations.nanoseconds(text) })
     }
 
     /// A number of things: `500`, `60k`, `10M`, `1G`.
     public func count(
         in range: ClosedRange<UInt64> = 0...UInt64(Int64.max)
     ) throws(StrictYAMLError) -> UInt64 {
-        let units: [(String, UInt64)] = [("k", 1_000), ("M", 1_000_000), ("G", 1_000_000_000)]
-        let count = try scaled(by: units, plain: 1, "a count is needed, such as 500, 60k or 10M")
-        guard range.contains(count) else {
-            throw error("must be \(range.lowerBound) to \(range.upperBound)")
-        }
-        return count
+        let bounds = Int64(clamping: range.lowerBound)...Int64(clamping: range.upperBound)
+        return UInt64(
+            try quantity { text throws(QuantityError) in try Counts.read(text, in: bounds) })
     }
 
     public func count(in range: ClosedRange<Int>) throws(StrictYAMLError) -> Int {
@@ -27,15 +33,14 @@ extension StrictValue {
         return Int(try count(in: UInt64(range.lowerBound)...UInt64(range.upperBound)))
     }
 
-    /// Fen: `200000000.00 CNY`. Two decimals or none.
+    /// Fen: `200000.00 CNY`, `¥1,000`, or a whole number of fen.
     public func fen() throws(StrictYAMLError) -> Int64 {
-        let need = "an amount is needed, such as 200000000.00 CNY"
-        let parts = try text().split(separator: " ", omittingEmptySubsequences: false)
-        guard parts.count == 2, parts[1] == "CNY", let number = ExactDecimal(parts[0]),
-            number.places == 0 || number.places == 2, let fen = number.whole(times: 100),
-            fen <= UInt64(Int64.max)
-        else { throw error(need) }
-        return Int64(fen)
+        try quantity { text throws(QuantityError) in try Money.fen(text) }
+    }
+
+    /// An error that shows what was written and what is needed.
+    public func unexpected(_ need: String) -> StrictYAMLError {
+        error("\(need), not \(QuantityError.quoted((try? text()) ?? ""))")
     }
 
     /// A part of 1: `0.2%`, or plain `0.002`.
@@ -43,29 +48,31 @@ extension StrictValue {
         let text = try text()
         let isPercent = text.hasSuffix("%")
         guard let number = ExactDecimal(isPercent ? text.dropLast() : text[...]) else {
-            throw error("a ratio is needed, such as 0.2% or 0.002")
+            throw unexpected("a ratio is needed, such as 0.2% or 0.002")
         }
         let ratio = isPercent ? number.value / 100 : number.value
         guard range.contains(ratio) else {
-            throw error("must be \(range.lowerBound) to \(range.upperBound)")
+            throw unexpected("must be \(range.lowerBound) to \(range.upperBound)")
         }
         return ratio
     }
 
     /// A plain number, where there is no unit to it.
     public func number(in range: ClosedRange<Double>) throws(StrictYAMLError) -> Double {
-        guard let number = ExactDecimal(try text()[...]) else { throw error("a number is needed") }
+        guard let number = ExactDecimal(try text()[...]) else {
+            throw unexpected("a number is needed")
+        }
         guard range.contains(number.value) else {
-            throw error("must be \(range.lowerBound) to \(range.upperBound)")
+            throw unexpected("must be \(range.lowerBound) to \(range.upperBound)")
         }
         return number.value
     }
 
     public func bool() throws(StrictYAMLError) -> Bool {
-        switch try text() {
-        case "true": return true
-        case "false": return false
-        default: throw error("true or false is needed")
+        switch try text().lowercased() {
+        case "true", "yes", "on": return true
+        case "false", "no", "off": return false
+        default: throw unexpected("true or false is needed")
         }
     }
 
@@ -82,7 +89,7 @@ extension StrictValue {
             }
         }
         guard isWord, !text.isEmpty, text.utf8.count <= 64 else {
-            throw error("a word is needed: 1 to 64 of A-Z a-z 0-9 . _ : -")
+            throw unexpected("a word is needed: 1 to 64 of A-Z a-z 0-9 . _ : -")
         }
         return text
     }
@@ -99,23 +106,9 @@ extension StrictValue {
     where Choice: RawRepresentable & CaseIterable, Choice.RawValue == String {
         guard let choice = Choice(rawValue: try text()) else {
             let all = Choice.allCases.map(\.rawValue).joined(separator: ", ")
-            throw error("must be one of \(all)")
+            throw unexpected("must be one of \(all)")
         }
         return choice
-    }
-
-    private func scaled(
-        by units: [(name: String, factor: UInt64)], plain: UInt64?, _ need: String
-    ) throws(StrictYAMLError) -> UInt64 {
-        let text = try text()
-        let digits = text.prefix { $0.isASCII && ($0.isNumber || $0 == ".") }
-        let unit = text.dropFirst(digits.count)
-        let factor = unit.isEmpty ? plain : units.first { $0.name == unit }?.factor
-        guard let factor, let number = ExactDecimal(digits) else { throw error(need) }
-        guard let whole = number.whole(times: factor) else {
-            throw error("\(text) is not a whole number of the smallest unit, or too large")
-        }
-        return whole
     }
 }
 

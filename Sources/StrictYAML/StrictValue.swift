@@ -2,6 +2,8 @@
 public struct StrictValue: Sendable {
     package enum Content: Sendable {
         case scalar(String)
+        /// Nothing, `~` or `null`, as it was written.
+        case null(String)
         case list([StrictValue])
         case map([Field])
     }
@@ -10,14 +12,38 @@ public struct StrictValue: Sendable {
         package let key: String
         package let line: Int
         package var value: StrictValue
+        /// True for a top-level key that only holds anchors, and so need not be known.
+        var isTemplate = false
     }
 
     package var content: Content
     let file: String
     /// From 1.
     public let line: Int
-    /// Keys from the root, as `pools[0].users`.
-    public let path: String
+    /// Keys from the root, as `pools[0].users`. It is set when a reader reaches the value, since
+    /// aliases put one value in several places.
+    public private(set) var path: String
+
+    init(content: Content, file: String, line: Int, path: String) {
+        self.content = content
+        self.file = file
+        self.line = line
+        self.path = path
+    }
+
+    /// A value of this map, with its path.
+    package func child(_ field: Field) -> StrictValue {
+        var child = field.value
+        child.path = path.isEmpty ? field.key : "\(path).\(field.key)"
+        return child
+    }
+
+    /// An element of this list, with its path.
+    func child(_ element: StrictValue, at index: Int) -> StrictValue {
+        var child = element
+        child.path = "\(path)[\(index)]"
+        return child
+    }
 
     /// An error at this value, for what a reader checks itself.
     public func error(_ reason: String) -> StrictYAMLError {
@@ -29,12 +55,21 @@ public struct StrictValue: Sendable {
         if case .map = content { true } else { false }
     }
 
+    public var isList: Bool {
+        if case .list = content { true } else { false }
+    }
+
+    public var isNull: Bool {
+        if case .null = content { true } else { false }
+    }
+
     /// What stands there, quoted or not.
     ///
     /// - Throws: where it is a list or a map.
     public func text() throws(StrictYAMLError) -> String {
         switch content {
         case .scalar(let text): return text
+        case .null: throw error("there is no value; write one, or remove the key")
         case .list: throw error("a single value is needed, not a list")
         case .map: throw error("a single value is needed, not a map")
         }
@@ -46,7 +81,9 @@ public struct StrictValue: Sendable {
     public func map<Result>(
         _ read: (inout StrictMap) throws(StrictYAMLError) -> Result
     ) throws(StrictYAMLError) -> Result {
-        guard case .map(let fields) = content else { throw error("a map is needed") }
+        guard case .map(let fields) = content else {
+            throw error("a map is needed: lines of key: value")
+        }
         var map = StrictMap(fields: fields, value: self)
         let result = try read(&map)
         try map.finish()
@@ -57,9 +94,13 @@ public struct StrictValue: Sendable {
     public func list<Element>(
         _ read: (StrictValue) throws(StrictYAMLError) -> Element
     ) throws(StrictYAMLError) -> [Element] {
-        guard case .list(let values) = content else { throw error("a list is needed") }
+        guard case .list(let values) = content else {
+            throw error("a list is needed: [a, b], or lines that begin with -")
+        }
         var elements: [Element] = []
-        for value in values { elements.append(try read(value)) }
+        for (index, value) in values.enumerated() {
+            elements.append(try read(child(value, at: index)))
+        }
         return elements
     }
 }
@@ -86,7 +127,7 @@ public struct StrictMap {
 
     public mutating func optional(_ key: String) -> StrictValue? {
         asked.insert(key)
-        return fields.first { $0.key == key }?.value
+        return fields.first { $0.key == key }.map(value.child)
     }
 
     public mutating func required(_ key: String) throws(StrictYAMLError) -> StrictValue {
@@ -110,7 +151,8 @@ public struct StrictMap {
 
     /// Checks that everything was asked for.
     func finish() throws(StrictYAMLError) {
-        guard let unknown = fields.first(where: { !asked.contains($0.key) }) else { return }
+        guard let unknown = fields.first(where: { !asked.contains($0.key) && !$0.isTemplate })
+        else { return }
         let known = asked.sorted().joined(separator: ", ")
         throw StrictYAMLError(
             file: value.file, line: unknown.line,

@@ -1,5 +1,3 @@
-import Yams
-
 /// Why a file is refused: `file:line: reason`.
 public struct StrictYAMLError: Error, Hashable, CustomStringConvertible {
     public let file: String
@@ -18,8 +16,8 @@ public struct StrictYAMLError: Error, Hashable, CustomStringConvertible {
 
 /// YAML without its surprises: whatever is not understood is an error, at its line.
 ///
-/// Every number has its unit, keys come once and are all known, and anchors, aliases, tags, empty
-/// values and second documents are refused.
+/// Keys come once and are all known, and each key's reader decides on the type of its value. Anchors,
+/// aliases and merge keys (`<<`) work. Custom tags, empty values and second documents are refused.
 ///
 ///     let scenario = try StrictYAML.read(text, file: path).map { map in
 ///         try Scenario(
@@ -27,91 +25,54 @@ public struct StrictYAMLError: Error, Hashable, CustomStringConvertible {
 ///             delayNs: map.optional("delay")?.durationNs() ?? 0)
 ///     }
 public enum StrictYAML {
-    /// Longest file, in bytes.
-    public static let sizeLimit = 1 << 18
-    /// Deepest nesting; libyaml itself stops at 1,000.
+    /// Deepest nesting.
     public static let depthLimit = 32
+    /// Most values, and most bytes of text, with every alias expanded.
+    public static let valueLimit = 500_000
+    public static let expandedLimit = 16 << 20
+    /// Most keys of one map.
+    public static let keyLimit = 1_024
+
+    /// The root of the document in a file, which is read as a `TextFile`.
+    public static func read(path: String) throws(StrictYAMLError) -> StrictValue {
+        try read(TextFile.read(path), file: path)
+    }
 
     /// The document's root.
     ///
     /// - Parameter file: what errors call the file.
     public static func read(_ text: String, file: String) throws(StrictYAMLError) -> StrictValue {
-        func error(_ line: Int, _ reason: String) -> StrictYAMLError {
-            StrictYAMLError(file: file, line: max(line, 1), reason: reason)
+        guard let root = try readIfAny(text, file: file) else {
+            throw StrictYAMLError(file: file, line: 1, reason: "the file is empty")
         }
-        guard text.utf8.count <= sizeLimit else {
-            throw error(1, "longer than \(sizeLimit) bytes")
-        }
-        // Anchors are weak in nodes: they live as long as their parser.
-        let parser: Parser
-        let root: Node?
-        do {
-            parser = try Parser(yaml: text)
-            root = try parser.singleRoot()
-        } catch let problem as YamlError {
-            let (line, reason) = explain(problem)
-            throw error(line, reason)
-        } catch {
-            throw StrictYAMLError(file: file, line: 1, reason: "not YAML")
-        }
-        guard let root else { throw error(1, "the file is empty") }
-        defer { withExtendedLifetime(parser) {} }
-        return try convert(root, file: file, path: "")
+        return root
     }
 
-    private static func explain(_ error: YamlError) -> (line: Int, reason: String) {
-        switch error {
-        case .scanner(_, let problem, let mark, _), .parser(_, let problem, let mark, _),
-            .composer(_, let problem, let mark, _):
-            (mark.line, problem)
-        case .duplicatedKeysInMapping(let keys, let context):
-            (context.mark.line, "\(keys[0]) is given twice")
-        case .reader(let problem, _, _, _): (1, problem)
-        default: (1, "not YAML")
+    /// As `read`, for a file that may be empty.
+    public static func readIfAny(
+        _ text: String, file: String
+    ) throws(StrictYAMLError) -> StrictValue? {
+        guard text.utf8.count <= 2 * TextFile.sizeLimit else { throw TextFile.tooLarge(file) }
+        // libyaml takes quadratic time over these, before it reports any event.
+        if let line = lineOfTagDirective(text) {
+            throw StrictYAMLError(
+                file: file, line: line, reason: "%TAG is not supported; remove it")
         }
+        var composer = YAMLComposer(text, file: file)
+        return try composer.document()
     }
 
-    private static func convert(
-        _ node: Node, file: String, path: String, depth: Int = 0
-    ) throws(StrictYAMLError) -> StrictValue {
-        let line = node.mark?.line ?? 1
-        func error(_ reason: String) -> StrictYAMLError {
-            StrictYAMLError(
-                file: file, line: line, reason: path.isEmpty ? reason : "\(path): \(reason)")
-        }
-        func value(_ content: StrictValue.Content) -> StrictValue {
-            StrictValue(content: content, file: file, line: line, path: path)
-        }
-        guard node.anchor == nil else { throw error("anchors and aliases are not used here") }
-        guard depth < depthLimit else { throw error("nested too deeply") }
-        switch node {
-        case .alias: throw error("anchors and aliases are not used here")
-        case .scalar(let scalar):
-            let isQuoted = scalar.style != .plain && scalar.style != .any
-            guard isQuoted || !["", "~", "null"].contains(scalar.string) else {
-                throw error("there is no value")
+    private static func lineOfTagDirective(_ text: String) -> Int? {
+        let bytes = Array(text.utf8)
+        var from = 0
+        while let at = bytes[from...].firstIndex(of: UInt8(ascii: "%")) {
+            // Line breaks are control characters, or not ASCII.
+            let beginsLine = at == 0 || bytes[at - 1] < 0x20 || bytes[at - 1] >= 0x80
+            if beginsLine, bytes[at...].starts(with: "%TAG".utf8) {
+                return 1 + bytes[..<at].count { $0 == 0x0a }
             }
-            return value(.scalar(scalar.string))
-        case .sequence(let nodes):
-            var values: [StrictValue] = []
-            for (index, node) in nodes.enumerated() {
-                values.append(
-                    try convert(node, file: file, path: "\(path)[\(index)]", depth: depth + 1))
-            }
-            return value(.list(values))
-        case .mapping(let pairs):
-            var fields: [StrictValue.Field] = []
-            for (key, node) in pairs {
-                guard case .scalar(let name) = key, key.anchor == nil else {
-                    throw error("keys are words")
-                }
-                let inner = path.isEmpty ? name.string : "\(path).\(name.string)"
-                fields.append(
-                    StrictValue.Field(
-                        key: name.string, line: name.mark?.line ?? line,
-                        value: try convert(node, file: file, path: inner, depth: depth + 1)))
-            }
-            return value(.map(fields))
+            from = at + 1
         }
+        return nil
     }
 }

@@ -49,7 +49,7 @@ public struct TopologyFile: Sendable {
         return try root.map { (map) throws(StrictYAMLError) in
             let version = try map.required("version")
             guard try version.count(in: 1...1_000) == Self.version else {
-                throw version.error("this reads version \(Self.version)")
+                throw version.unexpected("must be \(Self.version)")
             }
             return try read(&map)
         }
@@ -67,7 +67,8 @@ public struct TopologyFile: Sendable {
         let shardCount = try shards.count(in: 0...1_000_000_000)
         let replicaCount = try replicas.count(in: 0...1_000_000_000)
         if let arbiter, arbiterChoice == .none, replicaCount > 1 {
-            throw arbiter.error("with several replicas somebody must decide who leads: say store")
+            throw arbiter.error(
+                "replicas above 1 need arbiter: store; change it, or set replicas: 1")
         }
         let parts = try regions.list { (value) throws(StrictYAMLError) in
             try Part.read(value)
@@ -101,7 +102,8 @@ public struct TopologyFile: Sendable {
             let address = node.address
             for port in [address.http, address.resp, address.bus, address.admin] {
                 guard taken.insert("\(address.host):\(port)").inserted else {
-                    throw node.value.error("\(address.host):\(port) is taken")
+                    throw node.value.error(
+                        "\(address.host):\(port) is taken; choose another host or port")
                 }
             }
         }
@@ -164,7 +166,7 @@ private struct Part {
             let milli = number.whole(times: 1_000),
             milli <= UInt64(Topology.weightLimit)
         else {
-            throw value.error(
+            throw value.unexpected(
                 "a weight is needed, 0 to \(Topology.weightLimit / 1_000), "
                     + "with at most three decimals")
         }
@@ -175,7 +177,7 @@ private struct Part {
     private static func host(_ value: StrictValue) throws(StrictYAMLError) -> String {
         let text = try value.text()
         guard HostName.isValid(text) else {
-            throw value.error("a host is needed: a name or an address, without a port")
+            throw value.unexpected("a host is needed: a name or an address, without a port")
         }
         return text
     }

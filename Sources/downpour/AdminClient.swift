@@ -135,7 +135,7 @@ struct AdminOptions: ParsableArguments {
         for key in fields.keys.sorted() {
             let name = key.padding(toLength: width, withPad: " ", startingAt: 0)
             let value = fields[key].map { $0 is NSNull ? "-" : "\($0)" } ?? "-"
-            Console.say("\(name)  \(value)")
+            Console.say("\(name)  \(value)" + Readable.remark(key: key, value: fields[key]))
         }
     }
 

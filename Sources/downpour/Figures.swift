@@ -1,4 +1,5 @@
 import Foundation
+import Quantities
 
 /// Numbers and tables for people.
 enum Figures {
@@ -26,19 +27,9 @@ enum Figures {
         String(repeating: " ", count: max(0, width - text.count)) + text
     }
 
-    static func grouped(_ number: Int64) -> String {
-        var digits = String(abs(number))
-        var text = ""
-        while digits.count > 3 {
-            text = "," + digits.suffix(3) + text
-            digits.removeLast(3)
-        }
-        return (number < 0 ? "-" : "") + digits + text
-    }
+    static func grouped(_ number: Int64) -> String { Counts.text(number) }
 
-    static func yuan(_ fen: Int64) -> String {
-        "¥" + grouped(fen / 100) + String(format: ".%02d", Int(abs(fen % 100)))
-    }
+    static func yuan(_ fen: Int64) -> String { Money.text(fen) }
 
     static func checks(_ checks: [(name: String, holds: Bool)]) -> [String] {
         checks.map { "  \($0.holds ? "✓" : "✗ FAILED:") \($0.name)" }

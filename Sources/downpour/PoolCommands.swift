@@ -1,36 +1,29 @@
 import ArgumentParser
 import Foundation
 
-/// `a=60,b=40`.
-func regions(_ text: String?) throws -> [String: Int64]? {
-    guard let text else { return nil }
-    var shares: [String: Int64] = [:]
-    for part in text.split(separator: ",") {
-        let pair = part.split(separator: "=")
-        guard pair.count == 2, let weight = Int64(pair[1]) else {
-            throw ValidationError("--regions takes NAME=WEIGHT,…")
-        }
-        shares[String(pair[0])] = weight
+/// The help of the flags that `create` and `alter` share.
+enum ValueHelp {
+    static var opens: ArgumentHelp {
+        "When it opens: 2026-12-31T20:00:00+08:00, +5m, Unix milliseconds, or now."
     }
-    return shares
+    static var closes: ArgumentHelp { "When it closes, written like --opens, or never." }
+    static var limit: ArgumentHelp { "Most packets or units that one user may take." }
 }
 
 /// What rains and SKUs have in common when they are created.
 struct PoolOptions: ParsableArguments {
-    @Option(help: "Unix milliseconds; nobody is served before.") var opens: Int64?
-    @Option(help: "Unix milliseconds; nobody is served from then on.") var closes: Int64?
-    @Option(help: "Most packets or units a user may take.") var limit: Int64?
-    @Option(help: "Slices the pool is split into.") var slices: Int64?
+    @Option(help: ValueHelp.opens) var opens: String?
+    @Option(help: ValueHelp.closes) var closes: String?
+    @Option(help: ValueHelp.limit) var limit: String?
+    @Option(help: "Slices that the pool is split into, or auto.") var slices: String?
     @Option(help: "memory, journal or replicated.") var durability: String?
     @Option(help: "Shares of regions: a=60,b=40.") var regions: String?
 
-    func fill(_ body: inout [String: Any]) throws {
-        body["opens"] = opens
-        body["closes"] = closes
-        body["limit"] = limit
-        body["slices"] = slices
-        body["durability"] = durability
-        body["regions"] = try downpour.regions(regions)
+    var flags: [(String, String?)] {
+        [
+            ("opens", opens), ("closes", closes), ("limit", limit), ("slices", slices),
+            ("durability", durability), ("regions", regions),
+        ]
     }
 }
 
@@ -42,23 +35,22 @@ struct RainCommand: AsyncParsableCommand {
     struct Create: AsyncParsableCommand {
         static let configuration = CommandConfiguration(abstract: "Create a rain.")
         @Argument var id: String
-        @Option(help: "The total, in fen.") var amount: Int64
-        @Option(help: "Packets.") var count: Int64
+        @Option(help: "The total: whole fen, or yuan such as ¥1,000.00 or 1000元.") var amount:
+            String
+        @Option(help: "The number of packets.") var count: String
         @Option(help: "spread, luck or equal.") var kind: String?
-        @Option(help: "Least fen of a packet.") var min: Int64?
-        @Option(help: "Most fen of a packet.") var max: Int64?
-        @Option(help: "64 hexadecimal digits; otherwise drawn.") var seed: String?
+        @Option(help: "The smallest amount of a packet.") var min: String?
+        @Option(help: "The largest amount of a packet.") var max: String?
+        @Option(help: "64 hexadecimal digits; random by default.") var seed: String?
         @OptionGroup var pool: PoolOptions
         @OptionGroup var options: AdminOptions
 
         func run() async throws {
-            var body: [String: Any] = ["id": id, "amount": amount, "count": count]
-            body["kind"] = kind
-            body["min"] = min
-            body["max"] = max
-            body["seed"] = seed
-            try pool.fill(&body)
-            options.done(try await options.client.require("POST", "/v1/rains", body))
+            let flags: [(String, String?)] = [
+                ("id", id), ("amount", amount), ("count", count), ("kind", kind), ("min", min),
+                ("max", max), ("seed", seed),
+            ]
+            try await PoolValues(flags: flags + pool.flags).send("POST", "/v1/rains", options)
         }
     }
 }
@@ -71,26 +63,28 @@ struct StockCommand: AsyncParsableCommand {
     struct Create: AsyncParsableCommand {
         static let configuration = CommandConfiguration(abstract: "Create a SKU.")
         @Argument var sku: String
-        @Option(help: "Units.") var units: Int64
-        @Option(help: "Price of one unit, in fen.") var price: Int64?
-        @Option(help: "Seconds that a reservation holds its units.") var hold: Int64?
+        @Option(help: "The number of units.") var units: String
+        @Option(help: "The price of one unit: whole fen, or yuan such as ¥199.00.") var price:
+            String?
+        @Option(help: "How long a reservation holds its units: 15m, or seconds.") var hold: String?
         @OptionGroup var pool: PoolOptions
         @OptionGroup var options: AdminOptions
 
         func run() async throws {
-            var body: [String: Any] = ["sku": sku, "units": units]
-            body["price"] = price
-            body["hold"] = hold
-            try pool.fill(&body)
-            options.done(try await options.client.require("POST", "/v1/stock", body))
+            let flags: [(String, String?)] = [
+                ("sku", sku), ("units", units), ("price", price), ("hold", hold),
+            ]
+            try await PoolValues(flags: flags + pool.flags).send("POST", "/v1/stock", options)
         }
     }
 
     struct Refill: AsyncParsableCommand {
-        static let configuration = CommandConfiguration(abstract: "Put units in.")
+        static let configuration = CommandConfiguration(abstract: "Add units to a SKU.")
         @Argument var sku: String
-        @Argument var units: Int64
-        @Option(help: "Recognises a retry.") var request: String
+        @Argument(help: "The number of units to add.", transform: FlagValue.count64) var units:
+            Int64
+        @Option(help: "An id that you choose, so that a retry is not applied twice.") var request:
+            String
         @OptionGroup var options: AdminOptions
         func run() async throws {
             let path = "/v1/stock/\(AdminClient.escaped(sku))/refill"
@@ -129,9 +123,11 @@ struct OrderCommand: AsyncParsableCommand {
         static let configuration = CommandConfiguration(
             abstract: "Record a refund of a paid order, or settle a refund that is due.")
         @Argument var order: String
-        @Argument(help: "Fen to give back.") var fen: Int64
+        @Argument(help: "The amount: whole fen, or yuan such as ¥19.90.", transform: FlagValue.fen)
+        var fen: Int64
         @Option(help: "Recognises a retry.") var request: String
-        @Option(help: "Units to put back on the shelf.") var restock: Int64 = 0
+        @Option(help: "Units to put back on the shelf.", transform: FlagValue.count64) var restock:
+            Int64 = 0
         @Option(help: "The payment to give back; by default, the one that bought the order.")
         var payment: String?
         @OptionGroup var options: AdminOptions

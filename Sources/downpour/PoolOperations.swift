@@ -92,19 +92,16 @@ enum Operate<Pools: OperatedPools> {
             CommandConfiguration(commandName: "alter", abstract: "Change times or limit.")
         }
         @Argument var id: String
-        @Option(help: "Recognises a retry.") var request: String
-        @Option var opens: Int64?
-        @Option var closes: Int64?
-        @Option var limit: Int64?
+        @Option(help: "An id that you choose, so that a retry is not applied twice.") var request:
+            String
+        @Option(help: ValueHelp.opens) var opens: String?
+        @Option(help: ValueHelp.closes) var closes: String?
+        @Option(help: ValueHelp.limit) var limit: String?
         @OptionGroup var options: AdminOptions
 
         func run() async throws {
-            var body: [String: Any] = [:]
-            body["opens"] = opens
-            body["closes"] = closes
-            body["limit"] = limit
-            options.done(
-                try await options.client.require("PATCH", path(of: id), body, key: request))
+            try await PoolValues(flags: [("opens", opens), ("closes", closes), ("limit", limit)])
+                .send("PATCH", path(of: id), key: request, options)
         }
     }
 

@@ -30,10 +30,10 @@ struct RainVerify: AsyncParsableCommand {
             let data = try JSONSerialization.data(withJSONObject: document)
             Console.say(String(decoding: data, as: UTF8.self))
         } else if let problem = verdict.problem {
-            Console.say("\(id): DOES NOT HOLD: \(problem)")
+            Console.say("\(id): verification failed: \(problem)")
         } else {
             Console.say(
-                "\(id): holds: the seed matches its commitment, and all \(verdict.claims) "
+                "\(id): verified: the seed matches its commitment, and all \(verdict.claims) "
                     + "amounts (\(verdict.fen) fen) follow from it")
         }
         if verdict.problem != nil { throw Exit.failed }
@@ -43,11 +43,12 @@ struct RainVerify: AsyncParsableCommand {
         let path = "/v1/rains/\(AdminClient.escaped(id))"
         let info = try await client.require("GET", path)
         guard let seedText = info.string("seed"), let seed = Bits256(hex: seedText) else {
-            Console.note("downpour: the seed is revealed when the rain is closed")
+            Console.note(
+                "downpour: rain \(id) is not closed, so its seed is still secret; close it first")
             throw Exit.tryLater
         }
         guard let definition = definition(id, info, seed) else {
-            return Verdict(problem: "the node's description is incomplete")
+            return Verdict(problem: "the node's reply lacks the rain's kind, count or amounts")
         }
         var verdict = Verdict()
         guard info.string("commitment") == PoolSeed.commitment(to: seed).hex else {

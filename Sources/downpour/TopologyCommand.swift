@@ -1,6 +1,7 @@
 import ArgumentParser
 import EdgeCluster
 import Foundation
+import Quantities
 import StrictYAML
 import TopologyFiles
 
@@ -8,21 +9,15 @@ import TopologyFiles
 struct TopologyCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "topology",
-        abstract: "Which nodes hold which shards: check a file, plan the way to it, carry it out.",
+        abstract: "Check a topology file, plan the moves of shards, and carry them out.",
         subcommands: [
             Check.self, Plan.self, Apply.self, Status.self, Pause.self, Resume.self, Abort.self,
         ])
 
     /// Reads a file; problems are told, with their line, and end with 65.
     static func read(_ path: String) throws -> TopologyFile {
-        guard let data = FileManager.default.contents(atPath: path),
-            let text = String(data: data, encoding: .utf8)
-        else {
-            Console.note("downpour topology: cannot read \(path)")
-            throw Exit.badInput
-        }
         do {
-            return try TopologyFile.read(text, file: path)
+            return try TopologyFile.read(TextFile.read(path), file: path)
         } catch {
             Console.note("downpour topology: \(error)")
             throw Exit.badInput
@@ -51,8 +46,8 @@ struct TopologyCommand: AsyncParsableCommand {
         static let configuration = CommandConfiguration(
             abstract: "Validate a topology file, and see how it would spread its shards.",
             discussion: """
-                Exit 0: the file is valid; 65: it is not, with line and reason. Notes tell what a
-                valid file cannot have, such as a share that a node's few partners cannot bear.
+                Exit 0: the file is valid; 65: it is not, and the line and reason are printed.
+                Notes show where the shards of a valid file cannot follow its weights exactly.
                 """)
 
         @Argument(help: "The topology file.") var file: String
@@ -75,16 +70,17 @@ struct TopologyCommand: AsyncParsableCommand {
         static let configuration = CommandConfiguration(
             abstract: "Plan the moves to a topology file; nothing is carried out.",
             discussion: """
-                With --from, the way from the cluster that this file would create; with --admin, from
-                the cluster that runs; without them, the new cluster itself. The same files give the same bytes everywhere. Beside the
-                copies stands a lower bound: no plan that leaves every node as near to its share
-                copies less. From the cluster that runs, the bytes are estimated by what a node holds.
+                The plan starts from the cluster that the file of --from describes, or from the
+                running cluster with --admin; without either, it places a new cluster. The same
+                files always give the same plan. Beside the number of copies it shows a lower bound
+                for any plan that is as well balanced. With --admin, sizes are estimated from what
+                one node holds.
                 """)
 
         @Argument(help: "The topology file to reach.") var file: String
         @Option(help: "The topology file to start from.") var from: String?
         @Option(help: "The admin API of a node of the cluster to start from.") var admin: String?
-        @Option(help: "Bytes of a shard: 64M; or with --admin, as it is.")
+        @Option(help: "The size of a shard, such as 64M. With --admin, measured by default.")
         var shardBytes: ByteCount?
         @Option(
             help: "Bytes a second that are copied, by all event loops together. Default: 50M.")
@@ -95,12 +91,12 @@ struct TopologyCommand: AsyncParsableCommand {
 
         func validate() throws {
             guard from == nil || admin == nil else {
-                throw ValidationError("--from and --admin: one of them")
+                throw ValidationError("give either --from or --admin, not both")
             }
             guard rate == nil || shardBytes != nil || admin != nil else {
                 throw ValidationError("--rate needs --shard-bytes, or --admin")
             }
-            guard rate?.bytes != 0 else { throw ValidationError("--rate: more than 0") }
+            guard rate?.bytes != 0 else { throw ValidationError("--rate must be more than 0") }
         }
 
         func run() async throws {
@@ -129,17 +125,12 @@ struct TopologyCommand: AsyncParsableCommand {
     }
 }
 
-/// A size as an option says it: `4096`, `64k`, `64M`, `2G` (powers of ten).
+/// A size in an option: `4096`, `64M` (powers of 1,000) or `64MiB`.
 struct ByteCount: ExpressibleByArgument {
     let bytes: UInt64
 
     init?(argument: String) {
-        let factors: [String: UInt64] = ["k": 1_000, "m": 1_000_000, "g": 1_000_000_000]
-        let factor = argument.last.flatMap { factors[$0.lowercased()] }
-        let digits = factor == nil ? argument[...] : argument.dropLast()
-        guard let bytes = ExactDecimal(digits)?.whole(times: factor ?? 1), bytes <= 1 << 50 else {
-            return nil
-        }
-        self.bytes = bytes
+        guard let bytes = try? Counts.bytes(argument, in: 0...(1 << 50)) else { return nil }
+        self.bytes = UInt64(bytes)
     }
 }

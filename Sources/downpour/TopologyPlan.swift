@@ -14,10 +14,7 @@ enum TopologyPlan {
     /// - Parameter own: the node's name.
     /// - Throws: what is wrong with the file, or with the node's place in it.
     static func of(_ path: String, own: String) throws -> ClusterPlan {
-        guard let text = try? String(contentsOfFile: path, encoding: .utf8) else {
-            throw Refusal(description: "cannot read \(path)")
-        }
-        let file = try TopologyFile.read(text, file: path)
+        let file = try TopologyFile.read(TextFile.read(path), file: path)
         let topology = file.topology
         let map = try ShardMapPlanner.plan(from: nil, to: topology).target
         var nodes: [ClusterPlan.Node] = []

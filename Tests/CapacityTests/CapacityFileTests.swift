@@ -45,13 +45,16 @@ struct CapacityFileTests {
         arguments: [
             ("nodes: 8", "nodes: 2000", "a.yaml:1: there are more nodes than shards"),
             ("users: 60k", "user: 60k", "a.yaml:7: unknown key user, and users is missing"),
-            ("amount: 200000.00 CNY", "amount: 200000", "a.yaml:9: pools[0].amount: an amount"),
-            ("amount: 200000.00 CNY", "amount: 1.00 CNY", "a.yaml:5: pools[0]: a packet would"),
-            ("to: 2s", "to: 2", "a.yaml:12: pools[0].arrivals.notification.uniform.to: a duration"),
+            (
+                "amount: 200000.00 CNY", "amount: 2000.00",
+                "a.yaml:9: pools[0].amount: '2000.00' could"
+            ),
+            ("amount: 200000.00 CNY", "amount: 1.00 CNY", "a.yaml:5: pools[0]: amount of 100"),
+            ("to: 2s", "to: 2", "a.yaml:12: pools[0].arrivals.notification.uniform.to: '2' has no"),
             ("uniform", "unifrom", "a.yaml:12: pools[0].arrivals.notification: a duration or one"),
             ("kind: rain", "kind: stock", "a.yaml:6: pools[0].kind: must be one of rain"),
             ("nodes: 1, at", "nodes: 8, at", "a.yaml:1: no node would be left"),
-            ("p99: 200ms", "q99: 200ms", "a.yaml:16: slo.q99: percentiles"),
+            ("p99: 200ms", "q99: 200ms", "a.yaml:16: slo.q99: unknown objective"),
             ("unserved: 0.2%", "unserved: 2", "a.yaml:16: slo.unserved: must be 0.0 to 1.0"),
         ])
     func refuses(old: String, new: String, reason: String) {
@@ -83,12 +86,12 @@ struct CapacityFileTests {
     @Test(
         "a bad CSV file is refused with its line",
         arguments: [
-            ("", "a.csv:1: the first line"), ("offset,count\n0,1\n", "a.csv:1: the first line"),
+            ("", "a.csv:1: no header row"), ("offset,count\n0,1\n", "a.csv:1: no header row"),
             ("offset_ms,count\n0,1\n", "a.csv:3: at least two rows"),
             ("offset_ms,count\n0,1\n0,2\n", "a.csv:3: offsets must rise"),
-            ("offset_ms,count\n0,1\n5\n", "a.csv:3: an offset and a count"),
-            ("offset_ms,count\n0,1\n5,-1\n", "a.csv:3: an offset and a count"),
-            ("offset_ms,count\n0,0\n5,0\n", "a.csv:4: nobody arrives"),
+            ("offset_ms,count\n0,1\n5\n", "a.csv:3: '5' needs an offset and a count"),
+            ("offset_ms,count\n0,1\n5,-1\n", "a.csv:3: '-1' is not a count"),
+            ("offset_ms,count\n0,0\n5,0\n", "a.csv:4: all counts are 0"),
         ])
     func refusesCSV(text: String, reason: String) {
         let error = #expect(throws: StrictYAMLError.self) {

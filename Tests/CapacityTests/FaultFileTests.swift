@@ -47,7 +47,7 @@ struct FaultFileTests {
             ("users: crossRegion", "users: moon", ":12: links.users: must be one of sameZone"),
             ("mobile: {", "mobil: {", ":13: links: unknown key mobil"),
             ("sigma: 1.1", "sigma: 9", ":13: links.mobile.log-normal.sigma: must be 0.0 to 4.0"),
-            ("[50us, 90us, 3ms]", "[50us, 90us]", ":14: links.sameZone.quantiles: a time for"),
+            ("[50us, 90us, 3ms]", "[50us, 90us]", ":14: links.sameZone.quantiles: parts and"),
             ("[50us, 90us, 3ms]", "[95us, 90us, 3ms]", ":14: links.sameZone.quantiles: prob"),
             ("[1%, 50%, 99.9%]", "[1%, 50%, 50%]", ":14: links.sameZone.quantiles: prob"),
         ])

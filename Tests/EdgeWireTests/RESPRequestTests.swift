@@ -73,7 +73,8 @@ struct RESPRequestTests {
     @Test("a rain takes its keywords in any order and case")
     func create() throws {
         let line =
-            "rain.create r1 count 10 AMOUNT 5000 limit 3 Kind luck min 2 max 900 opens 5 closes 9 "
+            "rain.create r1 count 10 AMOUNT 5000 limit 3 Kind luck min 2 max 900 "
+            + "opens 1800000000005 closes 1800000000009 "
             + "slices 4 durability memory regions a=60,b=40 seed "
             + String(repeating: "0123456789abcdef", count: 4)
         guard case .create(let request, let draft) = parse(line) else {
@@ -83,7 +84,9 @@ struct RESPRequestTests {
         #expect(request.operation == .poolCreate)
         #expect(draft.units == 10 && draft.amountFen == 5_000 && draft.kind == .luck)
         #expect(draft.minFen == 2 && draft.maxFen == 900)
-        #expect(draft.terms == PoolTerms(opensMs: 5, closesMs: 9, limit: 3))
+        #expect(
+            draft.terms
+                == PoolTerms(opensMs: 1_800_000_000_005, closesMs: 1_800_000_000_009, limit: 3))
         #expect(draft.slices == 4 && draft.durability == .memory)
         #expect(draft.regions.map(\.weight) == [60, 40])
         let word: UInt64 = 0xefcd_ab89_6745_2301
@@ -149,31 +152,34 @@ struct RESPRequestTests {
             ("rain.create r1 AMOUNT 5 LIMIT 6", "BADARG AMOUNT and COUNT are required"),
             (
                 "rain.create r1 AMOUNT 5 COUNT 6",
-                "BADARG MIN must be at least 1 and at most AMOUNT / COUNT"
+                "BADARG AMOUNT of 5 fen is too small for 6 packets: AMOUNT / COUNT must be at least 1 fen"
             ),
-            ("rain.create r1 AMOUNT 9 COUNT 3 MAX 2", "BADARG MAX must be at least AMOUNT / COUNT"),
+            (
+                "rain.create r1 AMOUNT 9 COUNT 3 MAX 2",
+                "BADARG MAX must be at least AMOUNT / COUNT, 3 fen, not 2"
+            ),
             (
                 "rain.create r1 AMOUNT 9 COUNT 3 SEED 12",
                 "BADARG SEED must be 64 hexadecimal digits"
             ),
             (
-                "rain.create r1 AMOUNT 9 COUNT 3 OPENS 9 CLOSES 9",
-                "BADARG CLOSES must be later than OPENS"
+                "rain.create r1 AMOUNT 9 COUNT 3 OPENS 1800000000000 CLOSES 1800000000000",
+                "BADARG CLOSES must be later than OPENS, but 2027-01-15T08:00:00Z is not after 2027-01-15T08:00:00Z"
             ),
             (
                 "rain.create r1 AMOUNT 9 COUNT 3 SLICES 4",
-                "BADARG SLICES must be at most the count and 16384"
+                "BADARG SLICES 4 must not exceed COUNT 3 or 16384"
             ),
             (
                 "stock.create s UNITS 5 DURABILITY memory",
-                "BADARG stock is never held in memory alone"
+                "BADARG a SKU needs DURABILITY journal or replicated"
             ),
-            ("stock.create s UNITS 5 REGIONS a=1,a=2", "BADARG a region is named twice"),
+            ("stock.create s UNITS 5 REGIONS a=1,a=2", "BADARG REGIONS: 'a' is named twice"),
             (
                 "stock.create s UNITS 5 REGIONS ,",
                 "BADARG REGIONS must be name=weight,… of at most 16"
             ),
-            ("stock.reserve s 1 0 r", "BADARG qty must be an integer between 1 and 10000"),
+            ("stock.reserve s 1 0 r", "BADARG qty: must be 1 to 10000, not '0'"),
             (
                 "order.info 123",
                 "BADARG '123' is not an order id; an order id is 13 letters and digits"

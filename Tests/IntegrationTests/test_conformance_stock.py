@@ -135,7 +135,7 @@ TABLES = {
     "early, paused and closed": [
         (CREATE + " OPENS {soon}", OK),
         ("STOCK.RESERVE {p} 7 1 q1", Reserve("early")),
-        ("STOCK.ALTER {p} a1 OPENS 1000", OK),
+        ("STOCK.ALTER {p} a1 OPENS 0", OK),
         ("STOCK.WARM {p}", OK),
         ("STOCK.RESERVE {p} 7 1 q1", Reserve("reserved", keep="o")),
         ("STOCK.PAUSE {p}", OK),

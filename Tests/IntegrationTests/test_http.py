@@ -69,7 +69,7 @@ def test_the_other_outcomes(shared, resp, name):
     resp.call(f"RAIN.CREATE {name} AMOUNT 100 COUNT 1 OPENS {opens}")
     early = shared.as_user(1, "POST", f"/v1/rains/{name}/grab").json()
     assert early["outcome"] == "early" and early["opensAt"] == opens and early["now"] < opens
-    resp.call(f"RAIN.ALTER {name} a OPENS 1000")
+    resp.call(f"RAIN.ALTER {name} a OPENS {now_ms() - 1000}")
     assert shared.as_user(1, "POST", f"/v1/rains/{name}/grab").json()["outcome"] == "granted"
     assert shared.as_user(2, "POST", f"/v1/rains/{name}/grab").json()["outcome"] == "soldout"
     resp.call(f"RAIN.CLOSE {name}")

@@ -49,18 +49,18 @@ struct TopologyFileTests {
 
     /// The sound file with one thing in it changed, and where that is found out.
     static let changes: [(from: String, to: String, reason: String)] = [
-        ("version: 1", "version: 2", "t.yaml:1: version: this reads version 1"),
+        ("version: 1", "version: 2", "t.yaml:1: version: must be 1"),
         ("cluster: live-cn", "clustr: live-cn", "t.yaml:2: unknown key clustr, and cluster"),
         ("cluster: live-cn", "cluster: live cn", "t.yaml:2: cluster: a word is needed"),
         ("shards: 1024", "shards: 1000", "t.yaml:3: shards: shards must be a power of two"),
         ("shards: 1024", "shards: 32768", "t.yaml:3: shards: shards must be a power of two"),
         ("shards: 1024", "shards: 0", "t.yaml:3: shards: shards must be a power of two"),
-        ("shards: 1024", "shards: -4", "t.yaml:3: shards: a count is needed"),
+        ("shards: 1024", "shards: -4", "t.yaml:3: shards: '-4' is not a count"),
         ("replicas: 2", "replicas: 0", "t.yaml:4: replicas: replicas must be 1 to 3"),
         ("replicas: 2", "replicas: 4", "t.yaml:4: replicas: replicas must be 1 to 3"),
         ("replicas: 2", "replicas: 3", "t.yaml:7: regions[0]: region hangzhou has 2 nodes"),
         ("arbiter: store", "arbiter: redis", "t.yaml:5: arbiter: must be one of store, none"),
-        ("arbiter: store", "arbiter: none", "t.yaml:5: arbiter: with several replicas somebody"),
+        ("arbiter: store", "arbiter: none", "t.yaml:5: arbiter: replicas above 1 need"),
         ("arbiter: store", "secret: none", "t.yaml:5: unknown key secret"),
         ("name: hangzhou", "name: hang/zhou", "t.yaml:7: regions[0].name: a word is needed"),
         ("weight: 60", "weight: 1001", "t.yaml:8: regions[0].weight: a weight is needed"),

@@ -1,4 +1,5 @@
 public import CapacitySimulator
+import Quantities
 public import StrictYAML
 
 /// Recorded arrivals: a CSV file of time offsets and counts.
@@ -7,11 +8,26 @@ public import StrictYAML
 ///     0,120
 ///     100,4380
 ///
-/// The first line names the offsets' unit: `offset_us`, `offset_ms` or `offset_s`. A row holds
-/// until the next one's offset, the last as long as the one before.
+/// The header names the offsets' unit: `offset_us`, `offset_ms` or `offset_s`. A row holds until the
+/// next one's offset, the last as long as the one before.
+///
+/// The file may come from a spreadsheet: semicolons or tabs, quotes, a title above the header, other
+/// columns, empty rows and a last row of totals are all understood.
 public enum ArrivalFile {
     /// Most rows.
     public static let rowLimit = 100_000
+    /// The header must be among so many first rows.
+    private static let headerRows = 20
+
+    private struct Header {
+        let line: Int
+        let width: Int
+        let offset: Int
+        let count: Int
+        /// `us`, `ms` or `s`.
+        let unit: String
+        let delimiter: UInt8
+    }
 
     public static func read(
         _ text: String, file: String
@@ -19,33 +35,119 @@ public enum ArrivalFile {
         func error(_ line: Int, _ reason: String) -> StrictYAMLError {
             StrictYAMLError(file: file, line: line, reason: reason)
         }
-        let lines = text.split(omittingEmptySubsequences: false) { $0 == "\n" || $0 == "\r\n" }
-        let units: [Substring: UInt64] = [
-            "offset_us,count": 1_000, "offset_ms,count": 1_000_000,
-            "offset_s,count": 1_000_000_000,
-        ]
-        guard let header = lines.first, let unitNs = units[header] else {
-            throw error(1, "the first line must be offset_us,count or offset_ms,… or offset_s,…")
+        let bytes = Array(text.utf8)
+        guard let header = header(bytes) else {
+            throw error(
+                1,
+                "no header row was found; it needs one column count and one column offset_ms, "
+                    + "offset_us or offset_s")
         }
+        var table = CSVRows(bytes, delimiter: header.delimiter)
         var rows: [ArrivalHistogram.Row] = []
-        for (index, line) in lines.enumerated().dropFirst() where !line.isEmpty {
-            let fields = line.split(separator: ",", omittingEmptySubsequences: false)
-            guard fields.count == 2, let offsetNs = ExactDecimal(fields[0])?.whole(times: unitNs),
-                let count = ExactDecimal(fields[1])?.whole(times: 1)
-            else { throw error(index + 1, "an offset and a count are needed") }
-            guard offsetNs <= 86_400_000_000_000, count <= CapacityScenario.usersLimit else {
-                throw error(index + 1, "beyond a day, or \(CapacityScenario.usersLimit) users")
+        while let row = table.next() {
+            guard row.isComplete else { throw error(row.line, "a quote is not closed") }
+            guard row.line > header.line, !isRemark(row.cells) else { continue }
+            let arrival: ArrivalHistogram.Row
+            do throws(QuantityError) {
+                arrival = try Self.arrival(row.cells, header)
+            } catch let problem {
+                throw error(row.line, problem.description)
             }
-            guard offsetNs > rows.last?.fromNs ?? 0 || rows.isEmpty else {
-                throw error(index + 1, "offsets must rise")
+            guard arrival.fromNs > rows.last?.fromNs ?? 0 || rows.isEmpty else {
+                throw error(row.line, "offsets must rise; sort the rows, and merge equal offsets")
             }
-            guard rows.count < rowLimit else { throw error(index + 1, "too many rows") }
-            rows.append(ArrivalHistogram.Row(fromNs: offsetNs, count: count))
+            guard rows.count < rowLimit else {
+                throw error(row.line, "more than the limit of \(rowLimit) rows; use longer steps")
+            }
+            rows.append(arrival)
         }
-        guard rows.count >= 2 else { throw error(lines.count, "at least two rows are needed") }
+        guard rows.count >= 2 else { throw error(table.line, "at least two rows are needed") }
         guard rows.contains(where: { $0.count > 0 }) else {
-            throw error(lines.count, "nobody arrives")
+            throw error(table.line, "all counts are 0; at least one user must arrive")
         }
         return ArrivalHistogram(rows)
+    }
+
+    /// Names are compared without case and punctuation, so `Offset (ms)` is `offset_ms`.
+    private static func header(_ bytes: [UInt8]) -> Header? {
+        let units = ["offsetus": "us", "offsetms": "ms", "offsets": "s"]
+        for delimiter in ",;\t|".utf8 {
+            for row in CSVRows(Array(bytes.prefix(1 << 16)), delimiter: delimiter).prefix(
+                headerRows)
+            {
+                let names = row.cells.map {
+                    String($0.lowercased().filter { $0.isLetter || $0.isNumber })
+                }
+                let offsets = names.indices.filter { units[names[$0]] != nil }
+                let counts = names.indices.filter { names[$0] == "count" }
+                // The plural `offsets` names no unit.
+                guard offsets.count == 1, counts.count == 1, let unit = units[names[offsets[0]]],
+                    row.cells[offsets[0]].lowercased() != "offsets"
+                else { continue }
+                return Header(
+                    line: row.line, width: names.count, offset: offsets[0], count: counts[0],
+                    unit: unit, delimiter: delimiter)
+            }
+        }
+        return nil
+    }
+
+    /// An empty row, a comment, or a spreadsheet's totals.
+    private static func isRemark(_ cells: [String]) -> Bool {
+        guard let first = cells.first(where: { !$0.isEmpty }) else { return true }
+        guard first == cells[0] else { return false }
+        // A spreadsheet's errors, such as #N/A, are not comments.
+        let isError =
+            first.first == "#"
+            && first.dropFirst().first.map { $0.isUppercase || $0 == "#" } == true
+        let isComment =
+            first.hasPrefix("#") && !(isError && cells.dropFirst().contains { !$0.isEmpty })
+        return isComment || ["total", "sum", "合计", "总计"].contains(first.lowercased())
+    }
+
+    private static func arrival(
+        _ cells: [String], _ header: Header
+    ) throws(QuantityError) -> ArrivalHistogram.Row {
+        func problem(_ reason: String) -> QuantityError {
+            QuantityError(cells.joined(separator: String(Unicode.Scalar(header.delimiter))), reason)
+        }
+        let last = max(header.offset, header.count)
+        guard cells.count > last else { throw problem("needs an offset and a count") }
+        // A comma inside a number without quotes moves the rest of the row to the right.
+        let isShifted =
+            cells.count > header.width
+            && (cells[header.width...].contains { !$0.isEmpty } || Int(cells[last + 1]) != nil)
+        guard !isShifted else {
+            throw problem("has more cells than the header; put numbers with commas in quotes")
+        }
+        let offset = try pointed(cells[header.offset], header)
+        guard offset.first?.isNumber == true, offset.last?.isNumber == true else {
+            throw QuantityError(
+                offset, "is not an offset; write a number of \(header.unit), 0 or more")
+        }
+        let offsetNs = try Durations.nanoseconds(offset + header.unit)
+        guard offsetNs <= 86_400_000_000_000 else {
+            throw QuantityError(
+                offset + header.unit, "is more than a day; offsets count from the first arrival")
+        }
+        let count = try Counts.read(
+            pointed(cells[header.count], header), in: 0...Int64(CapacityScenario.usersLimit))
+        return ArrivalHistogram.Row(fromNs: UInt64(offsetNs), count: UInt64(count))
+    }
+
+    /// The number with a decimal point for a decimal comma.
+    ///
+    /// Spreadsheets that write decimal commas do not separate cells with commas. In their files
+    /// `1,500` and `1.500` could each be either number.
+    private static func pointed(_ cell: String, _ header: Header) throws(QuantityError) -> String {
+        let parts = cell.split(omittingEmptySubsequences: false) { $0 == "," || $0 == "." }
+        guard header.delimiter != UInt8(ascii: ","), parts.count == 2 else { return cell }
+        guard parts[1].count != 3 || parts[0].count > 3 || parts[0].first == "0" else {
+            throw QuantityError(
+                cell,
+                "could be decimals or thousands; save the file without thousands separators, "
+                    + "or with commas between its cells")
+        }
+        return "\(parts[0]).\(parts[1])"
     }
 }

@@ -13,11 +13,13 @@ public enum ScenarioKind: String, Sendable, CaseIterable {
 
     /// - Throws: where there is no kind, or an unknown one.
     public static func of(_ root: StrictValue) throws(StrictYAMLError) -> ScenarioKind {
-        guard case .map(let fields) = root.content else { throw root.error("a map is needed") }
-        guard let kind = fields.first(where: { $0.key == "kind" }) else {
-            throw root.error("kind is missing")
+        guard case .map(let fields) = root.content else {
+            throw root.error("a map is needed: lines of key: value")
         }
-        return try kind.value.choice()
+        guard let kind = fields.first(where: { $0.key == "kind" }) else {
+            throw root.error("kind is missing; add kind: capacity, faults, regression or room")
+        }
+        return try root.child(kind).choice()
     }
 }
 
@@ -29,7 +31,7 @@ public struct CapacityFile: Sendable {
 
     /// - Parameter load: the text of a file that the scenario names; nil where it cannot be read.
     public static func read(
-        _ root: StrictValue, load: (String) -> String?
+        _ root: StrictValue, load: (String) throws -> String?
     ) throws(StrictYAMLError) -> CapacityFile {
         try root.map { (map) throws(StrictYAMLError) in
             _ = try map.required("kind").choice(ScenarioKind.self)
@@ -96,7 +98,7 @@ public struct CapacityFile: Sendable {
     }
 
     private static func readPool(
-        _ map: inout StrictMap, _ load: (String) -> String?
+        _ map: inout StrictMap, _ load: (String) throws -> String?
     ) throws(StrictYAMLError) -> CapacityScenario.Pool {
         _ = try map.required("kind").choice(PoolWord.self)
         let name = try map.required("name").word()
@@ -129,13 +131,17 @@ public struct CapacityFile: Sendable {
         }
         if let value = map.optional("closes") {
             let closesNs = try value.durationNs()
-            guard closesNs >= 1_000_000 else { throw value.error("at least 1ms") }
+            guard closesNs >= 1_000_000 else { throw value.unexpected("at least 1ms is needed") }
             pool.closesAfterNs = closesNs
         }
         guard pool.amountFen >= pool.packets else {
-            throw map.error("a packet would hold less than a fen")
+            throw map.error(
+                "amount of \(pool.amountFen) fen is too small for \(pool.packets) packets of at least 1 fen"
+            )
         }
-        guard pool.amountFen <= Limits.amountFen else { throw map.error("amount is too large") }
+        guard pool.amountFen <= Limits.amountFen else {
+            throw map.error("amount exceeds the limit of \(Limits.amountFen) fen")
+        }
         return pool
     }
 
@@ -144,11 +150,13 @@ public struct CapacityFile: Sendable {
     }
 
     private static func readArrivals(
-        _ map: inout StrictMap, _ load: (String) -> String?
+        _ map: inout StrictMap, _ load: (String) throws -> String?
     ) throws(StrictYAMLError) -> CapacityScenario.Arrivals {
         if let recorded = map.optional("recorded") {
             let path = try recorded.text()
-            guard let text = load(path) else { throw recorded.error("cannot read \(path)") }
+            let loaded: String?
+            do { loaded = try load(path) } catch { throw recorded.error("\(error)") }
+            guard let text = loaded else { throw recorded.error("cannot read \(path)") }
             return .recorded(try ArrivalFile.read(text, file: path))
         }
         let notification = try map.optional("notification")?.distribution() ?? .constant(ns: 0)
@@ -157,7 +165,8 @@ public struct CapacityFile: Sendable {
             ?? .logNormal(medianNs: 350_000_000, sigma: 0.5)
         let longestNs = Double(notification.quantileNs(1 - 0x1p-30))
         guard longestNs + Double(reaction.quantileNs(1 - 0x1p-30)) <= 86_400e9 else {
-            throw map.error("users who come after more than a day")
+            throw map.error(
+                "some users would arrive after more than a day; shorten notification or reaction")
         }
         return .notified(notification, reaction: reaction)
     }
@@ -190,7 +199,8 @@ public struct CapacityFile: Sendable {
                 key == "max" ? 100 : key.first == "p" ? ExactDecimal(key.dropFirst())?.value : nil
             guard let percentile, percentile > 0, percentile <= 100 else {
                 throw value.error(
-                    "percentiles (p50, p99, p99.9 …), max, unserved or doors are known")
+                    "unknown objective; use a percentile (p50, p99, p99.9 …), max, unserved or doors"
+                )
             }
             scenario.objectives.append(
                 CapacityScenario.Objective(

@@ -55,18 +55,20 @@ public enum FaultScenarioFile {
     private static func pinned(
         _ path: String, isNested: Bool
     ) throws(StrictYAMLError) -> Pinned {
-        let value = try root(path)
+        let value = try StrictYAML.read(path: path)
         return try value.map { map throws(StrictYAMLError) in
             let kind = try map.required("kind")
             switch try kind.word() {
             case "faults":
                 return Pinned(scenario: try scenario(&map))
             case "regression" where isNested:
-                throw kind.error("a regression's scenario is no regression")
+                throw kind.error(
+                    "a regression must name a scenario of kind faults, not another regression")
             case "regression":
                 let mutant = try map.optional("mutant").map { value throws(StrictYAMLError) in
                     guard let known = Mutant(rawValue: try value.text()) else {
-                        throw value.error("no mutant is called so")
+                        throw value.unexpected(
+                            "must be a mutant that `downpour simulate mutants` lists")
                     }
                     return known
                 }
@@ -74,7 +76,7 @@ public enum FaultScenarioFile {
                 let other = try map.required("scenario").text()
                 let seed = try map.required("seed")
                 guard let number = UInt64(try seed.text()) else {
-                    throw seed.error("a seed is an unsigned 64-bit integer")
+                    throw seed.unexpected("must be an unsigned 64-bit integer")
                 }
                 let folder = path.lastIndex(of: "/").map { String(path[...$0]) } ?? ""
                 let file = (folder as NSString).appendingPathComponent(other)
@@ -83,19 +85,12 @@ public enum FaultScenarioFile {
                 pinned.bug = bug
                 pinned.mutant = mutant
                 return pinned
-            default: throw kind.error("faults or regression; capacity has commands of its own")
+            default:
+                throw kind.error(
+                    "must be faults or regression; run other kinds with `downpour simulate capacity`"
+                )
             }
         }
-    }
-
-    private static func root(_ path: String) throws(StrictYAMLError) -> StrictValue {
-        let text: String
-        do {
-            text = try String(contentsOfFile: path, encoding: .utf8)
-        } catch {
-            throw StrictYAMLError(file: path, line: 1, reason: "the file cannot be read")
-        }
-        return try StrictYAML.read(text, file: path)
     }
 
     private static func scenario(
@@ -104,24 +99,12 @@ public enum FaultScenarioFile {
         var scenario = Scenario()
         scenario.name = try map.required("name").word()
         scenario.nodes = try map.required("nodes").count(in: 1...64)
-        if let cluster = map.optional("cluster") {
-            let text = try cluster.text()
-            guard text == "true" || text == "false" else {
-                throw cluster.error("true or false is needed")
-            }
-            scenario.isCluster = text == "true"
-        }
-        if let redis = map.optional("redis") {
-            let text = try redis.text()
-            guard text == "true" || text == "false" else {
-                throw redis.error("true or false is needed")
-            }
-            scenario.hasRedis = text == "true"
-        }
+        if let cluster = map.optional("cluster") { scenario.isCluster = try cluster.bool() }
+        if let redis = map.optional("redis") { scenario.hasRedis = try redis.bool() }
         if let regions = map.optional("regions") {
             scenario.regions = try regions.count(in: 1...4)
             guard scenario.isCluster else {
-                throw regions.error("nodes on their own are in no region")
+                throw regions.error("regions need cluster: true")
             }
         }
         if let writers = map.optional("store-writers") {
@@ -130,14 +113,14 @@ public enum FaultScenarioFile {
         if let replicas = map.optional("replicas") {
             scenario.replicas = try replicas.count(in: 1...min(scenario.nodes, Limits.replicas))
             guard scenario.isCluster || scenario.replicas == 1 else {
-                throw replicas.error("nodes on their own have one copy")
+                throw replicas.error("replicas above 1 need cluster: true")
             }
         }
         scenario.mostCores = try map.required("cores").count(in: 1...8)
         let shards = try map.required("shards")
         scenario.shards = try shards.count(in: 8...1_024)
         guard scenario.shards & (scenario.shards - 1) == 0 else {
-            throw shards.error("a power of two is needed")
+            throw shards.unexpected("a power of two is needed")
         }
         scenario.users = try map.required("users").count(in: 1...100_000)
         scenario.poolsPerNode = try map.required("pools").count(in: 1...64)
@@ -145,7 +128,7 @@ public enum FaultScenarioFile {
         let crowd = try map.required("crowd")
         scenario.crowdEndNs = try crowd.durationNs()
         guard scenario.crowdEndNs > scenario.opensNs else {
-            throw crowd.error("the crowd ends before pools open")
+            throw crowd.unexpected("must be later than opens")
         }
         if let patience = map.optional("patience") {
             scenario.patienceNs = try patience.durationNs()
@@ -153,25 +136,25 @@ public enum FaultScenarioFile {
         if let snapshots = map.optional("snapshots") {
             scenario.maintenanceNs = try snapshots.durationNs()
             guard scenario.maintenanceNs >= 1_000_000 else {
-                throw snapshots.error("at least 1ms is needed")
+                throw snapshots.unexpected("at least 1ms is needed")
             }
         }
         if let archive = map.optional("archive") {
             scenario.archiveAfterNs = try archive.durationNs()
             guard scenario.archiveAfterNs >= 1_000_000 else {
-                throw archive.error("at least 1ms is needed")
+                throw archive.unexpected("at least 1ms is needed")
             }
         }
         if let absence = map.optional("absence") {
             scenario.absenceNs = try absence.durationNs()
             guard scenario.absenceNs > World.absenceSettleNs, scenario.replicas > 1 else {
-                throw absence.error("more than 20s, and several copies, are needed")
+                throw absence.error("must be more than 20s, and needs replicas above 1")
             }
         }
         if let archive = map.optional("archive-orders") {
             scenario.archiveOrdersAfterNs = try archive.durationNs()
             guard scenario.archiveOrdersAfterNs >= 1_000_000 else {
-                throw archive.error("at least 1ms is needed")
+                throw archive.unexpected("at least 1ms is needed")
             }
         }
         if let recent = map.optional("recent-bytes") {
@@ -192,7 +175,7 @@ public enum FaultScenarioFile {
             let until = try map.required("until")
             scenario.faultsEndNs = try until.durationNs()
             guard scenario.faultsEndNs > scenario.faultsStartNs else {
-                throw until.error("faults end before they begin")
+                throw until.unexpected("must be later than from")
             }
             scenario.mostFaultsPerKind = UInt64(try map.required("most").count(in: 1...100))
             scenario.faults = try kinds(map.optional("only"))
@@ -221,7 +204,7 @@ public enum FaultScenarioFile {
         return try value.list { item throws(StrictYAMLError) in
             guard let kind = FaultKind(rawValue: try item.text()) else {
                 let known = FaultKind.allCases.map(\.rawValue).joined(separator: ", ")
-                throw item.error("no such fault; known: \(known)")
+                throw item.unexpected("must be one of \(known)")
             }
             return kind
         }

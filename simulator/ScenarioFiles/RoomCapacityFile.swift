@@ -23,7 +23,7 @@ public enum RoomCapacityFile {
                 scenario.chatPerSecond = try value.count(in: 0...10_000)
             }
             guard scenario.showNs * UInt64(scenario.eventsPerSecond) >= 1_000_000_000 else {
-                throw map.error("the show is too short for one event")
+                throw map.error("show is too short for one event; raise show or events-per-second")
             }
             return scenario
         }
@@ -31,7 +31,9 @@ public enum RoomCapacityFile {
 
     private static func duration(_ value: StrictValue) throws(StrictYAMLError) -> UInt64 {
         let ns = try value.durationNs()
-        guard (1...600_000_000_000).contains(ns) else { throw value.error("1ns to 600s is needed") }
+        guard (1...600_000_000_000).contains(ns) else {
+            throw value.unexpected("1ns to 600s is needed")
+        }
         return ns
     }
 }

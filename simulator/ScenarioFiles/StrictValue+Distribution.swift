@@ -33,7 +33,8 @@ extension StrictValue {
             let fromNs = try map.required("from").durationNs()
             let toNs = try map.required("to").durationNs()
             guard fromNs <= toNs, toNs <= Distribution.longestNs else {
-                throw map.error("to comes before from")
+                throw map.error(
+                    "to must be between from and \(Distribution.longestNs / 1_000_000_000)s")
             }
             return .uniform(fromNs: fromNs, toNs: toNs)
         case .exponential: return .exponential(meanNs: try map.required("mean").durationNs())
@@ -48,7 +49,7 @@ extension StrictValue {
         case .bimodal:
             let shortNs = try map.required("short").durationNs()
             let longNs = try map.required("long").durationNs()
-            guard shortNs <= longNs else { throw map.error("long is below short") }
+            guard shortNs <= longNs else { throw map.error("long must be at least short") }
             return .bimodal(
                 shortNs: shortNs, longNs: longNs,
                 longProbability: try map.required("long-share").ratio())
@@ -59,7 +60,9 @@ extension StrictValue {
             let times = try map.required("times").list { (time) throws(StrictYAMLError) in
                 try time.durationNs()
             }
-            guard parts.count == times.count else { throw map.error("a time for each part") }
+            guard parts.count == times.count else {
+                throw map.error("parts and times must have the same length")
+            }
             let points = zip(parts, times).map { QuantileTable.Point(probability: $0, ns: $1) }
             if let problem = QuantileTable.problem(points) { throw map.error(problem) }
             return .empirical(QuantileTable(points))

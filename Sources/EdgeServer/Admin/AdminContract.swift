@@ -149,7 +149,7 @@ enum AdminContract {
               summary: Compare the journal with the store.
               responses: {"200": {$ref: "#/components/responses/done"}}
         \(pool("rains", "id", "amount", "count", "seed: {type: string}"))
-        \(pool("stock", "sku", "units", "price", "hold: {type: integer}"))
+        \(pool("stock", "sku", "units", "price", "hold: " + quantity))
           /v1/stock/{id}/refill:
             post:
               parameters:
@@ -171,6 +171,13 @@ enum AdminContract {
         \(order("refund", "request: {type: string}, fen: {type: integer}, restock: {type: integer}, payment: {type: string}"))
         \(AdminCommands.contract)
         """
+
+    private static let quantity =
+        "{oneOf: [{type: integer}, {type: string}], description: \"A count, fen or seconds; or a "
+        + "string with a unit, such as 10k, 199.00 CNY or 15m.\"}"
+    private static let time =
+        "{oneOf: [{type: integer}, {type: string}], description: \"Unix milliseconds, RFC 3339 "
+        + "with a zone, or +5m.\"}"
 
     private static func order(_ action: String, _ properties: String) -> String {
         """
@@ -211,15 +218,15 @@ enum AdminContract {
                           required: [\(id), \(first)]
                           properties:
                             \(id): {type: string}
-                            \(first): {type: integer}
-                            \(second): {type: integer}
+                            \(first): \(quantity)
+                            \(second): \(quantity)
                             \(more)
-                            opens: {type: integer}
-                            closes: {type: integer}
+                            opens: \(time)
+                            closes: \(time)
                             limit: {type: integer}
                             slices: {type: integer}
                             durability: {type: string, enum: [memory, journal, replicated]}
-                            regions: {type: object}
+                            regions: {oneOf: [{type: object}, {type: string}]}
                             dryRun: {type: boolean}
                   responses:
                     "200": {$ref: "#/components/responses/done"}

@@ -37,13 +37,13 @@ enum AdminOrders {
             guard let payment = try body.text64("payment") else {
                 throw AdminProblem.badRequest("payment is required")
             }
-            let core = try core(.orderPay, context, fen: try body.integer("fen") ?? -1)
+            let core = try core(.orderPay, context, fen: try body.money("fen") ?? -1)
             return try AdminJSON.response(await runner.ask(core, payload: .text(payment)))
         case "cancel":
             return try AdminJSON.response(
                 await runner.ask(try core(.orderCancel, context), payload: nil))
         case "refund":
-            guard let id = try body.text64("request"), let fen = try body.integer("fen") else {
+            guard let id = try body.text64("request"), let fen = try body.money("fen") else {
                 throw AdminProblem.badRequest("request and fen are required")
             }
             let core = try core(

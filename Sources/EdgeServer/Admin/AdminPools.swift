@@ -5,6 +5,7 @@ import EdgeWire
 import Foundation
 import HTTPTypes
 import Hummingbird
+import Quantities
 
 /// `/v1/rains` and `/v1/stock`: operators' commands on pools.
 enum AdminPools {
@@ -58,7 +59,7 @@ struct AdminPoolAPI: Sendable {
         let raw = try context.parameters.require("id")
         let id = raw.removingPercentEncoding ?? raw
         guard let name = Text64(id.utf8), !name.isEmpty else {
-            throw AdminProblem.badRequest("ids are 1-64 of A-Z a-z 0-9 . _ : -")
+            throw Self.invalid("the id", id, "1-64 of A-Z a-z 0-9 . _ : -")
         }
         return name
     }
@@ -102,7 +103,13 @@ struct AdminPoolAPI: Sendable {
         case .failure(let refusal): throw AdminProblem.badRequest(refusal.text)
         case .success(let definition):
             let isDryRun = try body.flag("dryRun")
-            if isDryRun, try await !exists(draft.name) { return Self.response(outcome: "created") }
+            if isDryRun, try await !exists(draft.name) {
+                var resolved = draft
+                resolved.terms = draft.terms.resolved(
+                    from: UnixMs(Date().timeIntervalSince1970 * 1_000))
+                if let text = resolved.refusal { throw AdminProblem.badRequest(text) }
+                return Self.response(outcome: "created")
+            }
             // To create what exists changes nothing: it is compared.
             let answer = try AdminJSON.response(
                 await runner.ask(
@@ -125,17 +132,17 @@ struct AdminPoolAPI: Sendable {
     }
 
     private func rain(_ body: AdminBody) throws -> PoolDraft {
-        guard let id = try body.text64("id"), let amount = try body.integer("amount"),
+        guard let id = try body.text64("id"), let amount = try body.money("amount"),
             let count = try body.integer("count")
         else { throw AdminProblem.badRequest("id, amount and count are required") }
         var draft = PoolDraft(rain: id, amountFen: amount, packets: count)
         if let kind = try body.text("kind") {
             guard let known = PoolKind.allCases.first(where: { "\($0)" == kind }), known != .stock
-            else { throw AdminProblem.badRequest("kind is spread, luck or equal") }
+            else { throw Self.invalid("kind", kind, "spread, luck or equal") }
             draft.kind = known
         }
-        draft.minFen = try body.integer("min") ?? draft.minFen
-        draft.maxFen = try body.integer("max") ?? 0
+        draft.minFen = try body.money("min") ?? draft.minFen
+        draft.maxFen = try body.money("max") ?? 0
         if let seed = try body.text("seed") { draft.seed = try Self.seed(seed) }
         try common(body, &draft)
         return draft
@@ -145,11 +152,8 @@ struct AdminPoolAPI: Sendable {
         guard let sku = try body.text64("sku"), let units = try body.integer("units") else {
             throw AdminProblem.badRequest("sku and units are required")
         }
-        var draft = PoolDraft(stock: sku, units: units, priceFen: try body.integer("price") ?? 0)
-        if let hold = try body.integer("hold") {
-            guard hold > 0, hold <= Limits.holdMs / 1_000 else {
-                throw AdminProblem.badRequest("hold is 1 to \(Limits.holdMs / 1_000) seconds")
-            }
+        var draft = PoolDraft(stock: sku, units: units, priceFen: try body.money("price") ?? 0)
+        if let hold = try body.seconds("hold", in: 1...(Limits.holdMs / 1_000)) {
             draft.holdMs = hold * 1_000
         }
         try common(body, &draft)
@@ -157,30 +161,32 @@ struct AdminPoolAPI: Sendable {
     }
 
     private func common(_ body: AdminBody, _ draft: inout PoolDraft) throws {
-        draft.terms.opensMs = try body.integer("opens") ?? 0
-        draft.terms.closesMs = try body.integer("closes") ?? 0
+        draft.terms.opensMs = try body.time("opens", as: .opening) ?? 0
+        draft.terms.closesMs = try body.time("closes", as: .closing) ?? 0
         draft.terms.limit = try Self.small(body, "limit") ?? 1
-        draft.slices = try Self.small(body, "slices") ?? 0
+        if (try? body.text("slices"))?.lowercased() != "auto" {
+            draft.slices = try Self.small(body, "slices") ?? 0
+        }
         draft.regions = try body.regions()
         if let text = try body.text("durability") {
             guard let known = Durability.allCases.first(where: { "\($0)" == text }) else {
-                throw AdminProblem.badRequest("durability is memory, journal or replicated")
+                throw Self.invalid("durability", text, "memory, journal or replicated")
             }
             draft.durability = known
         }
     }
 
+    private static func invalid(_ what: String, _ text: String, _ need: String) -> AdminProblem {
+        .badRequest("\(what) must be \(need), not \(QuantityError.quoted(text))")
+    }
+
     private static func small(_ body: AdminBody, _ key: String) throws -> UInt32? {
-        guard let value = try body.integer(key) else { return nil }
-        guard let small = UInt32(exactly: value) else {
-            throw AdminProblem.badRequest("\(key) is out of range")
-        }
-        return small
+        try body.integer(key, in: 0...Int64(UInt32.max)).map { UInt32($0) }
     }
 
     static func seed(_ hex: String) throws -> Bits256 {
         guard let bits = Bits256(hex: hex) else {
-            throw AdminProblem.badRequest("seed is 64 hexadecimal digits")
+            throw AdminProblem.badRequest("seed must be 64 hexadecimal digits")
         }
         return bits
     }
@@ -191,17 +197,20 @@ struct AdminPoolAPI: Sendable {
         let body = try await AdminBody(request, keys: ["opens", "closes", "limit"])
         let requestHash = try key(request)
         guard requestHash != 0 else {
-            throw AdminProblem.badRequest("Idempotency-Key is required")
+            throw AdminProblem.badRequest(
+                "send an Idempotency-Key header, so that a retry is not applied twice")
         }
         let core = ticketless(.poolAlter, try name(context), requestHash: requestHash)
         let payload = Payload.alteration(
-            opensMs: try body.integer("opens"), closesMs: try body.integer("closes"),
+            opensMs: try body.time("opens", as: .opening),
+            closesMs: try body.time("closes", as: .closing),
             limit: try Self.small(body, "limit"), actor: actor(request))
         return try AdminJSON.response(await runner.ask(core, payload: payload))
     }
 
     func act(_ request: Incoming, _ context: BasicRequestContext) async throws -> Response {
-        switch try context.parameters.require("action") {
+        let action = try context.parameters.require("action")
+        switch action {
         case "warm": return try await ask(.poolWarm, request, context)
         case "pause": return try await ask(.poolPause, request, context)
         case "resume": return try await ask(.poolResume, request, context)
@@ -210,7 +219,8 @@ struct AdminPoolAPI: Sendable {
             let body = try await AdminBody(request, keys: ["units"])
             let requestHash = try key(request)
             guard requestHash != 0, let units = try body.integer("units") else {
-                throw AdminProblem.badRequest("units and Idempotency-Key are required")
+                throw AdminProblem.badRequest(
+                    "a refill needs units in the body and an Idempotency-Key header")
             }
             let core = ticketless(
                 .poolRefill, try name(context), requestHash: requestHash, quantity: units)
@@ -223,14 +233,19 @@ struct AdminPoolAPI: Sendable {
                 let resolution = Self.resolutions[word]
             else {
                 throw AdminProblem.badRequest(
-                    "resolution, release or return, and Idempotency-Key are required")
+                    "resolve needs \"resolution\": \"release\" or \"return\" in the body, "
+                        + "and an Idempotency-Key header")
             }
             let core = ticketless(
                 .poolResolve, try name(context), requestHash: requestHash,
                 quantity: Int64(resolution.rawValue))
             return try AdminJSON.response(
                 await runner.ask(core, payload: .actor(actor(request))))
-        default: throw AdminProblem(status: .notFound, code: "not-found", detail: "no such action")
+        default:
+            throw AdminProblem(
+                status: .notFound, code: "not-found",
+                detail: "unknown action \(QuantityError.quoted(action)); use warm, pause, resume, "
+                    + (family == .stock ? "close, refill or resolve" : "close or resolve"))
         }
     }
 
@@ -240,17 +255,20 @@ struct AdminPoolAPI: Sendable {
         let query = request.uri.queryParameters
         let cursor = query["cursor"].map(String.init) ?? "0"
         guard let after = Text64(cursor == "0" ? [] : Array(cursor.utf8)) else {
-            throw AdminProblem.badRequest("cursor is a name that a listing gave")
+            throw Self.invalid("cursor", cursor, "0 or the cursor of the previous page")
         }
         var state: PoolState?
         if let text = query["state"] {
             guard
                 let known = (0...4).compactMap({ PoolState(rawValue: $0) })
                     .first(where: { "\($0)" == text })
-            else { throw AdminProblem.badRequest("no such state") }
+            else {
+                throw Self.invalid(
+                    "state", String(text), "scheduled, open, paused, closing or closed")
+            }
             state = known
         }
-        let count = query["count"].flatMap { Int64($0) } ?? 100
+        let count = try Body.count(inQuery: "count", of: request) ?? 100
         return try AdminJSON.response(
             await runner.ask(
                 ticketless(.poolList, Text64(), quantity: count),
@@ -259,7 +277,6 @@ struct AdminPoolAPI: Sendable {
 
     /// A user's claims from memory, or all of them, page by page, from the store.
     func claims(_ request: Incoming, _ context: BasicRequestContext) async throws -> Response {
-        let query = request.uri.queryParameters
         let name = try name(context)
         if let user = try AdminUser.inQuery(request) {
             var core = ticketless(family == .rain ? .claims : .orders, name)
@@ -268,9 +285,9 @@ struct AdminPoolAPI: Sendable {
                 await runner.ask(core, payload: user.text.map { .user($0, nil) }))
         }
         guard family == .rain else {
-            throw AdminProblem.badRequest("orders are listed by user: ?user=")
+            throw AdminProblem.badRequest("a SKU's orders are listed by user; add ?user=ID")
         }
-        let after = query["cursor"].flatMap { Int64($0) } ?? 0
+        let after = try Body.count(inQuery: "cursor", of: request) ?? 0
         let rows = try await AdminHistory.read(request, runner) { history in
             try history.claims(ofPool: name.description, after: after)
         }

@@ -14,6 +14,11 @@ extension NodeOptions {
     /// Reads and compiles the list; nil if there is none. It can take seconds.
     func readBannedWords() throws(BannedWordsError) -> WordFilter? {
         guard let path = bannedWordsPath else { return nil }
+        let size = try? FileManager.default.attributesOfItem(atPath: path)[.size] as? NSNumber
+        if let bytes = size?.intValue, bytes > WordFilter.maxListBytes {
+            throw BannedWordsError(
+                description: "\(path): \(WordListError.fileTooLarge(bytes: bytes))")
+        }
         guard let data = FileManager.default.contents(atPath: path) else {
             throw BannedWordsError(description: "cannot read \(path); check its name and owner")
         }

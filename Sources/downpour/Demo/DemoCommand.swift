@@ -24,10 +24,11 @@ struct DemoCommand: AsyncParsableCommand {
             """)
 
     @Option(help: "Nodes, one cluster where there are several: 1 to 9.") var nodes = 3
-    @Option(help: "Users who grab.") var users = 1_000_000
-    @Option(help: "Packets of the rain.") var packets: Int64 = 500_000
-    @Option(help: "Fen in the rain.") var amount: Int64 = 1_000_000_000
-    @Option(help: "Units of the sale.") var units: Int64 = 1_000
+    @Option(help: "Users who grab.", transform: FlagValue.count) var users = 1_000_000
+    @Option(help: "Packets of the rain.", transform: FlagValue.count64) var packets: Int64 = 500_000
+    @Option(help: "The rain's total: whole fen, or yuan such as ¥1,000.", transform: FlagValue.fen)
+    var amount: Int64 = 1_000_000_000
+    @Option(help: "Units of the sale.", transform: FlagValue.count64) var units: Int64 = 1_000
     @Option(
         help: """
             The store: sqlite:PATH, or mysql://USER:PASSWORD@HOST/DATABASE, which must be empty; \
@@ -52,7 +53,9 @@ struct DemoCommand: AsyncParsableCommand {
             open it and join the room. (default: 127.0.0.1:7680)
             """, valueName: "host:port"))
     var listen: DemoAddress?
-    @Option(help: "With --serve: seconds from one rain to the next, 4 to 3600. (default: 30)")
+    @Option(
+        help: "With --serve: seconds from one rain to the next, 4 to 3600. (default: 30)",
+        transform: FlagValue.seconds)
     var rainEvery: Int?
 
     static let price: Int64 = 19_900

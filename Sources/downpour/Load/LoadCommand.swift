@@ -25,8 +25,11 @@ struct LoadCommand: ParsableCommand {
     @Argument(help: "The scenario file (kind: capacity).") var scenario: String
     @Option(help: "HOST:PORT of the nodes' RESP listeners, with commas.")
     var resp = "127.0.0.1:7601"
-    @Option(help: "So many users instead, packets and money in proportion.") var users: UInt64?
-    @Option(help: "Connections to all nodes together.") var connections = 50
+    @Option(
+        help: "So many users instead, packets and money in proportion.",
+        transform: FlagValue.unsigned) var users: UInt64?
+    @Option(help: "Connections to all nodes together.", transform: FlagValue.count)
+    var connections = 50
     @Option(help: "Who comes when; the file's otherwise.") var seed: UInt64?
     @Option(help: "What the rains' names begin with; load-TIME- otherwise.") var prefix: String?
     @Flag(help: "Print one JSON document.") var json = false

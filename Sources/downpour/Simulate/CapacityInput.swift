@@ -7,12 +7,8 @@ import StrictYAML
 /// Scenario files and what they name, from disk. Errors are told and end with 65.
 enum CapacityInput {
     static func root(_ path: String) throws -> StrictValue {
-        guard let text = text(path) else {
-            Console.note("downpour: cannot read \(path)")
-            throw Exit.badInput
-        }
         do {
-            return try StrictYAML.read(text, file: path)
+            return try StrictYAML.read(path: path)
         } catch {
             Console.note("downpour: \(error)")
             throw Exit.badInput
@@ -26,7 +22,9 @@ enum CapacityInput {
             guard try ScenarioKind.of(root) == .capacity else {
                 throw root.error("not a capacity scenario")
             }
-            let file = try CapacityFile.read(root) { text(beside(path, $0)) }
+            let file = try CapacityFile.read(root) {
+                try TextFile.read(beside(path, $0), isLossy: true)
+            }
             return (file.scenario, try calibration(file.calibration, path))
         } catch let error as StrictYAMLError {
             Console.note("downpour: \(error)")
@@ -50,11 +48,8 @@ enum CapacityInput {
             return try JSONDecoder().decode(Calibration.self, from: Data(ExampleFiles.calibration))
         }
         let place = beside(path, name)
-        guard let data = FileManager.default.contents(atPath: place) else {
-            Console.note("downpour: cannot read \(place)")
-            throw Exit.badInput
-        }
         do {
+            let data = Data(try TextFile.read(place).utf8)
             let calibration = try JSONDecoder().decode(Calibration.self, from: data)
             if let problem = calibration.problem {
                 Console.note("downpour: \(place): \(problem)")
@@ -65,11 +60,6 @@ enum CapacityInput {
             Console.note("downpour: \(place): not a calibration: \(error)")
             throw Exit.badInput
         }
-    }
-
-    private static func text(_ path: String) -> String? {
-        guard let data = FileManager.default.contents(atPath: path) else { return nil }
-        return String(data: data, encoding: .utf8)
     }
 
     /// A path that a file names, seen from the file.

@@ -18,7 +18,7 @@ struct SimulateMutants: ParsableCommand {
     @Option(help: "Find the first seed that catches each, and write the list.") var record: String?
     @Option(help: "Scenarios, tried in this order; without one, the default.")
     var scenario: [String] = []
-    @Option(help: "Most seeds for each.") var seeds: UInt64 = 2_000
+    @Option(help: "Most seeds for each.", transform: FlagValue.unsigned) var seeds: UInt64 = 2_000
     @Option(help: "Processes.") var jobs = ProcessInfo.processInfo.activeProcessorCount
     @Flag(help: "Print one JSON document.") var json = false
 

@@ -9,8 +9,8 @@ struct SimulateShrink: ParsableCommand {
 
     @Argument(help: "The bundle.") var bundle: String
     @Option(help: "Where the smaller one goes; by default beside it.") var output: String?
-    @Option(help: "Most runs.") var runs = 20_000
-    @Option(help: "Most seconds.") var seconds = 50
+    @Option(help: "Most runs.", transform: FlagValue.count) var runs = 20_000
+    @Option(help: "Most seconds.", transform: FlagValue.seconds) var seconds = 50
 
     func run() throws {
         let before = try SimulationFiles.bundle(self.bundle)

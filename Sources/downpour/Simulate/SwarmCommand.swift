@@ -11,7 +11,7 @@ struct SimulateSwarm: ParsableCommand {
         commandName: "swarm", abstract: "Run many seeds of a scenario.")
 
     @Argument(help: "A scenario; without one, the default.") var scenario: String?
-    @Option(help: "How many.") var seeds: UInt64 = 1_000
+    @Option(help: "How many seeds to run.", transform: FlagValue.unsigned) var seeds: UInt64 = 1_000
     @Option(help: "The first seed; decimal, or hexadecimal after 0x.") var first = "1"
     @Option(help: "Processes.") var jobs = ProcessInfo.processInfo.activeProcessorCount
     @Flag(help: "Fail where a state was not reached that some seed must reach.") var probes = false

@@ -1,0 +1,86 @@
+import Foundation
+import Quantities
+import StrictYAML
+
+/// The file of `pool apply`: lists of rains and SKUs.
+enum PoolFile {
+    struct Pool {
+        /// `rains` or `stock`.
+        let family: String
+        let line: Int
+        let name: String
+        let values: PoolValues
+    }
+
+    private static let common = ["opens", "closes", "limit", "slices", "durability"]
+
+    /// The pools in the file's order. A pool may be there twice if its values are the same.
+    static func read(_ path: String) throws(StrictYAMLError) -> [Pool] {
+        let pools = try StrictYAML.read(path: path).map { map throws(StrictYAMLError) -> [Pool] in
+            let lists = ["rains", "stock"].compactMap { family in
+                map.optional(family).map { (family: family, value: $0) }
+            }
+            var pools: [Pool] = []
+            for (family, list) in lists.sorted(by: { $0.value.line < $1.value.line })
+            where !list.isNull {
+                pools += try list.list { item throws(StrictYAMLError) in try pool(item, family) }
+            }
+            return pools
+        }
+        var seen: [String: Data] = [:]
+        for pool in pools {
+            let body =
+                (try? JSONSerialization.data(withJSONObject: pool.values.body, options: .sortedKeys))
+                ?? Data()
+            let former = seen.updateValue(body, forKey: "\(pool.family) \(pool.name)")
+            guard former == nil || former == body else {
+                throw StrictYAMLError(
+                    file: path, line: pool.line,
+                    reason: "\(pool.family) \(pool.name) is given twice, with different values; "
+                        + "rename or remove one")
+            }
+        }
+        return pools
+    }
+
+    private static func pool(_ item: StrictValue, _ family: String) throws(StrictYAMLError) -> Pool
+    {
+        let required = family == "rains" ? ["id", "amount", "count"] : ["sku", "units"]
+        let others = family == "rains" ? ["kind", "min", "max", "seed"] : ["price", "hold"]
+        return try item.map { map throws(StrictYAMLError) -> Pool in
+            var values = PoolValues()
+            for key in required + others + common {
+                let given = try required.contains(key) ? map.required(key) : map.optional(key)
+                try given?.quantity { text throws(QuantityError) in try values.set(key, text) }
+            }
+            if let regions = map.optional("regions"), !regions.isNull {
+                values.setRegions(try weights(regions))
+            }
+            return Pool(
+                family: family, line: item.line, name: try map.required(required[0]).text(),
+                values: values)
+        }
+    }
+
+    /// `{a: 60, b: 40}`, or `a=60,b=40` as on the command line.
+    private static func weights(
+        _ regions: StrictValue
+    ) throws(StrictYAMLError) -> [(name: String, weight: Int64)] {
+        guard !regions.isList else {
+            throw regions.error("must be a map such as {east: 60, west: 40}, not a list")
+        }
+        guard regions.isMap else {
+            return try regions.quantity { text throws(QuantityError) in try Counts.weights(text) }
+        }
+        var weights: [(name: String, weight: Int64)] = []
+        try regions.map { map throws(StrictYAMLError) in
+            for name in map.keys() {
+                let weight = try map.required(name).quantity { text throws(QuantityError) in
+                    try Counts.weight(text)
+                }
+                weights.append((name, weight))
+            }
+        }
+        return weights
+    }
+}
