@@ -1,14 +1,23 @@
 /// Reads and prints lengths of time.
 public enum Durations {
     private static let secondNs: UInt64 = 1_000_000_000
+    /// A million days, which settings use to mean for ever.
+    private static let longestNs: UInt128 = 86_400_000_000_000_000_000
 
     /// Reads `350ms`, `1.5s`, `15m`, `1h30m`, `15 minutes`, `15分钟`, `PT15M` or `0`.
     public static func nanoseconds(_ text: some StringProtocol) throws(QuantityError) -> Int64 {
+        guard let ns = Int64(exactly: try totalNs(text)) else {
+            throw QuantityError(text, mustBe: "less than 292 years")
+        }
+        return ns
+    }
+
+    private static func totalNs(_ text: some StringProtocol) throws(QuantityError) -> UInt128 {
         var scanner = TextScanner(text)
         if scanner.restText == "0" { return 0 }
         _ = scanner.take("+")
         let isISO = scanner.take("pt")
-        var total: Int64 = 0
+        var total: UInt128 = 0
         var largerNs = UInt64.max
         repeat {
             guard let number = scanner.scientificNumber() else { throw unreadable(text) }
@@ -23,7 +32,7 @@ public enum Durations {
             guard let unitNs = unitNs(word.lowercased()), unitNs < largerNs else {
                 throw unreadable(text)
             }
-            guard let part = number.times(unitNs), part <= Int64.max - total else {
+            guard let part = number.wideTimes(unitNs), part <= longestNs else {
                 throw QuantityError(text, "is not a whole number of nanoseconds, or is too long")
             }
             total += part
@@ -35,11 +44,11 @@ public enum Durations {
 
     /// As `nanoseconds`, for a duration that must be whole milliseconds.
     public static func milliseconds(_ text: some StringProtocol) throws(QuantityError) -> Int64 {
-        let ns = try nanoseconds(text)
+        let ns = try totalNs(text)
         guard ns % 1_000_000 == 0 else {
             throw QuantityError(text, "is not a whole number of milliseconds")
         }
-        return ns / 1_000_000
+        return Int64(ns / 1_000_000)
     }
 
     /// Reads a duration of whole seconds, in which a number without a unit is seconds.

@@ -108,9 +108,12 @@ struct Numeral {
     let places: Int
 
     /// The product, if it is a whole number that fits.
-    func times(_ factor: UInt64) -> Int64? {
+    func times(_ factor: UInt64) -> Int64? { wideTimes(factor).flatMap { Int64(exactly: $0) } }
+
+    /// The product, if it is a whole number.
+    func wideTimes(_ factor: UInt64) -> UInt128? {
         let product = UInt128(digits) * UInt128(factor)
         let divisor = (0..<places).reduce(UInt128(1)) { power, _ in power * 10 }
-        return product % divisor == 0 ? Int64(exactly: product / divisor) : nil
+        return product % divisor == 0 ? product / divisor : nil
     }
 }

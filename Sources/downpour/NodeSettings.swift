@@ -3,7 +3,8 @@ import EdgeServer
 import EdgeStores
 import EdgeTypes
 import Foundation
-import Yams
+import Quantities
+import StrictYAML
 
 /// A setting that cannot be taken, and where it came from.
 struct SettingError: Error, CustomStringConvertible {
@@ -50,29 +51,20 @@ struct NodeSettings {
     }
 
     private mutating func read(_ path: String) throws {
-        guard let text = try? String(contentsOfFile: path, encoding: .utf8) else {
-            throw SettingError(description: "--config: cannot read \(path)")
+        let settings: [StrictYAML.Setting]
+        do { settings = try StrictYAML.settings(path: path) } catch {
+            throw SettingError(description: "--config: \(error)")
         }
-        let node: Node?
-        do { node = try Yams.compose(yaml: text) } catch {
-            throw SettingError(description: "\(path): \(error)")
-        }
-        guard let node else { return }
-        guard let mapping = node.mapping else {
-            throw SettingError(description: "\(path): a mapping of settings is expected")
-        }
-        for (key, value) in mapping {
-            let line = key.mark.map { ":\($0.line)" } ?? ""
-            guard let name = key.string, Self.names.contains(name), name != "store-url",
-                name != "store-read-url"
-            else {
+        for setting in settings {
+            let origin = "\(path):\(setting.line)"
+            guard Self.names.contains(setting.name) else {
+                let advice =
+                    Self.secrets.contains(setting.name)
+                    ? "secrets come only from the environment" : "see `downpour node --help`"
                 throw SettingError(
-                    description: "\(path)\(line): unknown setting \(key.string ?? "?")")
+                    description: "\(origin): unknown setting \(setting.name); \(advice)")
             }
-            guard let text = value.scalar?.string else {
-                throw SettingError(description: "\(path)\(line): \(name) takes one value")
-            }
-            values[name] = (text, "\(path)\(line)")
+            values[setting.name] = (setting.text, "\(origin): \(setting.name)")
         }
     }
 
@@ -116,7 +108,7 @@ struct NodeSettings {
         try take("insecure") { options.insecure = try Self.flag($0) }
         try take("accept-loss") { options.acceptsLoss = try Self.flag($0) }
         try take("cors-origins") { options.corsOrigins = $0.split(separator: ",").map(String.init) }
-        try take("segment-bytes") { options.segmentBytes = try Self.integer($0, 1...(1 << 30)) }
+        try take("segment-bytes") { options.segmentBytes = try Self.bytes($0, 1...(1 << 30)) }
         try take("protocol") {
             let known = Int(ProtocolVersion.oldest)...Int(ProtocolVersion.newest)
             options.newestProtocol = UInt16(try Self.integer($0, known))
@@ -289,20 +281,23 @@ struct NodeSettings {
             let isQuoted = !Self.secrets.contains(name) && !complaint.text.contains("'\(text)'")
             let value = isQuoted ? "cannot use '\(text)': " : ""
             throw SettingError(description: "\(origin): \(value)\(complaint.text)")
+        } catch let error as QuantityError {
+            throw SettingError(description: "\(origin): \(error)")
         }
     }
 
     static func integer(_ text: String, _ range: ClosedRange<Int>) throws -> Int {
-        guard let value = Int(text), range.contains(value) else {
-            throw Complaint("a number from \(range.lowerBound) to \(range.upperBound)")
-        }
-        return value
+        Int(try Counts.read(text, in: Int64(range.lowerBound)...Int64(range.upperBound)))
+    }
+
+    static func bytes(_ text: String, _ range: ClosedRange<Int>) throws -> Int {
+        Int(try Counts.bytes(text, in: Int64(range.lowerBound)...Int64(range.upperBound)))
     }
 
     static func flag(_ text: String) throws -> Bool {
         switch text.lowercased() {
-        case "true", "1", "yes": true
-        case "false", "0", "no": false
+        case "true", "1", "yes", "on": true
+        case "false", "0", "no", "off": false
         default: throw Complaint("expected true or false")
         }
     }
@@ -322,28 +317,19 @@ struct NodeSettings {
         return ClientListeners.Address(host: host, port: port)
     }
 
-    /// `10s`, `500ms`, `2m`.
-    static func durationMs(_ text: String) throws -> Int64 {
-        for (suffix, factor) in [
-            ("ms", 1), ("s", 1_000), ("m", 60_000), ("h", 3_600_000), ("d", 86_400_000),
-        ] {
-            guard text.hasSuffix(suffix), let value = Int64(text.dropLast(suffix.count)),
-                value >= 0, value <= 1_000_000
-            else { continue }
-            return value * Int64(factor)
-        }
-        throw Complaint("a duration such as 10s, 500ms, 2m or 30d")
-    }
+    static func durationMs(_ text: String) throws -> Int64 { try Durations.milliseconds(text) }
 
     /// `PER_SECOND` or `PER_SECOND:BURST`; 0 is off.
     static func rate(_ text: String) throws -> RateLimit {
-        let parts = text.split(separator: ":", omittingEmptySubsequences: false).map { UInt32($0) }
+        let parts = text.split(separator: ":", omittingEmptySubsequences: false).map {
+            (try? Counts.read($0)).flatMap { UInt32(exactly: $0) }
+        }
         guard (1...2).contains(parts.count), let perSecond = parts[0], perSecond <= 1_000_000 else {
-            throw Complaint("PER_SECOND or PER_SECOND:BURST, up to 1000000")
+            throw Complaint("expected PER_SECOND or PER_SECOND:BURST, up to 1000000")
         }
         if perSecond == 0 { return .off }
         guard let burst = parts.count == 2 ? parts[1] : perSecond, (1...1_000_000).contains(burst)
-        else { throw Complaint("PER_SECOND or PER_SECOND:BURST, up to 1000000") }
+        else { throw Complaint("expected PER_SECOND or PER_SECOND:BURST, up to 1000000") }
         return RateLimit(perSecond: perSecond, burst: burst)
     }
 }

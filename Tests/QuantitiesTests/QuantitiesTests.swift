@@ -88,6 +88,8 @@ struct QuantitiesTests {
             1h30 => has no unit
             30m1h => not a duration
             1500ms => not whole seconds
+            999999d => must be 1 to 2592000
+            9999999d => too long
             31d => must be 1 to 2592000
             """
         ) { try Durations.seconds($0, in: 1...2_592_000) }

@@ -20,9 +20,9 @@ extension NodeSettings {
             rooms.roomsPerConnection = try Self.integer($0, 1...1_024)
         }
         try take("room-event-bytes") {
-            rooms.eventBytes = try Self.integer($0, 1...RoomLimits.eventBytes)
+            rooms.eventBytes = try Self.bytes($0, 1...RoomLimits.eventBytes)
         }
-        try take("room-queue-bytes") { rooms.queueBytes = try Self.integer($0, 1_024...(64 << 20)) }
+        try take("room-queue-bytes") { rooms.queueBytes = try Self.bytes($0, 1_024...(64 << 20)) }
         try take("room-chat-rate") { rooms.chatRate = try Self.rate($0) }
         try take("room-dm-rate") { rooms.directRate = try Self.rate($0) }
         try take("room-call-rate") { rooms.callRate = try Self.rate($0) }
