@@ -140,7 +140,8 @@ extension EdgeNode {
             definition.initial = wanted.initial.resolved(
                 from: treasuries[pools[known].treasury].createdMs)
             guard isSame(pools[known].definition, definition) || has(.createOverwrites) else {
-                return rejectCreation(request, of: definition, pools[known].definition, into: &effects)
+                return rejectCreation(
+                    request, of: definition, pools[known].definition, into: &effects)
             }
             return awaitSettled(request, pools[known].treasury, now)
         }

@@ -27,6 +27,7 @@ public struct StrictYAMLError: Error, Hashable, CustomStringConvertible {
 public enum StrictYAML {
     /// Deepest nesting.
     public static let depthLimit = 32
+    static let tooDeep = "nested deeper than the limit of \(depthLimit) levels"
     /// Most values, and most bytes of text, with every alias expanded.
     public static let valueLimit = 500_000
     public static let expandedLimit = 16 << 20

@@ -90,7 +90,7 @@ struct YAMLComposer {
         bytes += moreBytes
         deepest = max(deepest, depth)
         guard depth < StrictYAML.depthLimit else {
-            throw error(line, "nested deeper than the limit of \(StrictYAML.depthLimit) levels")
+            throw error(line, StrictYAML.tooDeep)
         }
         guard values <= StrictYAML.valueLimit, bytes <= StrictYAML.expandedLimit else {
             throw error(

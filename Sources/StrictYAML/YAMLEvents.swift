@@ -100,6 +100,10 @@ final class YAMLEvents {
         }
         let lines = input.dropLast().split(
             separator: 0x0a, maxSplits: line, omittingEmptySubsequences: false)
+        // libyaml scans ahead, and so can reach its own limit of depth before the composer's.
+        if reason.firstRange(of: "nesting level") != nil {
+            return StrictYAMLError(file: file, line: line, reason: StrictYAML.tooDeep)
+        }
         // The parser often notices a mistake one line after it.
         let near = lines.prefix(line).suffix(2).map { String(decoding: $0, as: UTF8.self) }.joined()
         if let hint = Self.hints.first(where: { near.unicodeScalars.contains($0.sign) }) {

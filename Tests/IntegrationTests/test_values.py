@@ -155,7 +155,11 @@ def test_a_relative_time_waits_for_the_upgrade(start_node):
 def test_an_alteration_in_seconds_closes_nothing(shared, resp, name):
     resp.call(f"RAIN.CREATE {name} AMOUNT 100 COUNT 10")
     reply = shared.request(
-        "PATCH", f"/v1/rains/{name}", {"Idempotency-Key": "a"}, {"closes": SECONDS}, listener="admin"
+        "PATCH",
+        f"/v1/rains/{name}",
+        {"Idempotency-Key": "a"},
+        {"closes": SECONDS},
+        listener="admin",
     )
     command = operate(
         shared, "rain", "alter", name, "--request", "a", "--closes", SECONDS, check=False

@@ -56,6 +56,9 @@ enum CapacityInput {
                 throw Exit.badInput
             }
             return calibration
+        } catch let error as StrictYAMLError {
+            Console.note("downpour: \(error)")
+            throw Exit.badInput
         } catch let error as DecodingError {
             Console.note("downpour: \(place): not a calibration: \(error)")
             throw Exit.badInput
