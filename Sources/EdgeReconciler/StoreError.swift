@@ -66,26 +66,28 @@ extension StoreError: CustomStringConvertible {
         case .cannotOpen(let text): "the store cannot be opened: \(text)"
         case .io(let text): "the store's disk failed: \(text)"
         case .newerSchema(let found, let known, let path):
-            "\(path) has schema \(found), this release knows up to \(known): "
-                + "start a release that knows it, or name another file"
+            "\(path) has schema \(found), but this release supports up to \(known); "
+                + "use a newer release, or another store"
         case .olderSchema(0, _, let path):
-            "\(path) has no tables yet: a node makes them when it starts"
+            "\(path) has no tables yet; start a node, which creates them"
         case .olderSchema(let found, let known, let path):
             "\(path) has schema \(found), this release needs \(known): "
-                + "start a node of this release, which brings it up to date"
-        case .foreign(let path): "\(path) is a database of another program"
+                + "start a node of this release, which upgrades it"
+        case .foreign(let path):
+            "\(path) is not a Downpour store; name an empty database, or restore the missing tables"
         case .refused(let refusal): "batch refused: \(refusal)"
-        case .history(let fault): "the history breaks its rules: \(fault)"
-        case .badRow(let text): "a row of the store makes no sense: \(text)"
+        case .history(let fault): "the journal has an inconsistent entry: \(fault)"
+        case .badRow(let text): "the store has an invalid row: \(text)"
         case .badURL(let text), .notForThis(let text): text
-        case .engine(let code, let text): "the store's error \(code): \(text)"
+        case .engine(let code, let text): "database error \(code): \(text)"
         case .unreachable(let text): "the store cannot be reached: \(text)"
-        case .unknownOutcome(let text): "the store may have committed or not: \(text)"
-        case .behind(let text): "the store is behind what was seen: \(text)"
-        case .denied(let text): "the store refuses: \(text)"
+        case .unknownOutcome(let text): "the outcome of a commit to the store is unknown: \(text)"
+        case .behind(let text): "the store has not caught up yet: \(text)"
+        case .denied(let text): "the store denied access: \(text)"
         case .otherIdentity(let accepted, let found):
-            "the arbiter is \(found), accepted is \(accepted): it may have lost decisions; once an "
-                + "operator is sure of it: downpour cluster arbiter accept"
+            "the arbiter's server is \(found), but \(accepted) was accepted. It may be a copy that "
+                + "lacks the latest failovers, so failover is suspended. Make sure that the previous "
+                + "server will not return, then run: downpour cluster arbiter accept"
         }
     }
 }

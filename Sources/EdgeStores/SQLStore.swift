@@ -115,7 +115,7 @@ public final class SQLStore: LedgerStore {
         if let failure {
             dropHelpers()
             guard !changes.ranges.isEmpty else { throw failure }
-            throw .unknownOutcome("a part of a batch is missing: \(failure)")
+            throw .unknownOutcome("only part of a batch was written: \(failure)")
         }
         // Not before: a cursor must not be past what is missing.
         try writer.keep(cursors)

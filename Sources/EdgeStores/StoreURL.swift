@@ -1,7 +1,7 @@
 public import EdgeReconciler
 
 /// Where a store is: `sqlite:PATH`, or `mysql://USER:PASSWORD@HOST:PORT/DATABASE` (also
-/// `mariadb://`).
+/// `mariadb://`). Each may have JDBC's prefix `jdbc:`.
 public enum StoreURL: Hashable, Sendable {
     case sqlite(path: String)
     case mysql(MySQLAddress)
@@ -11,17 +11,18 @@ public enum StoreURL: Hashable, Sendable {
     /// - Throws: `StoreError.badURL`, which says what is wrong. The text itself is not repeated,
     ///   apart from its scheme: URLs may hold secrets.
     public init(_ text: String) throws(StoreError) {
-        guard let colon = text.firstIndex(of: ":"), colon != text.startIndex else {
-            throw .badURL("a store's URL starts with its scheme: sqlite:PATH")
-        }
-        let scheme = text[..<colon].lowercased()
-        if scheme == "mysql" || scheme == "mariadb" {
+        if MySQLAddress.isMeant(by: text) {
             self = .mysql(try MySQLAddress(text))
             return
         }
+        let text = text.dropFirst(text.lowercased().hasPrefix("jdbc:") ? 5 : 0)
+        guard let colon = text.firstIndex(of: ":"), colon != text.startIndex else {
+            throw .badURL("the store's URL has no scheme; write sqlite:PATH or \(MySQLURL.form)")
+        }
+        let scheme = text[..<colon].lowercased()
         guard scheme == "sqlite" else {
             throw .badURL(
-                "no store is known for \(scheme): URLs; known: sqlite:PATH and mysql://…")
+                "the scheme \(scheme): is not supported; write sqlite:PATH or \(MySQLURL.form)")
         }
         var path = String(text[text.index(after: colon)...])
         // sqlite:///absolute as others write it; sqlite://relative is ambiguous.
@@ -33,10 +34,11 @@ public enum StoreURL: Hashable, Sendable {
         }
         guard !path.isEmpty else { throw .badURL("sqlite: needs the path of a file") }
         guard !path.contains("\0"), !path.contains("?") else {
-            throw .badURL("sqlite: paths hold neither ? nor zero bytes, and take no parameters")
+            throw .badURL(
+                "a sqlite: URL takes no parameters, and its path may not contain ? or a zero byte")
         }
         guard path != ":memory:" else {
-            throw .badURL("a store in memory would forget everything: name a file")
+            throw .badURL("sqlite::memory: would lose its rows at every restart; name a file")
         }
         self = .sqlite(path: path)
     }
@@ -51,6 +53,15 @@ extension StoreURL {
         case .sqlite(let path): try SQLStore(path: path, extraEvents: extraEvents)
         case .mysql(let address): try SQLStore(address, extraEvents: extraEvents)
         }
+    }
+
+    /// Whether `error` may end without a change to the node's settings, so that a starting node waits.
+    ///
+    /// A database server is read-only during a failover or a restore, and its operators free its disk.
+    /// A SQLite file that cannot be written is a mistake in the node's own setup.
+    public func isTransient(_ error: StoreError) -> Bool {
+        guard case .mysql = self else { return error.isOutage }
+        return MySQLErrors.isTransient(error)
     }
 
     /// The same database at each of its hosts.

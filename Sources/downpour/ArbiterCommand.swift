@@ -6,14 +6,16 @@ import Foundation
 /// The server that decides who holds which shard.
 struct ArbiterCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "arbiter", abstract: "The server that decides who holds which shard.",
-        discussion: "The server is that of DOWNPOUR_STORE_URL, or of DOWNPOUR_STORE_URL_FILE.",
+        commandName: "arbiter",
+        abstract: "Inspect or accept the database that records each shard's primary.",
+        discussion: "DOWNPOUR_STORE_URL or DOWNPOUR_STORE_URL_FILE names the database.",
         subcommands: [Status.self, Accept.self])
 
     struct Status: AsyncParsableCommand {
         static let configuration = CommandConfiguration(
-            abstract: "Which server answers, and whether it is the accepted one.",
-            discussion: "Exit code 0: it is, and every node has told it what it knows; 1: not yet.")
+            abstract: "Show whether the database server is the accepted one.",
+            discussion:
+                "Exit code 0: it is, and every node has reported to it; 1: failover is suspended.")
 
         @Flag(help: "Print one JSON document.") var json = false
 
@@ -35,24 +37,26 @@ struct ArbiterCommand: AsyncParsableCommand {
 
     struct Accept: AsyncParsableCommand {
         static let configuration = CommandConfiguration(
-            abstract: "Take the server that answers now for the arbiter from now on.",
+            abstract: "Accept the current database server as the arbiter.",
             discussion: """
-                After the database has moved to another server: a replica that took over, a restored
-                backup. Such a copy may lack the last decisions. Make sure first that the server
-                before answers nobody any more and will not come back with its tables, and that this
-                is the most recent copy there is. Then every node brings back what it knows, and
-                nothing is decided until all have. Name those that will not come back with
-                --without: what only they knew is lost.
+                Run this after promoting a replica or restoring a backup. Such a copy may lack the \
+                latest failovers. First make sure that the previous server will not return with its \
+                tables, and that this is the most recent copy. Each node then reports the shard \
+                assignments that it knows, and failover resumes when all have. Name nodes that are \
+                gone for good with --without; assignments that only they knew are lost.
                 """)
 
         @Option(help: "A node that will not come back. May be repeated.") var without: [String] = []
-        @Option(help: "Only this server: as `status` shows what answers.") var expect: String?
+        @Option(help: "Accept only this server: the name in the `answers` line of `status`.")
+        var expect: String?
 
         func run() async throws {
             if let expect {
                 let found = try ArbiterCommand.ask { try $0.standing() }.found
                 guard found == expect else {
-                    Console.note("downpour cluster arbiter: \(found) answers, not \(expect)")
+                    Console.note(
+                        "downpour cluster arbiter: the server is \(found), not \(expect); nothing was accepted"
+                    )
                     throw Exit.failed
                 }
             }
@@ -82,7 +86,9 @@ struct ArbiterCommand: AsyncParsableCommand {
         do {
             let url = try url()
             guard MySQLAddress.isMeant(by: url) else {
-                Console.note("downpour cluster arbiter: a file is the arbiter that it always was")
+                Console.note(
+                    "downpour cluster arbiter: DOWNPOUR_STORE_URL is not a mysql: URL; only MariaDB and MySQL need to be accepted"
+                )
                 throw Exit.configuration
             }
             let arbiter = try MySQLArbiter(MySQLAddress(url), mustBeAccepted: false)
@@ -102,7 +108,8 @@ struct ArbiterCommand: AsyncParsableCommand {
 
     private static func url() throws -> String {
         if let url = try Secret.read("STORE_URL") { return url }
-        Console.note("downpour cluster arbiter: DOWNPOUR_STORE_URL says where the store is")
+        Console.note(
+            "downpour cluster arbiter: set DOWNPOUR_STORE_URL to the URL of the nodes' store")
         throw Exit.configuration
     }
 }

@@ -7,15 +7,16 @@ import Foundation
 /// Events that consumers could not take.
 struct OutboxCommand: ParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "outbox", abstract: "Events that consumers could not take: dead letters.",
+        commandName: "outbox",
+        abstract: "List and replay dead letters: events that consumers failed to process.",
         discussion: """
-            DOWNPOUR_REDIS_URL (or DOWNPOUR_REDIS_URL_FILE) says which Redis: the nodes' own.
+            Set DOWNPOUR_REDIS_URL or DOWNPOUR_REDIS_URL_FILE as on the nodes.
             """,
         subcommands: [List.self, Replay.self])
 
     struct List: ParsableCommand {
         static let configuration = CommandConfiguration(
-            abstract: "Show dead letters, oldest first, with the reason that a consumer has left.")
+            abstract: "Show dead letters, oldest first, with the consumer's reason.")
         @Flag(help: "Print one JSON document, with the events.") var json = false
 
         func run() throws {
@@ -64,18 +65,20 @@ struct OutboxCommand: ParsableCommand {
         static let configuration = CommandConfiguration(
             abstract: "Put dead letters back into the stream, under the same event ids.",
             discussion: """
-                All groups see the event again; those that had it tell so by its id. What is no \
-                longer dead is left alone.
+                All groups see the event again; those that processed it before recognise its id. \
+                Events that were already replayed are skipped.
                 """)
         @Argument(help: "Ids of events, as list shows them.") var ids: [String] = []
-        @Flag(help: "All of them.") var all = false
-        @Option(help: "Only what this group could not take.") var group: String?
+        @Flag(help: "Replay all dead letters.") var all = false
+        @Option(help: "Replay only the dead letters of this consumer group.") var group: String?
 
         func validate() throws {
             guard !ids.isEmpty || all || group != nil else {
-                throw ValidationError("name events by their ids, a --group, or --all")
+                throw ValidationError("name the events to replay: give their ids, --group or --all")
             }
-            guard ids.isEmpty || !all else { throw ValidationError("ids, or --all") }
+            guard ids.isEmpty || !all else {
+                throw ValidationError("give either ids or --all, not both")
+            }
         }
 
         func run() throws {
@@ -88,7 +91,9 @@ struct OutboxCommand: ParsableCommand {
             }
             Console.say("\(replayed) replayed")
             let unknown = ids.filter { id in !found.contains { $0.id == id } }
-            for id in unknown { Console.note("\(id) is no dead letter") }
+            for id in unknown {
+                Console.note("\(id) is not a dead letter; see `downpour outbox list`")
+            }
             if !unknown.isEmpty { throw Exit.failed }
         }
     }
@@ -113,7 +118,7 @@ struct OutboxCommand: ParsableCommand {
             throw Exit.configuration
         }
         guard let address else {
-            Console.note("downpour outbox: DOWNPOUR_REDIS_URL is not set")
+            Console.note("downpour outbox: DOWNPOUR_REDIS_URL is not set; set it as on the nodes")
             throw Exit.configuration
         }
         return address

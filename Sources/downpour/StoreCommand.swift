@@ -10,30 +10,31 @@ import Foundation
 /// The database behind the nodes.
 struct StoreCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-        commandName: "store", abstract: "The database behind the nodes.",
+        commandName: "store", abstract: "Repair the database that the nodes write to.",
         subcommands: [Feed.self])
 
     /// Rows that a restored database lacks and that no node can bring back alone.
     struct Feed: AsyncParsableCommand {
         static let configuration = CommandConfiguration(
-            abstract: "Bring a restored database what it lacks, from the journals of all nodes.",
+            abstract: "Refill a restored database from the journals of all nodes.",
             discussion: """
-                For a cluster with replicas whose database was restored to before shards have moved: \
-                whoever leads a shard now has the entries since then, and others have those before. \
-                The journals of all members are copied over their admin APIs (DOWNPOUR_ADMIN_TOKEN), \
-                and the nodes go on meanwhile. DOWNPOUR_EXTRA_EVENTS has to be theirs.
+                Use this if shards have moved since the backup was made: a shard's current primary \
+                then lacks its older entries. The journals are copied over the nodes' admin APIs \
+                (DOWNPOUR_ADMIN_TOKEN) while the nodes keep serving. Set DOWNPOUR_EXTRA_EVENTS as \
+                on the nodes.
 
-                Exit code 0: nothing is missing any more; 1: something is that no journal has.
+                Exit code 0: the database is complete; 1: some entries are in no journal.
                 """)
 
         @OptionGroup var options: AdminOptions
-        @Option(help: "The database; or DOWNPOUR_STORE_URL.") var store: String?
-        @Option(help: "A node that is gone with its journal. May be repeated.")
+        @Option(help: "The URL of the database; the default is DOWNPOUR_STORE_URL.") var store:
+            String?
+        @Option(help: "A node whose journal is lost. May be repeated.")
         var without: [String] = []
 
         func run() async throws {
             guard let text = try store ?? Secret.read("STORE_URL") else {
-                Console.note("downpour store: --store or DOWNPOUR_STORE_URL says where it is")
+                Console.note("downpour store: name the database with --store or DOWNPOUR_STORE_URL")
                 throw Exit.configuration
             }
             let events = try Self.extraEvents()
@@ -65,7 +66,7 @@ struct StoreCommand: AsyncParsableCommand {
             }
             Console.say("\(status.appliedEntries) entries were missing")
             for shard in status.incompleteShards.sorted() {
-                Console.say("shard \(shard): no journal has what comes next")
+                Console.say("shard \(shard): no journal has its next entry; restore a newer backup")
             }
         }
 
@@ -80,8 +81,8 @@ struct StoreCommand: AsyncParsableCommand {
                 guard member["state"] as? String == "alive", let admin = member["admin"] as? String
                 else {
                     Console.note(
-                        "downpour store: \(name) does not answer: start it, since it may have what "
-                            + "is missing, or leave it out (--without \(name))")
+                        "downpour store: \(name) is down and may have missing entries; "
+                            + "start it, or leave it out (--without \(name))")
                     throw Exit.unreachable
                 }
                 found.append(scheme + admin)
@@ -112,15 +113,15 @@ struct StoreCommand: AsyncParsableCommand {
             }
             if committed.isEmpty, cluster.integer("replicas") == 1 {
                 Console.note(
-                    "downpour store: no shard of this cluster ever moves: each node has all entries of "
-                        + "its own, and feeds the database from there")
+                    "downpour store: this cluster has no arbiter, so its shards never move; "
+                        + "each node refills the database by itself")
                 throw Exit.refused
             }
             let missing = Int(cluster.integer("shards") ?? 0) - committed.count
             guard missing == 0 else {
                 Console.note(
-                    "downpour store: \(missing) shards are led by no node whose disk takes entries: "
-                        + "try again")
+                    "downpour store: \(missing) shards have no primary with a writable journal; "
+                        + "see `downpour cluster status`, and try again")
                 throw Exit.tryLater
             }
             return committed

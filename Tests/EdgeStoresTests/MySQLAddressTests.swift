@@ -27,7 +27,10 @@ struct MySQLAddressTests {
             ("mysql://u@localhost/d", MySQLAddress.Security.off), ("mariadb://u@[::1]/d", .off),
             ("mysql://u@/d?socket=/s", .off), ("mysql://u@db/d", .required),
             ("mysql://u@127.0.0.1,db/d", .required), ("mysql://u@db/d?tls=off", .off),
-            ("mysql://u@db/d?ca=/x", .verify),
+            ("mysql://u@db/d?ca=/x", .verify), ("mysql://u@localhost/d?cert=/c", .required),
+            ("jdbc:mysql://u@db/d?useSSL=false", .off), ("jdbc:mysql://u@db/d", .required),
+            ("jdbc:mysql://u@db/d?sslMode=VERIFY_IDENTITY", .verify),
+            ("jdbc:mariadb://u@db/d?useSSL=true", .verify),
         ])
     func defaults(_ text: String, _ security: MySQLAddress.Security) throws {
         #expect(try MySQLAddress(text).security == security)
@@ -43,7 +46,11 @@ struct MySQLAddressTests {
             "mysql://u:sEcret@h/d?tls=off&tls=off", "mysql://u:sEcret@h/d?timeout=0",
             "mysql://u:sEcret@h/d?x=1", "mysql://u:sEcret@h/d?tls", "mysql://u:sEcret@h/d?ca=",
             "mysql://u:sEcret@h/d?tls=off&ca=/x", "mysql://u:sEcret@/d", "mysql://u:sEcret@h/a/b",
-            "mysql://u:sEcret/x@h/d", "mysql://u:sEcret#x@h/d", "sqlite:x",
+            "mysql://u:x?sEcret=1@h", "mysql://u:a@b/c?sEcret=1@h/d", "sqlite:x",
+            "jdbc:mysql://h/d?user=u&password=x&sEcret", "jdbc:mysql://h/d?serverTimezone=UTC",
+            "mysql://u:sEcret@h/d?tsl=verify", "mysql://u:sEcret@h/d?tls=verify&useSSL=false",
+            "mysql://u:sEcret@h/d?key=/k", "mysql://u:sEcret@h/d?tls=off&cert=/c",
+            "mysql://u:sEcret@h/d?user=v", "mysql://u:sEcret@h/d?ca=/x@y/z&tls=bad",
         ])
     func refused(_ text: String) {
         do {
@@ -56,6 +63,29 @@ struct MySQLAddressTests {
             }
             #expect(!message.contains("sEcret") && !message.isEmpty)
         }
+    }
+
+    @Test(
+        "A password needs no escapes but for %",
+        arguments: [
+            "a/b", "a?b", "a#b", "a@b", "a:b", "a b", "12/x?y", "p@s/w?r#d", "?", "a?b=c&d",
+        ])
+    func passwords(_ password: String) throws {
+        let mysql = try MySQLAddress("mysql://u:\(password)@h:1/d?ca=/x@y/z")
+        #expect(mysql.password == MySQLPassword(password))
+        #expect("\(mysql)" == "mysql://h:1/d" && mysql.authorityFile == "/x@y/z")
+        let redis = try RedisAddress("rediss://u:\(password)@h:1/2?cert=/x@y")
+        #expect(redis.password == password)
+        #expect("\(redis)" == "rediss://u@h:1/2" && redis.certificateFile == "/x@y")
+    }
+
+    @Test("A JDBC URL means the same as the plain one")
+    func jdbc() throws {
+        let plain = try StoreURL("mysql://u:p%40s%2F@a,b:2/d")
+        let options = "useUnicode=true&characterEncoding=UTF-8&serverTimezone=GMT%2B8"
+        #expect(try StoreURL("jdbc:mysql://a,b:2/d?\(options)&user=u&password=p@s/") == plain)
+        #expect(try StoreURL("jdbc:mariadb:sequential://u:p@s/@a,b:2/d?\(options)") == plain)
+        #expect(try StoreURL("jdbc:sqlite:/x.db") == .sqlite(path: "/x.db"))
     }
 
     @Test("No description shows the password")

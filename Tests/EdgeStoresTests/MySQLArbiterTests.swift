@@ -246,6 +246,23 @@ struct MySQLArbiterTests {
         #expect(throws: StoreError.self) { try x.read(after: 0) }
     }
 
+    @Test("An older snapshot of the disk, once a node has noticed it, is frozen for all")
+    func diskSnapshot() throws {
+        let server = try MariaServer.shared.get()
+        let database = try server.newDatabase()
+        let address = try server.address(database)
+        let x = try MySQLArbiter(address)
+        try x.insert(first(1))
+        // What `x` would find on another machine with the same files: an earlier revision.
+        try x.use { $0.server = "the previous machine" }
+        try maria(server, database, "UPDATE arbiter_state SET revision = revision - 1")
+        _ = try MySQLArbiter(address)
+        #expect(throws: StoreError.self) { try x.read(after: 0) }
+        #expect(throws: StoreError.self) { try MySQLArbiter(address) }
+        _ = try MySQLArbiter(address, mustBeAccepted: false).accept(without: [])
+        #expect(try x.read(after: 0).configurations == first(1))
+    }
+
     @Test("Nodes that will not come back are named by the operator")
     func absentNodes() throws {
         let server = try MariaServer.shared.get()

@@ -37,7 +37,7 @@ struct RedisAddressTests {
             "redis://host:0", "redis://host:70000", "redis://host/geheim", "redis://host/-1",
             "redis://host?geheim=1", "redis://host?timeout=0", "redis://host?ca=/f",
             "redis://u:geheim%2@host", "redis://u:geheim%zz@host", "redis://ho st", "redis://[::1",
-            "redis://[::1]x", "redis://u:geheim#1@host", "redis://u:%00geheim@host",
+            "redis://[::1]x", "redis://u:geheim@host#1", "redis://u:%00geheim@host",
         ])
     func refuses(_ text: String) throws {
         do {

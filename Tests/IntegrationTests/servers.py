@@ -58,7 +58,7 @@ class MariaDB(Server):
         self.socket = self.directory / "sock"
         self.url = f"mysql://dp:secret@127.0.0.1:{port}/dp"
 
-    def start(self):
+    def start(self, creates_account=True):
         if not (self.directory / "data").exists():
             self.directory.mkdir(parents=True)
             make = ([ORACLE, "--no-defaults", "--initialize-insecure"] if ORACLE else
@@ -73,8 +73,10 @@ class MariaDB(Server):
             "--bind-address=127.0.0.1", f"--socket={self.socket}",
             f"--pid-file={self.directory}/pid", f"--server-id={self.number}",
             f"--log-bin={self.directory}/binlog", "--innodb-buffer-pool-size=256M",
-            "--innodb-log-file-size=96M", *self.options)
+            *(["--mysqlx=OFF"] if ORACLE else ["--innodb-log-file-size=96M"]), *self.options)
         eventually(lambda: self.alive() or self.sql("SELECT 1") == [["1"]], 60, "mariadbd")
+        if not creates_account:
+            return self
         self.sql(
             "SET SESSION sql_log_bin = 0;"
             "CREATE DATABASE IF NOT EXISTS dp;"

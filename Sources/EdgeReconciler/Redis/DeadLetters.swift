@@ -157,7 +157,8 @@ public enum DeadLetters {
         return replayed
     }
 
-    /// What is asked before was asked of another moment: the script looks again.
+    /// What is asked before was asked of another moment: the script looks again. HDEL is the first
+    /// write, so that it runs in a full Redis: see `RedisCycle.freeMemory`.
     static let bury = """
         local stream = 'downpour:events'
         local group, limit, retries = ARGV[1], tonumber(ARGV[2]), tonumber(ARGV[3])
@@ -179,11 +180,11 @@ public enum DeadLetters {
               for at = 1, #found[2], 2 do fields[found[2][at]] = found[2][at + 1] end
               local name = group .. ':' .. (fields['id'] or id)
               local reason = redis.call('HGET', 'downpour:reasons', name) or ''
+              redis.call('HDEL', 'downpour:reasons', name)
               redis.call('XADD', 'downpour:dead', '*', 'id', fields['id'] or id, 'event',
                 fields['event'] or '', 'group', group, 'deliveries', pending[4], 'reason', reason,
                 'time', ms)
               redis.call('HINCRBY', 'downpour:kept', fields['id'] or id, 1)
-              redis.call('HDEL', 'downpour:reasons', name)
               moved = moved + 1
             end
             redis.call('XACK', stream, group, id)

@@ -45,7 +45,8 @@ package enum EventTrimmer {
     }
 
     /// Where a group has something pending, its first pending entry stays; else what it was
-    /// delivered last is the last to go.
+    /// delivered last is the last to go. XTRIM is the first write, so that the script runs in a full
+    /// Redis: see `RedisCycle.freeMemory`.
     static let script = """
         local stream = 'downpour:events'
         if redis.call('EXISTS', stream, 'downpour:groups') < 2 then return 0 end
@@ -78,6 +79,7 @@ package enum EventTrimmer {
         if not least then return 0 end
         local gone = redis.call('XRANGE', stream, '-', '(' .. least, 'COUNT', ARGV[1])
         if #gone == 0 then return 0 end
+        redis.call('XTRIM', stream, 'MINID', after(gone[#gone][1]))
         local furthest = {}
         for _, entry in ipairs(gone) do
           local fields = {}
@@ -97,7 +99,6 @@ package enum EventTrimmer {
             redis.call('HSET', 'downpour:trimmed', shard, string.format('%.0f', sequence))
           end
         end
-        redis.call('XTRIM', stream, 'MINID', after(gone[#gone][1]))
         return #gone
         """
 }

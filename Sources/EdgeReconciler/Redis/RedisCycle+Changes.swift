@@ -24,7 +24,8 @@ extension RedisCycle {
             introduced.append(pool)
         }
         for key in unknown where facts[key] == nil {
-            throw StoreError.badRow("no pool \(key.rawValue), but slices of it")
+            throw StoreError.badRow(
+                "table slices has rows of pool \(key.rawValue), which is not in table pools")
         }
     }
 

@@ -6,7 +6,7 @@ extension RedisCycle {
     /// Of more, Redis alone knows.
     private static let mostGroups = 1_000
     /// Only where they are all there: one that arrives late may come to a Redis that has lost them
-    /// since.
+    /// since. The HDEL lets the script run in a full Redis: see `freeMemory`.
     static let noteGroups = """
         local stream = 'downpour:events'
         if redis.call('EXISTS', stream) == 0 then return 0 end
@@ -19,7 +19,10 @@ extension RedisCycle {
         for _, name in ipairs(ARGV) do
           if not present[name] then return 0 end
         end
-        for _, name in ipairs(ARGV) do redis.call('HSET', 'downpour:groups', name, '1') end
+        for _, name in ipairs(ARGV) do
+          redis.call('HDEL', 'downpour:groups', name)
+          redis.call('HSET', 'downpour:groups', name, '1')
+        end
         return 1
         """
 

@@ -219,7 +219,9 @@ extension RedisCycle {
 
     // MARK: What goes
 
-    mutating func sweep(_ connection: any RedisLink) throws {
+    /// - Returns: how many events were trimmed.
+    @discardableResult
+    mutating func sweep(_ connection: any RedisLink) throws -> Int {
         try keepGroups(connection)
         let buried = try DeadLetters.sweep(
             connection, settings.retries, limit: settings.deadLimit)
@@ -230,13 +232,14 @@ extension RedisCycle {
             guard count == 1_000, trimmed < 100_000 else { break }
         }
         if trimmed > 0 { streamIsFull = false }
-        guard buried + trimmed > 0 else { return }
+        guard buried + trimmed > 0 else { return 0 }
         let dead = try connection.call("XLEN", RedisKeys.dead).integer ?? 0
         publish { status in
             status.buriedEvents += UInt64(buried)
             status.trimmedEvents += UInt64(trimmed)
             status.deadLetters = dead
         }
+        return trimmed
     }
 
     /// Deletes from the outbox what all groups have acknowledged, once it is old enough that a

@@ -95,6 +95,10 @@ package struct RedisCycle {
             report(nowMs)
             return isMore ? .more : .idle
         } catch {
+            // Once there is room, the next attempt need not wait long.
+            if case RedisError.outOfMemory = error, (try? freeMemory(nowMs: nowMs)) == true {
+                failures = 0
+            }
             fail(error, nowMs)
             report(nowMs)
             let doubled = settings.firstBackoffMs << min(failures - 1, 16)
@@ -155,11 +159,16 @@ package struct RedisCycle {
             RedisCommand("SET", RedisKeys.store, identity, "NX"),
             RedisCommand("GET", RedisKeys.store),
         ])
-        for case .error(let text) in answers { throw RedisError(answer: text) }
+        for case .error(let text) in answers {
+            let error = RedisError(answer: text)
+            // A full Redis rejects the SET even if the key exists. It must be connected to be trimmed.
+            if case .outOfMemory = error, answers[1].text != nil { continue }
+            throw error
+        }
         guard answers[1].text == identity else {
             throw RedisError.unsupported(
-                "this Redis has what another store has made (\(RedisKeys.store)): empty that "
-                    + "database (FLUSHDB), or name another")
+                "this Redis database belongs to another store (see the key \(RedisKeys.store)); "
+                    + "empty it with FLUSHDB, or name another database in DOWNPOUR_REDIS_URL")
         }
     }
 

@@ -6,7 +6,7 @@ public enum RedisError: Error, Hashable, Sendable {
     case unreachable(String)
     /// It does not take these credentials, or they lack a right.
     case denied(String)
-    /// It is loading its data, or has become a replica: a failover is under way.
+    /// It is loading its data, has become a replica, cannot save, or has too many clients.
     case notReady(String)
     /// `maxmemory` is reached, and nothing may be evicted.
     case outOfMemory(String)
@@ -27,7 +27,7 @@ public enum RedisError: Error, Hashable, Sendable {
         {
             self = .denied(text)
         } else if says("LOADING") || says("READONLY") || says("MASTERDOWN") || says("BUSY")
-            || says("NOREPLICAS")
+            || says("NOREPLICAS") || says("MISCONF") || text.contains("max number of clients")
         {
             self = .notReady(text)
         } else if says("OOM") {
@@ -40,8 +40,8 @@ public enum RedisError: Error, Hashable, Sendable {
     }
 
     package static let noCluster =
-        "this is a Redis Cluster: its slots would part what belongs together; name a server with "
-        + "one primary (alone, with replicas, or behind Sentinel)"
+        "Redis Cluster is not supported, because one script changes keys of several slots; use "
+        + "a Redis with one primary (alone, with replicas, or behind Sentinel)"
 }
 
 extension RedisError: CustomStringConvertible {
@@ -49,12 +49,15 @@ extension RedisError: CustomStringConvertible {
         switch self {
         case .badURL(let text): text
         case .unreachable(let text): "Redis cannot be reached: \(text)"
-        case .denied(let text): "Redis refuses these credentials: \(text)"
+        case .denied(let text):
+            "Redis rejected the credentials: \(text); check the user and password in the URL (write % as %25), and the user's ACL"
         case .notReady(let text): "Redis is not ready: \(text)"
-        case .outOfMemory(let text): "Redis has no memory left: \(text)"
+        case .outOfMemory(let text):
+            "Redis has no memory left: \(text); raise maxmemory, or let consumers acknowledge their events"
         case .unsupported(let text): text
-        case .refused(let text): "Redis answers: \(text)"
-        case .malformed(let text): "this does not speak Redis' protocol: \(text)"
+        case .refused(let text): "Redis replied with an error: \(text)"
+        case .malformed(let text):
+            "the server does not speak the Redis protocol: \(text); check the URL's host and port"
         }
     }
 }

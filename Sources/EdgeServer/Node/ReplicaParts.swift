@@ -77,7 +77,7 @@ struct ReplicaParts: Sendable {
                 }
                 return try join(store, own, founding, log)
             } catch let error as StoreError {
-                guard error.isOutage else { throw error }
+                guard store.isTransient(error) else { throw error }
                 if error != told {
                     log.warning(
                         "waits for the arbiter: this node serves nothing until it has answered",

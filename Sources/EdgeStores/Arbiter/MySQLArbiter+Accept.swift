@@ -56,9 +56,12 @@ extension MySQLArbiter.Session {
                 WHERE id = 1
                 """,
                 [
-                    .text(state.found), .text(state.place), .integer(revision),
+                    .text(state.current.server), .text(state.place), .integer(revision),
                     .integer(generation),
                 ])
+            var pin = state.current
+            pin.generation = generation
+            try store(pin)
             for table in ["arbiter_configurations", "arbiter_nodes"] {
                 try engine.run("UPDATE \(table) SET revision = ?", [.integer(revision)])
             }
@@ -67,14 +70,15 @@ extension MySQLArbiter.Session {
                     "UPDATE arbiter_nodes SET generation = ? WHERE name = ?",
                     [.integer(generation), .text(name)])
                 guard isKnown == 1 else {
-                    throw StoreError.notForThis("the arbiter knows no node \(name)")
+                    throw StoreError.notForThis(
+                        "--without \(name): the cluster has no node of that name")
                 }
             }
             var now = state
             now.generation = generation
             return ArbiterAcceptance(
                 before: ArbiterIdentity(text: "\(state.identity) on \(state.accepted)"),
-                now: ArbiterIdentity(text: "\(state.identity) on \(state.found)"),
+                now: ArbiterIdentity(text: "\(state.identity) on \(state.current.server)"),
                 awaited: try awaited(now))
         }
         // This connection's memory is of whoever it was.

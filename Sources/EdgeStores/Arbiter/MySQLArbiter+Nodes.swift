@@ -43,7 +43,8 @@ extension MySQLArbiter.Session {
             var nodes = try Self.nodes(after: -1, session.engine).inOrder()
             let number = nodes.firstIndex { $0.name == own.name } ?? nodes.count
             guard number < Limits.nodes else {
-                throw StoreError.notForThis("a cluster has \(Limits.nodes) nodes at most")
+                throw StoreError.notForThis(
+                    "the cluster already has \(Limits.nodes) nodes, which is the limit")
             }
             let isKnown = number < nodes.count && nodes[number] == own
             if isKnown {
@@ -88,7 +89,8 @@ extension MySQLArbiter.Session {
             guard held.name == founding.cluster, held.shards == founding.shards else {
                 throw StoreError.notForThis(
                     "the arbiter serves cluster \(held.name) of \(held.shards) shards, "
-                        + "not \(founding.cluster) of \(founding.shards)")
+                        + "not \(founding.cluster) of \(founding.shards); correct the topology file or DOWNPOUR_STORE_URL"
+                )
             }
             return
         }

@@ -8,7 +8,8 @@ import Synchronization
 /// nodes take turns, so that revisions are in the order of commits and nothing deadlocks. Within it
 /// the server is asked who it is. Tables on another server than the accepted one may come from an
 /// asynchronous replica or a backup, which can lack the last decisions: nothing is changed through
-/// them until an operator accepts them (`accept`).
+/// them until an operator accepts them (`accept`). A server that restarts with its data under a new
+/// name is the same server: see `ServerPin`.
 ///
 /// Not noticed is a server that keeps its own name and has forgotten since this process began, or
 /// one that was given up and comes back with its old tables: whoever accepts another server takes
@@ -33,6 +34,8 @@ public final class MySQLArbiter: Arbiter, Sendable {
         var generation: Int64?
         /// The latest revision that was read or made.
         var revision: Int64 = 0
+        /// The server's own name at that time.
+        var server = ""
         /// What was read, decided or told, of each shard the latest.
         var known: [ShardID: ShardConfiguration] = [:]
     }
@@ -56,9 +59,12 @@ public final class MySQLArbiter: Arbiter, Sendable {
         // For a few rows it gains nothing, and a server that refuses it would fail a call.
         options.allowsBulk = false
         let engine = try MySQLEngine(address, options)
+        // Reads alone would not notice that the primary has moved.
+        if address.endpoints.count > 1 { engine.looksEvery = .seconds(1) }
         session = Mutex(Session(engine: engine))
         try use { session in try session.found() }
-        if mustBeAccepted { _ = try identity() }
+        // The first call also pins the server's files, if the server is the accepted one.
+        if mustBeAccepted { _ = try identity() } else { _ = try? identity() }
     }
 
     public func close() { session.withLock { $0.engine.close() } }
@@ -105,6 +111,10 @@ public final class MySQLArbiter: Arbiter, Sendable {
                 return try body(&session)
             }
         } catch {
+            if case StoreError.otherIdentity = error {
+                // Tried again at the next call if it fails.
+                session.withLock { session in _ = try? session.revokeIfRolledBack() }
+            }
             throw StoreError.of(error)
         }
     }
@@ -117,8 +127,12 @@ struct ArbiterState {
     var accepted = ""
     var revision: Int64 = 0
     var generation: Int64 = 0
-    /// The server's own name now.
+    /// `accepted` if the accepted server answers, under whatever name; otherwise the other's name.
     var found = ""
+    /// The pin of this generation, if one is stored.
+    var pinned: ServerPin?
+    /// The pin of the server that answers.
+    var current = ServerPin()
     /// `host:port`, as the server calls itself.
     var place = ""
 }
@@ -134,6 +148,8 @@ extension MySQLArbiter.Session {
             }
             if generation == nil || generation == state.generation {
                 noted(state)
+                // Tried again at the next call if it fails.
+                if state.pinned != state.current { try? change(needsAll: false) { _, _ in } }
                 return answer
             }
             // Accepted anew since then: what this process knows is told first.
@@ -151,12 +167,13 @@ extension MySQLArbiter.Session {
         let (state, answer) = try engine.transaction(.write) {
             var state = try self.state(engine.forUpdate)
             try check(state)
+            if state.pinned != state.current { try store(state.current) }
             try tell(&state)
             if needsAll {
                 let awaited = try awaited(state)
                 guard awaited.isEmpty else {
                     throw StoreError.notForThis(
-                        "the arbiter was accepted anew and waits for what these nodes know: "
+                        "the arbiter was accepted and waits for these nodes to report; start them, or accept again with --without: "
                             + awaited.joined(separator: ", "))
                 }
             }
@@ -170,13 +187,14 @@ extension MySQLArbiter.Session {
     private mutating func noted(_ state: ArbiterState) {
         generation = state.generation
         revision = max(revision, state.revision)
+        server = state.current.server
     }
 
     /// Another transaction's row waits; with `lock` others wait for this one.
     func state(_ lock: String) throws -> ArbiterState {
         var state: ArbiterState?
         try engine.read(
-            "SELECT identity, accepted, revision, generation FROM arbiter_state WHERE id = 1"
+            "SELECT identity, accepted, revision, generation, pin FROM arbiter_state WHERE id = 1"
                 + lock,
             []
         ) { row in
@@ -185,6 +203,11 @@ extension MySQLArbiter.Session {
             held.accepted = row.text(1)
             held.revision = row.integer(2)
             held.generation = row.integer(3)
+            if !row.isNull(4), let pin = ServerPin(text: row.text(4)),
+                pin.generation == held.generation
+            {
+                held.pinned = pin
+            }
             state = held
         }
         guard var state else { throw StoreError.badRow("arbiter_state has no row") }
@@ -198,18 +221,32 @@ extension MySQLArbiter.Session {
         try engine.read(
             """
             SHOW GLOBAL VARIABLES WHERE variable_name IN ('server_uid', 'server_uuid', 'hostname',
-                'port', 'innodb_flush_log_at_trx_commit')
+                'port', 'server_id', 'datadir', 'innodb_flush_log_at_trx_commit')
             """, []
         ) { row in found[row.text(0)] = row.text(1) }
         let flush = found["innodb_flush_log_at_trx_commit"] ?? ""
         guard flush == "1" else {
             throw StoreError.notForThis(
-                "an arbiter must not forget: the server at \(engine.address) has "
-                    + "innodb_flush_log_at_trx_commit = \(flush), it has to be 1")
+                "\(engine.address) has innodb_flush_log_at_trx_commit = \(flush) and could lose "
+                    + "the arbiter's decisions in a crash; set it to 1")
         }
         state.place = "\(found["hostname"] ?? ""):\(found["port"] ?? "")"
         // MariaDB before 10.5.26 has no name of its own but its place.
-        state.found = found["server_uid"] ?? found["server_uuid"] ?? state.place
+        let name = found["server_uid"] ?? found["server_uuid"] ?? state.place
+        let files = found["server_uuid"] == nil ? try nameOfFiles(found) : ""
+        state.current = ServerPin(generation: state.generation, server: name, files: files)
+        if state.pinned?.matches(state.current) ?? (name == state.accepted) {
+            state.found = state.accepted
+        } else {
+            // Containers reuse MAC addresses, so a copy may have the name that was once accepted.
+            state.found = name == state.accepted ? "\(name)-copy" : name
+        }
+    }
+
+    /// Whether the tables lack decisions that this process has read.
+    func isOlder(_ state: ArbiterState) -> Bool {
+        state.generation < generation ?? 0
+            || (state.generation == generation && state.revision < revision)
     }
 
     func check(_ state: ArbiterState) throws {
@@ -217,10 +254,7 @@ extension MySQLArbiter.Session {
             throw StoreError.otherIdentity(
                 accepted: state.accepted, found: "\(state.found) (\(state.place))")
         }
-        let isOlder =
-            state.generation < generation ?? 0
-            || (state.generation == generation && state.revision < revision)
-        guard !isOlder else {
+        guard !isOlder(state) else {
             throw StoreError.otherIdentity(
                 accepted: "\(state.accepted) at revision \(revision)",
                 found: "\(state.found) (\(state.place)) at revision \(state.revision)")

@@ -3,7 +3,15 @@ enum MySQLArbiterTables {
     static let schema = MySQLSchema(
         ledger: "arbiter_migrations", tables: all,
         migrations: [
-            MySQLMigration(number: 1, name: "tables", statements: all.map(\.sql))
+            MySQLMigration(number: 1, name: "tables", statements: all.map(\.sql)),
+            // See `ServerPin`. Null until a node of a release that knows the column has connected.
+            MySQLMigration(
+                number: 2, name: "server pin", isAdditive: true,
+                columns: [
+                    .init(
+                        table: "arbiter_state", name: "pin",
+                        definition: "TEXT CHARACTER SET utf8mb4 NULL")
+                ]),
         ])
 
     static let configurations = SQLTable(

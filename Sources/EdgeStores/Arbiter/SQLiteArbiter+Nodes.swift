@@ -18,7 +18,8 @@ extension SQLiteArbiter {
                     nodes[number] = own
                 } else {
                     guard nodes.count < Limits.nodes else {
-                        throw StoreError.notForThis("a cluster has \(Limits.nodes) nodes at most")
+                        throw StoreError.notForThis(
+                            "the cluster already has \(Limits.nodes) nodes, which is the limit")
                     }
                     try Self.write(own, nodes.count, revision, database)
                     nodes.append(own)
@@ -37,7 +38,8 @@ extension SQLiteArbiter {
             guard held[0] == founding.cluster, held[1] == founding.shards else {
                 throw StoreError.notForThis(
                     "the arbiter serves cluster \(held[0] as String) of \(held[1] as Int) shards, "
-                        + "not \(founding.cluster) of \(founding.shards)")
+                        + "not \(founding.cluster) of \(founding.shards); correct the topology file or DOWNPOUR_STORE_URL"
+                )
             }
             return
         }

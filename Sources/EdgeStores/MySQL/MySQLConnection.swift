@@ -42,6 +42,7 @@ final class MySQLConnection {
     private(set) var failures = 0
     /// `host:port` or the socket, for errors.
     let place: String
+    private let needsWriting: Bool
     /// nil: a socket.
     let endpoint: MySQLAddress.Endpoint?
     /// Where the server takes rows in bulk.
@@ -60,7 +61,8 @@ final class MySQLConnection {
     /// Connects to the first server of the address that can be written. Where none can, and the
     /// options need none, to the first that answers.
     ///
-    /// - Throws: `StoreError`: `.denied` at once; of the others the last, after all hosts were tried.
+    /// - Throws: `StoreError`: after all hosts were tried, the first error that waiting does not
+    ///   cure, or else the last.
     static func open(
         _ address: MySQLAddress, _ options: MySQLOptions = MySQLOptions()
     ) throws(StoreError) -> MySQLConnection {
@@ -69,6 +71,7 @@ final class MySQLConnection {
             return try MySQLConnection(address, nil, options)
         }
         var last = StoreError.unreachable("\(address): no host")
+        var permanent: StoreError?
         var reader: MySQLConnection?
         for endpoint in Self.inOrder(address) {
             do {
@@ -79,13 +82,11 @@ final class MySQLConnection {
                 }
                 reader = reader ?? made
             } catch {
-                switch error {
-                case .unreachable, .readOnly: last = error
-                default: if reader == nil { throw error }
-                }
+                last = error
+                if permanent == nil, !MySQLErrors.isTransient(error) { permanent = error }
             }
         }
-        guard let reader else { throw last }
+        guard let reader else { throw permanent ?? last }
         return reader
     }
 
@@ -103,6 +104,7 @@ final class MySQLConnection {
     ) throws(StoreError) {
         place = address.socket ?? endpoint?.description ?? ""
         self.endpoint = endpoint
+        needsWriting = options.needsWriting
         guard let made = mysql_init(nil) else { throw .cannotOpen("no memory for a connection") }
         handle = made
         do {
@@ -138,12 +140,9 @@ final class MySQLConnection {
         if isSecure {
             set(MYSQL_OPT_SSL_ENFORCE, UInt8(1))
             set(MYSQL_OPT_SSL_VERIFY_SERVER_CERT, UInt8(address.security == .verify ? 1 : 0))
-            if let file = address.authorityFile {
-                guard access(file, R_OK) == 0 else {
-                    throw .cannotOpen("ca: \(file): \(String(cString: strerror(errno)))")
-                }
-                set(MYSQL_OPT_SSL_CA, file)
-            }
+            try set(MYSQL_OPT_SSL_CA, file: address.authorityFile, "ca")
+            try set(MYSQL_OPT_SSL_CERT, file: address.certificateFile, "cert")
+            try set(MYSQL_OPT_SSL_KEY, file: address.keyFile, "key")
         }
         let made = mysql_real_connect(
             handle, endpoint?.host, address.user, address.password.text, address.database,
@@ -151,13 +150,12 @@ final class MySQLConnection {
         guard made != nil else {
             let code = mysql_errno(handle)
             let message = String(cString: mysql_error(handle))
-            guard code != 2026 else {
-                throw .denied("\(place): TLS: \(message): see tls= and ca= of the store's URL")
-            }
+            guard code != 2026 else { throw MySQLErrors.handshakeError(message, at: place) }
             throw MySQLErrors.error(code, message, at: place)
         }
         guard !isSecure || mysql_get_ssl_cipher(handle) != nil else {
-            throw .denied("\(place): the server offers no TLS: it should, or the URL says tls=off")
+            throw .denied(
+                "\(place): the server offers no TLS; enable it there, or add tls=off to the URL")
         }
     }
 
@@ -177,21 +175,25 @@ final class MySQLConnection {
         try run("SET SESSION TRANSACTION ISOLATION LEVEL REPEATABLE READ")
         var found = Server()
         do {
-            try query(
-                "SELECT @@version, @@hostname, @@port, @@max_allowed_packet, @@global.read_only"
-            ) { row in
+            try query("SELECT @@version, @@hostname, @@port, @@max_allowed_packet") { row in
                 found.version = row.text(0)
                 found.host = row.text(1)
                 found.port = row.text(2)
                 found.maxPacketBytes = Int(row.integer(3))
-                found.isReadOnly = Self.isReadOnly(row.text(4))
             }
         } catch {
             throw StoreError.of(error)
         }
+        let readOnly = try enabled(Self.readOnlyVariables)
+        found.isReadOnly = !readOnly.isEmpty
         server = found
-        guard !options.needsWriting || !found.isReadOnly else {
-            throw .readOnly("\(place): the server is read-only, as replicas are")
+        if options.needsWriting, let variable = readOnly.first {
+            throw .readOnly("\(place): the server is read-only (\(variable) is on)")
+        }
+        // On by default since MariaDB 11.6. It fails a locking read of a row that another node has just
+        // changed, where writers here want the latest row.
+        if try !enabled(["innodb_snapshot_isolation"]).isEmpty {
+            try run("SET SESSION innodb_snapshot_isolation = OFF")
         }
         if options.needsWriting {
             // MySQL tells no transactions apart: idle connections end there, and are made anew.
@@ -226,6 +228,14 @@ final class MySQLConnection {
 
     private func set(_ option: mysql_option, _ text: String) {
         _ = text.withCString { mysql_options(handle, option, $0) }
+    }
+
+    private func set(_ option: mysql_option, file: String?, _ name: String) throws(StoreError) {
+        guard let file else { return }
+        guard access(file, R_OK) == 0 else {
+            throw .cannotOpen("\(name)=\(file) cannot be read: \(String(cString: strerror(errno)))")
+        }
+        set(option, file)
     }
 
     // MARK: Statements
@@ -270,8 +280,7 @@ final class MySQLConnection {
         let code = mysql_errno(handle)
         let error = MySQLErrors.commitError(
             code, String(cString: mysql_error(handle)), at: place)
-        if MySQLErrors.isLost(code) { isLost = true }
-        throw error
+        throw noted(error, code)
     }
 
     func query(_ sql: String, _ row: (any SQLRow) throws -> Void) throws {
@@ -298,9 +307,26 @@ final class MySQLConnection {
 
     /// Whether the server answers, and is not read-only by now.
     func canBeWritten() -> Bool {
-        var isReadOnly = true
-        try? query("SELECT @@global.read_only") { isReadOnly = Self.isReadOnly($0.text(0)) }
-        return !isReadOnly
+        (try? enabled(Self.readOnlyVariables))?.isEmpty ?? false
+    }
+
+    /// Each of these makes a server a reader. Aurora's readers set only `innodb_read_only`.
+    private static let readOnlyVariables = [
+        "read_only", "innodb_read_only", "tx_read_only", "transaction_read_only",
+    ]
+
+    /// Those of these global variables that the server has and that are not off.
+    private func enabled(_ names: [String]) throws(StoreError) -> [String] {
+        let list = names.map { "'\($0)'" }.joined(separator: ", ")
+        var found: [String] = []
+        do {
+            try query("SHOW GLOBAL VARIABLES WHERE variable_name IN (\(list))") { row in
+                if Self.isReadOnly(row.text(1)) { found.append(row.text(0)) }
+            }
+        } catch {
+            throw StoreError.of(error)
+        }
+        return found
     }
 
     /// A number, or since MariaDB 12 a word: there are several ways to be read-only.
@@ -315,8 +341,8 @@ final class MySQLConnection {
             failures += 1
             throw .engine(
                 code: 1153,
-                "\(place): a statement of \(bytes) bytes, max_allowed_packet is "
-                    + "\(server.maxPacketBytes)")
+                "\(place): a statement of \(bytes) bytes exceeds max_allowed_packet "
+                    + "(\(server.maxPacketBytes)); raise it on the server")
         }
     }
 
@@ -357,8 +383,14 @@ final class MySQLConnection {
 
     private func failure(_ code: UInt32, _ message: String) -> StoreError {
         failures += 1
+        return noted(MySQLErrors.error(code, message, at: place), code)
+    }
+
+    private func noted(_ error: StoreError, _ code: UInt32) -> StoreError {
         if MySQLErrors.isLost(code) { isLost = true }
-        return MySQLErrors.error(code, message, at: place)
+        // The server was demoted: the next connection looks for the new primary.
+        if needsWriting, case .readOnly = error { isLost = true }
+        return error
     }
 }
 

@@ -15,7 +15,7 @@ final class MySQLEngine: SQLEngine {
     /// false: once its connection is lost it throws, since a new one might be to another server.
     var reconnects = true
     /// How often whoever asks the primary makes sure that it still does; nil: never.
-    private var looksEvery: Duration?
+    var looksEvery: Duration?
     private var lastLook = ContinuousClock.now
     private let text = MySQLText()
     private var isInTransaction = false
@@ -93,7 +93,7 @@ final class MySQLEngine: SQLEngine {
         let made = try MySQLEngine(address, options)
         guard let known = server, let found = made.server, known.host == found.host,
             known.port == found.port
-        else { throw .unreachable("\(address): another server answers") }
+        else { throw .unreachable("\(address): a second connection reached another server") }
         made.reconnects = false
         return made
     }

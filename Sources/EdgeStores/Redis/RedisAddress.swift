@@ -4,8 +4,9 @@ public import EdgeReconciler
 /// TLS.
 ///
 /// Parameters: `ca=FILE` (PEM; the system's authorities otherwise), `servername=NAME` (what the
-/// certificate must be of; the host otherwise), `connect-timeout=MS` (2000), `timeout=MS` (5000; of
-/// one read or write).
+/// certificate must be of; the host otherwise), `cert=FILE` and `key=FILE` (PEM; the client's
+/// certificate, and its key unless that is in the same file), `connect-timeout=MS` (2000),
+/// `timeout=MS` (5000; of one read or write).
 public struct RedisAddress: Hashable, Sendable {
     public var host = "127.0.0.1"
     public var port: UInt16 = 6379
@@ -14,6 +15,8 @@ public struct RedisAddress: Hashable, Sendable {
     public var database = 0
     public var isTLS = false
     public var caFile: String?
+    public var certificateFile: String?
+    public var keyFile: String?
     public var serverName: String?
     public var connectTimeoutMs = 2_000
     public var timeoutMs = 5_000
@@ -22,119 +25,88 @@ public struct RedisAddress: Hashable, Sendable {
     ///
     /// - Throws: `RedisError.badURL`, which never repeats what may hold the password.
     public init(_ text: String) throws(RedisError) {
-        guard let mark = text.firstRange(of: "://") else {
-            throw .badURL("Redis' URL is redis://user:password@host:port/db, or rediss://… for TLS")
-        }
-        switch text[..<mark.lowerBound].lowercased() {
-        case "redis": isTLS = false
-        case "rediss": isTLS = true
-        default: throw .badURL("Redis' URL starts with redis:// or rediss://")
-        }
-        var rest = text[mark.upperBound...]
-        guard !rest.contains("#"), !rest.unicodeScalars.contains(where: { $0.value < 0x21 }) else {
-            throw .badURL("Redis' URL holds # or blanks: write them as %23 and %20")
-        }
-        if let question = rest.firstIndex(of: "?") {
-            try take(parameters: rest[rest.index(after: question)...])
-            rest = rest[..<question]
-        }
-        // The last @: a password that was not encoded may hold others.
-        if let at = rest.lastIndex(of: "@") {
-            try take(credentials: rest[..<at])
-            rest = rest[rest.index(after: at)...]
-        }
-        if let slash = rest.firstIndex(of: "/") {
-            let number = rest[rest.index(after: slash)...]
-            guard number.isEmpty || Int(number).map({ (0..<65_536).contains($0) }) == true else {
-                throw .badURL("Redis' URL: after the / comes the database's number")
-            }
-            database = Int(number) ?? 0
-            rest = rest[..<slash]
-        }
-        try take(place: rest)
-        guard isTLS || (caFile == nil && serverName == nil) else {
-            throw .badURL("Redis' URL: ca and servername are for rediss://")
+        do throws(Problem) {
+            try read(text)
+        } catch {
+            throw .badURL("invalid Redis URL: \(error.text)")
         }
     }
 
-    private mutating func take(place: Substring) throws(RedisError) {
-        var name = place
-        var number: Substring?
-        if place.first == "[", let end = place.firstIndex(of: "]") {
-            name = place[place.index(after: place.startIndex)..<end]
-            let after = place[place.index(after: end)...]
-            guard after.isEmpty || after.first == ":" else {
-                throw .badURL("Redis' URL: after [address] comes :port")
-            }
-            number = after.isEmpty ? nil : after.dropFirst()
-        } else if let colon = place.firstIndex(of: ":") {
-            name = place[..<colon]
-            number = place[place.index(after: colon)...]
+    private typealias Problem = ServerURL.Problem
+
+    private mutating func read(_ text: String) throws(Problem) {
+        guard let mark = text.firstRange(of: "://"),
+            ["redis", "rediss"].contains(text[..<mark.lowerBound].lowercased())
+        else {
+            throw Problem(
+                "it must have the form redis://USER:PASSWORD@HOST:PORT/DB, or rediss://… for TLS")
         }
-        guard !name.isEmpty, !name.contains("[") else {
-            throw .badURL("Redis' URL names no host")
+        isTLS = text[..<mark.lowerBound].lowercased() == "rediss"
+        let url = ServerURL(text[mark.upperBound...]) { (try? Self.place($0)) != nil }
+        let place = try Self.place(url.place)
+        host = place.host
+        port = place.port ?? port
+        database = place.database
+        try readParameters(url)
+        if let account = url.account { try readAccount(account) }
+        guard isTLS || [caFile, certificateFile, keyFile, serverName].allSatisfy({ $0 == nil })
+        else { throw Problem("ca, cert, key and servername need TLS; write rediss://") }
+        guard keyFile == nil || certificateFile != nil else {
+            throw Problem("key needs the certificate that belongs to it; add cert=FILE")
         }
-        host = String(name)
-        guard let number else { return }
-        guard let value = UInt16(number), value > 0 else {
-            throw .badURL("Redis' URL: the port is a number from 1 to 65535")
-        }
-        port = value
     }
 
-    private mutating func take(credentials: Substring) throws(RedisError) {
-        guard let colon = credentials.firstIndex(of: ":") else {
-            throw .badURL("Redis' URL: user:password, or :password, stands before the @")
+    private static func place(
+        _ text: Substring
+    ) throws(Problem) -> (host: String, port: UInt16?, database: Int) {
+        let server = text.prefix { $0 != "/" }
+        guard !server.contains(",") else {
+            throw Problem("it names several hosts; name one that always leads to the primary")
         }
-        let name = try Self.decoded(credentials[..<colon])
-        let secret = try Self.decoded(credentials[credentials.index(after: colon)...])
-        guard !secret.isEmpty else { throw .badURL("Redis' URL: the password is empty") }
+        let endpoint = try ServerURL.endpoint(server)
+        let digits = text[server.endIndex...].dropFirst()
+        guard let database = digits.isEmpty ? 0 : UInt16(digits) else {
+            throw Problem("the database after the / must be a number from 0 to 65535")
+        }
+        return (endpoint.host, endpoint.port, Int(database))
+    }
+
+    private mutating func readAccount(_ account: Substring) throws(Problem) {
+        guard let colon = account.firstIndex(of: ":") else {
+            throw Problem("write USER:PASSWORD@ before the host, or :PASSWORD@ without a user")
+        }
+        let name = try ServerURL.decode(account[..<colon], "the user")
+        let secret = try ServerURL.decode(account[colon...].dropFirst(), "the password")
+        guard !secret.isEmpty else { throw Problem("the password before the @ is empty") }
         user = name.isEmpty ? nil : name
         password = secret
     }
 
-    private mutating func take(parameters: Substring) throws(RedisError) {
-        for part in parameters.split(separator: "&") {
-            let pair = part.split(separator: "=", maxSplits: 1, omittingEmptySubsequences: false)
-            let value = pair.count == 2 ? try Self.decoded(pair[1]) : ""
-            switch pair[0] {
-            case "ca" where !value.isEmpty: caFile = value
-            case "servername" where !value.isEmpty: serverName = value
-            case "connect-timeout": connectTimeoutMs = try Self.milliseconds(value)
-            case "timeout": timeoutMs = try Self.milliseconds(value)
+    /// The names with `ssl_` are redis-py's, so that a consumer and the nodes can share one URL.
+    private mutating func readParameters(_ url: ServerURL) throws(Problem) {
+        for (name, written) in url.parameters {
+            let value = try ServerURL.decode(written, "a parameter")
+            switch (name, value.isEmpty) {
+            case ("ca", false), ("ssl_ca_certs", false): caFile = value
+            case ("cert", false), ("ssl_certfile", false): certificateFile = value
+            case ("key", false), ("ssl_keyfile", false): keyFile = value
+            case ("servername", false): serverName = value
+            case ("connect-timeout", _): connectTimeoutMs = try Self.milliseconds(value, name)
+            case ("timeout", _): timeoutMs = try Self.milliseconds(value, name)
             default:
-                throw .badURL(
-                    "Redis' URL: known after the ? are ca=FILE, servername=NAME, "
-                        + "connect-timeout=MS and timeout=MS")
+                throw Problem(
+                    "the supported parameters are ca=FILE, cert=FILE, key=FILE, servername=NAME, "
+                        + "connect-timeout=MS and timeout=MS"
+                        + (url.query.contains("@") ? "; \(ServerURL.escapes)" : ""))
             }
         }
     }
 
-    private static func milliseconds(_ text: String) throws(RedisError) -> Int {
+    private static func milliseconds(_ text: String, _ name: String) throws(Problem) -> Int {
         guard let value = Int(text), (1...600_000).contains(value) else {
-            throw .badURL("Redis' URL: timeouts are 1 to 600000 ms")
+            throw Problem("\(name) must be a number of milliseconds from 1 to 600000")
         }
         return value
-    }
-
-    private static func decoded(_ text: Substring) throws(RedisError) -> String {
-        var bytes: [UInt8] = []
-        var rest = Array(text.utf8)[...]
-        while let byte = rest.popFirst() {
-            guard byte == UInt8(ascii: "%") else {
-                bytes.append(byte)
-                continue
-            }
-            guard rest.count >= 2,
-                let value = UInt8(String(decoding: rest.prefix(2), as: UTF8.self), radix: 16)
-            else { throw .badURL("Redis' URL: a % is followed by two hexadecimal digits") }
-            bytes.append(value)
-            rest = rest.dropFirst(2)
-        }
-        guard let text = String(validating: bytes, as: UTF8.self), !bytes.contains(0) else {
-            throw .badURL("Redis' URL: its parts are UTF-8 without zero bytes")
-        }
-        return text
     }
 }
 

@@ -40,7 +40,11 @@ package final class RedisConnection: RedisLink {
     package init(_ address: RedisAddress, name: String) throws(RedisError) {
         self.address = address
         let socket = try RedisSocket(address)
-        transport = address.isTLS ? try RedisTLS(socket, address) : socket
+        do throws(RedisError) {
+            transport = address.isTLS ? try RedisTLS(socket, address) : socket
+        } catch {
+            throw Self.explained(error, address)
+        }
         var hello: [RedisCommand] = []
         if let password = address.password {
             if let user = address.user {
@@ -52,7 +56,12 @@ package final class RedisConnection: RedisLink {
         if address.database != 0 { hello.append(RedisCommand("SELECT", "\(address.database)")) }
         hello.append(RedisCommand("CLIENT", "SETNAME", name))
         hello.append(RedisCommand("INFO", "server"))
-        let answers = try Self.exchange(hello, transport, reader, &buffer)
+        let answers: [RedisValue]
+        do throws(RedisError) {
+            answers = try Self.exchange(hello, transport, reader, &buffer)
+        } catch {
+            throw Self.explained(error, address)
+        }
         for answer in answers {
             if case .error(let text) = answer { throw RedisError(answer: text) }
         }
@@ -66,6 +75,17 @@ package final class RedisConnection: RedisLink {
         runID = facts["run_id"] ?? ""
     }
 
+    /// A Redis that wants a client certificate ends the connection in or just after the handshake,
+    /// and its TLS alert is not always received.
+    private static func explained(_ error: RedisError, _ address: RedisAddress) -> RedisError {
+        guard address.isTLS, address.certificateFile == nil, case .unreachable(let text) = error,
+            !text.hasPrefix("its certificate"), !text.hasPrefix("ca=")
+        else { return error }
+        return .unreachable(
+            text + "; if it requires a client certificate (tls-auth-clients), add "
+                + "cert=FILE&key=FILE to the URL")
+    }
+
     deinit { close() }
 
     package func close() { transport.close() }
@@ -75,8 +95,8 @@ package final class RedisConnection: RedisLink {
         guard memory["maxmemory"] == "0" || memory["maxmemory_policy"]?.hasPrefix("allkeys") != true
         else {
             throw .unsupported(
-                "this Redis evicts any key once its memory is full (maxmemory-policy allkeys-…): "
-                    + "what is to be relied on needs noeviction, or volatile-…")
+                "this Redis evicts any key once its memory is full (maxmemory-policy allkeys-…); "
+                    + "set the policy to noeviction or volatile-…")
         }
     }
 

@@ -29,11 +29,13 @@ final class RedisTLS: RedisTransport {
         SSL_set_verify(session, SSL_VERIFY_PEER, nil)
         if let file = address.caFile {
             guard SSL_CTX_load_verify_locations(context, file, nil) == 1 else {
-                throw .unreachable("\(file) holds no certificates: \(Self.lastError())")
+                throw .unreachable(
+                    "ca=\(file) is not a readable PEM file of certificates: \(Self.lastError())")
             }
         } else {
             SSL_CTX_set_default_verify_paths(context)
         }
+        if let file = address.certificateFile { try present(file, key: address.keyFile ?? file) }
         expect(address.serverName ?? address.host)
         try shakeHands()
     }
@@ -44,6 +46,24 @@ final class RedisTLS: RedisTransport {
     }
 
     func close() { socket.close() }
+
+    /// Loads the client's certificate. Each connection reads the files again, so they can be renewed.
+    private func present(_ certificate: String, key: String) throws(RedisError) {
+        ERR_clear_error()
+        // Otherwise OpenSSL asks for the passphrase of an encrypted key on the terminal.
+        SSL_set_default_passwd_cb(session) { _, _, _, _ in 0 }
+        guard SSL_use_certificate_chain_file(session, certificate) == 1 else {
+            throw .badURL(
+                "cert=\(certificate) is not a readable PEM certificate: \(Self.lastError())")
+        }
+        guard SSL_use_PrivateKey_file(session, key, SSL_FILETYPE_PEM) == 1,
+            SSL_check_private_key(session) == 1
+        else {
+            throw .badURL(
+                "key=\(key) is not the readable, unencrypted PEM key of \(certificate): "
+                    + Self.lastError())
+        }
+    }
 
     /// Whom the certificate must name.
     private func expect(_ name: String) {
@@ -84,8 +104,9 @@ final class RedisTLS: RedisTransport {
                 let verdict = SSL_get_verify_result(session)
                 guard verdict == X509_V_OK else {
                     throw .unreachable(
-                        "its certificate: "
-                            + String(cString: X509_verify_cert_error_string(verdict)))
+                        "its certificate is not trusted: "
+                            + String(cString: X509_verify_cert_error_string(verdict))
+                            + "; check ca and servername in the URL")
                 }
                 throw .unreachable("TLS: \(Self.lastError())")
             }

@@ -117,7 +117,9 @@ public final class HistoryPool: @unchecked Sendable {
         let identity = index == 0 ? nil : locked { self.identity }
         let answer = try history.asOfOneMoment { history in
             if let identity, try history.identity() != identity {
-                throw StoreError.notForThis("\(places[index].store) is no replica of the store")
+                throw StoreError.notForThis(
+                    "\(places[index].store) is not a replica of the store; check DOWNPOUR_STORE_READ_URL"
+                )
             }
             try Self.check(history, floor, seen)
             return try body(history)
@@ -200,7 +202,7 @@ public final class HistoryPool: @unchecked Sendable {
         condition.lock()
         defer { condition.unlock() }
         guard waiting < Self.mostWaiting else {
-            throw StoreError.locked("too many questions at once")
+            throw StoreError.locked("too many history queries are waiting; try again")
         }
         waiting += 1
         while running >= Self.mostAtOnce { condition.wait() }

@@ -323,8 +323,8 @@ final class LedgerWriter {
             }
         } catch StoreError.engine(code: Self.duplicateKey, let text) {
             throw StoreError.badRow(
-                "claims stand there that its watermarks do not know, as after a restore beside nodes "
-                    + "that write: lock them out and restore it again (\(text))")
+                "table claims is ahead of the watermarks, as after a restore while nodes were writing; "
+                    + "set read_only = 1 and restore the backup again (\(text))")
         }
     }
 

@@ -13,6 +13,10 @@ Prints each event once. What matters in it:
   `downpour outbox list` shows it, `downpour outbox replay` brings it back under the same id.
 * What is acknowledged by every group is trimmed. A group that is not used any more has to be
   destroyed (XGROUP DESTROY downpour:events GROUP), or the stream fills up.
+* A full Redis rejects new keys, but still delivers events and takes acknowledgements, which is how
+  it gets room again. Meanwhile the ids of finished events are remembered in this process.
+* After a failover the old primary rejects writes. The consumer connects again, so that the host's
+  name can lead it to the new primary.
 """
 
 import argparse
@@ -20,6 +24,7 @@ import json
 import os
 import signal
 import sys
+import time
 
 import redis
 
@@ -29,6 +34,13 @@ FIRST_MS = int(os.environ.get("FIRST_MS", 1_000))
 LONGEST_MS = int(os.environ.get("LONGEST_MS", 60_000))
 DELIVERIES = int(os.environ.get("DELIVERIES", 3))
 REMEMBERED_SECONDS = 7 * 24 * 3600
+# Ids that wait for room in Redis. Beyond this the oldest are forgotten, and may be worked twice.
+MOST_UNSAVED = 100_000
+# A script whose first write adds nothing may run in a full Redis, which rejects XGROUP CREATE.
+JOIN_WHEN_FULL = """
+redis.call('HDEL', KEYS[2], '')
+return redis.call('XGROUP', 'CREATE', KEYS[1], ARGV[1], '0', 'MKSTREAM')
+"""
 
 
 def work(event):
@@ -42,32 +54,64 @@ def idle_ms(deliveries):
     return min(LONGEST_MS, FIRST_MS * 2 ** (deliveries - 1))
 
 
+def is_full(error):
+    return "used memory > 'maxmemory'" in str(error)
+
+
 class Consumer:
     def __init__(self, client, group, name):
         self.client, self.group, self.name = client, group, name
-        self.join()
+        self.joined = False
+        self.unsaved = {}  # Used as an ordered set.
 
     def join(self):
         try:
-            self.client.xgroup_create(STREAM, self.group, id="0", mkstream=True)
+            try:
+                self.client.xgroup_create(STREAM, self.group, id="0", mkstream=True)
+            except redis.ResponseError as error:
+                if not is_full(error):
+                    raise
+                self.client.eval(JOIN_WHEN_FULL, 2, STREAM, REASONS, self.group)
         except redis.ResponseError as error:
             if "BUSYGROUP" not in str(error):
                 raise
+        self.joined = True
+
+    def write(self, command, *arguments, **options):
+        """Runs a command that needs memory. False: Redis is full."""
+        try:
+            command(*arguments, **options)
+        except redis.ResponseError as error:
+            if not is_full(error):
+                raise
+            return False
+        return True
+
+    def save_seen(self):
+        while self.unsaved:
+            seen = next(iter(self.unsaved))
+            if (not self.write(self.client.set, seen, 1, ex=REMEMBERED_SECONDS)
+                    and len(self.unsaved) <= MOST_UNSAVED):
+                return
+            del self.unsaved[seen]
 
     def take(self, entry, fields):
         if not fields:  # Trimmed or deleted meanwhile.
             self.client.xack(STREAM, self.group, entry)
             return
-        seen = f"seen:{self.group}:{fields['id']}"
-        try:
-            if not self.client.exists(seen):
+        name = f"{self.group}:{fields['id']}"
+        seen = f"seen:{name}"
+        if seen not in self.unsaved and not self.client.exists(seen):
+            try:
                 work(json.loads(fields["event"]))
-                self.client.set(seen, 1, ex=REMEMBERED_SECONDS)
-        except Exception as error:  # Not acknowledged: it comes again, or is a dead letter.
-            self.client.hset(REASONS, f"{self.group}:{fields['id']}", f"{error}"[:500])
-            return
+            except Exception as error:  # Not acknowledged: it comes again, or is a dead letter.
+                if not self.write(self.client.hset, REASONS, name, f"{error}"[:500]):
+                    print(f"consumer: {name} failed: {error}", file=sys.stderr, flush=True)
+                return
+            self.unsaved[seen] = None
+        self.save_seen()
         self.client.xack(STREAM, self.group, entry)
-        self.client.hdel(REASONS, f"{self.group}:{fields['id']}")
+        self.client.hdel(REASONS, name)
 
     def retry(self):
         """Claims what has waited long enough: the more often it was tried, the longer."""
@@ -80,6 +124,9 @@ class Consumer:
                 self.take(entry, fields)
 
     def run_once(self, block_ms=1_000):
+        if not self.joined:
+            self.join()
+        self.save_seen()
         self.retry()
         for _, entries in self.client.xreadgroup(
                 self.group, self.name, {STREAM: ">"}, count=32, block=block_ms) or []:
@@ -93,20 +140,26 @@ def main():
     parser.add_argument("--group", required=True)
     parser.add_argument("--name", required=True)
     options = parser.parse_args()
-    consumer = Consumer(
-        redis.Redis.from_url(options.url, decode_responses=True), options.group, options.name)
+    # Without a timeout it would wait for ever on a primary that has lost power.
+    client = redis.Redis.from_url(
+        options.url, decode_responses=True, socket_timeout=10, socket_connect_timeout=5)
+    consumer = Consumer(client, options.group, options.name)
+    has_run = False
     signal.signal(signal.SIGTERM, lambda *_: sys.exit(0))
     while True:
         try:
             consumer.run_once()
-        except redis.ResponseError as error:
-            # Redis was emptied, maybe while this one waited: what is not acknowledged comes again.
-            if not str(error).startswith(("NOGROUP", "UNBLOCKED")):
-                raise
-            consumer.join()
-        except (redis.ConnectionError, redis.TimeoutError) as error:
+            has_run = True
+        except redis.RedisError as error:
+            if isinstance(error, redis.AuthenticationError) and not has_run:
+                sys.exit(f"consumer: {error}")
+            # Redis may have been emptied or replaced: what is not acknowledged comes again.
+            consumer.joined = False
+            if str(error).startswith(("NOGROUP", "UNBLOCKED")):
+                continue
             print(f"consumer: {error}", file=sys.stderr, flush=True)
-            signal.sigtimedwait([], 1)
+            client.connection_pool.disconnect()
+            time.sleep(1)
 
 
 if __name__ == "__main__":

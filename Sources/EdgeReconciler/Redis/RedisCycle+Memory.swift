@@ -1,0 +1,24 @@
+/// Recovery from a Redis that has reached `maxmemory`.
+///
+/// Such a Redis rejects every command that may add data, and every script whose first write may. A
+/// script whose first write only removes data runs to its end, so the scripts that free memory begin
+/// that way.
+extension RedisCycle {
+    /// Invalidations older than this are dropped when nothing else can be freed.
+    private static let spareInvalidationsMs: Int64 = 60_000
+
+    /// Trims acknowledged events. A round does that last, so one that fails for lack of memory never
+    /// gets there.
+    ///
+    /// - Returns: whether anything was freed.
+    mutating func freeMemory(nowMs: Int64) throws -> Bool {
+        guard let connection else { return false }
+        let trimmed = try sweep(connection)
+        let length = try connection.call("XLEN", RedisKeys.events).integer ?? 0
+        publish { $0.streamLength = length }
+        guard trimmed == 0, length == 0 else { return trimmed > 0 }
+        let oldestMs = max(0, nowMs - Self.spareInvalidationsMs)
+        let dropped = try connection.call("XTRIM", RedisKeys.invalidations, "MINID", "\(oldestMs)")
+        return dropped.integer ?? 0 > 0
+    }
+}

@@ -1,0 +1,280 @@
+"""MariaDB and MySQL as they are run: passing states, moves, readers, certificates and URLs.
+
+`./Tests/run --long` runs this file a second time, with MySQL.
+"""
+
+import json
+import os
+import shutil
+import subprocess
+import tempfile
+from pathlib import Path
+
+import pytest
+
+from cluster import KEY, Cluster, free_ports
+from node import clean_environment, downpour, eventually
+from resp import Failure
+from servers import ORACLE, MariaDB
+from store_fixtures import Relay, make_certificates
+
+FORMER = os.environ.get("DOWNPOUR_FORMER_BINARY")
+WAITS = "waits for the arbiter"
+
+
+@pytest.fixture(scope="module")
+def server():
+    """One server with TLS. Tests leave its global variables as they were."""
+    path = Path(tempfile.mkdtemp(prefix="dp-", dir="/var/tmp"))
+    files = make_certificates(path)
+    made = MariaDB(path / "db", free_ports(1)[0], options=[
+        f"--ssl-ca={files.ca}", f"--ssl-cert={files.cert}", f"--ssl-key={files.key}"]).start()
+    made.files = files
+    yield made
+    made.kill()
+    shutil.rmtree(path, ignore_errors=True)
+
+
+@pytest.fixture
+def database(server):
+    server.sql("DROP DATABASE dp; CREATE DATABASE dp")
+    return server
+
+
+@pytest.fixture
+def make_database(directory):
+    """Makes further servers, not started."""
+    made = []
+
+    def make(number):
+        taken = {one.port for one in made}
+        port = next(port for port in reversed(free_ports(40)) if port not in taken)
+        made.append(MariaDB(directory / f"db-{len(made)}", port, number))
+        return made[-1]
+
+    yield make
+    for one in made:
+        one.kill()
+
+
+@pytest.fixture
+def member(directory, make_node):
+    """Makes the only node of a cluster whose arbiter is at a URL."""
+    def make(url):
+        bus, = free_ports(1)
+        file = directory / "topology.yaml"
+        file.write_text(
+            "version: 1\ncluster: test\nshards: 4\nreplicas: 1\narbiter: store\nregions:\n"
+            "  - name: here\n    nodes:\n"
+            f"      - {{name: test-1, zone: a, host: 127.0.0.1, bus: {bus}}}\n")
+        return make_node("--topology", file, "--bus", f"127.0.0.1:{bus}",
+                         env={"DOWNPOUR_STORE_URL": url, "DOWNPOUR_CLUSTER_KEY": KEY})
+    return make
+
+
+def url_of(*ports, account="dp:secret", query=""):
+    return f"mysql://{account}@{','.join(f'127.0.0.1:{port}' for port in ports)}/dp{query}"
+
+
+def arbiter(url, *words):
+    return downpour("cluster", "arbiter", *words, env={"DOWNPOUR_STORE_URL": url})
+
+
+def standing(url):
+    answer = arbiter(url, "status", "--json")
+    assert answer.stdout, answer.stderr
+    return answer.returncode, json.loads(answer.stdout)["answers"]
+
+
+def grant(node, server, user):
+    """Grants a packet, and waits for its row."""
+    def granted():
+        try:
+            with node.resp() as resp:
+                resp.call("RAIN.CREATE", "r", "AMOUNT", 1000, "COUNT", 100, "SLICES", 4)
+                return resp.call("RAIN.GRAB", "r", user)[0] in ("granted", "repeat")
+        except Failure as failure:
+            if failure.code not in ("TRYAGAIN", "UNKNOWN"):
+                raise
+            return False
+    eventually(lambda: node.request("GET", "/readyz").status == 200, 30, "readiness")
+    eventually(granted, 30, "a grant")
+    eventually(lambda: server.number_of(f"SELECT count(*) FROM claims WHERE user = {user}") == 1,
+               30, "the claim's row")
+
+
+def wait_for_log(node, text):
+    eventually(lambda: text in node.log() or not node.alive(), 30, text)
+    assert node.alive()
+    assert WAITS in node.log()
+
+
+def test_a_starting_node_outlives_one_passing_state_after_another(database, member):
+    read_only = "transaction_read_only" if ORACLE else "tx_read_only"
+    with Relay(database.port) as relay:
+        relay.drops_tls = True
+        node = member(url_of(relay.port, query="?tls=required")).launch()
+        wait_for_log(node, "TLS handshake was interrupted")
+        try:
+            database.sql("SET GLOBAL read_only = 1")
+            relay.drops_tls = False
+            wait_for_log(node, "(read_only is on)")
+            database.sql(f"SET GLOBAL {read_only} = 1, GLOBAL read_only = 0")
+            wait_for_log(node, f"({read_only} is on)")
+            database.sql(f"SET SESSION {read_only} = 0;"
+                         "ALTER USER dp@'127.0.0.1' WITH MAX_CONNECTIONS_PER_HOUR 1")
+            wait_for_log(node, "max_connections_per_hour")
+        finally:
+            database.sql(f"SET GLOBAL {read_only} = 0, GLOBAL read_only = 0")
+            database.sql("ALTER USER dp@'127.0.0.1' WITH MAX_CONNECTIONS_PER_HOUR 0")
+        grant(node.start_launched(), database, 1)
+
+
+def test_a_host_that_drops_handshakes_is_passed_over(database):
+    with Relay(database.port) as relay:
+        relay.drops_tls = True
+        assert arbiter(url_of(relay.port, query="?tls=required"), "status").returncode == 69
+        assert standing(url_of(relay.port, database.port, query="?tls=required"))[0] == 0
+        assert relay.dropped > 1
+
+
+def test_wrong_settings_still_end_a_starting_node(database, member):
+    closed, = free_ports(1)
+    files = database.files
+    for url, code in [
+        (url_of(database.port, account="dp:wr0ng"), 77),
+        (url_of(database.port, closed, account="dp:wr0ng"), 77),
+        (url_of(database.port, query="?tls=verify"), 77),
+        (url_of(database.port, query=f"?cert={files.cert}&key={files.ca_key}"), 77),
+        (url_of(database.port, query="?cert=/no/such/file"), 78),
+        (url_of(database.port, query="?tsl=verify"), 78),
+    ]:
+        node = member(url).launch()
+        assert node.wait() == code, url
+        assert "wr0ng" not in node.log()
+
+
+def test_client_certificates_passwords_and_jdbc_urls(database):
+    files, password = database.files, "p/a?s#s@w:o rd"
+    database.sql(f"CREATE USER strict@'127.0.0.1' IDENTIFIED BY '{password}' REQUIRE X509;"
+                 "GRANT ALL ON dp.* TO strict@'127.0.0.1'")
+    url = url_of(database.port, account=f"strict:{password}", query=f"?ca={files.ca}")
+    refused = arbiter(url, "status")
+    assert refused.returncode == 77 and "cert=" in refused.stderr
+    assert standing(f"{url}&cert={files.cert}&key={files.key}")[0] == 0
+    assert standing(
+        f"jdbc:mysql://127.0.0.1:{database.port}/dp?serverTimezone=Asia/Shanghai&useSSL=true"
+        "&characterEncoding=utf8&user=dp&password=secret")[0] == 0
+
+
+def test_error_1020_is_retried_on_the_same_connection(database, start_node):
+    if not ORACLE:
+        database.sql("SET GLOBAL innodb_snapshot_isolation = ON")
+    node = start_node(env={"DOWNPOUR_STORE_URL": database.url})
+    grant(node, database, 1)
+    # The counter belongs to the connection and survives a rollback.
+    database.sql("""
+        CREATE TABLE attempts (count INT);
+        DELIMITER //
+        CREATE TRIGGER conflict BEFORE INSERT ON claims FOR EACH ROW BEGIN
+            SET @attempts = coalesce(@attempts, 0) + 1;
+            IF @attempts < 4 THEN
+                SIGNAL SQLSTATE 'HY000' SET MYSQL_ERRNO = 1020, MESSAGE_TEXT = 'Record has changed';
+            END IF;
+            INSERT INTO attempts VALUES (@attempts);
+        END//""", "dp")
+    grant(node, database, 2)
+    assert database.sql("SELECT count FROM attempts", "dp") == [["4"]]
+
+
+@pytest.mark.long
+def test_a_reader_like_auroras_is_passed_over(database, make_database, member):
+    reader = make_database(2).start()
+    reader.stop()
+    reader.options = ["--innodb-read-only=1"]
+    reader.start(creates_account=False)
+    assert reader.sql("SELECT @@read_only + 0, @@innodb_read_only + 0") == [["0", "1"]]
+    grant(member(url_of(reader.port, database.port)).start(), database, 1)
+
+
+def restart_elsewhere(server, port):
+    """MariaDB derives its server_uid from the MAC address and the port: either changes it."""
+    server.stop()
+    server.port = port
+    server.start()
+
+
+def test_the_same_data_keeps_its_identity_and_a_copy_does_not(make_database):
+    server = make_database(1).start()
+    code, name = standing(server.url)
+    assert code == 0
+    for port in free_ports(2):
+        restart_elsewhere(server, port)
+        assert ORACLE or server.sql("SELECT @@server_uid") != [[name]]
+        assert standing(url_of(port)) == (0, name)
+
+    # The same files, copied back to the same directory, under yet another name.
+    server.stop()
+    data = server.directory / "data"
+    data.rename(server.directory / "backup")
+    shutil.copytree(server.directory / "backup", data, ignore=shutil.ignore_patterns("auto.cnf"))
+    restart_elsewhere(server, free_ports(3)[2])
+    url = url_of(server.port)
+    code, other = standing(url)
+    assert code == 1 and other != name
+    assert arbiter(url, "accept", "--expect", other).returncode == 0
+    assert standing(url) == (0, other)
+
+
+@pytest.mark.long
+@pytest.mark.skipif(bool(ORACLE), reason="replication is set up in MariaDB's dialect")
+def test_a_running_node_finds_the_promoted_replica_and_waits_for_acceptance(make_database, member):
+    old, new = make_database(1).start(), make_database(2).start()
+    new.follow(old)
+    url = url_of(old.port, new.port)
+    node = member(url).start()
+    grant(node, new, 1)
+    old.sql("SET GLOBAL read_only = 1")
+    new.sql("STOP SLAVE; SET GLOBAL read_only = 0")
+    wait = "cluster arbiter accept"
+    eventually(lambda: wait in node.log(), 30, "the node notices the other server")
+    assert standing(url)[0] == 1
+    grant(node, new, 2)
+    assert arbiter(url, "accept").returncode == 0
+    eventually(lambda: standing(url)[0] == 0, 30, "the node has reported")
+
+
+@pytest.mark.long
+def test_a_cluster_fails_over_after_its_database_has_moved(make_database, directory, make_node):
+    server, elsewhere = make_database(1).start(), make_database(1).port
+    cluster = Cluster(directory, make_node, replicas=2, store=url_of(server.port, elsewhere))
+    cluster.start().wait_settled()
+    grant(cluster.nodes["n1"], server, 1)
+    restart_elsewhere(server, elsewhere)
+    cluster.nodes["n3"].kill()
+    cluster.wait_settled(among=["n1", "n2"])
+    for user in range(2, 20):
+        grant(cluster.nodes["n1"], server, user)
+
+
+@pytest.mark.long
+@pytest.mark.skipif(not FORMER, reason="DOWNPOUR_FORMER_BINARY is not set")
+def test_an_identity_pinned_by_the_release_still_matches(make_database):
+    def former(*words):
+        return subprocess.run(
+            [FORMER, "cluster", "arbiter", *words], capture_output=True, text=True, timeout=60,
+            check=False, env=clean_environment({"DOWNPOUR_STORE_URL": url_of(server.port)}))
+
+    server = make_database(1).start()
+    name = json.loads(former("status", "--json").stdout)["accepted"]
+    assert standing(server.url) == (0, name)
+    assert former("status").returncode == 0
+    first, second = free_ports(2)
+    restart_elsewhere(server, first)
+    assert standing(url_of(first)) == (0, name)
+    # The release knows nothing of pins: its acceptance counts all the same.
+    assert former("accept").returncode == 0
+    code, name = standing(url_of(first))
+    assert code == 0
+    restart_elsewhere(server, second)
+    assert standing(url_of(second)) == (0, name)
