@@ -98,7 +98,7 @@ extension RESPRequests {
         return text
     }
 
-    /// Whether a text may be a request or payment id: 1–64 bytes from `!` to `~`, and spaces.
+    /// Whether a text may be a payment id: 1–64 bytes from `!` to `~`, and spaces.
     public static func isPrintable(_ text: Text64) -> Bool {
         guard !text.isEmpty else { return false }
         for index in 0..<Int(text.count) {
@@ -110,7 +110,17 @@ extension RESPRequests {
 
     static func requestHash(
         _ bytes: RawSpan, _ range: Range<Int>, _ what: String
-    ) throws(RESPRefusal) -> UInt64 { Hash64.text(try printable(bytes, range, what)) }
+    ) throws(RESPRefusal) -> UInt64 {
+        let hash = bytes.extracting(range).withUnsafeBytes { RequestID.hash($0) }
+        guard let hash else { throw .argument("\(what) must be \(RequestID.rule)") }
+        return hash
+    }
+
+    /// A refund's request id, as the journal keeps it.
+    static func refundID(_ bytes: RawSpan, _ range: Range<Int>) throws(RESPRefusal) -> Text64 {
+        _ = try requestHash(bytes, range, "request")
+        return bytes.extracting(range).withUnsafeBytes { RequestID.shortened($0) }
+    }
 
     static func word<Value>(
         _ bytes: RawSpan, _ range: Range<Int>, _ table: NameTable<Value>, _ what: String

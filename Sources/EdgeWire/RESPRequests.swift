@@ -249,7 +249,7 @@ public enum RESPRequests {
             return .payload(request, .text(payment))
         case .orderRefund:
             request.operation = .orderRefund
-            let id = try printable(bytes, arguments.range(2), "request")
+            let id = try refundID(bytes, arguments.range(2))
             request.requestHash = Hash64.text(id)
             request.amountFen = try money(bytes, arguments.range(3), least: 0, "fen")
             var payment: Text64?

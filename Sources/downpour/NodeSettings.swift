@@ -263,6 +263,9 @@ struct NodeSettings {
         try take("http-rate") { options.limits.httpRate = try Self.rate($0) }
         try take("resp-user-rate") { options.limits.respUserRate = try Self.rate($0) }
         try take("http-user-rate") { options.limits.httpUserRate = try Self.rate($0) }
+        try take("max-buffered-bytes") {
+            options.limits.bufferedBytes = try Self.integer($0, (1 << 20)...(1 << 40))
+        }
         try take("max-connections") {
             options.limits.connections = try Self.integer($0, 1...1_000_000)
         }

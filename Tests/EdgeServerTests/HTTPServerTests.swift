@@ -126,7 +126,7 @@ extension ServerTests {
                     (
                         post(
                             "/v1/rains/r1/grab",
-                            "Idempotency-Key: \(String(repeating: "k", count: 65))\r\n"), 400
+                            "Idempotency-Key: \(String(repeating: "k", count: 256))\r\n"), 400
                     ),
                     ("GET /v1/rains/r1 HTTP/1.1\r\nHost: a\r\n\r\n", 401),
                     (get("/v1/rains/r1", "X-Forwarded-For: 1.2.3.4\r\n"), 403),
@@ -221,7 +221,9 @@ extension ServerTests {
                 #expect(try kept.request(request).headers["connection"] == "keep-alive")
                 #expect(try kept.request(request).body == "ok\n")
                 let upgrade = try server.http()
-                try upgrade.send(get("/healthz", "Connection: Upgrade\r\nUpgrade: h2c\r\n"))
+                let offer = get("/healthz", "Connection: Upgrade\r\nUpgrade: h2c\r\n")
+                #expect(try upgrade.request(offer).headers["connection"] == nil)
+                try upgrade.send(get("/healthz", "Connection: Upgrade\r\nUpgrade: websocket\r\n"))
                 #expect(try upgrade.rest().contains("Connection: close\r\n"))
             }
         }

@@ -115,7 +115,7 @@ TABLES = {
         ("RAIN.GRAB {p} 2 q1", Grab("granted")),
         ("RAIN.CLAIMS {p} 1", Rows(2, 3)),
         ("RAIN.CLAIMS {p} 3", []),
-        ("RAIN.GRAB {p} 1 " + "r" * 65, Error("BADARG")),
+        ("RAIN.GRAB {p} 1 " + "r" * 256, Error("BADARG")),
     ],
     "warming is allowed at any time and often": [
         (CREATE, OK),

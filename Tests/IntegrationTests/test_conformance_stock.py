@@ -116,7 +116,7 @@ TABLES = {
         ("STOCK.RESERVE {p} 7 0 q1", Error("BADARG")),
         ("STOCK.RESERVE {p} 7 -1 q1", Error("BADARG")),
         ("STOCK.RESERVE {p} 7 10001 q1", Error("BADARG")),
-        ("STOCK.RESERVE {p} 7 1 " + "q" * 65, Error("BADARG")),
+        ("STOCK.RESERVE {p} 7 1 " + "q" * 256, Error("BADARG")),
         ("STOCK.RESERVE {p} 7 1", Error("ERR", "BADARG")),
         ("STOCK.RESERVE {p} " + "x" * 129 + " 1 q1", Error("BADARG")),
         ("STOCK.INFO {p}", Info(available=10)),

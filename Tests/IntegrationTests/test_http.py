@@ -140,7 +140,7 @@ BAD_REQUESTS = {
     "a get of a grab": ("GET", "/v1/rains/{rain}/grab", {}, None, 405),
     "a bad rain name": ("POST", "/v1/rains/a%2Fb%00/grab", {}, None, (400, 404)),
     "no key": ("POST", "/v1/stock/{stock}/reserve", {}, {"qty": 1}, 400),
-    "a key too long": ("POST", "/v1/stock/{stock}/reserve", {"Idempotency-Key": "k" * 65},
+    "a key too long": ("POST", "/v1/stock/{stock}/reserve", {"Idempotency-Key": "k" * 256},
                        {"qty": 1}, 400),
     "no quantity": ("POST", "/v1/stock/{stock}/reserve", {"Idempotency-Key": "q"}, {}, 400),
     "a quantity that is no number": ("POST", "/v1/stock/{stock}/reserve",

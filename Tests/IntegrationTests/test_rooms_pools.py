@@ -70,7 +70,7 @@ def test_rpc_and_http_are_the_same_grab_and_the_same_order(trio, join, room):
     replayed = timeless(http(trio[0], user, "POST", f"/v1/rains/{rain}/grab", "a"))
     assert first["outcome"] == "granted" and replayed == {**first, "replayed": True}
     assert timeless(viewer.rpc("rain.grab", id=rain, key="a")) == replayed
-    assert viewer.rpc("rain.grab", id=rain, key="b")["packet"] != first["packet"]
+    assert viewer.rpc("rain.grab", id=rain, key="b" * 255)["packet"] != first["packet"]
     assert viewer.rpc("rain.grab", id=rain, key="c")["outcome"] == "limit"
     order = timeless(http(trio[0], user, "POST", f"/v1/stock/{sku}/reserve", "a", {"qty": 1}))
     assert timeless(viewer.rpc("stock.reserve", sku=sku, qty=1, key="a")) == {

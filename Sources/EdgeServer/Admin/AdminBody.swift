@@ -113,6 +113,15 @@ struct AdminBody {
         return made
     }
 
+    /// A request id, as a refund keeps it.
+    func requestID(_ key: String) throws -> Text64? {
+        guard let bytes = try text(key).map({ Array($0.utf8) }) else { return nil }
+        guard (1...EdgeWire.RequestID.maximumBytes).contains(bytes.count) else {
+            throw AdminProblem.badRequest("\(key) has \(bytes.count) bytes; it must have 1 to 255")
+        }
+        return bytes.withUnsafeBytes { EdgeWire.RequestID.shortened($0) }
+    }
+
     /// False where it is not given. The numbers 0 and 1 count as false and true.
     func flag(_ key: String) throws -> Bool {
         guard let field = values[key] else { return false }

@@ -23,7 +23,7 @@ enum AdminContract {
               name: Idempotency-Key
               in: header
               required: true
-              schema: {type: string, maxLength: 64}
+              schema: {type: string, maxLength: 255}
             seen:
               name: seen
               in: query

@@ -201,6 +201,7 @@ enum MetricsText {
                 "downpour_throttled_total", "counter", "Requests refused by a rate limit.", label,
                 Double(loopNumbers.throttled))
         }
+        try await addListeners(runner, &text)
         addStore(runner, &text)
         if let reads = runner.history?.counters { addReads(reads, &text) }
         if let asked = runner.archive?.counters { addArchive(asked, &text) }

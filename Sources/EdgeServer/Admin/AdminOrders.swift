@@ -43,7 +43,7 @@ enum AdminOrders {
             return try AdminJSON.response(
                 await runner.ask(try core(.orderCancel, context), payload: nil))
         case "refund":
-            guard let id = try body.text64("request"), let fen = try body.money("fen") else {
+            guard let id = try body.requestID("request"), let fen = try body.money("fen") else {
                 throw AdminProblem.badRequest("request and fen are required")
             }
             let core = try core(

@@ -68,10 +68,12 @@ struct AdminPoolAPI: Sendable {
     private func key(_ request: Incoming) throws -> UInt64 {
         guard let field = HTTPField.Name("Idempotency-Key"), let text = request.headers[field]
         else { return 0 }
-        guard let key = Text64(text.utf8), !key.isEmpty else {
-            throw AdminProblem.badRequest("Idempotency-Key is 1 to 64 bytes")
+        let key = Array(text.unquoted.utf8)
+        guard (1...EdgeWire.RequestID.maximumBytes).contains(key.count) else {
+            throw AdminProblem.badRequest(
+                "Idempotency-Key has \(key.count) bytes; it must have 1 to 255")
         }
-        return Hash64.text(key)
+        return key.withUnsafeBytes { Hash64.bytes($0) }
     }
 
     func ask(

@@ -2,6 +2,7 @@ import EdgeTypes
 import Foundation
 import HTTPTypes
 import Hummingbird
+import HummingbirdCore
 import Logging
 import NIOCore
 
@@ -35,13 +36,20 @@ final class AdminServer: Sendable {
         AdminJournal.add(to: secret, runner)
         let (channels, running) = AsyncThrowingStream<any Channel, any Error>.makeStream()
         let listener = runner.options.admin
+        let shared = runner.shared
+        let silent = Logger(label: "admin") { _ in SwiftLogNoOpLogHandler() }
+        // Beyond this many sockets, further clients wait in the kernel's queue.
+        let sockets = shared.settings.limits.adminConnections + DescriptorBudget.rejectedSockets
         let application = Application(
-            router: router,
-            configuration: .init(address: .hostname(listener.host, port: listener.port)),
+            responder: AdminResponder(router, runner.options, shared),
+            server: HTTPServerBuilder { AdminChannel(responder: $0, shared: shared) },
+            configuration: .init(
+                address: .hostname(listener.host, port: listener.port), backlog: 4_096,
+                availableConnectionsDelegate: MaximumAvailableConnections(sockets, logger: silent)),
             onServerRunning: { channel in
                 running.yield(channel)
                 running.finish()
-            }, logger: Logger(label: "admin") { _ in SwiftLogNoOpLogHandler() })
+            }, logger: silent)
         let task = Task {
             do {
                 try await application.runService(gracefulShutdownSignals: [])
@@ -83,12 +91,15 @@ struct AdminProblem: Error {
 
     var response: Response {
         AdminJSON.response(
-            .map([
-                .init("type", .text("urn:downpour:problem:" + code)),
-                .init("title", .text(status.reasonPhrase)),
-                .init("status", .integer(Int64(status.code))),
-                .init("detail", .text(detail)),
-            ]), status: status, type: "application/problem+json")
+            Self.json(status: status.code, title: status.reasonPhrase, code: code, detail: detail),
+            status: status, type: "application/problem+json")
+    }
+
+    static func json(status: Int, title: String, code: String, detail: String) -> Value {
+        .map([
+            .init("type", .text("urn:downpour:problem:" + code)), .init("title", .text(title)),
+            .init("status", .integer(Int64(status))), .init("detail", .text(detail)),
+        ])
     }
 }
 
@@ -147,9 +158,12 @@ struct AdminErrors<Context: RequestContext>: RouterMiddleware {
         } catch let problem as AdminProblem {
             return problem.response
         } catch let error as any HTTPResponseError {
+            let detail =
+                error.status == .notFound
+                ? "no route for \(request.uri.path.excerpt); GET /openapi.yaml lists the routes"
+                : error.status.reasonPhrase
             return AdminProblem(
-                status: error.status, code: "http-\(error.status.code)",
-                detail: error.status.reasonPhrase
+                status: error.status, code: "http-\(error.status.code)", detail: detail
             ).response
         }
     }
@@ -172,7 +186,8 @@ struct AdminTokens<Context: RequestContext>: RouterMiddleware {
             guard isRead || request.headers[.origin] == nil else {
                 throw AdminProblem(
                     status: .forbidden, code: "forbidden",
-                    detail: "pages need DOWNPOUR_ADMIN_TOKEN to change anything")
+                    detail: "requests from a browser cannot make changes unless the node has "
+                        + "DOWNPOUR_ADMIN_TOKEN")
             }
             return try await next(request, context)
         }
@@ -183,18 +198,24 @@ struct AdminTokens<Context: RequestContext>: RouterMiddleware {
         if let token = options.adminReadToken, Self.matches(given, token) {
             guard isRead, !isSecret else {
                 throw AdminProblem(
-                    status: .forbidden, code: "forbidden", detail: "the admin token is required")
+                    status: .forbidden, code: "forbidden",
+                    detail: "the read token does not allow this request; use DOWNPOUR_ADMIN_TOKEN")
             }
             return try await next(request, context)
         }
         throw AdminProblem(
-            status: .unauthorized, code: "unauthorized", detail: "a bearer token is required")
+            status: .unauthorized, code: "unauthorized",
+            detail: given.isEmpty
+                ? "send the admin token as Authorization: Bearer TOKEN"
+                : "the bearer token is neither this node's DOWNPOUR_ADMIN_TOKEN nor its read token")
     }
 
     /// Takes as long whatever is wrong.
     private static func matches(_ header: String, _ token: String) -> Bool {
-        let given = Array(header.utf8)
-        let wanted = Array("Bearer \(token)".utf8)
+        let header = header.withOneSpaceAfterBearer
+        guard header.prefix(7).lowercased() == "bearer " else { return false }
+        let given = Array(header.utf8.dropFirst(7))
+        let wanted = Array(token.utf8)
         guard given.count == wanted.count else { return false }
         var difference: UInt8 = 0
         for (a, b) in zip(given, wanted) { difference |= a ^ b }

@@ -14,6 +14,7 @@ class ClientConnection {
     final var generation: UInt16 = 0
     final let id: UInt64
     final var context: ChannelHandlerContext?
+    final var gate: InputGate?
 
     /// The number of the next request, and of the next answer.
     final var nextIn: UInt32 = 0
@@ -29,16 +30,25 @@ class ClientConnection {
     private final var isDirty = false
     private final var isWaiting = false
     final var isWritable = true
+    /// The size of a write that the socket has not taken completely; 0 if there is none.
+    private final var stuckBytes = 0
     private final var blockedSinceMs: Int64 = 0
+    /// The output exceeded its limit, and the next flush closes the connection.
+    private final var hasOverflowed = false
 
     final var pauses: Pauses = []
+    private final var isReadingSocket = true
     private final var isResumable = false
+    /// True while it is in the loop's `TurnQueue`.
+    final var isQueued = false
     /// Nothing more is decoded; it closes after the last answer.
     final var isFinishing = false
     private final var lingerUntilMs: Int64 = 0
     final var lastRequestMs: Int64
     /// When the first byte of a request came whose end has not; 0: none has begun.
     final var partialSinceMs: Int64 = 0
+    /// Input that the gate has passed on, until the protocol resets it at the end of a request.
+    final var unparsedBytes = 0
     final var bucket: TokenBucket
 
     private struct Mark {
@@ -63,7 +73,11 @@ class ClientConnection {
         static let output = Pauses(rawValue: 4)
         /// The journal has too much to write.
         static let backlog = Pauses(rawValue: 8)
-        static let decoding: Pauses = [.depth, .barrier, .output]
+        /// Input waits for the connection's turn. Reading stops only once enough of it does.
+        static let turn = Pauses(rawValue: 64)
+        /// The client has sent too many wrong passwords. Replies wait too.
+        static let penalty = Pauses(rawValue: 128)
+        static let decoding: Pauses = [.depth, .barrier, .output, .penalty]
     }
 
     init(loop: ServerLoop, rate: RateLimit) {
@@ -76,7 +90,16 @@ class ClientConnection {
     @inline(__always) final var outstanding: UInt32 { nextIn &- nextOut }
 
     /// True while output waits for the journal or for a full socket.
-    final var hasUnsentOutput: Bool { !marks.isEmpty || !isWritable }
+    final var hasUnsentOutput: Bool { !marks.isEmpty || isBlocked }
+
+    @inline(__always) private final var isBlocked: Bool { !isWritable || stuckBytes > 0 }
+
+    /// What the node holds because the client sends too much, or reads too little. Replies that
+    /// wait for the journal are not the client's fault, and do not count.
+    final var bufferedBytes: Int {
+        let unsent = max(stuckBytes, isWritable ? 0 : unwritableBytes)
+        return (gate?.heldBytes ?? 0) + releasable + unsent + protocolBytes
+    }
 
     @inline(__always) final var ticket: Ticket {
         Ticket(core: loop.index, generation: generation, connection: slot, position: nextIn)
@@ -91,6 +114,12 @@ class ClientConnection {
 
     /// Decodes what has been read and not decoded. Nothing pauses decoding when it is called.
     func decodeMore() {}
+
+    /// What the protocol holds of requests that it cannot serve yet.
+    var protocolBytes: Int { 0 }
+
+    /// What NIO holds for this connection alone while its channel is not writable.
+    var unwritableBytes: Int { ClientListeners.highWaterBytes }
 
     /// The node ends: finishes where it is idle. Asked again and again.
     func finishAnswers(nowMs: Int64) {}
@@ -128,6 +157,8 @@ class ClientConnection {
             write(&loop.sink)
             answered()
             loop.scheduleTick()
+            // Short commands can have long replies, which must be able to pause the decoder.
+            if loop.sink.count > loop.limits.writeBytes { loop.closeRun() }
         } else {
             var bytes = ByteSink(capacity: 256)
             write(&bytes)
@@ -180,7 +211,7 @@ class ClientConnection {
     ///
     /// - Parameter needs: what they wait for.
     final func accept(_ bytes: UnsafeRawBufferPointer, needs: Release) {
-        guard context != nil, !bytes.isEmpty else { return }
+        guard context != nil, !bytes.isEmpty, !hasOverflowed else { return }
         if out.capacity == 0 { out = loop.takeBuffer() }
         out.writeBytes(bytes)
         let isFree = needs.position == 0 || loop.mayLeave(needs)
@@ -198,18 +229,28 @@ class ClientConnection {
         } else {
             marks.append(Mark(end: out.readableBytes, needs: needs))
         }
-        if out.readableBytes > loop.limits.outputBytes { return cutOff() }
-        if out.readableBytes > loop.limits.outputLowWaterBytes { pause(.output) }
-        if !isDirty {
-            isDirty = true
-            loop.markDirty(self)
+        // Not closed here: its decoder may be running.
+        if out.readableBytes > loop.limits.outputBytes { hasOverflowed = true }
+        if out.readableBytes > loop.limits.outputLowWaterBytes
+            || releasable > loop.limits.writeBytes
+        {
+            pause(.output)
         }
+        scheduleFlush()
+    }
+
+    @inline(__always)
+    final func scheduleFlush() {
+        if isDirty { return }
+        isDirty = true
+        loop.markDirty(self)
     }
 
     /// Writes what may leave, with one call.
     final func flush() {
         isDirty = false
         guard let context else { return }
+        if hasOverflowed { return cutOff() }
         if !marks.isEmpty, !isWaiting {
             // The commit may have come between a step and this flush, and be the last one.
             passCommitted()
@@ -218,7 +259,7 @@ class ClientConnection {
                 loop.waitForCommit(self)
             }
         }
-        if isWritable, releasable > 0 { write(context) }
+        if !isBlocked, releasable > 0, !pauses.contains(.penalty) { write(context) }
         if isFinishing { finishIfDone() }
     }
 
@@ -226,15 +267,40 @@ class ClientConnection {
         let size = releasable
         releasable = 0
         if size == out.readableBytes {
-            let buffer = out
+            var buffer = out
             out = ByteBuffer()
-            context.writeAndFlush(NIOAny(buffer), promise: nil)
-            loop.giveBack(buffer)
+            if transmit(&buffer) { loop.giveBack(buffer) }
         } else if let slice = out.readSlice(length: size) {
             for index in marks.indices { marks[index].end -= size }
             context.writeAndFlush(NIOAny(slice), promise: nil)
         }
         if pauses.contains(.output) { mayResume() }
+    }
+
+    /// Writes a buffer that has no other owner. If the socket does not take all of it, the
+    /// connection pauses until it has: NIO's water marks count bytes, and would let a client that
+    /// does not read pin thousands of nearly empty buffers.
+    ///
+    /// - Returns: true if the buffer can be used again.
+    @inline(__always) @discardableResult
+    final func transmit(_ buffer: inout ByteBuffer) -> Bool {
+        context?.writeAndFlush(NIOAny(buffer), promise: nil)
+        // NIO keeps a reference for as long as it has some of the bytes to write.
+        if buffer.modifyIfUniquelyOwned({ _ in true }) != nil { return true }
+        waitForSocket(holding: buffer.readableBytes)
+        return false
+    }
+
+    private final func waitForSocket(holding size: Int) {
+        guard let context, size > 0 else { return }
+        loop.turns.didBuffer(size)
+        stuckBytes += size
+        guard stuckBytes == size else { return }
+        blockingChanged()
+        context.writeAndFlush(NIOAny(ByteBuffer())).assumeIsolated().whenComplete { [self] _ in
+            stuckBytes = 0
+            if self.context != nil { blockingChanged() }
+        }
     }
 
     /// The journal has committed more.
@@ -261,30 +327,31 @@ class ClientConnection {
 
     final func writabilityChanged(_ context: ChannelHandlerContext) {
         isWritable = context.channel.isWritable
-        if isWritable {
-            blockedSinceMs = 0
-            if releasable > 0 || pauses.contains(.output) {
-                if !isDirty {
-                    isDirty = true
-                    loop.markDirty(self)
-                }
-                mayResume()
-            }
-        } else {
-            blockedSinceMs = loop.nowMs
-            pause(.output)
+        blockingChanged()
+    }
+
+    private final func blockingChanged() {
+        if isBlocked {
+            blockedSinceMs = max(1, loop.nowMs)
+            return pause(.output)
+        }
+        blockedSinceMs = 0
+        if releasable > 0 || pauses.contains(.output) {
+            scheduleFlush()
+            mayResume()
         }
     }
 
     // MARK: reading
 
     final func pause(_ reason: Pauses) {
-        if pauses.isEmpty { setReading(false) }
+        setReading(false)
         pauses.insert(reason)
     }
 
-    private final func setReading(_ reading: Bool) {
-        guard let context else { return }
+    final func setReading(_ reading: Bool) {
+        guard reading != isReadingSocket, let context else { return }
+        isReadingSocket = reading
         // Fails only on a closed channel, which reads nothing anyway.
         try? context.channel.syncOptions?.setOption(.autoRead, value: reading)
     }
@@ -300,10 +367,15 @@ class ClientConnection {
         guard context != nil, !pauses.isEmpty else { return }
         if outstanding <= UInt32(loop.limits.pipelineDepth / 2) { pauses.remove(.depth) }
         if outstanding == 0 { pauses.remove(.barrier) }
-        if isWritable, out.readableBytes <= loop.limits.outputLowWaterBytes / 2 {
+        if pauses.contains(.output), !isBlocked, releasable <= loop.limits.writeBytes,
+            out.readableBytes <= loop.limits.outputLowWaterBytes / 2
+        {
             pauses.remove(.output)
+            // It has had a share of the loop's time, so others come first.
+            pauses.insert(.turn)
         }
         guard pauses.isDisjoint(with: .decoding) else { return }
+        if pauses.contains(.turn) { return waitForTurn() }
         if !isFinishing { decodeMore() }
         if pauses.isEmpty { setReading(true) }
     }
@@ -314,6 +386,7 @@ class ClientConnection {
         guard pauses.contains(.backlog) else { return }
         pauses.remove(.backlog)
         if pauses.isEmpty { setReading(true) }
+        if pauses == .turn { waitForTurn() }
     }
 
     // MARK: the end
@@ -327,6 +400,7 @@ class ClientConnection {
         guard context != nil else { return }
         loop.remove(self)
         context = nil
+        gate?.detach()
         ring = []
         parked = 0
         marks = []
@@ -338,10 +412,8 @@ class ClientConnection {
     final func finish() {
         guard !isFinishing else { return }
         isFinishing = true
-        if !isDirty {
-            isDirty = true
-            loop.markDirty(self)
-        }
+        gate?.dropInput()
+        scheduleFlush()
     }
 
     private final func finishIfDone() {

@@ -1,5 +1,5 @@
+import Glibc
 public import NIOCore
-import NIOHTTP1
 import NIOPosix
 import NIOSSL
 
@@ -19,6 +19,9 @@ public final class ClientListeners: Sendable {
     public enum Kind: Sendable {
         case resp, http
     }
+
+    /// Unwritten bytes above which a channel is not writable.
+    static let highWaterBytes = 65_536
 
     private let loops: [ServerLoop]
     private let shared: ServerShared
@@ -64,10 +67,20 @@ public final class ClientListeners: Sendable {
         _ kind: Kind, _ address: Address, _ group: any EventLoopGroup, _ table: LoopTable,
         _ tls: TLSHolder?
     ) async throws -> any Channel {
-        let limits = table.limits
+        let limits = table.shared.settings.limits
         let bootstrap = ServerBootstrap(group: group)
             .serverChannelOption(.backlog, value: limits.backlog)
             .serverChannelOption(.socketOption(.so_reuseaddr), value: 1)
+            .serverChannelOption(.maxMessagesPerRead, value: UInt(DescriptorBudget.acceptsAtOnce))
+            // Accepted sockets inherit it. Without it a stalled reader holds megabytes in the kernel.
+            .serverChannelOption(
+                .tcpOption(.init(rawValue: TCP_NOTSENT_LOWAT)), value: limits.unsentKernelBytes
+            )
+            .serverChannelInitializer { channel in
+                channel.eventLoop.makeCompletedFuture {
+                    try channel.pipeline.syncOperations.addHandler(AcceptLimiter(table.shared))
+                }
+            }
             .childChannelInitializer { channel in
                 channel.eventLoop.makeCompletedFuture {
                     try prepare(channel, kind, table.loop(of: channel.eventLoop), tls)
@@ -75,17 +88,17 @@ public final class ClientListeners: Sendable {
             }
             .childChannelOption(.tcpOption(.tcp_nodelay), value: 1)
             .childChannelOption(.socketOption(.so_reuseaddr), value: 1)
-            .childChannelOption(.maxMessagesPerRead, value: 4)
-            // A read that does not fill the buffer is the last one of its turn; the buffer is
-            // the channel's own and is used again, since nobody keeps it.
+            // One read of each socket between two polls. The buffer is the channel's own, and is
+            // used again.
+            .childChannelOption(.maxMessagesPerRead, value: 1)
             .childChannelOption(
                 .recvAllocator,
                 value: AdaptiveRecvByteBufferAllocator(
-                    minimum: 1_024, initial: 2_048, maximum: 65_536)
+                    minimum: 1_024, initial: 2_048, maximum: limits.readBytes)
             )
             .childChannelOption(
                 .writeBufferWaterMark,
-                value: ChannelOptions.Types.WriteBufferWaterMark(low: 32_768, high: 65_536)
+                value: ChannelOptions.Types.WriteBufferWaterMark(low: 32_768, high: highWaterBytes)
             )
             // A peer that has said all it wants still gets its answers.
             .childChannelOption(.allowRemoteHalfClosure, value: tls == nil)
@@ -99,16 +112,17 @@ public final class ClientListeners: Sendable {
         let pipeline = channel.pipeline.syncOperations
         if let tls { try pipeline.addHandler(NIOSSLServerHandler(context: tls.context)) }
         switch kind {
-        case .resp: try pipeline.addHandler(RESPConnection(loop: loop))
+        case .resp:
+            let connection = RESPConnection(loop: loop)
+            try pipeline.addHandler(
+                InputGate(for: connection, quantumBytes: loop.limits.respQuantumBytes))
+            try pipeline.addHandler(connection)
         case .http:
-            var limits = NIOHTTPDecoderLimitConfiguration()
-            limits.maxHeaderFieldSize = loop.limits.headerBytes
-            limits.maxHeaderListSize = loop.limits.headerBytes
-            limits.maxHeaderFieldCount = loop.limits.headerFields
-            let decoder = HTTPRequestDecoder(
-                leftOverBytesStrategy: .dropBytes, limitConfiguration: limits)
-            try pipeline.addHandler(ByteToMessageHandler(decoder))
-            try pipeline.addHandler(HTTPConnection(loop: loop))
+            let connection = HTTPConnection(loop: loop)
+            try pipeline.addHandler(
+                InputGate(for: connection, quantumBytes: loop.limits.httpQuantumBytes))
+            try pipeline.addHandler(ByteToMessageHandler(connection.decoder))
+            try pipeline.addHandler(connection)
         }
     }
 
@@ -130,10 +144,10 @@ public final class ClientListeners: Sendable {
 /// Finds the server loop of an event loop.
 private final class LoopTable: Sendable {
     private let loops: [ObjectIdentifier: ServerLoop]
-    let limits: ServerLimits
+    let shared: ServerShared
 
     init(_ loops: [ServerLoop]) {
-        limits = loops[0].limits
+        shared = loops[0].shared
         self.loops = Dictionary(
             uniqueKeysWithValues: loops.map { (ObjectIdentifier($0.eventLoop), $0) })
     }

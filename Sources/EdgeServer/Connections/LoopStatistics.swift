@@ -14,6 +14,12 @@ public struct LoopStatistics: Sendable {
     public var droppedFrames: UInt64 = 0
     /// Times that reading stopped for the journal's backlog.
     public var holds: UInt64 = 0
+    /// Quanta of input that waited in the `TurnQueue`.
+    public var turns: UInt64 = 0
+    /// Connections closed to keep within `ServerLimits.bufferedBytes`.
+    public var shed: UInt64 = 0
+    /// What connections buffered when they were last counted.
+    public var bufferedBytes = 0
     /// Connections open now.
     public var connections = 0
 

@@ -5,6 +5,24 @@ public import EdgeWire
 public struct ServerLimits: Sendable {
     /// Client connections of the whole node, RESP and HTTP together.
     public var connections = 100_000
+    /// Connections of the admin listener.
+    public var adminConnections = 256
+    /// Unfinished requests and unread replies of all client connections together.
+    public var bufferedBytes = 256 * 1_024 * 1_024
+    /// Most bytes that are read from a socket at once.
+    public var readBytes = 16 * 1_024
+    /// Input that a RESP connection may have decoded in one turn.
+    public var respQuantumBytes = 4 * 1_024
+    /// The same for HTTP and WebSocket, whose requests cost more and cause longer replies.
+    public var httpQuantumBytes = 2 * 1_024
+    /// Time that an event loop spends on turns before it polls its sockets again.
+    public var turnsNs: UInt64 = 2_000_000
+    /// Time of one tick after which even a read within the quantum waits for its turn.
+    public var directNs: UInt64 = 4_000_000
+    /// Replies ready to leave above which a connection decodes nothing until they are written.
+    public var writeBytes = 16 * 1_024
+    /// Bytes that the kernel keeps for a client that does not read, beyond those in flight.
+    public var unsentKernelBytes = 64 * 1_024
     public var resp = RESPLimits()
     /// Longest RESP command, all its arguments together.
     public var respRequestBytes = 1_024 * 1_024
@@ -20,7 +38,7 @@ public struct ServerLimits: Sendable {
     public var pipelineDepth = 1_024
     /// Answers that a connection may leave unread before it is closed.
     public var outputBytes = 1_024 * 1_024
-    /// Unread answers above which nothing more is read from a connection.
+    /// Replies waiting for the journal above which nothing more is read from a connection.
     public var outputLowWaterBytes = 256 * 1_024
     /// Requests of one event loop that wait for other event loops; more are told to try again.
     public var forwardsPerLoop = 65_536
@@ -30,6 +48,8 @@ public struct ServerLimits: Sendable {
     public var respIdleMs: Int64 = 0
     /// How long an HTTP connection may say nothing between requests.
     public var httpIdleMs: Int64 = 75_000
+    /// How long the request line and headers of an HTTP request may take to arrive.
+    public var headerMs: Int64 = 10_000
     /// How long a request may take to arrive, or unread answers to move.
     public var stallMs: Int64 = 30_000
     /// How long a closing connection's rest is read, so that its last answer arrives.

@@ -35,6 +35,7 @@ public class ServerLoop: @unchecked Sendable {
     private final var dirty: [ClientConnection] = []
     private final var waiting: [ClientConnection] = []
     private final var resumable: [ClientConnection] = []
+    final private(set) var turns: TurnQueue!
 
     // Connections by slot.
     final var table: [ClientConnection?] = []
@@ -120,8 +121,9 @@ public class ServerLoop: @unchecked Sendable {
         respUserBuckets = UserBuckets(limits.respUserRate, users: limits.ratedUsers)
         httpUserBuckets = UserBuckets(limits.httpUserRate, users: limits.ratedUsers)
         httpClientBuckets = UserBuckets(limits.httpRate, users: limits.ratedUsers)
-        httpTexts = HTTPTexts(shared.settings)
+        httpTexts = HTTPTexts(shared.settings, variesByOrigin: !shared.cors.isEmpty)
         now = shared.settings.clock()
+        turns = TurnQueue(self)
         tickTask = { [unowned self] in tick() }
         commitTask = { [unowned self] in takeCommit() }
     }
@@ -164,6 +166,7 @@ public class ServerLoop: @unchecked Sendable {
         now = shared.settings.clock()
         statistics.ticks &+= 1
         takeMail()
+        turns.serve()
         if !batch.isEmpty || now.wallMs >= deadlineMs { step() }
         resumeReaders()
         // Before any answer leaves: whoever hears it may ask another loop the next moment.
@@ -178,6 +181,7 @@ public class ServerLoop: @unchecked Sendable {
         if !batch.isEmpty { scheduleTick() }
         // What came after the step took its time: sockets are read before the next one all the same.
         if deadlineMs <= now.wallMs { armTimer() }
+        turns.endTick()
     }
 
     /// Steps without a request.
@@ -605,6 +609,7 @@ public class ServerLoop: @unchecked Sendable {
             now = shared.settings.clock()
             let nowMs = Int64(now.monotonicNs / 1_000_000)
             for connection in table { connection?.sweep(nowMs: nowMs) }
+            enforceBufferBudget()
             if shared.isClosingNow { finishIdle() }
         }
     }

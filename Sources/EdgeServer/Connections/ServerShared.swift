@@ -16,8 +16,10 @@ public final class ServerShared: Sendable {
         public var acceptsUserHeader = false
         /// Whether it is accepted from other machines too.
         public var acceptsRemoteUserHeader = false
-        /// Origins that browsers may call from; `*` alone: any.
+        /// Origins that browsers may call from; `*`: any.
         public var corsOrigins: [String] = []
+        /// DNS names that the operator has given this node (see `LocalHosts`).
+        public var hostNames: [String] = []
         public var rooms = RoomSettings()
         /// See `NodeOptions.trustedProxies`.
         public var trustedProxies: [IPNetwork] = []
@@ -45,13 +47,37 @@ public final class ServerShared: Sendable {
     private let told = Mutex(Addresses())
     private let seen = Mutex<ClusterView?>(nil)
     let connections = Atomic<Int>(0)
+    /// Open sockets of the client listeners, including those that are being rejected.
+    let sockets = Atomic<Int>(0)
+    let adminConnections = Atomic<Int>(0)
+    let rejectedClients = Atomic<UInt64>(0)
+    let rejectedAdmins = Atomic<UInt64>(0)
+    let failedLogins = FailedLogins()
+    let shedLog = LogPacer()
+    private let rejectionLog = LogPacer()
+    let cors: CORSPolicy
+    /// What `Host` may be on the client listener of a node without a token key.
+    let localHosts: LocalHosts
     let isReady = Atomic<Bool>(true)
     /// This node serves no shard, and reaches nobody who does.
     let isCutOff = Atomic<Bool>(false)
     let isClosing = Atomic<Bool>(false)
     private let nextConnectionID = Atomic<UInt64>(1)
 
-    public init(_ settings: Settings) { self.settings = settings }
+    public init(_ settings: Settings) {
+        self.settings = settings
+        let cors = CORSPolicy(settings.corsOrigins)
+        self.cors = cors
+        localHosts = LocalHosts(settings.hostNames + cors.authorities)
+        for entry in cors.unusable {
+            settings.log?.warning(
+                "an entry of DOWNPOUR_CORS_ORIGINS matches no page; write it as https://host[:port]",
+                metadata: ["entry": "\(entry)"])
+        }
+    }
+
+    /// Milliseconds of the monotonic clock.
+    var nowMs: Int64 { Int64(settings.clock().monotonicNs / 1_000_000) }
 
     public var addresses: Addresses {
         get { told.withLock { $0 } }
@@ -82,9 +108,18 @@ public final class ServerShared: Sendable {
         let before = connections.wrappingAdd(1, ordering: .relaxed).oldValue
         guard before < settings.limits.connections else {
             connections.wrappingSubtract(1, ordering: .relaxed)
+            rejectedClients.wrappingAdd(1, ordering: .relaxed)
+            logRejection(listener: "client", limit: settings.limits.connections)
             return false
         }
         return true
+    }
+
+    func logRejection(listener: String, limit: Int) {
+        guard rejectionLog.admits(nowMs: nowMs) else { return }
+        settings.log?.warning(
+            "rejecting connections: the listener has reached its limit",
+            metadata: ["listener": "\(listener)", "limit": "\(limit)"])
     }
 
     func leave() { connections.wrappingSubtract(1, ordering: .relaxed) }

@@ -50,7 +50,9 @@ extension HTTPConnection {
             sink.append("Access-Control-Allow-Origin: ")
             sink.append(text: origin)
             sink.append(
-                "\r\nVary: Origin\r\nAccess-Control-Expose-Headers: Downpour-Node, Retry-After\r\n")
+                "\r\nAccess-Control-Expose-Headers: Downpour-Node, Retry-After, Date, Allow, ")
+            sink.append("WWW-Authenticate\r\n")
+            if exchange.isListed { sink.append("Access-Control-Allow-Credentials: true\r\n") }
         }
         if !exchange.keepsAlive {
             sink.append("Connection: close\r\n")

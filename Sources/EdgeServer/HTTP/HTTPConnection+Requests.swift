@@ -13,55 +13,71 @@ extension HTTPConnection {
         current.isOld = head.version == .http1_0
         current.keepsAlive = head.isKeepAlive
         fields = HTTPFields(head)
-        // The decoder stops after a request that asks for another protocol.
-        if fields.hasUpgrade || head.method == .CONNECT { current.keepsAlive = false }
-        let mayContinue = fields.expectsContinue && !current.isOld
-        current.expectsContinue = mayContinue && fields.contentLength <= loop.limits.bodyBytes
-        if mayContinue, !current.expectsContinue {
-            current.keepsAlive = false
-            refuse(.init(.contentTooLarge, "too-large", "the body is too large"))
+        current.isHead = head.method == .HEAD
+        if let origin = fields.origin {
+            current.isListed = loop.shared.cors.origins.contains(origin)
+            if current.isListed || loop.shared.cors.allowsAny { current.origin = origin }
         }
+        ignoresUpgrade = fields.hasUpgrade && RequestDecoder.canIgnoreUpgrade(head)
+        // The decoder stops after any other request that asks for another protocol.
+        if fields.hasUpgrade || head.method == .CONNECT, !ignoresUpgrade {
+            current.keepsAlive = false
+        }
+        current.expectsContinue = fields.expectsContinue && !current.isOld
+        if let problem = problemOfHead() { refuseAndClose(problem) }
+    }
+
+    private func problemOfHead() -> HTTPProblem? {
+        if fields.isTooLarge(loop.limits) { return .largeHead(loop.limits) }
+        if fields.target.utf8.count > loop.limits.targetBytes {
+            return .init(
+                .targetTooLong, "target-too-long",
+                "the path and query exceed \(loop.limits.targetBytes) bytes")
+        }
+        if fields.hosts > 1 || (fields.hosts == 0 && !current.isOld) { return .hostCount }
+        if fields.contentLength > loop.limits.bodyBytes { return .largeBody(loop.limits) }
+        guard let coding = fields.unknownCoding else { return nil }
+        return .init(
+            .notImplemented, "transfer-coding",
+            "Transfer-Encoding '\(coding.excerpt)' is not supported; use chunked or Content-Length")
     }
 
     /// Serves the request that has now been read to its end.
     func dispatch(_ body: [UInt8]) {
-        if let origin = fields.origin, isAllowed(origin) { current.origin = origin }
-        guard !fields.isTooLarge(loop.limits) else {
-            current.keepsAlive = false
-            return refuse(
-                .init(.headersTooLarge, "headers-too-large", "the header fields are too large"))
-        }
-        guard fields.target.utf8.count <= loop.limits.targetBytes else {
-            current.keepsAlive = false
-            return refuse(.init(.targetTooLong, "target-too-long", "the target is too long"))
-        }
-        guard current.isOld || fields.hosts == 1 else {
-            current.keepsAlive = false
-            return refuse(.init(.badRequest, "bad-request", "one Host header is needed"))
-        }
-        let route = HTTPRoute(target: fields.target)
+        var route = HTTPRoute(target: fields.target)
         switch route {
-        case .unknown: return refuse(.init(.notFound, "not-found", "there is nothing here"))
-        case .badID:
-            if fields.method == .OPTIONS { return preflight(route) }
-            return refuse(.init(.notFound, "not-found", "that is not an id"))
+        case .unknown, .badID:
+            // Few clients spell a target in any but the plainest way, so that is tried first.
+            let target = RequestTarget(fields.target)
+            fields.host = target.authority ?? fields.host
+            route = HTTPRoute(target: target.path)
+            if route == .unknown || route == .badID { return refuseTarget(route, target.path) }
         default: break
         }
-        if fields.method == .OPTIONS { return preflight(route) }
         switch (route.method, fields.method) {
-        case (.get, .GET), (.post, .POST): break
-        case (.get, .HEAD): current.isHead = true
-        case (.get, _):
-            return refuse(
+        case (.get, .GET), (.get, .HEAD), (.post, .POST): serve(route, body)
+        case (_, .OPTIONS): preflight(route.method.allowed)
+        default:
+            refuse(
                 .init(
-                    .methodNotAllowed, "method-not-allowed", "use GET",
-                    allow: "GET, HEAD, OPTIONS"))
-        case (.post, _):
-            return refuse(
-                .init(
-                    .methodNotAllowed, "method-not-allowed", "use POST", allow: "POST, OPTIONS"))
+                    .methodNotAllowed, "method-not-allowed",
+                    "\(RequestTarget(fields.target).path.excerpt) does not take "
+                        + "\(fields.method.rawValue); use \(route.method == .get ? "GET" : "POST")",
+                    allow: route.method.allowed))
         }
-        serve(route, body)
+    }
+
+    private func refuseTarget(_ route: HTTPRoute, _ path: String) {
+        // A page can read the 404 only if its preflight succeeds.
+        if fields.method == .OPTIONS, route == .badID || path == "*" || current.origin != nil {
+            return preflight("GET, HEAD, POST, OPTIONS")
+        }
+        let detail =
+            route == .badID
+            ? "\(path.excerpt) has an invalid id: ids have 1 to 64 of A-Z a-z 0-9 . _ : -, "
+                + "and order ids have 13 letters and digits"
+            : "no route for \(path.excerpt); routes begin with /v1/rains, /v1/stock or /v1/orders"
+        refuse(.init(.notFound, "not-found", detail))
     }
 
     private func serve(_ route: HTTPRoute, _ body: [UInt8]) {
@@ -70,7 +86,10 @@ extension HTTPConnection {
         case .ready:
             guard loop.shared.isReadyNow else {
                 return refuse(
-                    .init(.unavailable, "not-ready", "joining or draining", retryAfterSeconds: 1))
+                    .init(
+                        .unavailable, "not-ready",
+                        "this node is joining, draining or cut off; use another node",
+                        retryAfterSeconds: 1))
             }
             return reply(.ok, "ready\n")
         case .webSocket: return upgrade()
@@ -81,7 +100,7 @@ extension HTTPConnection {
             loop.statistics.throttled &+= 1
             return refuse(
                 .init(
-                    .tooManyRequests, "throttled", "too many requests",
+                    .tooManyRequests, "throttled", "too many requests; wait \(waitMs) ms",
                     retryAfterSeconds: (waitMs + 999) / 1_000))
         }
         if let trace = fields.trace {
@@ -171,19 +190,24 @@ extension HTTPConnection {
 
     /// - Returns: 0 where there is none; nil where the request was refused.
     private func requestHash(isRequired: Bool) -> UInt64? {
-        guard let key = fields.idempotencyKey else {
+        guard var key = fields.idempotencyKey else {
             guard isRequired else { return 0 }
-            refuse(.init(.badRequest, "no-idempotency-key", "Idempotency-Key is required"))
+            refuse(
+                .init(
+                    .badRequest, "no-idempotency-key",
+                    "send an Idempotency-Key header: a new value for each order, the same for its retries"
+                ))
             return nil
         }
-        guard let text = Text64(key.utf8), RESPRequests.isPrintable(text) else {
+        let hash = key.withUTF8 { RequestID.hash(UnsafeRawBufferPointer($0)) }
+        guard let hash, !fields.hasRivalKeys else {
             refuse(
                 .init(
                     .badRequest, "bad-idempotency-key",
-                    "Idempotency-Key must be 1-64 printable bytes"))
+                    "send one Idempotency-Key of \(RequestID.rule)"))
             return nil
         }
-        return Hash64.text(text)
+        return hash
     }
 
     /// Reads `{"qty":1}`.
@@ -193,7 +217,9 @@ extension HTTPConnection {
             return nil
         }
         guard let object = body.withUnsafeBytes({ JSONReader.object($0) }) else {
-            refuse(.init(.badRequest, "bad-json", "the body is not a JSON object"))
+            refuse(
+                .init(
+                    .badRequest, "bad-json", "the body must be a JSON object, such as {\"qty\":1}"))
             return nil
         }
         for field in object where field.key == "qty" {
@@ -222,15 +248,22 @@ extension HTTPConnection {
     private func trustedCaller() -> TokenClaims? {
         let settings = loop.shared.settings
         guard settings.acceptsUserHeader, isLoopback || settings.acceptsRemoteUserHeader else {
-            refuse(.init(.unauthorized, "unauthorized", "this node accepts no users"))
+            let detail =
+                "this node has no token key; set DOWNPOUR_TOKEN_KEY, or start it with --insecure "
+                + "to use X-User from its own machine"
+            refuse(.init(.unauthorized, "unauthorized", detail))
             return nil
         }
         guard !fields.isForwarded else {
             refuse(.init(.forbidden, "forbidden", "X-User is not accepted through a proxy"))
             return nil
         }
+        if let problem = foreignHost() {
+            refuse(problem)
+            return nil
+        }
         guard fields.users == 1, let text = fields.user else {
-            refuse(.init(.unauthorized, "unauthorized", "X-User is needed"))
+            refuse(.init(.unauthorized, "unauthorized", "name the user in one X-User header"))
             return nil
         }
         // The HTTP decoder turns invalid UTF-8 into U+FFFD, which would merge different users.
@@ -245,24 +278,33 @@ extension HTTPConnection {
 
     // MARK: browsers
 
-    private func isAllowed(_ origin: String) -> Bool {
-        let allowed = loop.shared.settings.corsOrigins
-        return allowed.contains(origin) || allowed == ["*"]
+    /// The error for a local client that names a host which may have been rebound to this machine.
+    func foreignHost() -> HTTPProblem? {
+        if !isLoopback || fields.host == lastLocalHost { return nil }
+        guard loop.shared.localHosts.contains(fields.host) else {
+            let detail = LocalHosts.rejection(of: fields.host, secret: "DOWNPOUR_TOKEN_KEY")
+            return .init(.forbidden, "forbidden", detail)
+        }
+        lastLocalHost = fields.host
+        return nil
     }
 
-    private func preflight(_ route: HTTPRoute) {
-        let methods: StaticString =
-            route.method == .get ? "GET, HEAD, OPTIONS" : "POST, OPTIONS"
+    private func preflight(_ methods: StaticString) {
         guard current.origin != nil else { return reply(.noContent, "", allow: methods) }
         let exchange = current
+        let headers = CORSPolicy.allowedHeaders(
+            requested: fields.requestedHeaders, isListed: exchange.isListed)
         answer { sink in
             sink.append(HTTPStatusLine.noContent.text)
             loop.httpTexts.plain.withUnsafeBytes { sink.append($0) }
-            sink.append("Access-Control-Allow-Methods: ")
+            sink.append("Allow: ")
             sink.append(methods)
-            sink.append(
-                "\r\nAccess-Control-Allow-Headers: Authorization, Content-Type, Idempotency-Key")
-            sink.append(", traceparent\r\nAccess-Control-Max-Age: 600\r\n")
+            sink.append("\r\nAccess-Control-Allow-Methods: ")
+            sink.append(methods)
+            sink.append("\r\nAccess-Control-Allow-Headers: ")
+            sink.append(text: headers)
+            sink.append("\r\nAccess-Control-Max-Age: 600\r\n")
+            sink.append("Vary: Access-Control-Request-Headers\r\n")
             writeRest(exchange, hasBody: false, to: &sink)
         }
         if !exchange.keepsAlive { finish() }

@@ -9,13 +9,20 @@ final class HTTPConnection: ClientConnection, ChannelInboundHandler, RemovableCh
     typealias InboundIn = HTTPServerRequestPart
     typealias OutboundOut = ByteBuffer
 
+    let decoder: RequestDecoder
     /// The request being read.
     var current = HTTPExchange()
     var fields = HTTPFields()
     private var isReading = false
     private var bodyBytes: [UInt8] = []
     private var awaitsContinue = false
+    /// The request being read offers an upgrade, and the connection goes on without it.
+    var ignoresUpgrade = false
+    /// When a sweep first saw the unfinished head of a request; 0 if it has not.
+    private var headSinceMs: Int64 = 0
     var isLoopback = false
+    /// The `Host` that was last found among the local ones.
+    var lastLocalHost = ""
     /// Whose connection it is; empty: a local socket's.
     private(set) var peer = ""
 
@@ -27,7 +34,11 @@ final class HTTPConnection: ClientConnection, ChannelInboundHandler, RemovableCh
 
     var lastToken = LastToken()
 
-    init(loop: ServerLoop) { super.init(loop: loop, rate: loop.limits.httpRate) }
+    init(loop: ServerLoop) {
+        decoder = RequestDecoder(
+            headerBytes: loop.limits.headerBytes, headerFields: loop.limits.headerFields)
+        super.init(loop: loop, rate: loop.limits.httpRate)
+    }
 
     // MARK: channel events
 
@@ -78,15 +89,17 @@ final class HTTPConnection: ClientConnection, ChannelInboundHandler, RemovableCh
         // After its last request a connection's input means nothing; its answers still leave.
         if isFinishing { return }
         loop.statistics.protocolErrors &+= 1
-        current = HTTPExchange()
-        current.keepsAlive = false
-        switch error {
-        case .headerOverflow:
-            refuse(.init(.headersTooLarge, "headers-too-large", "the header fields are too large"))
-        case .invalidVersion:
-            refuse(.init(.versionNotSupported, "version", "this is an HTTP/1.1 server"))
-        default: refuse(.init(.badRequest, "bad-request", "the request is not HTTP"))
+        refuseAndClose(.unreadable(error, loop.limits))
+    }
+
+    /// Rejects the request being read, whether or not its head is complete, as the last one.
+    func refuseAndClose(_ problem: HTTPProblem) {
+        if !isReading {
+            current = HTTPExchange()
+            current.isHead = decoder.beganWithHEAD
         }
+        current.keepsAlive = false
+        refuse(problem)
     }
 
     func channelRead(context: ChannelHandlerContext, data: NIOAny) {
@@ -94,15 +107,14 @@ final class HTTPConnection: ClientConnection, ChannelInboundHandler, RemovableCh
         switch unwrapInboundIn(data) {
         case .head(let head):
             isReading = true
+            headSinceMs = 0
             bodyBytes.removeAll(keepingCapacity: true)
             partialSinceMs = max(1, loop.nowMs)
             readHead(head)
-            if current.expectsContinue { sendContinue() }
+            if current.expectsContinue, !isFinishing { sendContinue() }
         case .body(let part):
             guard bodyBytes.count + part.readableBytes <= loop.limits.bodyBytes else {
-                current.keepsAlive = false
-                refuse(.init(.contentTooLarge, "too-large", "the body is too large"))
-                return
+                return refuseAndClose(.largeBody(loop.limits))
             }
             bodyBytes.append(contentsOf: part.readableBytesView)
         case .end:
@@ -110,17 +122,16 @@ final class HTTPConnection: ClientConnection, ChannelInboundHandler, RemovableCh
             awaitsContinue = false
             partialSinceMs = 0
             lastRequestMs = loop.nowMs
+            unparsedBytes = 0
+            decoder.requestEnded(ignoringUpgrade: ignoresUpgrade)
             dispatch(bodyBytes)
-            limitDepth()
+            if bodyBytes.count > 1_024 { bodyBytes = [] }
+            // The rest of the quantum is still served: NIO's decoder cannot be stopped within it.
+            if outstanding >= UInt32(loop.limits.pipelineDepth) { pause(.depth) }
         }
     }
 
-    private func limitDepth() {
-        let depth = UInt32(loop.limits.pipelineDepth)
-        if outstanding >= depth { pause(.depth) }
-        // What one read brought beyond the depth is served; a decoder cannot be stopped.
-        if outstanding >= depth + 8_192 { cutOff() }
-    }
+    override var protocolBytes: Int { unparsedBytes }
 
     /// `100 Continue`, in its turn: after the answers of earlier requests.
     private func sendContinue() {
@@ -215,10 +226,21 @@ final class HTTPConnection: ClientConnection, ChannelInboundHandler, RemovableCh
 
     override func sweepProtocol(nowMs: Int64) {
         guard !isFinishing else { return }
-        if partialSinceMs != 0, nowMs - partialSinceMs >= loop.limits.stallMs {
-            current.keepsAlive = false
+        // While the node does not read, the client is not to blame for a request that is late.
+        if !pauses.isEmpty, partialSinceMs != 0 { partialSinceMs = nowMs }
+        if !pauses.isEmpty || isReading || !decoder.hasBegun {
+            headSinceMs = 0
+        } else if headSinceMs == 0 {
+            headSinceMs = nowMs
+        }
+        if headSinceMs != 0, nowMs - headSinceMs >= loop.limits.headerMs {
             loop.statistics.cutOff &+= 1
-            return refuse(.init(.requestTimeout, "timeout", "the request took too long"))
+            return refuseAndClose(.slowHead(loop.limits))
+        }
+        if partialSinceMs != 0, nowMs - partialSinceMs >= loop.limits.stallMs {
+            loop.statistics.cutOff &+= 1
+            let detail = "the body did not arrive within \(loop.limits.stallMs / 1_000) s"
+            return refuseAndClose(.init(.requestTimeout, "timeout", detail))
         }
         if outstanding == 0, partialSinceMs == 0, nowMs - lastRequestMs >= loop.limits.httpIdleMs {
             cutOff()
@@ -239,6 +261,8 @@ struct HTTPExchange {
     var isOld = false
     /// A body was announced and the client waits for a word before it sends it.
     var expectsContinue = false
+    /// True if `origin` is listed by name, which lets its pages send credentials.
+    var isListed = false
     /// The browser's origin, where it may read the answer.
     var origin: String?
 }

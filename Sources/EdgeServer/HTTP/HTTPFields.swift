@@ -5,15 +5,23 @@ import NIOHTTP1
 struct HTTPFields {
     var method = HTTPMethod.GET
     var target = ""
+    var host = ""
     var hosts = 0
     var authorization: String?
+    /// Without its quotes, if it has any.
     var idempotencyKey: String?
+    /// The request has several `Idempotency-Key` headers that differ.
+    var hasRivalKeys = false
     var origin: String?
+    /// Of a browser's preflight: `Access-Control-Request-Headers`.
+    var requestedHeaders: String?
+    /// `Transfer-Encoding`, if it is more than `chunked`.
+    var unknownCoding: String?
     var trace: TraceContext?
     var user: String?
     var users = 0
     var isForwarded = false
-    /// `X-Forwarded-For`, of several the last.
+    /// `X-Forwarded-For`; several are joined.
     var forwardedFor: String?
     var isJSON = false
     var hasUpgrade = false
@@ -33,9 +41,11 @@ struct HTTPFields {
         for (name, value) in head.headers {
             count += 1
             sizeBytes += name.utf8.count + value.utf8.count
-            add(name, value)
+            add(name, value.trimmingHeaderSpace)
         }
-        if hasUpgrade { upgradeHead = head }
+        guard hasUpgrade else { return }
+        upgradeHead = head
+        upgradeHead?.headers = HTTPHeaders(head.headers.map { ($0, $1.trimmingHeaderSpace) })
     }
 
     func isTooLarge(_ limits: ServerLimits) -> Bool {
@@ -45,7 +55,11 @@ struct HTTPFields {
     /// Lengths tell most names apart: few bytes are compared.
     private mutating func add(_ name: String, _ value: String) {
         switch name.utf8.count {
-        case 4: if Self.equal(name, "host") { hosts += 1 }
+        case 4:
+            if Self.equal(name, "host") {
+                host = value
+                hosts += 1
+            }
         case 6:
             if Self.equal(name, "origin") {
                 origin = value
@@ -59,15 +73,26 @@ struct HTTPFields {
         case 11: if Self.equal(name, "traceparent") { trace = TraceContext(value) }
         case 9: if Self.equal(name, "forwarded") { isForwarded = true }
         case 12: if Self.equal(name, "content-type") { isJSON = Self.isJSON(value) }
-        case 13: if Self.equal(name, "authorization") { authorization = value }
+        case 13:
+            if Self.equal(name, "authorization") { authorization = value.withOneSpaceAfterBearer }
         case 14:
             if Self.equal(name, "content-length") { contentLength = Int(value) ?? .max }
         case 15:
             if Self.equal(name, "idempotency-key") {
-                idempotencyKey = value
+                let key = value.unquoted
+                if let idempotencyKey, idempotencyKey != key { hasRivalKeys = true }
+                idempotencyKey = key
             } else if Self.equal(name, "x-forwarded-for") {
                 isForwarded = true
-                forwardedFor = value
+                forwardedFor = forwardedFor.map { $0 + ", " + value } ?? value
+            }
+        case 17:
+            if Self.equal(name, "transfer-encoding"), !Self.equal(value, "chunked") {
+                unknownCoding = value
+            }
+        case 30:
+            if Self.equal(name, "access-control-request-headers") {
+                requestedHeaders = requestedHeaders.map { $0 + "," + value } ?? value
             }
         default: break
         }
@@ -91,15 +116,6 @@ struct HTTPFields {
 
     private static func isJSON(_ value: String) -> Bool {
         let type = value.prefix { $0 != ";" }
-        return type.trimmingSpaces.lowercased() == "application/json"
-    }
-}
-
-extension Substring {
-    fileprivate var trimmingSpaces: Substring {
-        var text = self
-        while text.first == " " || text.first == "\t" { text.removeFirst() }
-        while text.last == " " || text.last == "\t" { text.removeLast() }
-        return text
+        return String(type).trimmingHeaderSpace.lowercased() == "application/json"
     }
 }

@@ -1,4 +1,5 @@
 import EdgeTypes
+import NIOHTTP1
 
 /// An error's answer (RFC 9457).
 struct HTTPProblem: Error {
@@ -39,6 +40,50 @@ struct HTTPProblem: Error {
     }
 }
 
+/// Requests that break a rule of HTTP or a limit. Their connections are closed.
+extension HTTPProblem {
+    static var hostCount: HTTPProblem {
+        .init(.badRequest, "bad-request", "an HTTP/1.1 request needs exactly one Host header")
+    }
+
+    static func largeBody(_ limits: ServerLimits) -> HTTPProblem {
+        .init(.contentTooLarge, "too-large", "the body exceeds \(limits.bodyBytes) bytes")
+    }
+
+    static func largeHead(_ limits: ServerLimits) -> HTTPProblem {
+        .init(
+            .headersTooLarge, "headers-too-large",
+            "the headers exceed \(limits.headerBytes) bytes or \(limits.headerFields) fields")
+    }
+
+    static func slowHead(_ limits: ServerLimits) -> HTTPProblem {
+        .init(
+            .requestTimeout, "timeout",
+            "the headers did not arrive within \(limits.headerMs / 1_000) s; send the request again"
+        )
+    }
+
+    static func unreadable(_ error: HTTPParserError, _ limits: ServerLimits) -> HTTPProblem {
+        let cause: String
+        switch error {
+        case .headerOverflow: return largeHead(limits)
+        case .invalidVersion:
+            return .init(
+                .versionNotSupported, "version", "this server speaks HTTP/1.1 and 1.0 only")
+        case .invalidMethod:
+            cause = "it does not begin with a known method; check the port, and http or https"
+        case .invalidURL: cause = "its target has a character that must be percent-encoded"
+        case .invalidHeaderToken: cause = "a header has a character that is not allowed"
+        case .invalidContentLength, .unexpectedContentLength:
+            cause = "it needs one numeric Content-Length, or Transfer-Encoding, but not both"
+        case .invalidChunkSize: cause = "a chunk's size is not a hexadecimal number"
+        case .invalidEOFState: cause = "the connection ended in the middle of it"
+        default: cause = "check its request line, headers and line endings"
+        }
+        return .init(.badRequest, "bad-request", "the request is not valid HTTP: " + cause)
+    }
+}
+
 /// The status lines that are sent.
 enum HTTPStatusLine: UInt16 {
     case ok = 200
@@ -57,6 +102,7 @@ enum HTTPStatusLine: UInt16 {
     case upgradeRequired = 426
     case tooManyRequests = 429
     case headersTooLarge = 431
+    case notImplemented = 501
     case unavailable = 503
     case gatewayTimeout = 504
     case versionNotSupported = 505
@@ -79,6 +125,7 @@ enum HTTPStatusLine: UInt16 {
         case .upgradeRequired: "HTTP/1.1 426 Upgrade Required\r\n"
         case .tooManyRequests: "HTTP/1.1 429 Too Many Requests\r\n"
         case .headersTooLarge: "HTTP/1.1 431 Request Header Fields Too Large\r\n"
+        case .notImplemented: "HTTP/1.1 501 Not Implemented\r\n"
         case .unavailable: "HTTP/1.1 503 Service Unavailable\r\n"
         case .gatewayTimeout: "HTTP/1.1 504 Gateway Timeout\r\n"
         case .versionNotSupported: "HTTP/1.1 505 HTTP Version Not Supported\r\n"

@@ -21,6 +21,9 @@ enum HTTPRoute: Hashable {
 
     enum Method: UInt8 {
         case get, post
+
+        /// The value of `Allow`.
+        var allowed: StaticString { self == .get ? "GET, HEAD, OPTIONS" : "POST, OPTIONS" }
     }
 
     var method: Method {

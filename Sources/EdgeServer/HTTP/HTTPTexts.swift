@@ -14,9 +14,9 @@ final class HTTPTexts {
     private var dateSecond: Int64 = -1
     private var date: [UInt8] = []
 
-    init(_ settings: ServerShared.Settings) {
+    init(_ settings: ServerShared.Settings, variesByOrigin: Bool) {
         let node = "Downpour-Node: \(settings.profile.name)\r\n"
-        let fresh = "Cache-Control: no-store\r\n"
+        let fresh = "Cache-Control: no-store\r\n" + (variesByOrigin ? "Vary: Origin\r\n" : "")
         json = Array("\(node)\(fresh)Content-Type: application/json\r\n".utf8)
         problem = Array("\(node)\(fresh)Content-Type: application/problem+json\r\n".utf8)
         plain = Array("\(node)\(fresh)Content-Type: text/plain; charset=utf-8\r\n".utf8)

@@ -88,6 +88,9 @@ public final class NodeRunner: Sendable {
         settings.tokens = try options.tokenVerifier(log: log)
         settings.archive = archive
         settings.log = log
+        DescriptorBudget.fit(
+            &settings.limits, cores: options.cores, nodes: cluster?.nodes.count ?? 0, log: log)
+        settings.hostNames = cluster?.nodes.map(\.host) ?? []
         shared = ServerShared(settings)
         shared.setReady(false)
         tls = try options.tlsCertificate.map {

@@ -100,11 +100,13 @@ extension RESPConnection {
         let wrong = RESPRefusal("WRONGPASS", "invalid username-password pair or user is disabled.")
         var wanted: Text64? = "default"
         if let name { wanted = bytes.extracting(name).withUnsafeBytes { Text64($0) } }
-        guard let wanted else { return wrong }
-        let found = bytes.extracting(password).withUnsafeBytes {
-            RESPUser.find(users, name: wanted, password: $0)
+        let found = bytes.extracting(password).withUnsafeBytes { password in
+            wanted.flatMap { RESPUser.find(users, name: $0, password: password) }
         }
-        guard let found else { return wrong }
+        guard let found else {
+            delayAfterFailedLogin()
+            return wrong
+        }
         role = found.role
         userName = found.name
         return nil

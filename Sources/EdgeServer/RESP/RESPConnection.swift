@@ -347,6 +347,8 @@ final class RESPConnection: ClientConnection, ChannelInboundHandler {
         RESPEncoder.append(reply, body: body, resp3: isRESP3, to: &sink)
     }
 
+    override var protocolBytes: Int { pending.readableBytes + transaction.queuedBytes }
+
     override func finishAnswers(nowMs: Int64) {
         // The reply to EXEC must be complete.
         if transaction.state != .running { finish() }

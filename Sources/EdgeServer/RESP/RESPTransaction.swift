@@ -28,6 +28,8 @@ struct RESPTransaction {
     /// True between MULTI and EXEC.
     var isOpen: Bool { state == .queuing || state == .failed }
 
+    var queuedBytes: Int { commands.readableBytes }
+
     fileprivate mutating func fail() { self = RESPTransaction(state: .failed) }
 
     /// - Returns: false if a limit is exceeded. The transaction has then failed.

@@ -14,7 +14,7 @@ extension HTTPConnection {
         } catch {
             return refuse(error)
         }
-        guard let channel = context?.channel else { return }
+        guard let channel = context?.channel, let gate else { return }
         let settings = loop.shared.settings
         let mayNameUser =
             settings.acceptsUserHeader && (isLoopback || settings.acceptsRemoteUserHeader)
@@ -31,7 +31,7 @@ extension HTTPConnection {
         let pipeline = channel.pipeline.syncOperations
         guard
             let decoder = try? pipeline.context(
-                handlerType: ByteToMessageHandler<HTTPRequestDecoder>.self)
+                handlerType: ByteToMessageHandler<RequestDecoder>.self)
         else { return channel.close(promise: nil) }
         pipeline.removeHandler(context: decoder).assumeIsolated().whenComplete { [self] _ in
             guard channel.isActive else { return }
@@ -46,6 +46,7 @@ extension HTTPConnection {
             else { return channel.close(promise: nil) }
             loop.rooms.open(viewer, mayNameUser: mayNameUser)
             viewer.write(ByteBuffer(string: response))
+            gate.attach(viewer)
         }
     }
 
@@ -63,12 +64,18 @@ extension HTTPConnection {
         guard outstanding == 0, !hasUnsentOutput else {
             throw .init(.badRequest, "bad-request", "wait for earlier replies before upgrading")
         }
+        // A rebound page's origin equals its `Host`, so the next check would let it in.
+        if fields.origin != nil, current.origin == nil, !fields.isForwarded,
+            loop.shared.settings.tokens == nil, let problem = foreignHost()
+        {
+            throw problem
+        }
         if let origin = fields.origin, current.origin == nil,
-            !Self.isSame(origin, host: head.headers.first(name: "host") ?? "")
+            !Self.isSame(origin, host: fields.host)
         {
             throw .init(
                 .forbidden, "forbidden",
-                "this origin may not connect; add it to DOWNPOUR_CORS_ORIGINS")
+                "origin \(origin.excerpt) may not connect; add it to DOWNPOUR_CORS_ORIGINS")
         }
         guard !loop.rooms.isDraining, !loop.shared.isClosingNow else {
             throw .init(

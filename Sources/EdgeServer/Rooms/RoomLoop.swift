@@ -178,7 +178,7 @@ final class RoomLoop {
         case .message(let slot, let range):
             guard let viewer = viewer(slot) else { return }
             let payload = UnsafeRawBufferPointer(rebasing: effects.encoder.sink.bytes[range])
-            viewer.write(ServerFrame(viewer.format).encode(payload))
+            viewer.reply(ServerFrame(viewer.format).encode(payload))
         case .fanOut(let payload, let format, let slots):
             let frame = payload.withUnsafeBytes(ServerFrame(format).encode)
             for index in slots { viewer(effects.recipients[index])?.write(frame) }

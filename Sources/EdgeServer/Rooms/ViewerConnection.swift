@@ -2,7 +2,6 @@ import EdgeMemory
 import EdgeTypes
 import EdgeWebSocket
 import EdgeWire
-import Glibc
 import NIOCore
 import NIOWebSocket
 import Rooms
@@ -21,9 +20,8 @@ final class ViewerConnection: ClientConnection, ChannelInboundHandler {
     /// The command ids of pool calls, oldest first. Those before `answered` have their reply.
     private var commandIDs: [UInt32] = []
     private var answered = 0
-
-    /// Bytes that the kernel keeps for a viewer that does not read, beyond those in flight.
-    private static let unsentKernelBytes = 64 * 1_024
+    /// The frames of a message whose last frame has not come.
+    private var fragmentBytes = 0
 
     init(loop: ServerLoop, format: WireFormat) {
         self.format = format
@@ -35,9 +33,6 @@ final class ViewerConnection: ClientConnection, ChannelInboundHandler {
     func handlerAdded(context: ChannelHandlerContext) {
         guard loop.shared.enter() else { return context.close(promise: nil) }
         opened(context)
-        // Without it a stalled reader would hold megabytes in the kernel. Not every socket has it.
-        try? context.channel.syncOptions?.setOption(
-            .tcpOption(.init(rawValue: TCP_NOTSENT_LOWAT)), value: Self.unsentKernelBytes)
     }
 
     func channelInactive(context: ChannelHandlerContext) {
@@ -71,15 +66,25 @@ final class ViewerConnection: ClientConnection, ChannelInboundHandler {
 
     func channelRead(context: ChannelHandlerContext, data: NIOAny) {
         guard !isFinishing, self.context != nil else { return }
-        perform(assembler.take(unwrapInboundIn(data)))
+        let frame = unwrapInboundIn(data)
+        if !frame.opcode.isControlOpcode {
+            fragmentBytes = frame.fin ? 0 : fragmentBytes + frame.length
+        }
+        unparsedBytes = 0
+        perform(assembler.take(frame))
     }
+
+    /// The frames of a fan-out are shared by all viewers, and the hub deals with slow ones.
+    override var unwritableBytes: Int { 0 }
+
+    override var protocolBytes: Int { fragmentBytes + unparsedBytes }
 
     private func perform(_ action: WebSocketAssembler.Action) {
         switch action {
         case .none: break
         case .message(let message, _):
             message.withUnsafeReadableBytes { loop.rooms.receive($0, from: self) }
-        case .pong(let payload): write(payload.withUnsafeReadableBytes(ServerFrame.pong.encode))
+        case .pong(let payload): reply(payload.withUnsafeReadableBytes(ServerFrame.pong.encode))
         case .close(let code, let reason):
             if !reason.isEmpty { loop.statistics.protocolErrors &+= 1 }
             close(code, reason: reason)
@@ -89,6 +94,9 @@ final class ViewerConnection: ClientConnection, ChannelInboundHandler {
     // MARK: Output
 
     func write(_ frame: ByteBuffer) { context?.writeAndFlush(NIOAny(frame), promise: nil) }
+
+    /// Writes a frame that is for this viewer alone, and stops reading if the socket is full.
+    func reply(_ frame: consuming ByteBuffer) { transmit(&frame) }
 
     /// Leaves the hub at once. The close frame follows the replies that are still to come.
     func close(_ code: UInt16, reason: String) {

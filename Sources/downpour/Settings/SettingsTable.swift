@@ -176,6 +176,9 @@ enum LimitSection: SettingSection {
             "max-connections", "n", default: "100000",
             "Client connections of all kinds together."),
         .value(
+            "max-buffered-bytes", "n", default: "268435456",
+            "Unfinished requests and unread replies of all client connections together."),
+        .value(
             "http-rate", "rate", default: "off",
             """
             Requests on one HTTP connection, or of one client address behind a trusted proxy.

@@ -121,11 +121,8 @@ extension RoomHub {
     /// The hash of `key`, as of an `Idempotency-Key`; 0 if there is none.
     private static func requestHash(_ data: JSONSlice) throws(ReplyError) -> UInt64 {
         guard let key = data["key"] else { return 0 }
-        let hash = key.text?.withBytes { bytes -> UInt64? in
-            guard let text = Text64(bytes), RESPRequests.isPrintable(text) else { return nil }
-            return Hash64.text(text)
-        }
-        guard let hash else { throw .http(400, "key must be a string of 1 to 64 printable bytes") }
+        let hash = key.text?.withBytes { RequestID.hash($0) }
+        guard let hash else { throw .http(400, "key must be a string of \(RequestID.rule)") }
         return hash
     }
 

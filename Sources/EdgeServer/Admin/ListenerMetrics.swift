@@ -1,0 +1,48 @@
+import NIOCore
+import Synchronization
+
+/// How the listeners hold misbehaving clients in check.
+extension MetricsText {
+    static func addListeners(_ runner: NodeRunner, _ text: inout Page) async throws {
+        for (core, loop) in runner.loops.enumerated() {
+            let numbers = try await loop.readStatistics().get()
+            let label = "core=\"\(core)\""
+            text.add(
+                "downpour_connection_turns_total", "counter",
+                "Pieces of input that waited for their connection's turn.", label,
+                Double(numbers.turns))
+            text.add(
+                "downpour_connection_buffered_bytes", "gauge",
+                "Unfinished requests and unread replies of client connections.", label,
+                Double(numbers.bufferedBytes))
+            text.add(
+                "downpour_connections_shed_total", "counter",
+                "Connections closed to keep buffers within --max-buffered-bytes.", label,
+                Double(numbers.shed))
+        }
+        let shared = runner.shared
+        let limits = shared.settings.limits
+        let listeners = [
+            ("client", limits.connections, shared.rejectedClients.load(ordering: .relaxed)),
+            ("admin", limits.adminConnections, shared.rejectedAdmins.load(ordering: .relaxed)),
+        ]
+        for (name, limit, rejected) in listeners {
+            let label = "listener=\"\(name)\""
+            text.add(
+                "downpour_connections_limit", "gauge", "Most connections that are accepted.", label,
+                Double(limit))
+            text.add(
+                "downpour_connections_rejected_total", "counter",
+                "Connections rejected because the limit was reached.", label, Double(rejected))
+        }
+        text.add(
+            "downpour_admin_connections", "gauge", "Open connections of the admin listener.", "",
+            Double(shared.adminConnections.load(ordering: .relaxed)))
+        for listener in FailedLogins.Listener.allCases {
+            text.add(
+                "downpour_auth_failures_total", "counter", "Wrong passwords and admin tokens.",
+                "listener=\"\(listener.rawValue)\"", Double(shared.failedLogins.count(on: listener))
+            )
+        }
+    }
+}

@@ -1,0 +1,94 @@
+import NIOCore
+
+/// Stands between a client's socket and its decoder, and lets input through a quantum at a time.
+///
+/// A short read passes at once. A longer one, and any read of a paused connection, is held here
+/// until the connection's turn comes (`TurnQueue`). Decoders therefore never get more than a
+/// quantum at once, which bounds both the time that they take and the replies that they cause.
+final class InputGate: ChannelInboundHandler {
+    typealias InboundIn = ByteBuffer
+    typealias InboundOut = ByteBuffer
+
+    /// A cycle until the connection closes.
+    private var connection: ClientConnection?
+    private var context: ChannelHandlerContext?
+    private let turns: TurnQueue
+    private let quantumBytes: Int
+    private var held: ByteBuffer?
+    /// The client has closed its output, and the decoder has yet to learn of it.
+    private var holdsEnd = false
+
+    /// A read of this size suggests that more waits in the socket, so reading stops at once.
+    private static let longReadBytes = 8 * 1_024
+
+    init(for connection: ClientConnection, quantumBytes: Int) {
+        turns = connection.loop.turns
+        self.quantumBytes = quantumBytes
+        attach(connection)
+    }
+
+    var heldBytes: Int { held?.readableBytes ?? 0 }
+
+    /// Passes input to `connection` from here on.
+    func attach(_ connection: ClientConnection) {
+        self.connection = connection
+        connection.gate = self
+        if holdsEnd { context?.close(promise: nil) }
+    }
+
+    /// Drops what is held, and all input until the next `attach`.
+    func detach() {
+        connection?.gate = nil
+        connection = nil
+        held = nil
+    }
+
+    func dropInput() { held = nil }
+
+    func handlerAdded(context: ChannelHandlerContext) { self.context = context }
+
+    func handlerRemoved(context: ChannelHandlerContext) {
+        self.context = nil
+        detach()
+    }
+
+    func channelRead(context: ChannelHandlerContext, data: NIOAny) {
+        guard let connection, !connection.isFinishing else { return }
+        let buffer = unwrapInboundIn(data)
+        let size = buffer.readableBytes
+        if connection.pauses.isEmpty, size <= quantumBytes, turns.admits(size) {
+            connection.unparsedBytes &+= size
+            return context.fireChannelRead(data)
+        }
+        let isEnough = held != nil || size >= Self.longReadBytes
+        held.setOrWriteImmutableBuffer(buffer)
+        turns.didHold(size)
+        if isEnough { connection.pause(.turn) }
+        connection.waitForTurn()
+    }
+
+    func userInboundEventTriggered(context: ChannelHandlerContext, event: Any) {
+        guard case .inputClosed? = event as? ChannelEvent, let connection,
+            !connection.isFinishing, !connection.pauses.isEmpty
+        else { return context.fireUserInboundEventTriggered(event) }
+        // The requests that came before the end are served first.
+        holdsEnd = true
+        connection.waitForTurn()
+    }
+
+    /// Gives the decoder the next quantum, if any input is held.
+    func passQuantum() {
+        let size = min(heldBytes, quantumBytes)
+        guard let slice = held?.readSlice(length: size) else { return }
+        if heldBytes == 0 { held = nil }
+        connection?.unparsedBytes &+= size
+        context?.fireChannelRead(wrapInboundOut(slice))
+    }
+
+    /// Tells the decoder if the client has closed its output. Nothing may be held.
+    func passEnd() {
+        guard holdsEnd else { return }
+        holdsEnd = false
+        context?.fireUserInboundEventTriggered(ChannelEvent.inputClosed)
+    }
+}

@@ -1,0 +1,47 @@
+/// A request target in its plainest spelling (RFC 9112, 3.2; RFC 3986, 6.2.2.2).
+struct RequestTarget {
+    /// The host and port of an absolute target, which take the place of the `Host` header.
+    private(set) var authority: String?
+    /// With escapes of letters, digits and `- . _ ~` undone. Other escapes stay.
+    let path: String
+    /// With its `?`; empty if there is none.
+    let query: String
+
+    init(_ text: String) {
+        var rest = Array(text.utf8).prefix { $0 != UInt8(ascii: "#") }
+        let start = String(decoding: rest.prefix(8), as: UTF8.self).lowercased()
+        if let scheme = ["http://", "https://"].first(where: { start.hasPrefix($0) }) {
+            rest = rest.dropFirst(scheme.utf8.count)
+            let name = rest.prefix { $0 != UInt8(ascii: "/") && $0 != UInt8(ascii: "?") }
+            authority = String(decoding: name, as: UTF8.self)
+            rest = rest.dropFirst(name.count)
+        }
+        let escaped = rest.prefix { $0 != UInt8(ascii: "?") }
+        path = escaped.isEmpty ? "/" : Self.unescape(escaped)
+        query = String(decoding: rest.dropFirst(escaped.count), as: UTF8.self)
+    }
+
+    private static func unescape(_ bytes: ArraySlice<UInt8>) -> String {
+        var plain: [UInt8] = []
+        var rest = bytes
+        while let byte = rest.popFirst() {
+            if byte == UInt8(ascii: "%"), rest.count >= 2,
+                let value = UInt8(String(decoding: rest.prefix(2), as: UTF8.self), radix: 16),
+                isUnreserved(value)
+            {
+                plain.append(value)
+                rest = rest.dropFirst(2)
+            } else {
+                plain.append(byte)
+            }
+        }
+        return String(decoding: plain, as: UTF8.self)
+    }
+
+    private static func isUnreserved(_ byte: UInt8) -> Bool {
+        switch byte {
+        case 0x30...0x39, 0x41...0x5a, 0x61...0x7a, 0x2d, 0x2e, 0x5f, 0x7e: true
+        default: false
+        }
+    }
+}
