@@ -64,7 +64,7 @@ extension ServerTests {
                 var refused: [Int] = []
                 for user in 0..<8 {
                     let answer = try client.value()
-                    if answer == "-TRYAGAIN this node is too busy" {
+                    if answer.hasPrefix("-TRYAGAIN this node is too busy") {
                         refused.append(user)
                     } else {
                         #expect(answer.hasPrefix("[granted 100 \(user) "))

@@ -55,13 +55,15 @@ def test_the_documented_arguments_agree_with_the_arity_and_the_parsers(shared):
         docs = connection.call("COMMAND DOCS")
         arities = {row[0]: row[1] for row in connection.call("COMMAND")}
         assert docs.keys() == arities.keys() == set(connection.call("COMMAND LIST"))
+        connection.call("STOCK.CREATE documented-order UNITS 1")
+        order = connection.call("STOCK.RESERVE documented-order 1 1 q")[1]
         tried = 0
         for command, entry in docs.items():
             if entry["group"] not in ("rain", "stock", "order"):
                 continue
             words, options = [command], []
             for argument in entry["arguments"]:
-                value = "0000000000001" if argument["name"] == "order" else "1"
+                value = order if argument["name"] == "order" else "1"
                 spelled = [argument["token"], value] if "token" in argument else [value]
                 if "optional" not in argument.get("flags", []):
                     words += spelled

@@ -108,7 +108,7 @@ struct Conversation {
 
     /// Whether it tells what differs from run to run: drawn seeds, amounts, statistics.
     var isDrawn: Bool {
-        ["granted", "commitment", "loop_steps"].contains { text.contains($0) }
+        ["granted", "commitment", "loop_steps", "used_memory"].contains { text.contains($0) }
     }
 
     /// Without `100 Continue`, which depends on whether the body is there already.
@@ -136,7 +136,7 @@ struct Conversation {
 /// Finds where a RESP value ends.
 enum RESPValue {
     static func end(_ bytes: [UInt8], _ start: Int, depth: Int) -> Int? {
-        guard depth < 8, let line = lineEnd(bytes, start) else { return nil }
+        guard depth < 12, let line = lineEnd(bytes, start) else { return nil }
         let number = Int(String(decoding: bytes[(start + 1)..<line], as: UTF8.self))
         switch bytes[start] {
         case UInt8(ascii: "+"), UInt8(ascii: "-"): return line + 2

@@ -35,6 +35,7 @@ enum Seeds {
         "COMMAND\r\n", "COMMAND DOCS ping\r\nCOMMAND COUNT\r\nCONFIG GET *\r\nCLIENT INFO\r\n",
         "*2\r\n$4\r\nECHO\r\n$3\r\na\r\n\r\n*1\r\n$4\r\nQUIT\r\n", "NODES\r\nSHARDS\r\nfoo bar\r\n",
         "SHARDS r 1 REGION a\r\nSHARDS r\r\n",
+        "MULTI\r\nRAIN.GRAB a 1\r\nRAIN.CLOSE a\r\nPING\r\nEXEC\r\nMULTI\r\nWATCH a\r\nDISCARD\r\n",
         "RAIN.WARM a\r\nRAIN.PAUSE a\r\nRAIN.RESUME a\r\nRAIN.CLOSE a\r\nRAIN.LIST\r\nINFO x\r\n",
         "RAIN.ALTER a q LIMIT 5\r\nSTOCK.LIST CURSOR 0 COUNT 5\r\nORDER.INFO 0000000000000\r\n",
         "SELECT 0\r\nSELECT 1\r\nAUTH x\r\nCLIENT SETINFO lib-name x\r\n*1\r\n$1\r\n",
