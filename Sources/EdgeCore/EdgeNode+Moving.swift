@@ -71,6 +71,7 @@ extension EdgeNode {
     ) {
         counters.errors &+= 1
         effects.fail(
-            request.ticket, .tryAgain, "nobody serves shard \(shard) now", waits: false)
+            request.ticket, .tryAgain,
+            "shard \(shard) is unavailable; retry, or see `downpour cluster status`", waits: false)
     }
 }

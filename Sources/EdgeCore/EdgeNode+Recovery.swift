@@ -94,7 +94,7 @@ extension EdgeNode {
         _ header: EntryHeader, with entry: Entry? = nil
     ) throws(ReplayError) -> Int {
         guard Int(header.shard) < placement.shards,
-            configuration.replica == nil
+            configuration.replica == nil && owners[Int(header.shard)] != Self.nobody
                 ? isLocal(header.shard) : placement.core(of: header.shard) == configuration.core
         else {
             throw ReplayError(header: header, reason: "not a shard of this core")
@@ -318,11 +318,12 @@ extension EdgeNode {
         told.startedNs = max(1, now.monotonicNs)
         for local in 0..<shards.count { awaitEarlierDoors(local) }
         if !cleanStop && !has(.quarantineSkipped) {
-            for slot in 0..<slices.count where pools[slices[slot].poolIndex].isMemory {
+            for slot in 0..<slices.count
+            where isLocal(slices[slot].shard) && pools[slices[slot].poolIndex].isMemory {
                 quarantineRain(slot, now: now, into: &effects)
             }
         }
-        for treasury in treasuries.indices {
+        for treasury in treasuries.indices where isLocal(shard(ofTreasury: treasury)) {
             if treasuries[treasury].isBranch {
                 resumeBranch(treasury, now: now, into: &effects)
                 continue
@@ -334,7 +335,9 @@ extension EdgeNode {
         }
         // Answers to what an earlier process asked are none to what this one asks.
         nextInquiry = UInt64(clamping: now.wallMs) << 20 | 1
-        for local in 0..<shards.count { sealWhatCloses(local, now: now, into: &effects) }
+        for local in 0..<shards.count where !shards[local].isFenced {
+            sealWhatCloses(local, now: now, into: &effects)
+        }
         settle(now: now, into: &effects)
         if isUnconfirmed { resend(now: now, into: &effects) }
         // Nobody may come to ask before the first of them.

@@ -109,6 +109,9 @@ extension EdgeNode {
                 replicas?.shards[local].wasSentNothing == true
             else { return }
             discard(local, into: &effects)
+        case .fence(let shard): fence(shard, into: &effects)
+        case .restored(let shard, let entries): restore(shard, entries, into: &effects)
+        case .lostEntries(let shard): lostEntries(shard, now: now, into: &effects)
         case .message(let shard, let message, let sender):
             receive(message, shard, sender, now: now, into: &effects)
         case .live(let bytes, let sender): takeLive(bytes, sender, now: now, into: &effects)
@@ -256,7 +259,7 @@ extension EdgeNode {
         case .noted(let epoch):
             effects.replicas.append(.noted(shard, epoch: epoch, sender))
         // Those come with their bytes.
-        case .copy, .entries, .holding: return refuseFrame()
+        case .copy, .entries, .holding, .seekCopy, .takeOver: return refuseFrame()
         case .position, .diverged: break
         }
         run(shard, now: now, into: &effects) { $0.receive(message, from: sender, into: &$1) }

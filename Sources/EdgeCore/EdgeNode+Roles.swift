@@ -71,7 +71,9 @@ extension EdgeNode {
 
     /// Requests are answered from now on.
     mutating func serve(_ local: Int, now: Instant, into effects: inout EffectBuffer) {
-        guard let known = replicas, let told = known.shards[local].configuration else { return }
+        guard let known = replicas, let told = known.shards[local].configuration,
+            !shards[local].isFenced
+        else { return }
         let shard = shards[local].id
         shards[local].epoch = told.epoch
         let wasServing = shards[local].isServing
@@ -84,9 +86,11 @@ extension EdgeNode {
             reveal(local)
             awaitEarlierDoors(local)
             // Who died may have acknowledged what nobody else has: what does not wait for replicas.
+            let missing: Missing =
+                known.isWhole[local] ? .nothing : told.isSealed ? .replicated : .memory
             takeUp(
-                local, known.isWhole[local] ? .nothing : told.isSealed ? .replicated : .memory,
-                now: now, into: &effects)
+                local, shards[local].hasLostEntries ? .everything : missing, now: now,
+                into: &effects)
             // Nothing gets lost where a hand-over comes to nothing.
             replicas?.isWhole[local] = true
         }
@@ -97,11 +101,12 @@ extension EdgeNode {
     }
 
     /// Takes up what the shard's memory says and its journal does not: see `finishRecovery`.
-    private mutating func takeUp(
+    mutating func takeUp(
         _ local: Int, _ missing: Missing, now: Instant, into effects: inout EffectBuffer
     ) {
         let shard = shards[local].id
         quarantine(local, missing, now: now, into: &effects)
+        shards[local].hasLostEntries = false
         // What the tail credited is applied here and may not be committed.
         if shards[local].sequence > 0 { awaitDurability(local, into: &effects) }
         for treasury in treasuries.indices where lies(treasury, on: shard) {
@@ -134,12 +139,14 @@ extension EdgeNode {
     }
 
     /// What may have been acknowledged and is not here.
-    private enum Missing {
+    enum Missing {
         case nothing
         /// Grants of `memory` pools: nobody waited for other replicas.
         case memory
         /// All but what waited for the disk.
         case replicated
+        /// Entries of any pool: a disk was lost.
+        case everything
     }
 
     /// Puts out of play what slices hold whose grants may be missing: others were told of them.
@@ -149,16 +156,17 @@ extension EdgeNode {
         if missing == .nothing || has(.takeoverKeepsMemory) { return }
         if missing == .replicated, has(.sealedGrants) { return }
         // First of all: stores may have entries where the others would be.
-        if missing == .replicated { leaveOutNumbers(local, now: now, into: &effects) }
+        if missing != .memory { leaveOutNumbers(local, now: now, into: &effects) }
         for slot in 0..<slices.count where slices[slot].localShard == local {
             let pool = slices[slot].poolIndex
-            guard pools[pool].isMemory || pools[pool].isReplicated else { continue }
+            guard missing == .everything || pools[pool].isMemory || pools[pool].isReplicated
+            else { continue }
             if missing == .memory, !pools[pool].isMemory { continue }
             quarantineRain(slot, now: now, into: &effects)
         }
-        guard missing == .replicated else { return }
+        guard missing != .memory else { return }
         for slot in 0..<books[local].sliceCount
-        where books[local].durability(slot: slot) == .replicated
+        where (missing == .everything || books[local].durability(slot: slot) == .replicated)
             && !books[local].isQuarantined(slot: slot) && !books[local].isSealed(slot: slot)
         {
             let entry = Entry.sliceQuarantined(
@@ -173,6 +181,8 @@ extension EdgeNode {
     private mutating func leaveOutNumbers(
         _ local: Int, now: Instant, into effects: inout EffectBuffer
     ) {
+        // A node on an empty directory may not know what the others speak. Every release does this.
+        let spoken = shards[local].hasLostEntries ? ProtocolVersion.lostSequences : spoken
         guard spoken >= ProtocolVersion.lostOrders, !has(.lostNumbersReused),
             let entry = books[local].afterLoss
         else { return }
@@ -279,7 +289,7 @@ extension EdgeNode {
 
     // MARK: What requests see
 
-    private mutating func reveal(_ local: Int) {
+    mutating func reveal(_ local: Int) {
         var unseen: Set<Int> = []
         eachSlot(local) { pools, pool, slice, slot in
             pools[pool].open(slice, slot)
@@ -383,6 +393,8 @@ extension EdgeNode {
         shards[local].stepStart = 0
         shards[local].timeMs = 0
         shards[local].followers = 0
+        shards[local].isFenced = false
+        shards[local].hasLostEntries = false
         holdsChanged = true
         effects.replicas.append(.discarded(shard))
     }

@@ -272,6 +272,10 @@ struct ShardState: BitwiseCopyable, Sendable {
     var isServing: Bool
     /// It is known that this step appends to it. Without replicas nobody asks.
     var isTouched: Bool
+    /// Its log is known to lack entries, so it is not served.
+    var isFenced = false
+    /// An operator has accepted such a loss, and its pools are not quarantined yet.
+    var hasLostEntries = false
     /// Which partners are sent its entries as they come: bits by their number.
     var followers: UInt64 = 0
     /// Counts how often what was held of it was dropped.

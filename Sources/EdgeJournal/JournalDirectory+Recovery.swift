@@ -2,6 +2,7 @@ import EdgeMemory
 import EdgeTypes
 public import EdgeWire
 import Glibc
+import Synchronization
 
 /// What recovery found.
 public struct RecoveryReport: Sendable {
@@ -23,6 +24,9 @@ public struct RecoveryReport: Sendable {
     /// Whether that boot ended in good order on all of its cores (true where there is none).
     public internal(set) var wasClean = true
     public internal(set) var cuts: [Cut] = []
+    /// Files that end before their reserved space does. No crash leaves such a file, so entries that
+    /// were acknowledged may be missing.
+    public var truncatedFiles: [String] = []
 }
 
 extension JournalDirectory {
@@ -46,7 +50,9 @@ extension JournalDirectory {
         var reader = LaneReader(
             directory: journal, identity: identity,
             cursor: .start(of: SegmentName(lane: JournalLane(boot: 0, core: 0), index: 0)),
-            tracker: ShardTracker(covered: covered, isReplicated: configuration.isReplicated),
+            tracker: ShardTracker(
+                covered: covered, isReplicated: configuration.isReplicated,
+                dropped: dropped.withLock { $0 }),
             mutant: configuration.mutant)
         var stopped = 0
         var cores = 0
@@ -61,6 +67,9 @@ extension JournalDirectory {
             if lane.boot == catalog.newestBoot {
                 if status == .ended(.stopped) { stopped += 1 }
                 cores = try coresOf(names[0])
+            }
+            if reader.isTruncated {
+                report.truncatedFiles.append(journal.path(of: closing.name.fileName))
             }
             if closing.tornBytes > 0 {
                 let file = journal.path(of: closing.name.fileName)

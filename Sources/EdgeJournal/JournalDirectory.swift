@@ -15,7 +15,9 @@ public final class JournalDirectory: Sendable {
     public let snapshots: SnapshotStore
     let system: any FileSystem
     let journal: Directory
-    private let folder: Directory
+    let folder: Directory
+    /// See `readDropped`.
+    let dropped: Mutex<[ShardID: UInt32]>
     /// nil: it is only read, perhaps beside the process that writes it.
     private let lock: File?
     private let lockDescriptor: Int32?
@@ -60,6 +62,7 @@ public final class JournalDirectory: Sendable {
         if let boot, boot.identity != identity {
             throw .foreign(path: folder.path, expected: identity, found: boot.identity)
         }
+        dropped = Mutex(try JournalDirectory.readDropped(folder))
         last = Mutex(boot?.record ?? BootRecord())
         if boot == nil {
             guard try SegmentCatalog(journal).names.isEmpty else {
@@ -90,6 +93,7 @@ public final class JournalDirectory: Sendable {
         configuration.isReplicated = SoleRecords.exist(in: path)
         self.configuration = configuration
         snapshots = SnapshotStore(reading: folder.folder("snapshots"), identity: boot.identity)
+        dropped = Mutex(try JournalDirectory.readDropped(folder))
         last = Mutex(boot.record)
         lock = nil
         lockDescriptor = nil
@@ -245,6 +249,7 @@ public final class JournalDirectory: Sendable {
         LaneReader(
             directory: journal, identity: identity, cursor: cursor,
             tracker: ShardTracker(
-                covered: covered, isPartial: true, isReplicated: configuration.isReplicated))
+                covered: covered, isPartial: true, isReplicated: configuration.isReplicated,
+                dropped: dropped.withLock { $0 }))
     }
 }

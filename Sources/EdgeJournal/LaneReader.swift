@@ -76,6 +76,8 @@ public struct LaneReader: ~Copyable {
     private(set) var notedOffset = UInt64(SegmentHeader.bytes)
     /// The same of the lane's segment before.
     private(set) var previous: (name: SegmentName, notedOffset: UInt64)?
+    /// True if the lane's last file ends inside a record, or leaves no room for a seal.
+    private(set) var isTruncated = false
     private let buffer = RawBuffer(capacity: 2 * SegmentSource.blockBytes)
 
     init(
@@ -87,6 +89,7 @@ public struct LaneReader: ~Copyable {
         self.identity = identity
         self.cursor = cursor
         self.tracker = tracker
+        self.tracker.enter(boot: cursor.lane.boot)
     }
 
     /// Goes on with another lane, keeping what is known of the shards.
@@ -94,6 +97,8 @@ public struct LaneReader: ~Copyable {
         self.cursor = cursor
         source = nil
         previous = nil
+        isTruncated = false
+        tracker.enter(boot: cursor.lane.boot)
     }
 
     /// Hands over entries in order, the covered ones left out.
@@ -134,6 +139,7 @@ public struct LaneReader: ~Copyable {
                 guard committed == nil, error.isCorruption, !source.isCompressed else {
                     throw .damaged(damage)
                 }
+                if case .truncated = error { isTruncated = true }
                 do throws(JournalError) {
                     return .tail(tornBytes: try judgeTail(source, damage))
                 } catch {

@@ -67,6 +67,8 @@ struct ShardTracker {
         var covered: UInt64 = 0
         var epoch: UInt32 = 0
         var mark: UInt32 = 0
+        /// The entries of the lane that is being read are of a log that was given up.
+        var isDropped = false
     }
 
     enum Verdict: Equatable {
@@ -84,12 +86,15 @@ struct ShardTracker {
     private let isPartial: Bool
     /// Whether a shard's log may begin anew: a replica that was dropped learns the shard again.
     private let isReplicated: Bool
+    /// By shard: the last boot whose entries are of a log that was given up.
+    private let dropped: [ShardID: UInt32]
 
     /// - Parameter covered: entries up to here are known elsewhere (in a snapshot).
     init(
         covered: ShardSequences = ShardSequences(), isPartial: Bool = false,
-        isReplicated: Bool = false
+        isReplicated: Bool = false, dropped: [ShardID: UInt32] = [:]
     ) {
+        self.dropped = dropped
         self.isPartial = isPartial
         self.isReplicated = isReplicated
         grow(to: covered.shardCount)
@@ -99,6 +104,16 @@ struct ShardTracker {
     private mutating func grow(to count: Int) {
         guard count > states.count else { return }
         states.append(contentsOf: repeatElement(State(), count: count - states.count))
+    }
+
+    /// A lane of this boot is read next.
+    mutating func enter(boot: UInt32) {
+        for (shard, lastBoot) in dropped {
+            grow(to: Int(shard) + 1)
+            let state = states[Int(shard)]
+            guard state.isDropped != (boot <= lastBoot) else { continue }
+            states[Int(shard)] = State(covered: state.covered, isDropped: boot <= lastBoot)
+        }
     }
 
     private func state(_ shard: ShardID) -> State {
@@ -114,7 +129,8 @@ struct ShardTracker {
         var result = ShardSequences()
         // From the highest on: the result grows once.
         for shard in states.indices.reversed() {
-            result[ShardID(shard)] = max(states[shard].last, states[shard].covered)
+            let state = states[shard]
+            result[ShardID(shard)] = max(state.isDropped ? 0 : state.last, state.covered)
         }
         return result
     }
@@ -149,7 +165,7 @@ struct ShardTracker {
         }
         states[Int(shard)].last = sequence
         states[Int(shard)].epoch = epoch
-        return sequence <= state.covered ? .covered : .new
+        return sequence <= state.covered || state.isDropped ? .covered : .new
     }
 
     private func check(
@@ -157,9 +173,11 @@ struct ShardTracker {
     ) -> JournalDamage.Reason? {
         // What comes again at the same epoch is the same: a primary's log only grows.
         if isReplicated, first != 0, epoch >= state.epoch { return nil }
+        if state.isDropped { return nil }
         if first != state.last &+ 1, first == 0 || state.last != 0 || !isPartial {
             let next = max(state.last, state.covered) &+ 1
-            if first == 0 || first <= state.last || first > next {
+            let isAfterLoss = first == EntryHeader.afterLoss(epoch: epoch)
+            if first == 0 || first <= state.last || (first > next && !isAfterLoss) {
                 return .sequence(shard: shard, expected: next, found: first)
             }
         }
@@ -169,7 +187,7 @@ struct ShardTracker {
 
     /// Whether a segment with these ranges holds nothing new.
     func covers(_ ranges: [SealedRange]) -> Bool {
-        ranges.allSatisfy { $0.last <= state($0.shard).covered }
+        ranges.allSatisfy { $0.last <= state($0.shard).covered || state($0.shard).isDropped }
     }
 
     /// Notes a segment that is not read, since all of it is covered.

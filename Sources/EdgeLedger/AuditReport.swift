@@ -53,6 +53,9 @@ public enum FindingKind: UInt8, Sendable, CaseIterable {
     case history
     /// A slice was archived that was not closed for good.
     case archivedOpen
+    // What the nodes know about their own logs.
+    case shardWaiting
+    case possibleLoss
 
     /// The kind in words.
     public var title: String {
@@ -97,6 +100,8 @@ public enum FindingKind: UInt8, Sendable, CaseIterable {
         case .unitsLost: "closed pools whose units do not add up"
         case .history: "entries that break the history's rules"
         case .archivedOpen: "slices archived that were not closed"
+        case .shardWaiting: "shards that are not served because their log is short"
+        case .possibleLoss: "shards that may have lost acknowledged entries"
         }
     }
 }

@@ -24,6 +24,8 @@ public struct ReconcilerCycle {
     private let committed: () -> [(shard: ShardID, sequence: UInt64)]
     private let journaled: () -> [(shard: ShardID, sequence: UInt64)]
 
+    private let witness: StoreWitness
+
     private var sources: [any EntrySource] = []
     private var store: (any LedgerStore)?
     private var batch: EntryBatch
@@ -76,8 +78,9 @@ public struct ReconcilerCycle {
         follow: @escaping (StoreChanges) -> Void = { _ in },
         committed: @escaping () -> [(shard: ShardID, sequence: UInt64)] = { [] },
         journaled: @escaping () -> [(shard: ShardID, sequence: UInt64)] = { [] },
-        trustsStore: Bool = false
+        witness: StoreWitness = StoreWitness(), trustsStore: Bool = false
     ) {
+        self.witness = witness
         self.committed = committed
         self.journaled = journaled
         self.trustsStore = trustsStore
@@ -204,6 +207,7 @@ public struct ReconcilerCycle {
     /// Rows of two histories must not mix, and nothing may be taken for stored because another history's
     /// entry was.
     private mutating func checkHistory(_ found: WatermarkTable) throws {
+        witness.inspect(found)
         for (shard, last) in journaled() where found[shard].sequence > last {
             throw StoreError.refused(.ahead(shard: shard, store: found[shard].sequence, last: last))
         }
@@ -294,6 +298,11 @@ public struct ReconcilerCycle {
             SourceError.refused(.otherHistory):
             isForeign = true
         default: break
+        }
+        // The other shards go on without one that is fenced.
+        if let shard = StoreWitness.contradicted(by: error), witness.fence(shard) {
+            failures = 1
+            restart()
         }
         switch error {
         case StoreError.locked:

@@ -189,7 +189,7 @@ public final class NodeRecovery {
     }
 
     /// Applies the claims that wait, in order.
-    private func applyWaiting() -> String? {
+    func applyWaiting() -> String? {
         defer { waiting.removeAll() }
         for index in 0..<waiting.count {
             let header = waiting[index].header

@@ -23,6 +23,7 @@ public final class Reconciler: Sendable {
     private let follow: @Sendable (StoreChanges) -> Void
     private let committed: @Sendable () -> [(shard: ShardID, sequence: UInt64)]
     private let journaled: @Sendable () -> [(shard: ShardID, sequence: UInt64)]
+    private let witness: @Sendable () -> StoreWitness
     private let report: @Sendable (String?) -> Void
     private let shared = Mutex(Shared())
     private let signal = ReconcilerSignal()
@@ -43,8 +44,10 @@ public final class Reconciler: Sendable {
         follow: @escaping @Sendable (StoreChanges) -> Void = { _ in },
         committed: @escaping @Sendable () -> [(shard: ShardID, sequence: UInt64)] = { [] },
         journaled: @escaping @Sendable () -> [(shard: ShardID, sequence: UInt64)] = { [] },
+        witness: @escaping @Sendable () -> StoreWitness = { StoreWitness() },
         report: @escaping @Sendable (String?) -> Void = { _ in }
     ) {
+        self.witness = witness
         self.committed = committed
         self.journaled = journaled
         self.report = report
@@ -86,7 +89,8 @@ public final class Reconciler: Sendable {
     private func run() {
         var cycle = ReconcilerCycle(
             configuration: configuration, openSources: openSources, openStore: openStore,
-            publish: publish, follow: follow, committed: committed, journaled: journaled)
+            publish: publish, follow: follow, committed: committed, journaled: journaled,
+            witness: witness())
         var reported: String?
         running: while true {
             if takeRestart() { cycle.restart() }

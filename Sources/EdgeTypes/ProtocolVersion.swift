@@ -45,8 +45,9 @@ public enum ProtocolVersion {
     public static let randomOrderNumbers: UInt16 = 13
     /// Archived pools leave memory, and small pools are held only by their own shard's nodes.
     public static let retiredPools: UInt16 = 13
-    /// A shard that may have lost entries says so in its log.
-    public static let lossReports: UInt16 = 13
+    /// A node that has lost the only copy of a shard asks the others for their former copies:
+    /// `ReplicaMessage.seekCopy` and `takeOver`.
+    public static let formerCopies: UInt16 = 13
     public static let newest: UInt16 = 13
 }
 

@@ -15,6 +15,13 @@ public enum ReplicaInput: Sendable {
     case reopen(ShardConfiguration, last: UInt64, isSealed: Bool, born: UInt32)
     /// What this core holds of a shard from before its start is of no use: others have it.
     case forget(ShardID)
+    /// The shard's log is known to lack entries: it must not be served.
+    case fence(ShardID)
+    /// Entries from the store that continue the log of a shard that is not served.
+    case restored(ShardID, [StoredEntry])
+    /// An operator has accepted that the shard's log lacks entries: its pools are quarantined when it
+    /// is served next, which without replicas is at once.
+    case lostEntries(ShardID)
 
     case message(ShardID, ReplicaMessage, from: ReplicaID)
     /// Entries as their primaries make them, of any of this core's shards.

@@ -25,6 +25,12 @@ public enum ReplicaMessage: Hashable, Sendable {
     /// holds." `logEpoch` is that of the last entry or later; `isComplete`: it led, and ended in good
     /// order.
     case holding(epoch: UInt32, logEpoch: UInt32, last: UInt64, isComplete: Bool)
+
+    // From the node that has lost the only copy of a shard, after an operator accepted the loss.
+    /// "What do you still have of this shard?" The reply is `holding`.
+    case seekCopy(epoch: UInt32)
+    /// "Your copy is the longest: continue with it."
+    case takeOver(epoch: UInt32)
 }
 
 /// What a replica wants done. A value in a reused buffer.

@@ -379,6 +379,8 @@ extension BusCodec {
         case .stale: 5
         case .noted: 6
         case .holding: 7
+        case .seekCopy: 8
+        case .takeOver: 9
         }
     }
 
@@ -400,7 +402,8 @@ extension BusCodec {
             sink.integer(epoch)
             sink.integer(last)
             sink.integer(greeting)
-        case .diverged(let epoch), .noted(let epoch): sink.integer(epoch)
+        case .diverged(let epoch), .noted(let epoch), .seekCopy(let epoch), .takeOver(let epoch):
+            sink.integer(epoch)
         case .stale(let configuration): write(configuration, to: &sink)
         case .holding(let epoch, let logEpoch, let last, let isComplete):
             sink.integer(epoch)
@@ -433,6 +436,8 @@ extension BusCodec {
             return .holding(
                 epoch: reader.integer(), logEpoch: reader.integer(), last: reader.integer(),
                 isComplete: reader.flag())
+        case 8: return .seekCopy(epoch: reader.integer())
+        case 9: return .takeOver(epoch: reader.integer())
         default: return nil
         }
     }

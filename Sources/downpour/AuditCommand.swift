@@ -101,6 +101,7 @@ struct AuditCommand: AsyncParsableCommand {
                 ?? .sqlite(path: first + "/store.sqlite")
             let mirror = try redis.map { try RedisAddress($0) }
             var report = try compare(data, store)
+            for journal in data { try LossFile(in: journal.path).add(to: &report) }
             if let mirror { report.merge(try MirrorAudit.run(store: store, redis: mirror)) }
             return report
         } catch let error as JournalError {

@@ -18,7 +18,8 @@ struct ClusterStatus: AsyncParsableCommand {
             hands. store lag: the age of what a node has committed and the store lacks. Every node \
             is asked for its own, over its admin API; of one that does not answer, --json has no lagMs.
 
-            Exit code 0: every member is alive and linked, and every shard has its copies; 1: not so.
+            Exit code 0: every member is alive and linked, every shard has its copies, and none waits \
+            or may have lost entries; 1: otherwise.
             """)
 
     @OptionGroup var options: AdminOptions
@@ -31,7 +32,10 @@ struct ClusterStatus: AsyncParsableCommand {
         for (index, lag) in lags {
             members[index]["lagMs"] = lag.ms ?? NSNull()
             members[index]["lagEntries"] = lag.entries ?? NSNull()
+            members[index]["shardsWaiting"] = lag.waiting
+            members[index]["shardsPossiblyLost"] = lag.possiblyLost
         }
+        let hasShortLogs = lags.values.contains { $0.waiting + $0.possiblyLost > 0 }
         if options.json {
             var document = answer.body as? [String: Any] ?? [:]
             document["nodes"] = members
@@ -40,9 +44,12 @@ struct ClusterStatus: AsyncParsableCommand {
             Console.say(String(decoding: data, as: UTF8.self))
         } else {
             show(answer, members)
+            if hasShortLogs {
+                for line in try await LossSurvey(options.client).shardLines { Console.say(line) }
+            }
         }
         let isWhole = answer.integer("short") ?? 0 == 0
-        if !members.allSatisfy(Self.isWell) || !isWhole { throw Exit.failed }
+        if !members.allSatisfy(Self.isWell) || !isWhole || hasShortLogs { throw Exit.failed }
     }
 
     static func isWell(_ member: [String: Any]) -> Bool {
@@ -59,6 +66,9 @@ struct ClusterStatus: AsyncParsableCommand {
     private struct Lag {
         var ms: Int64?
         var entries: Int64?
+        /// Its shards that wait because their log is short, and those that may have lost entries.
+        var waiting: Int64
+        var possiblyLost: Int64
     }
 
     /// By a member's place. Who does not answer soon is missing.
@@ -79,9 +89,11 @@ struct ClusterStatus: AsyncParsableCommand {
                         ? try? await client.send("GET", "/v1/status", timeoutSeconds: 3)
                         : await node.ask("/v1/status", timeoutSeconds: 3)
                     guard let told else { return (index, nil) }
-                    return (
-                        index, Lag(ms: told.integer("lagMs"), entries: told.integer("lagEntries"))
-                    )
+                    let lag = Lag(
+                        ms: told.integer("lagMs"), entries: told.integer("lagEntries"),
+                        waiting: told.integer("shardsWaiting") ?? 0,
+                        possiblyLost: told.integer("shardsPossiblyLost") ?? 0)
+                    return (index, lag)
                 }
             }
             return await group.reduce(into: [:]) { lags, told in lags[told.0] = told.1 }
@@ -110,7 +122,7 @@ struct ClusterStatus: AsyncParsableCommand {
         let well = members.filter(Self.isWell).count
         Console.say(
             "cluster \(answer.string("cluster") ?? ""), \(answer.integer("shards") ?? 0) shards, "
-                + "\(well) of \(members.count) nodes are well, as \(answer.string("node") ?? "") "
+                + "\(well) of \(members.count) nodes are healthy, as \(answer.string("node") ?? "") "
                 + "sees it")
         let rows =
             [Self.columns]
@@ -160,7 +172,7 @@ struct ClusterStatus: AsyncParsableCommand {
             Console.say(
                 "\(unserved) of \(answer.integer("shards") ?? 0) shards cannot be reached from here"
                     + (away.isEmpty ? "" : " (\(names(away)))")
-                    + ": whoever needs them is told to try again")
+                    + ": their requests get TRYAGAIN")
         }
     }
 }

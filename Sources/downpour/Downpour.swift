@@ -16,7 +16,7 @@ struct Downpour: AsyncParsableCommand {
             PoolCommand.self, RoomGroup.self, UserGroup.self, AuditCommand.self, StoreCommand.self,
             OutboxCommand.self,
             DemoCommand.self, LoadCommand.self, SimulateCommand.self,
-            TopologyCommand.self, ClusterCommand.self, LoadWorker.self,
+            TopologyCommand.self, ClusterCommand.self, LossCommand.self, LoadWorker.self,
             ManualCommands.self,
         ])
 }

@@ -233,7 +233,8 @@ struct BusSamples {
         case 3: .position(epoch: random.any(), last: random.any(), greeting: random.any())
         case 4: .diverged(epoch: random.any())
         case 5: .stale(configuration())
-        default: .noted(epoch: random.any())
+        default:
+            [.noted(epoch: random.any()), .seekCopy(epoch: 7), .takeOver(epoch: 9)][below(3)]
         }
     }
 }

@@ -303,20 +303,17 @@ def test_a_database_that_other_data_has_filled_is_left_alone(maria, make_node):
 
     node = make_node("--archive-after", "1s", name="node", env=env).start()
     app = node.resp()
-    app.call("RAIN.CREATE monday AMOUNT 3000 COUNT 30 SLICES 4")
-    told = {user: app.call("RAIN.GRAB", "monday", user) for user in range(100, 105)}
-
-    def status():
-        return node.request("GET", "/v1/status", listener="admin").json()
-    eventually(lambda: "two histories" in (status()["storeError"] or ""), 10, "a clear error")
-    assert status()["lagEntries"] > 0
-    eventually(lambda: "the store does not follow" in node.log())
-    app.call("RAIN.CLOSE monday")
-    time.sleep(3)
-    # Neither are winners forgotten for what the database has, nor are others winners for it.
-    assert app.call("RAIN.GRAB monday 100")[:2] == ["repeat", told[100][1]]
-    assert app.call("RAIN.GRAB monday 7")[0] == "closed"
+    for command in ("RAIN.CREATE monday AMOUNT 3000 COUNT 30 SLICES 4", "RAIN.GRAB monday 100"):
+        with pytest.raises(Failure, match="TRYAGAIN"):
+            app.call(command)
+    assert node.request("GET", "/readyz").status == 503
     assert maria.number_of("SELECT count(*) FROM claims") == 30
+    assert node.stop() == 0
+
+    # The database holds enough to rebuild the node.
+    node.options.append("--accept-loss")
+    app = node.start().resp()
+    assert {app.call("RAIN.GRAB", "monday", user)[0] for user in range(30)} == {"repeat"}
     node.stop()
 
     # With a store of its own it has everything there.

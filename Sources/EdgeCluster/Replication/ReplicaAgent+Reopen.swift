@@ -10,6 +10,17 @@ extension ReplicaAgent {
         var mine: Claim
         /// What the other members' nodes have told, by node.
         var others: [Claim] = []
+        /// Where this node's log ends. `mine` has epoch 0 instead if the log is in doubt, so that it
+        /// loses against every log that is not.
+        var log: Held
+        var doubt: ShortLogReason?
+        var stage = Stage.unchecked
+        /// An operator has accepted the loss.
+        var isAccepted = false
+        /// This node is no member: the only member has lost its disk and told it to take over.
+        var isHeir = false
+        /// The former copies of nodes that are no members.
+        var offers: [Claim] = []
     }
 
     /// Who goes on is the greatest.
@@ -36,11 +47,13 @@ extension ReplicaAgent {
         guard let member = row.members.first(where: { $0.node == me.node }), member.boot < me.boot
         else { return nil }
         let held = holding ?? Held(logEpoch: 0, last: 0)
+        let doubt = doubt(row)
+        let isSound = holding != nil && doubt == nil && !isBehindStore(row.shard)
         return Orphan(
             mine: Claim(
-                node: me.node, boot: me.boot,
-                isComplete: holding != nil && cleanBoot == member.boot,
-                logEpoch: held.logEpoch, last: held.last))
+                node: me.node, boot: me.boot, isComplete: isSound && cleanBoot == member.boot,
+                logEpoch: doubt == nil ? held.logEpoch : 0, last: held.last),
+            log: held, doubt: doubt)
     }
 
     /// A shard has another configuration.
@@ -61,12 +74,21 @@ extension ReplicaAgent {
             told.members.contains(where: { isEarlier($0) && before.has($0) })
                 || told.members.allSatisfy(isEarlier)
         {
-            let known = orphans[shard] ?? orphan(before, holding: heldByMember(before))
-            orphans[shard] = known.map { Orphan(mine: $0.mine) }
+            orphans[shard] = orphans[shard] ?? orphan(before, holding: heldByMember(before))
+            orphans[shard]?.others = []
+            if orphans[shard]?.stage != .restoring { orphans[shard]?.stage = .unchecked }
             return
         }
+        if let before, evidence?.isCut == true, orphans[shard] != nil, told.isSealed,
+            isEarlier(before.primary)
+        {
+            outputs.append(.mayHaveLost(before, .journalCut, isAccepted: false))
+        }
         // Somebody has gone on with it.
-        if orphans[shard].take() != nil { outputs.append(.forget(told.shard)) }
+        if !keepsFormerCopy(told) || orphans[shard] != nil {
+            let wasKept = formerCopies.remove(told.shard) != nil
+            if orphans[shard].take() != nil || wasKept { outputs.append(.forget(told.shard)) }
+        }
         // A process of this node that was dead already has become a member: what it held is
         // forgotten, and nothing was acknowledged since.
         orphans[shard] = orphan(told, holding: nil)
@@ -104,25 +126,29 @@ extension ReplicaAgent {
         _ shard: ShardID, epoch: UInt32, logEpoch: UInt32, last: UInt64, isComplete: Bool,
         from other: ReplicaID
     ) {
-        guard Int(shard) < rows.count, let row = rows[Int(shard)], row.epoch == epoch,
-            row.members.contains(where: { $0.node == other.node && $0.boot < other.boot })
+        guard Int(shard) < rows.count, let row = rows[Int(shard)], row.epoch == epoch
         else { return }
-        orphans[Int(shard)]?.others.removeAll { $0.node == other.node }
-        orphans[Int(shard)]?.others.append(
-            Claim(
-                node: other.node, boot: other.boot, isComplete: isComplete, logEpoch: logEpoch,
-                last: last))
+        let claim = Claim(
+            node: other.node, boot: other.boot, isComplete: isComplete, logEpoch: logEpoch,
+            last: last)
+        if row.members.contains(where: { $0.node == other.node && $0.boot < other.boot }) {
+            orphans[Int(shard)]?.others.removeAll { $0.node == other.node }
+            orphans[Int(shard)]?.others.append(claim)
+        } else if case .seeking = orphans[Int(shard)]?.stage {
+            orphans[Int(shard)]?.offers.removeAll { $0.node == other.node }
+            orphans[Int(shard)]?.offers.append(claim)
+        }
     }
 
     /// Tells what is here, and goes on with what nobody has more of.
-    func reopen(_ nowNs: UInt64, _ outputs: inout [AgentOutput]) {
+    mutating func reopen(_ nowNs: UInt64, _ outputs: inout [AgentOutput]) {
         let hasWaited = nowNs >= beganNs + Self.substituteNs
         for shard in orphans.indices {
             guard let orphan = orphans[shard], let row = rows[shard] else { continue }
             let isEnough = hasWaited && (orphan.mine.isComplete || mutant == .reopensUnasked)
             var hasAll = true
             var isGreatest = true
-            for member in row.members where member.node != me.node {
+            for member in row.members where member.node != me.node && !orphan.isHeir {
                 let life = alive(Int(member.node), nowNs)
                 guard let life, life.boot > member.boot else {
                     // Not there yet; or a member still, who goes on by itself.
@@ -144,7 +170,12 @@ extension ReplicaAgent {
                     isGreatest = false
                 }
             }
-            guard hasAll, isGreatest else { continue }
+            guard hasAll, isGreatest else {
+                // A member that was away may have come back with its disk.
+                if hasAll, case .waiting = orphan.stage { orphans[shard]?.stage = .unchecked }
+                continue
+            }
+            guard clear(row, nowNs, &outputs) else { continue }
             outputs.append(
                 .reopen(
                     row, last: orphan.mine.last, isSealed: row.isSealed || !orphan.mine.isComplete))

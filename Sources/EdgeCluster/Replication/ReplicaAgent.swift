@@ -18,6 +18,13 @@ public enum AgentOutput: Hashable, Sendable {
     case reopen(ShardConfiguration, last: UInt64, isSealed: Bool)
     /// After a start: what is here of the shard is of no use.
     case forget(ShardID)
+    /// After a start: the shard continues although acknowledged entries may be missing. The shell
+    /// makes the report durable before the shard serves.
+    case mayHaveLost(ShardConfiguration, ShortLogReason, isAccepted: Bool)
+    /// The shell is to replay the store's entries of the shard, and then call `restored`.
+    case restore(ShardID)
+    /// For the core that has the shard: `ReplicaInput.lostEntries`.
+    case quarantine(ShardID)
     case decided(ConfigurationChange, ConfigurationOutcome)
     case lost(ReplicaID)
     case graceIsOver(ReplicaID)
@@ -91,6 +98,12 @@ public struct ReplicaAgent: Sendable {
     let sole: [SoleRecord]
     /// Shards whose log on the disk was replaced by a copy since the start.
     var replaced: Set<ShardID> = []
+    /// What the logs on the disk are checked against; nil: they are believed.
+    let evidence: LogEvidence?
+    /// Shards that this node is no member of, and whose copy from before the start it keeps.
+    var formerCopies: Set<ShardID> = []
+    /// True once all nodes speak `ProtocolVersion.formerCopies`.
+    public var seeksCopies = false
     /// The arbiter was read once: what the disk holds is resumed or forgotten.
     var hasBegun = false
     let times: LeaseTimes
@@ -141,9 +154,10 @@ public struct ReplicaAgent: Sendable {
 
     public init(
         _ me: ReplicaID, plan: ReplicaPlan, nodes: Int, sole: [SoleRecord] = [],
-        held: [Held?] = [], cleanBoot: UInt64? = nil, times: LeaseTimes = LeaseTimes(),
-        nowNs: UInt64, mutant: ReplicationMutant = .none
+        held: [Held?] = [], cleanBoot: UInt64? = nil, evidence: LogEvidence? = nil,
+        times: LeaseTimes = LeaseTimes(), nowNs: UInt64, mutant: ReplicationMutant = .none
     ) {
+        self.evidence = evidence
         self.me = me
         self.sole = sole
         self.held = held
@@ -328,10 +342,13 @@ public struct ReplicaAgent: Sendable {
                 alone.shard == row.shard && alone.epoch == row.epoch
                     && row.members == [ReplicaID(node: me.node, boot: alone.boot)]
             }
-            if let alone {
+            if let alone, doubt(row) == nil {
+                noteResumed(row, &outputs)
                 outputs.append(.resume(row, alone, isWhole: cleanBoot == alone.boot))
             } else if let orphan = orphan(row, holding: heldByMember(row)) {
                 orphans[shard] = orphan
+            } else if keepsFormerCopy(row) {
+                formerCopies.insert(row.shard)
             } else {
                 outputs.append(.forget(row.shard))
             }

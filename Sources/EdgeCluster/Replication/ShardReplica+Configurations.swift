@@ -192,7 +192,7 @@ extension ShardReplica {
             effects.append(.send(.noted(epoch: configuration.epoch), to: sender))
         case .noted: break
         // For the agent.
-        case .holding: break
+        case .holding, .seekCopy, .takeOver: break
         }
     }
 

@@ -449,8 +449,11 @@ public struct ShardReplica: Sendable {
         _ configuration: ShardConfiguration, last: UInt64, isSealed: Bool,
         into effects: inout [ReplicaEffect]
     ) {
-        guard wasSentNothing,
-            configuration.members.contains(where: { $0.node == me.node && $0.boot < me.boot })
+        // A former member may continue a shard whose only member has lost its disk.
+        guard wasSentNothing, !configuration.has(me),
+            configuration.members.count == 1
+                || configuration.members.contains(where: { $0.node == me.node && $0.boot < me.boot }
+                )
         else { return }
         self.configuration = configuration
         role = .backup

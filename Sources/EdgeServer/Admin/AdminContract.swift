@@ -54,6 +54,14 @@ enum AdminContract {
             get: {responses: {"200": {description: Prometheus text.}}}
           /v1/status:
             get: {responses: {"200": {$ref: "#/components/responses/done"}}}
+          /v1/losses:
+            get:
+              summary: This node's shards that wait for a disk, or may have lost entries.
+              responses: {"200": {$ref: "#/components/responses/done"}}
+          /v1/losses/dismiss:
+            post:
+              summary: Removes this node's reports of possible losses.
+              responses: {"200": {$ref: "#/components/responses/done"}}
           /v1/cluster:
             get:
               summary: The nodes of the cluster as this one sees them.

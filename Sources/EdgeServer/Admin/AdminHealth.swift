@@ -12,9 +12,10 @@ enum AdminHealth {
         router.get("readyz") { _, _ in
             guard runner.shared.isReadyNow else {
                 throw AdminProblem(
-                    status: .serviceUnavailable, code: "not-ready", detail: "draining")
+                    status: .serviceUnavailable, code: "not-ready",
+                    detail: runner.shared.notReadyText)
             }
-            return "ok\n"
+            return "ok\n" + runner.shared.readyWarning
         }
         router.get("openapi.yaml") { _, _ in
             Response(
@@ -31,7 +32,8 @@ enum AdminHealth {
         guarded.get("v1/cluster") { _, _ in
             guard let cluster = runner.cluster else {
                 throw AdminProblem(
-                    status: .notFound, code: "no-cluster", detail: "this node is on its own")
+                    status: .notFound, code: "no-cluster",
+                    detail: "this node is not part of a cluster")
             }
             return AdminJSON.response(try await cluster.status())
         }
@@ -85,6 +87,8 @@ enum AdminHealth {
             .init("archived_claims", .integer(Int64(archived.claims))),
             .init("archived_orders", .integer(Int64(archived.orders))),
             .init("replayed_entries", .integer(Int64(runner.replayedEntries))),
+            .init("shards_waiting", .integer(Int64(runner.losses.counts.waiting))),
+            .init("shards_possibly_lost", .integer(Int64(runner.losses.counts.reported))),
         ]
         if let store = runner.reconciler?.status {
             fields += [
@@ -203,6 +207,7 @@ enum MetricsText {
         }
         try await addListeners(runner, &text)
         addStore(runner, &text)
+        addLosses(runner.losses, &text)
         if let reads = runner.history?.counters { addReads(reads, &text) }
         if let asked = runner.archive?.counters { addArchive(asked, &text) }
         if let redis = runner.follower?.status { addRedis(redis, &text) }

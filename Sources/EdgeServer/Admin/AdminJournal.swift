@@ -10,6 +10,8 @@ import NIOPosix
 enum AdminJournal {
     /// Most bytes of one answer.
     static let mostBytes = 4 << 20
+    /// What an audit needs beside the segments.
+    private static let smallFiles = ["boot", "sole", "dropped", LossFile.name]
 
     static func add(to router: RouterGroup<BasicRequestContext>, _ runner: NodeRunner) {
         let folder = URL(fileURLWithPath: runner.options.dataDirectory, isDirectory: true)
@@ -62,7 +64,7 @@ enum AdminJournal {
     ) throws -> Value {
         let segments = try FileManager.default.contentsOfDirectory(
             atPath: folder.appendingPathComponent("journal").path)
-        let files = (["boot", "sole"] + segments.sorted()).compactMap { name -> Value? in
+        let files = (smallFiles + segments.sorted()).compactMap { name -> Value? in
             guard let place = place(of: name, in: folder),
                 let size = try? FileManager.default.attributesOfItem(atPath: place.path)[.size]
                     as? NSNumber
@@ -84,7 +86,7 @@ enum AdminJournal {
 
     /// nil: it is none of the journal's files.
     private static func place(of name: String, in folder: URL) -> URL? {
-        if name == "boot" || name == "sole" { return folder.appendingPathComponent(name) }
+        if smallFiles.contains(name) { return folder.appendingPathComponent(name) }
         let stem = name.hasSuffix(".zst") ? name.dropLast(4) : name[...]
         guard stem.hasSuffix(".log"), name.utf8.count <= 64,
             stem.dropLast(4).utf8.allSatisfy({ (48...57).contains($0) || $0 == 45 })

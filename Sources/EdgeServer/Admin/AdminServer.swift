@@ -29,6 +29,7 @@ final class AdminServer: Sendable {
         AdminOrders.add(to: guarded, runner)
         AdminCommands.add(to: guarded, runner)
         AdminStore.add(to: guarded, runner)
+        AdminLosses.add(to: guarded, runner)
         AdminHistory.add(to: guarded, runner)
         AdminTopology.add(to: guarded, runner)
         let secret = router.group()

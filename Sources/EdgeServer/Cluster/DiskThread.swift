@@ -31,6 +31,19 @@ final class DiskThread: @unchecked Sendable {
     /// A process begins: before the thread has anything to do.
     func begin(boot: UInt64) throws { try sole.begin(boot: boot) }
 
+    /// The records on the disk were replaced, before `begin`.
+    func replace(_ sole: SoleRecords) { self.sole = sole }
+
+    /// Writes something after all that was asked for before, and only logs a failure.
+    func attempt(_ body: @escaping @Sendable () throws -> Void) {
+        pool.submit { [self] state in
+            guard case .active = state else { return }
+            do { try body() } catch {
+                log.warning("the disk refuses", metadata: ["error": "\(error)"])
+            }
+        }
+    }
+
     /// Makes records durable, before something else where there is such. One that was wanted before
     /// what is held is of no use any more: it was refused, and comes late.
     ///

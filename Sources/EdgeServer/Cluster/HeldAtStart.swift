@@ -13,7 +13,7 @@ struct HeldAtStart {
     /// By shard: at which epoch its log began.
     let born: [ShardID: UInt32]
     /// Shards that are not as the last process left them, and why.
-    private let lost: [ShardID: String]
+    let lost: [ShardID: String]
     private let acceptsLoss: Bool
 
     /// Why the node ends.
@@ -50,7 +50,7 @@ struct HeldAtStart {
             guard acceptsLoss else {
                 throw Refusal(
                     problem:
-                        "the only copy of a shard cannot be read: bring its files back, or go on without it (--accept-loss)",
+                        "the only copy of a shard cannot be read: bring its files back, or start once with --accept-loss",
                     facts: facts)
             }
             given.append(facts)

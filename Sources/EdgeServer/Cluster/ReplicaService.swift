@@ -30,6 +30,11 @@ final class ReplicaService: @unchecked Sendable {
 
     private var agent: ReplicaAgent
     private let heldAtStart: HeldAtStart
+    private let losses: ReplicaLosses
+    private let lives: DirectoryLives
+    /// By node number: when a node said goodbye that the agent has not been told of yet.
+    private var goodbyes: [Int: UInt64] = [:]
+    private var isStopping = false
     private var timer: RepeatedTask?
     /// Knows whether too many nodes are in trouble to move shards.
     private var gossip: GossipSocket?
@@ -53,11 +58,18 @@ final class ReplicaService: @unchecked Sendable {
     /// goes on with the first bytes that it takes, so that one that is merely slow is kept.
     private static let stuckNs: UInt64 = 3_000_000_000
     private var isStuck = false
+    /// A node that says goodbye stays a member for this long, in case this one is about to stop too.
+    /// Otherwise the node that gets its signal last would hold the only copies. It is shorter than the
+    /// time for which a stopping node listens (`NodeRunner.hearing`).
+    private static let goodbyeNs: UInt64 = 800_000_000
 
     init(
         _ parts: ReplicaParts, loops: [NodeLoop], saved: SavedSnapshots, reconciler: Reconciler?,
-        view: ClusterView, log: Logger, onReady: @escaping @Sendable () -> Void
+        view: ClusterView, losses: ReplicaLosses, log: Logger,
+        onReady: @escaping @Sendable () -> Void
     ) {
+        self.losses = losses
+        lives = parts.start.lives
         self.onReady = onReady
         let start = parts.start
         me = start.me
@@ -76,6 +88,7 @@ final class ReplicaService: @unchecked Sendable {
         agent = ReplicaAgent(
             me, plan: Self.plan(start.target, view.plan.nodes), nodes: start.nodes,
             sole: heldAtStart.records, held: heldAtStart.logs, cleanBoot: start.cleanBoot,
+            evidence: losses.evidence(start.lives, lost: heldAtStart.lost.keys),
             nowNs: SystemClock.now().monotonicNs)
         agent.follow(agent.plan, isPaused: decided.isPaused, atOnce: decided.shardsAtOnce)
         view.want(decided)
@@ -103,7 +116,10 @@ final class ReplicaService: @unchecked Sendable {
         gossip = nil
     }
 
-    func end() async throws { try await arbiterThread.shutdownGracefully() }
+    func end() async throws {
+        try await losses.end()
+        try await arbiterThread.shutdownGracefully()
+    }
 
     private var nowNs: UInt64 { SystemClock.now().monotonicNs }
     private var isRunning: Bool { timer != nil }
@@ -111,6 +127,7 @@ final class ReplicaService: @unchecked Sendable {
     private func tick() {
         var outputs: [AgentOutput] = []
         lookAtDisk()
+        passGoodbyes()
         agent.isFrozen = gossip?.isRebalancingFrozen ?? false
         agent.tick(nowNs: nowNs, into: &outputs)
         execute(outputs)
@@ -123,6 +140,7 @@ final class ReplicaService: @unchecked Sendable {
                 isMember: agent.members)
             speak()
             setCopyRate()
+            losses.follow(agent, shipping)
         }
     }
 
@@ -133,6 +151,7 @@ final class ReplicaService: @unchecked Sendable {
         if told != spoken || turns % 400 == 0 { disk.remember(spoken: told) }
         guard told != spoken else { return }
         spoken = told
+        agent.seeksCopies = told >= ProtocolVersion.formerCopies
         for loop in loops { loop.eventLoop.execute { loop.bus?.speak() } }
     }
 
@@ -170,6 +189,8 @@ final class ReplicaService: @unchecked Sendable {
         }
         // Less than before, where the store was restored.
         for shard in marks.shards where marks[shard].sequence != told[shard] {
+            // No other node may be admitted with a copy of a short log.
+            if losses.book.isFenced(shard) { continue }
             told[shard] = marks[shard].sequence
             loop.tell(.stored(shard, marks[shard].sequence), shard)
         }
@@ -274,11 +295,30 @@ final class ReplicaService: @unchecked Sendable {
     }
 
     /// This node is to go, and moves nothing until `setLeaving`.
-    func listen() { onLoop { $0.agent.listen() } }
+    func listen() {
+        onLoop { service in
+            service.isStopping = true
+            service.agent.listen()
+            service.passGoodbyes()
+        }
+    }
 
     /// A node has said goodbye, or is back.
     func setLeaving(_ node: Int, _ isLeaving: Bool) {
-        onLoop { $0.agent.setLeaving(node, isLeaving) }
+        onLoop { service in
+            guard isLeaving, !service.isStopping else {
+                service.goodbyes[node] = nil
+                return service.agent.setLeaving(node, isLeaving)
+            }
+            if service.goodbyes[node] == nil { service.goodbyes[node] = service.nowNs }
+        }
+    }
+
+    private func passGoodbyes() {
+        for (node, sinceNs) in goodbyes where isStopping || nowNs >= sinceNs + Self.goodbyeNs {
+            goodbyes[node] = nil
+            agent.setLeaving(node, true)
+        }
     }
 
     /// Whether nothing is left that others could take over. From any thread.
@@ -307,14 +347,12 @@ final class ReplicaService: @unchecked Sendable {
         }
     }
 
-    func holding(_ shard: ShardID, _ message: ReplicaMessage, _ from: ReplicaID) {
-        guard case .holding(let epoch, let logEpoch, let last, let isComplete) = message else {
-            preconditionFailure("not that message")
-        }
-        onLoop {
-            $0.agent.holding(
-                shard, epoch: epoch, logEpoch: logEpoch, last: last, isComplete: isComplete,
-                from: from)
+    /// A message about a shard all of whose members have restarted.
+    func receive(_ message: ReplicaMessage, _ shard: ShardID, _ from: ReplicaID) {
+        onLoop { service in
+            var outputs: [AgentOutput] = []
+            service.agent.receive(message, about: shard, from: from, into: &outputs)
+            service.execute(outputs)
         }
     }
 
@@ -385,10 +423,19 @@ final class ReplicaService: @unchecked Sendable {
             loop.tellAll(.configuration(row))
         case .successor(let row): loop.tell(.configuration(row), row.shard)
         case .resume(let row, let sole, let isWhole):
+            losses.opened(row)
             loop.tell(
                 .resume(row, boot: sole.boot, epoch: sole.epoch, born: sole.born, isWhole: isWhole),
                 row.shard)
+        case .mayHaveLost(let row, let reason, let isAccepted):
+            losses.report(row, reason, isAccepted: isAccepted)
+        case .restore(let shard):
+            losses.restore(shard) { [self] log in
+                onLoop { $0.agent.restored(shard, to: log, nowNs: $0.nowNs) }
+            }
+        case .quarantine(let shard): loop.tell(.lostEntries(shard), shard)
         case .reopen(let row, let last, let isSealed):
+            losses.opened(row, last: last)
             log.warning(
                 "all members of a shard have restarted: this node goes on with it",
                 metadata: ["shard": "\(row.shard)", "sealed": "\(isSealed)"])
@@ -516,7 +563,7 @@ final class ReplicaService: @unchecked Sendable {
             view.name(Int($0.node))
         }
         log.info(
-            "shard has another configuration",
+            "shard replicas changed",
             metadata: [
                 "shard": "\(next.shard)", "epoch": "\(next.epoch)",
                 "nodes": "\(names.joined(separator: " "))",
@@ -564,7 +611,11 @@ final class ReplicaService: @unchecked Sendable {
                 service.heardArbiter(problem)
             }
         }
-        onReady()
+        guard losses.expectsWaiting(rows, lives, node: me.node) else { return onReady() }
+        // By then the agent has said which shards wait, and that keeps the node from being ready.
+        loop.eventLoop.scheduleTask(in: .milliseconds(500)) { [self] in
+            if isRunning, !isStopping { onReady() }
+        }
     }
 
     /// A copy of a shard came whole, and does not hold one.

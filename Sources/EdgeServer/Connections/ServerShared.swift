@@ -28,6 +28,8 @@ public final class ServerShared: Sendable {
         public var clock: @Sendable () -> Instant = SystemClock.now
         /// Where requests that are traced are told of; nil: nowhere.
         public var log: Logger?
+        /// The node's short logs; while a shard waits, the node is not ready.
+        var losses: LossBook?
 
         public init(profile: NodeProfile) { self.profile = profile }
     }
@@ -97,6 +99,7 @@ public final class ServerShared: Sendable {
 
     var isReadyNow: Bool {
         isReady.load(ordering: .relaxed) && !isCutOff.load(ordering: .relaxed)
+            && settings.losses?.counts.waiting ?? 0 == 0
     }
     var isClosingNow: Bool { isClosing.load(ordering: .relaxed) }
     func setClosing() { isClosing.store(true, ordering: .sequentiallyConsistent) }

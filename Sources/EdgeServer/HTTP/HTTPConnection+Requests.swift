@@ -86,10 +86,12 @@ extension HTTPConnection {
         case .ready:
             guard loop.shared.isReadyNow else {
                 return refuse(
-                    .init(
-                        .unavailable, "not-ready",
-                        "this node is joining, draining or cut off; use another node",
-                        retryAfterSeconds: 1))
+                    .init(.unavailable, "not-ready", loop.shared.notReadyText, retryAfterSeconds: 1)
+                )
+            }
+            guard loop.shared.readyWarning.isEmpty else {
+                return reply(
+                    .ok, "ready\nwarning: shards may have lost entries; see `downpour loss show`\n")
             }
             return reply(.ok, "ready\n")
         case .webSocket: return upgrade()

@@ -36,7 +36,9 @@ public final class NodeRunner: Sendable {
     private let listeners = Mutex<ClientListeners?>(nil)
     private let joined = Mutex<ClusterService?>(nil)
     private let snapshotted: SavedSnapshots
-    private let replicas: ReplicaParts?
+    let replicas: ReplicaParts?
+    let losses: LossBook
+    private let logFacts: LogFacts
     let log: Logger
     /// Entries that the start replayed from the journal, beyond snapshots.
     let replayedEntries: UInt64
@@ -62,17 +64,14 @@ public final class NodeRunner: Sendable {
         if let parts { options.cluster = parts.cluster }
         self.options = options
         let cluster = options.cluster
-        let recovery = NodeRecovery(
-            shards: options.shards, cores: options.cores, node: cluster?.own ?? 0,
-            nodes: cluster?.nodes.count ?? 1, owners: cluster?.owners ?? [],
-            replica: parts?.start.me, hasStore: try Self.storeURL(options) != nil,
-            archiveAfterMs: options.archiveAfterMs,
-            archiveOrdersAfterMs: options.archiveOrdersAfterMs,
-            orderSalt: PoolSeed.random().words.0)
-        let report = try recovery.run(directory)
+        let losses = try LossBook(directory, log)
+        self.losses = losses
+        let checked = try CheckedRecovery(options, directory, &parts, losses, log)
+        let (recovery, report) = (checked.recovery, checked.report)
+        logFacts = checked.facts
         parts?.recovered(recovery, report)
         let boot = try directory.beginBoot()
-        try parts?.begin()
+        try parts?.begin(directory)
         replicas = parts
         history = try Self.storeURL(options).map { store in
             HistoryPool(primary: store, replicas: options.storeReadURLs) { replica, problem in
@@ -91,6 +90,7 @@ public final class NodeRunner: Sendable {
         DescriptorBudget.fit(
             &settings.limits, cores: options.cores, nodes: cluster?.nodes.count ?? 0, log: log)
         settings.hostNames = cluster?.nodes.map(\.host) ?? []
+        settings.losses = losses
         shared = ServerShared(settings)
         shared.setReady(false)
         tls = try options.tlsCertificate.map {
@@ -121,14 +121,14 @@ public final class NodeRunner: Sendable {
         let follower = try Self.follower(options, log)
         self.follower = follower
         reconciler = try Self.reconciler(
-            options, directory, writers, loops, parts?.shipping, log,
+            options, directory, writers, loops, parts?.shipping, losses, log,
             follow: { follower?.take($0) })
         let wake = reconciler.map { reconciler in { @Sendable in reconciler.wake() } }
         for core in 0..<options.cores { relays[core].connect(loops[core], wake: wake) }
         snapshotted = SavedSnapshots(try directory.snapshots.coveredSequences(keeping: 1))
-        for loop in loops { try await loop.finishRecovery(cleanStop: report.wasClean).get() }
-        Self.report(report, recovery.snapshots, log)
         replayedEntries = report.entries
+        try await openShards(logFacts, wasClean: report.wasClean)
+        Self.report(report, recovery.snapshots, log)
         follower?.start()
         reconciler?.start()
     }
@@ -204,12 +204,17 @@ public final class NodeRunner: Sendable {
 
     private static func reconciler(
         _ options: NodeOptions, _ directory: JournalDirectory, _ writers: [LoopWriter],
-        _ loops: [NodeLoop], _ shipping: ShippingTable?, _ log: Logger,
+        _ loops: [NodeLoop], _ shipping: ShippingTable?, _ losses: LossBook, _ log: Logger,
         follow: @escaping @Sendable (StoreChanges) -> Void
     ) throws -> Reconciler? {
         guard let store = try storeURL(options) else { return nil }
+        let watch = LogWatch(loops: loops, losses: losses, log: log)
         return Reconciler(
-            openSources: { try sources(directory, writers, shipping) },
+            openSources: {
+                try sources(directory, writers) { header in
+                    shipping?.verdict(header) ?? (losses.isFenced(header.shard) ? .skip : .ship)
+                }
+            },
             openStore: {
                 let opened = try store.open(extraEvents: options.extraEvents)
                 for weakness in try opened.weaknesses() {
@@ -219,15 +224,7 @@ public final class NodeRunner: Sendable {
                 }
                 return opened
             }, follow: follow, committed: { shipping?.committed ?? [] },
-            journaled: {
-                // Blocks the reconciler's thread, and none of the loops'.
-                loops.flatMap { loop in
-                    let served = loop.eventLoop.submit {
-                        loop.core.served(atNs: SystemClock.now().monotonicNs)
-                    }
-                    return (try? served.wait()) ?? []
-                }
-            },
+            journaled: { watch.served() }, witness: { watch.witness() },
             report: { problem in
                 if let problem {
                     log.warning("the store does not follow", metadata: ["error": "\(problem)"])
@@ -247,12 +244,10 @@ public final class NodeRunner: Sendable {
 
     /// Every lane of the journal, the running ones as far as they are durable.
     static func sources(
-        _ directory: JournalDirectory, _ writers: [LoopWriter], _ shipping: ShippingTable? = nil
+        _ directory: JournalDirectory, _ writers: [LoopWriter],
+        verdict: ((EntryHeader) -> ShippingVerdict)? = nil
     ) throws -> [any EntrySource] {
-        let verdict: ((EntryHeader) -> ShippingVerdict)? = shipping.map { shipping in
-            { shipping.verdict($0) }
-        }
-        return try directory.lanes().map { lane in
+        try directory.lanes().map { lane in
             guard let writer = writers.first(where: { $0.lane == lane }) else {
                 return JournalSource(directory: directory, lane: lane, verdict: verdict)
             }
@@ -282,9 +277,12 @@ public final class NodeRunner: Sendable {
             plan, keys: keys, boot: replicas?.start.me.boot ?? .random(in: 1 ... .max),
             bind: options.bus, seeds: options.join, shards: options.shards, group: group,
             loops: loops, lanes: writers.map(\.lane), view: view,
-            replicas: replicas?.service(
-                loops: loops, saved: snapshotted, reconciler: reconciler, view: view, log: log,
-                onReady: { [shared] in shared.setReady(true) }), log: log)
+            replicas: replicas.map { parts in
+                ReplicaService(
+                    parts, loops: loops, saved: snapshotted, reconciler: reconciler, view: view,
+                    losses: ReplicaLosses(losses, logFacts, parts, loops, log), log: log,
+                    onReady: { [shared] in shared.setReady(true) })
+            }, log: log)
         joined.withLock { $0 = service }
         shared.cluster = service.view
     }
@@ -540,7 +538,7 @@ public final class NodeRunner: Sendable {
         return committed
     }
 
-    private func waitForCommit(of position: UInt64, _ core: Int) async throws {
+    func waitForCommit(of position: UInt64, _ core: Int) async throws {
         let writer = writers[core]
         guard writer.committedPosition < position else { return }
         try await loops[core].demandSync().get()
@@ -570,6 +568,7 @@ extension NodeRunner {
         let directory = directory
         let writers = writers
         let redis = options.redis
+        let losses = losses.file
         return try await BackgroundThread.run {
             var report = try StoreAudit.run(store: store) { _ in
                 AuditedJournals(
@@ -577,6 +576,7 @@ extension NodeRunner {
                     snapshots: try directory.snapshots.coveredSequences(keeping: 1))
             }
             if let redis { report.merge(try MirrorAudit.run(store: store, redis: redis)) }
+            losses.add(to: &report)
             return report
         }
     }

@@ -12,6 +12,7 @@ import Logging
 struct ReplicaParts: Sendable {
     private(set) var start: ReplicaStart
     let arbiter: any Arbiter
+    let store: StoreURL
     let disk: DiskThread
     let shipping: ShippingTable
     /// With the numbers that the arbiter has given.
@@ -50,12 +51,13 @@ struct ReplicaParts: Sendable {
         }
         cluster.own = number
         self.cluster = cluster
+        self.store = store
         disk = DiskThread(directory, sole, log)
         shipping = ShippingTable(shards: plan.shards)
         start = ReplicaStart(
             me: ReplicaID(node: UInt64(number), boot: life), target: target,
             nodes: cluster.nodes.count, records: sole.records, held: [], lost: [:],
-            acceptsLoss: options.acceptsLoss,
+            acceptsLoss: options.acceptsLoss, lives: try directory.lives(lastBoot: sole.boot),
             cleanBoot: sole.cleanBoot == sole.boot && sole.boot > 0 ? sole.boot : nil)
     }
 
@@ -132,15 +134,24 @@ struct ReplicaParts: Sendable {
     }
 
     /// This life is durable before anybody hears of it.
-    func begin() throws { try disk.begin(boot: start.me.boot) }
+    func begin(_ directory: JournalDirectory) throws {
+        try directory.addLife(start.me.boot, to: start.lives)
+        try disk.begin(boot: start.me.boot)
+    }
 
-    func service(
-        loops: [NodeLoop], saved: SavedSnapshots, reconciler: Reconciler?, view: ClusterView,
-        log: Logger, onReady: @escaping @Sendable () -> Void
-    ) -> ReplicaService {
-        ReplicaService(
-            self, loops: loops, saved: saved, reconciler: reconciler, view: view, log: log,
-            onReady: onReady)
+    /// Whether every shard that this node is a member of has a member on another node.
+    func othersHoldEveryShard() throws -> Bool {
+        try !arbiter.read(after: 0).configurations.contains { row in
+            row.members.allSatisfy { $0.node == start.me.node }
+        }
+    }
+
+    /// The journal and the directory's identity were set aside. Call it before `begin`.
+    mutating func forgetDisk(_ directory: JournalDirectory) throws {
+        disk.replace(try directory.openSoleRecords())
+        start.records = []
+        start.cleanBoot = nil
+        start.lives = DirectoryLives()
     }
 }
 
@@ -158,6 +169,8 @@ struct ReplicaStart: Sendable {
     var lost: [ShardID: String]
     /// Whether it goes on without those that nobody else has.
     var acceptsLoss: Bool
+    /// The processes that have run on the data directory before this one.
+    var lives: DirectoryLives
     /// The life of the process before, where that ended in good order.
     var cleanBoot: UInt64?
 }

@@ -77,6 +77,9 @@ struct MySQLSchema: Sendable {
                         definition: "BIGINT NOT NULL DEFAULT 0"),
                     .init(table: "refunds", name: "payment", definition: "VARCHAR(64) NULL"),
                 ]),
+            MySQLMigration(
+                number: 9, name: "log entries", isAdditive: true,
+                statements: [MySQLTables.logEntries.sql]),
         ])
 
     /// Longest wait for another node that brings the schema up, seconds.

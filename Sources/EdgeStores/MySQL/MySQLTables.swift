@@ -39,6 +39,12 @@ enum MySQLTables {
     private static let label = "VARCHAR(64)"
     private static let user = "BIGINT UNSIGNED NOT NULL"
 
+    /// Since version 9; see `StoredLog`.
+    static let logEntries = MySQLTable(
+        "log_entries",
+        [("last_id", integer), ("entries", "MEDIUMTEXT CHARACTER SET ascii NOT NULL")],
+        keys: ["PRIMARY KEY (last_id)"])
+
     private static let pools = MySQLTable(
         "pools",
         // The key is a hash of 64 bits, as a signed number.

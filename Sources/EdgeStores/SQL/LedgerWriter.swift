@@ -37,6 +37,7 @@ final class LedgerWriter {
         try writeOrders()
         try writePools()
         try writeSlices()
+        try StoredLog.write(batch, to: engine)
         try move(batch)
         return books.changes(of: batch)
     }

@@ -50,7 +50,17 @@ public enum SQLiteSchema {
                     """)),
         SchemaMigration(number: 7, name: "text users", isAdditive: true, sql: textUsers),
         SchemaMigration(number: 8, name: "settlements", isAdditive: true, sql: settlements),
+        SchemaMigration(number: 9, name: "log entries", isAdditive: true, sql: logEntries),
     ]
+
+    /// See `StoredLog`.
+    private static let logEntries = """
+        CREATE TABLE log_entries (
+            last_id INTEGER PRIMARY KEY,
+            entries TEXT NOT NULL
+        ) STRICT;
+
+        """
 
     private static let pools = """
         CREATE TABLE pools (

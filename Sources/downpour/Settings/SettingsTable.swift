@@ -164,7 +164,8 @@ enum ClusterSection: SettingSection {
         .toggle(
             "accept-loss",
             """
-            Start even though the only copy of a shard is unreadable. That shard's data is lost.
+            Give up entries that were lost with a disk, and continue the shards that wait for \
+            them. Use it for one start.
             """),
     ]
 }

@@ -156,6 +156,8 @@ extension SimulatedNode {
             case .forget(let shard):
                 if let row = replicas?.agent.rows[Int(shard)], reclaims(row) { continue }
                 tell(.forget(shard), shard)
+            case .quarantine(let shard): tell(.lostEntries(shard), shard)
+            case .mayHaveLost, .restore: preconditionFailure("an agent without evidence")
             case .decided(let change, let outcome):
                 tell(.decided(change, outcome), change.next.shard)
             case .lost(let other): tellAll(.lost(other))
@@ -351,11 +353,10 @@ extension SimulatedNode {
                 var outputs: [AgentOutput] = []
                 replicas?.agent.heard(row, nowNs: now.monotonicNs, into: &outputs)
                 execute(outputs)
-            case .holding(let epoch, let logEpoch, let last, let isComplete):
-                replicas?.agent.holding(
-                    shard, epoch: epoch, logEpoch: logEpoch, last: last, isComplete: isComplete,
-                    from: from)
-                return
+            case .holding, .seekCopy, .takeOver:
+                var outputs: [AgentOutput] = []
+                replicas?.agent.receive(told, about: shard, from: from, into: &outputs)
+                return execute(outputs)
             default: break
             }
             cores[core].batch.replicas.append(.message(shard, told, from: from))

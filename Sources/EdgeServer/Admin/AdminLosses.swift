@@ -1,0 +1,62 @@
+import EdgeStores
+import EdgeTypes
+import Hummingbird
+
+/// `/v1/losses`: this node's shards that wait because their log is short, and those that may have
+/// lost entries.
+enum AdminLosses {
+    static func add(to router: RouterGroup<BasicRequestContext>, _ runner: NodeRunner) {
+        router.get("v1/losses") { _, _ in
+            var file = runner.losses.file
+            if !file.waiting.isEmpty, let store = try NodeRunner.storeURL(runner.options) {
+                // An empty directory knows no pools; the store does.
+                let shards = file.waiting.map(\.shard)
+                let names = try? await BackgroundThread.run {
+                    try StoredLog(store).poolNames(on: shards, limit: ShortShard.mostPools)
+                }
+                for index in file.waiting.indices {
+                    file.waiting[index].add(pools: names?[file.waiting[index].shard] ?? [])
+                }
+            }
+            return AdminJSON.response(
+                .map([
+                    .init("node", .text(runner.options.name)),
+                    .init("waiting", .array(file.waiting.map(value))),
+                    .init("possible_losses", .array(file.reports.map(value))),
+                ]))
+        }
+        router.post("v1/losses/dismiss") { _, _ in
+            let count = runner.losses.dismiss()
+            try await BackgroundThread.run { try runner.losses.save() }
+            return AdminJSON.response(.map([.init("dismissed", .integer(Int64(count)))]))
+        }
+    }
+
+    private static func value(_ shard: ShortShard) -> Value {
+        .map([
+            .init("shard", .integer(Int64(shard.shard))),
+            .init("reason", .text(shard.reason.rawValue)),
+            .init("cause", .text(shard.cause)),
+            .init("journal_entries", .integer(Int64(clamping: shard.entries))),
+            .init("store_entries", .integer(Int64(clamping: shard.stored))),
+            .init("since_ms", .integer(shard.sinceMs)),
+            .init("since", .text(shard.since)),
+            .init("pools", .array(shard.pools.map { .text($0) })),
+            .init("quarantined", .boolean(shard.isAccepted)),
+        ])
+    }
+}
+
+extension MetricsText {
+    static func addLosses(_ losses: LossBook, _ text: inout Page) {
+        let counts = losses.counts
+        text.add(
+            "downpour_shards_waiting", "gauge",
+            "Shards that this node does not serve because their log is short.", "",
+            Double(counts.waiting))
+        text.add(
+            "downpour_shards_possibly_lost", "gauge",
+            "Shards that may have lost acknowledged entries, until the report is dismissed.", "",
+            Double(counts.reported))
+    }
+}

@@ -1,0 +1,20 @@
+/// What `/readyz` says, on the client listener and on the admin listener.
+extension ServerShared {
+    /// Why the node is not ready.
+    var notReadyText: String {
+        let waiting = settings.losses?.counts.waiting ?? 0
+        guard waiting > 0 else {
+            return "this node is joining, draining or cut off from the others; use another node"
+        }
+        return "\(waiting) shards are not served because this node's log of them is short; "
+            + "see `downpour loss show`"
+    }
+
+    /// A line after the usual reply of a node that is ready; empty unless a loss is reported. Such a
+    /// node stays ready, or load balancers would drop every node of the cluster.
+    var readyWarning: String {
+        let reported = settings.losses?.counts.reported ?? 0
+        guard reported > 0 else { return "" }
+        return "warning: \(reported) shards may have lost entries; see `downpour loss show`\n"
+    }
+}

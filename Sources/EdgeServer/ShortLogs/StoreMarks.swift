@@ -1,0 +1,41 @@
+import EdgeLedger
+import EdgeReconciler
+import EdgeStores
+import Foundation
+import Synchronization
+
+/// The store's watermarks, read in a thread of its own while the node replays its journal.
+final class StoreMarks: Sendable {
+    private let marks = Mutex<WatermarkTable?>(nil)
+    private let done = DispatchSemaphore(value: 0)
+
+    init(_ store: StoreURL) {
+        Thread { [self] in
+            let found = try? Self.read(store)
+            marks.withLock { $0 = found }
+            done.signal()
+        }.start()
+    }
+
+    /// Blocks until the store has replied. Call it once.
+    ///
+    /// - Returns: nil if the store failed, or took longer.
+    func wait(seconds: Int) -> WatermarkTable? {
+        _ = done.wait(timeout: .now() + .seconds(seconds))
+        return marks.withLock { $0 }
+    }
+
+    private static func read(_ store: StoreURL) throws -> WatermarkTable {
+        if case .sqlite(let path) = store, !FileManager.default.fileExists(atPath: path) {
+            return WatermarkTable()
+        }
+        do {
+            return try StoreAudit.watermarks(store: store)
+        } catch StoreError.olderSchema(let found, _, _) {
+            guard found > 0 else { return WatermarkTable() }
+            let opened = try store.open()
+            defer { opened.close() }
+            return try opened.watermarks()
+        }
+    }
+}

@@ -1,0 +1,53 @@
+import ArgumentParser
+import Foundation
+
+/// Shards whose log is short, on all nodes of a cluster.
+struct LossCommand: AsyncParsableCommand {
+    static let configuration = CommandConfiguration(
+        commandName: "loss",
+        abstract: "Shards that wait for a missing disk, or may have lost entries.",
+        subcommands: [Show.self, Dismiss.self])
+
+    struct Show: AsyncParsableCommand {
+        static let configuration = CommandConfiguration(
+            abstract: "List the shards, their pools, and what `node --accept-loss` would give up.",
+            discussion: "Exit code 0: there are none; 1: there are some, or a node did not reply.")
+
+        @OptionGroup var options: AdminOptions
+
+        func run() async throws {
+            let survey = try await LossSurvey(options.client)
+            if options.json {
+                Console.say(try survey.json())
+            } else {
+                for line in survey.lines { Console.say(line) }
+                if survey.lines.isEmpty { Console.say("no shard waits or reports a possible loss") }
+            }
+            if !survey.lines.isEmpty { throw Exit.failed }
+        }
+    }
+
+    struct Dismiss: AsyncParsableCommand {
+        static let configuration = CommandConfiguration(
+            abstract: "Remove the reports of possible losses, once they have been dealt with.",
+            discussion: "Quarantined units stay quarantined: see `downpour pool resolve`.")
+
+        @OptionGroup var options: AdminOptions
+
+        func run() async throws {
+            let survey = try await LossSurvey(options.client)
+            var count: Int64 = 0
+            for node in survey.nodes where !node.reports.isEmpty {
+                guard node.mayBeChanged else {
+                    Console.note(
+                        "downpour: the admin token is not sent to \(node.name) without TLS; "
+                            + "run this command with --admin \(node.client.base)")
+                    throw Exit.failed
+                }
+                let answer = try await node.client.require("POST", "/v1/losses/dismiss")
+                count += answer.integer("dismissed") ?? 0
+            }
+            Console.say(options.json ? "{\"dismissed\":\(count)}" : "dismissed \(count) reports")
+        }
+    }
+}

@@ -1,0 +1,93 @@
+import EdgeServer
+import Foundation
+
+/// What the nodes of a cluster, or a single node, say about their short logs.
+struct LossSurvey {
+    struct Node {
+        let name: String
+        let client: AdminClient
+        /// Whether the full admin token may be sent there.
+        let mayBeChanged: Bool
+        let waiting: [[String: Any]]
+        let reports: [[String: Any]]
+
+        init(_ answer: AdminClient.Answer, _ client: AdminClient, mayBeChanged: Bool) {
+            name = answer.string("node") ?? client.base
+            self.client = client
+            self.mayBeChanged = mayBeChanged
+            waiting = answer["waiting"] as? [[String: Any]] ?? []
+            reports = answer["possibleLosses"] as? [[String: Any]] ?? []
+        }
+    }
+
+    private(set) var nodes: [Node] = []
+    /// The nodes that did not reply.
+    private(set) var silent: [String] = []
+
+    /// Asks the given node, and every other member that it knows.
+    init(_ client: AdminClient) async throws {
+        let own = Node(try await client.require("GET", "/v1/losses"), client, mayBeChanged: true)
+        nodes = [own]
+        let cluster = try await client.send("GET", "/v1/cluster", timeoutSeconds: 5)
+        let isSecure = client.base.hasPrefix("https:")
+        for member in cluster["nodes"] as? [[String: Any]] ?? [] {
+            guard let name = member["name"] as? String, name != own.name else { continue }
+            let address = member["admin"] as? String ?? ""
+            let other = AdminClient(base: (isSecure ? "https://" : "http://") + address)
+            guard let answer = await other.ask("/v1/losses", timeoutSeconds: 10) else {
+                silent.append(name)
+                continue
+            }
+            let isLocal = NodeOptions.isLoopback(URL(string: other.base)?.host ?? "")
+            nodes.append(Node(answer, other, mayBeChanged: isSecure || isLocal))
+        }
+    }
+
+    func json() throws -> String {
+        let list = nodes.map { node -> [String: Any] in
+            ["name": node.name, "waiting": node.waiting, "possibleLosses": node.reports]
+        }
+        let data = try JSONSerialization.data(
+            withJSONObject: ["nodes": list, "silent": silent] as [String: Any],
+            options: [.sortedKeys, .withoutEscapingSlashes])
+        return String(decoding: data, as: UTF8.self)
+    }
+
+    /// The report for people; empty if there is nothing to report.
+    var lines: [String] {
+        var lines = shardLines
+        if !silent.isEmpty { lines.append("no reply from \(silent.joined(separator: ", "))") }
+        return lines
+    }
+
+    /// The same without the nodes that did not reply.
+    var shardLines: [String] {
+        var lines: [String] = []
+        for node in nodes where !node.waiting.isEmpty {
+            lines.append(
+                "\(node.name): \(node.waiting.count) shards are waiting because their log is short; "
+                    + "their requests get TRYAGAIN")
+            lines += node.waiting.map { Self.line($0, verb: "would give up entries since") }
+            lines.append(
+                "  bring back the data directory of \(node.name) and restart it; if that is gone for "
+                    + "good, restart it once with --accept-loss")
+        }
+        for node in nodes where !node.reports.isEmpty {
+            lines.append(
+                "\(node.name): \(node.reports.count) shards may have lost acknowledged entries")
+            lines += node.reports.map { Self.line($0, verb: "possibly lost since") }
+            lines.append(
+                "  compare these pools with your payment records, resolve quarantined units "
+                    + "(`downpour pool resolve`), then run `downpour loss dismiss`")
+        }
+        return lines
+    }
+
+    private static func line(_ shard: [String: Any], verb: String) -> String {
+        func text(_ key: String) -> String { shard[key].map { "\($0)" } ?? "?" }
+        let pools = shard["pools"] as? [String] ?? []
+        return "  shard \(text("shard")): \(text("cause")) (journal \(text("journalEntries")), "
+            + "store \(text("storeEntries"))); \(verb) \(text("since")); pools: "
+            + (pools.isEmpty ? "none known" : pools.joined(separator: " "))
+    }
+}
