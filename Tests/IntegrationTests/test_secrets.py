@@ -46,7 +46,7 @@ def test_a_placeholder_is_refused_on_a_public_address(variable, value):
 
 
 def test_good_secrets_get_no_warning():
-    result = check({}, *PUBLIC)
+    result = check({"DOWNPOUR_ADMIN_TOKEN": "exchange-merchant-rabbit-secret-" + C}, *PUBLIC)
     assert result.returncode == 0 and "warning" not in result.stderr
 
 

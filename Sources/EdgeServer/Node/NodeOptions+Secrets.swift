@@ -14,10 +14,12 @@ extension NodeOptions {
                 return false
             }
             let word = String(text.filter { $0.isLetter || $0.isNumber })
+                .replacingOccurrences(of: "exchange", with: "-")
             let marks = [
                 "replaceme", "replacethis", "replacewith", "changeme", "changeit", "changethis",
                 "placeholder", "yoursecret", "yourpassword", "yourtoken", "yourapikey", "yourkey",
-                "yourjwt", "youradmin", "bitsecret", "astringsecretatleast",
+                "yourjwt", "youradmin", "your256bit", "your384bit", "your512bit",
+                "astringsecretatleast",
             ]
             if marks.contains(where: word.contains) { return true }
             if ["todo", "tbd", "fixme", "example", "dummy"].contains(word) { return true }
