@@ -233,7 +233,7 @@ struct NodeSettings {
         }
         try take("event-backoff") { text in
             let parts = text.split(separator: ":", omittingEmptySubsequences: false)
-            let complaint = Complaint("FIRST:LONGEST, such as 1s:60s, from 10ms to 1h")
+            let complaint = Complaint("expected FIRST:LONGEST, such as 1s:60s, from 10ms to 1h")
             guard parts.count == 2, let first = try? Self.durationMs(String(parts[0])),
                 let longest = try? Self.durationMs(String(parts[1])), first >= 10,
                 first <= longest, longest <= 3_600_000
@@ -243,7 +243,7 @@ struct NodeSettings {
         }
         try take("invalidation-delay") { text in
             let delayMs = try Self.durationMs(text)
-            guard (1...60_000).contains(delayMs) else { throw Complaint("1ms to 60s") }
+            guard (1...60_000).contains(delayMs) else { throw Complaint("expected 1ms to 60s") }
             settings.invalidationDelayMs = Int(delayMs)
         }
         return settings

@@ -34,7 +34,7 @@ extension NodeSettings {
 
     private static func heartbeatMs(_ text: String) throws -> Int64 {
         let ms = try durationMs(text)
-        guard (100...3_600_000).contains(ms) else { throw Complaint("a duration from 100ms to 1h") }
+        guard (100...3_600_000).contains(ms) else { throw Complaint("expected 100ms to 1h") }
         return ms
     }
 }
