@@ -373,6 +373,8 @@ public struct Treasury: Sendable {
     }
 
     public mutating func confirm(_ slice: UInt32, version: UInt32) {
+        // A slice is ahead only if this shard has lost entries; it must still get the next control.
+        let version = min(version, control.version)
         change(slice) { $0.confirmedVersion = max($0.confirmedVersion, version) }
     }
 

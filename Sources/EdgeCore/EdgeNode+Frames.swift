@@ -207,6 +207,11 @@ extension EdgeNode {
         let known =
             place.isStock
             ? books[place.local].control(slot: place.slot) : slices[place.slot].control
+        var control = control
+        // A home that has lost entries repeats versions; its pool must still close.
+        if control.closing, !known.closing {
+            control.version = max(control.version, known.version &+ 1)
+        }
         if control.version > known.version {
             let entry = Entry.sliceControlled(key, slice: slice, control)
             let header = journal(entry, shard, now: now, into: &effects)

@@ -104,6 +104,9 @@ extension EdgeNode {
                 $0.reopen(told, last: last, isSealed: isSealed, into: &$1)
             }
         case .forget(let shard):
+            if let local = local(shard), replicas?.shards[local].wasSentNothing == true {
+                shards[local].hasLostEntries = false
+            }
             // One that has just learned an empty shard has nothing to forget, and waits for its disk.
             guard let local = local(shard), shards[local].sequence > 0,
                 replicas?.shards[local].wasSentNothing == true
@@ -122,12 +125,14 @@ extension EdgeNode {
         case .copyBroke(let shard, let epoch, let learner):
             run(shard, now: now, into: &effects) { $0.copyBroke(epoch: epoch, learner, into: &$1) }
         case .handOver(let shard, let member):
+            if isFenced(shard) { return }
             handOver(shard, to: member, now: now, into: &effects)
         case .stored(let shard, let sequence):
             noteStored(shard, sequence)
-            if replicas == nil { return }
+            if replicas == nil || isFenced(shard) { return }
             run(shard, now: now, into: &effects) { $0.stored(upTo: sequence, into: &$1) }
         case .invite(let shard, let learner):
+            if isFenced(shard) { return }
             run(shard, now: now, into: &effects) { $0.invite(learner, into: &$1) }
         case .drop(let shard, let member):
             if let local = local(shard) { lose(member, local, now: now, into: &effects) }

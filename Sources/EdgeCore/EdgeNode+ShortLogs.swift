@@ -15,6 +15,10 @@ extension EdgeNode {
         if replicas == nil { rest(local, into: &effects) } else { stop(local, into: &effects) }
     }
 
+    /// Whether the shard is fenced on this core. Such a shard gets no new member and no other primary,
+    /// either of which would continue the short log without the fence.
+    func isFenced(_ shard: ShardID) -> Bool { local(shard).map { shards[$0].isFenced } ?? false }
+
     /// Appends the store's entries to the log of a shard that is not served. Stops at the first
     /// entry that does not follow; the caller sees that in `sequence(of:)`.
     mutating func restore(

@@ -33,6 +33,8 @@ public final class JournalSource: EntrySource {
     private var overflow: [(EntryHeader, Entry)] = []
     private var overflowSegment: UInt32 = 0
     private var hasEnded = false
+    /// Where reading began if that was at the store's cursor, and not at the lane's start.
+    private var keptSegment: UInt32?
 
     /// A place for a reader, which cannot be copied.
     private final class ReaderBox {
@@ -86,6 +88,7 @@ public final class JournalSource: EntrySource {
         if let cursor, let index = UInt32(exactly: cursor.segment), segments.contains(index) {
             start = index
         }
+        keptSegment = start == first ? nil : start
         // Every takeover begins at the oldest of a week's segments. Of those that the store is past
         // only the seal is read; one with a shard's last stored entry is read whole.
         var covered = ShardSequences()
@@ -122,7 +125,16 @@ public final class JournalSource: EntrySource {
                         preconditionFailure("\(error)")
                     }
                 }
-            } catch { throw wrap(error, readingAt: reader.reader.cursor.index) }
+            } catch {
+                // An empty or older data directory repeats the names of lanes, so the store's cursor
+                // may be of another lane and point at a segment that is only prepared.
+                let place = reader.reader.cursor
+                guard case .damaged = error, committed != nil, place.index == keptSegment,
+                    place.position == 0
+                else { throw wrap(error, readingAt: place.index) }
+                try seek(nil, stored: batch.marks)
+                return try read(into: &batch)
+            }
             if let refusal { throw .refused(refusal) }
             if isWaiting { return false }
             switch status {

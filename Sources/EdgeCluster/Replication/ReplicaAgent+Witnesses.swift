@@ -6,6 +6,8 @@ public struct LogEvidence: Sendable {
     public var lives: DirectoryLives
     /// By shard: the last sequence in the store. Empty if the store did not reply.
     public var stored: [UInt64]
+    /// By shard: the epoch of that entry. If it is missing, the entry counts as one of the latest epoch.
+    public var storedEpochs: [UInt32] = []
     /// Shards whose files are incomplete, or that the store contradicted in an earlier run.
     public var short: [ShardID: ShortLogReason] = [:]
     /// Shards whose loss was accepted by a process that ended before it had quarantined them.
@@ -68,8 +70,12 @@ extension ReplicaAgent {
         {
             return .otherDirectory
         }
-        // The primary's disk has every entry before the store does.
-        return row.primary == member && isBehindStore(row.shard) ? .storeAhead : nil
+        guard row.primary == member, isBehindStore(row.shard) else { return nil }
+        // A primary's disk has every entry before the store does, but only once it has served: after a
+        // leadership transfer the arbiter names it earlier than that.
+        let epochs = evidence.storedEpochs
+        let hasServed = Int(row.shard) >= epochs.count || epochs[Int(row.shard)] >= row.epoch
+        return hasServed || row.members.count == 1 ? .storeAhead : nil
     }
 
     func isBehindStore(_ shard: ShardID) -> Bool {
@@ -167,8 +173,12 @@ extension ReplicaAgent {
     /// Whether this node's copy is worth keeping although it is no member: the shard has a single
     /// member, and if that one loses its disk this copy may be the longest.
     func keepsFormerCopy(_ row: ShardConfiguration) -> Bool {
-        evidence != nil && row.members.count == 1 && row.primary.node != me.node
-            && heldAtStart(row.shard)?.last ?? 0 > 0
+        guard evidence != nil, row.members.count == 1, row.primary.node != me.node,
+            let copy = heldAtStart(row.shard), copy.last > 0
+        else { return false }
+        // A learner that was never admitted has a snapshot in place of entries that the store still
+        // needs one by one. An admission begins a new epoch.
+        return !sole.contains { $0.shard == row.shard && $0.hasLearned && $0.born >= copy.logEpoch }
     }
 
     /// Asks all nodes for their copies, and gives the shard to the one that has the longest.
