@@ -10,6 +10,7 @@ public import StrictYAML
 ///     nodes: 1
 ///     cluster: false    # whether the nodes are one
 ///     replicas: 1       # copies of each shard of a cluster
+///     check-logs: true  # nodes check their logs for missing entries; needs replicas
 ///     redis: false      # whether each store has a Redis behind it
 ///     store-writers: 1  # most transactions that a store takes one batch in
 ///     cores: 3          # most event loops of a node
@@ -114,6 +115,12 @@ public enum FaultScenarioFile {
             scenario.replicas = try replicas.count(in: 1...min(scenario.nodes, Limits.replicas))
             guard scenario.isCluster || scenario.replicas == 1 else {
                 throw replicas.error("replicas above 1 need cluster: true")
+            }
+        }
+        if let checks = map.optional("check-logs") {
+            scenario.checksLogs = try checks.bool()
+            guard scenario.replicas > 1 else {
+                throw checks.error("check-logs needs replicas above 1")
             }
         }
         scenario.mostCores = try map.required("cores").count(in: 1...8)

@@ -3,7 +3,7 @@ import Glibc
 
 /// A file: what its page cache shows, and what a loss of power may take of that.
 final class VirtualFile {
-    private(set) var image = FileImage()
+    private(set) var image: FileImage
     /// Since the last sync, in order.
     private var changes: [Change] = []
     /// The changes' bytes: of each, what was written, then what was there before.
@@ -37,6 +37,9 @@ final class VirtualFile {
         var extent: Int
         var size: Int
     }
+
+    /// A file whose content is durable.
+    init(_ image: FileImage = FileImage()) { self.image = image }
 
     var blockBytes: Int { VirtualFile.blocks(image.size) }
 

@@ -92,6 +92,13 @@ public enum FaultKind: String, Sendable, CaseIterable, Codable {
     case misdirectedWrite
     /// The disk is exchanged for an empty one: an empty node under an old name.
     case diskLoss
+    /// A node of a cluster fails, and restarts on a backup of its disk that is `magnitude` ms old, or on
+    /// an empty disk if that is 0. In half of the cases its own disk is put back some seconds later.
+    case wrongDisk
+    /// The same, some seconds after another node has failed: it was the last member of some shards.
+    case wrongDiskOfLastMember
+    /// The same, after all nodes have failed at once.
+    case wrongDiskAfterBlackout
     // Stores.
     case storeDown
     /// The store takes `magnitude` times as long.
@@ -155,6 +162,12 @@ extension FaultKind {
     var isNamed: Bool {
         self == .storeRestored || self == .diskStuck || takesAll || self == .leave
             || self == .leaveAll || self == .arbiterStalled || self == .arbiterRestored
+            || isWrongDisk
+    }
+
+    /// Whether a node restarts on an empty or an older disk.
+    var isWrongDisk: Bool {
+        self == .wrongDisk || self == .wrongDiskOfLastMember || self == .wrongDiskAfterBlackout
     }
 
     /// Whether it takes all members of some shards.

@@ -84,6 +84,8 @@ public struct FaultPlan: Sendable, Hashable, Codable {
         case .reordering: 5 + 200 * unit
         case .bandwidth: 2_000 + 200_000 * unit * unit
         case .retryStorm: 0.1 + 0.9 * unit
+        case .wrongDisk, .wrongDiskOfLastMember, .wrongDiskAfterBlackout:
+            unit < 0.5 ? 0 : 50 + 8_000 * (unit - 0.5)
         default: 1
         }
     }

@@ -32,7 +32,7 @@ extension SimulatedNode {
             follow: { [unowned self] changes in followerTakes(changes) },
             journaled: { [unowned self] in cores.flatMap { $0.node.served(atNs: now.monotonicNs) }
             },
-            trustsStore: world.mutant == .storeTrusted)
+            witness: storeWitness, trustsStore: world.mutant == .storeTrusted)
     }
 
     func scheduleReconciler(afterNs delayNs: UInt64) {

@@ -57,8 +57,8 @@ extension SimulatedNode {
         let agent = ReplicaAgent(
             replicaID, plan: world.scenario.replicaPlan, nodes: world.scenario.nodes,
             sole: sole.records.filter { lost[$0.shard] == nil }, held: held,
-            cleanBoot: cleanBoot.map(UInt64.init), nowNs: now.monotonicNs,
-            mutant: world.replicationMutant)
+            cleanBoot: cleanBoot.map(UInt64.init), evidence: try evidence(directory, lost: lost),
+            nowNs: now.monotonicNs, mutant: world.replicationMutant)
         replicas = ReplicaShell(agent: agent, sole: sole)
     }
 
@@ -71,6 +71,7 @@ extension SimulatedNode {
         if case .paused = state { return backlog.append(.agent(node: index, boot: boot)) }
         guard isRunning, !isHalted else { return }
         scheduleAgent()
+        tickShortLogs()
         var outputs: [AgentOutput] = []
         replicas?.agent.tick(nowNs: now.monotonicNs, into: &outputs)
         execute(outputs)
@@ -117,7 +118,7 @@ extension SimulatedNode {
         replicas?.agent.follow(target.plan, isPaused: false, atOnce: target.atOnce)
     }
 
-    private func tell(_ input: ReplicaInput, _ shard: ShardID) {
+    func tell(_ input: ReplicaInput, _ shard: ShardID) {
         tell(input, core: Int(shard) % coreCount)
     }
 
@@ -132,6 +133,7 @@ extension SimulatedNode {
 
     private func execute(_ outputs: [AgentOutput]) {
         for output in outputs {
+            executeShortLogs(output)
             switch output {
             case .beacon(let number, let to): send(.beacon(number: number), 0, to)
             case .beaconAnswer(let number, let to): send(.beaconAnswer(number: number), 0, to)
@@ -157,7 +159,7 @@ extension SimulatedNode {
                 if let row = replicas?.agent.rows[Int(shard)], reclaims(row) { continue }
                 tell(.forget(shard), shard)
             case .quarantine(let shard): tell(.lostEntries(shard), shard)
-            case .mayHaveLost, .restore: preconditionFailure("an agent without evidence")
+            case .mayHaveLost, .restore: break
             case .decided(let change, let outcome):
                 tell(.decided(change, outcome), change.next.shard)
             case .lost(let other): tellAll(.lost(other))
@@ -458,6 +460,7 @@ extension SimulatedNode {
     func shipping(_ header: EntryHeader) -> ShippingVerdict {
         let core = Int(header.shard) % coreCount
         guard cores.indices.contains(core), cores[core].node.isServing(header.shard),
+            !shortLogs.fenced.contains(header.shard),
             header.epoch >= cores[core].node.born(header.shard)
                 || world.mutant == .oldLogsShipped,
             let replica = cores[core].node.replica(of: header.shard)

@@ -78,6 +78,11 @@ final class SimulatedNode {
     var maintenance = Maintenance()
     /// Of a world with replicas.
     var replicas: ReplicaShell?
+    var shortLogs = ShortLogShell()
+    /// About the directory on `disk`.
+    var notes = Volume.Notes()
+    /// Its next start is one with `--accept-loss`.
+    var willAcceptLoss = false
     var stop = CleanStop.none
     /// It has said goodbye, and has not started again.
     var isLeaving = false
@@ -142,6 +147,7 @@ final class SimulatedNode {
         boot += 1
         isReconcileScheduled = false
         status = ReconcilerStatus()
+        beginShortLogs()
         do {
             try recover()
             hasFailedStart = false
@@ -176,18 +182,10 @@ final class SimulatedNode {
         scheduleMaintenance(afterNs: world.scenario.maintenanceNs)
     }
 
-    private func recover() throws {
-        var configuration = JournalConfiguration()
-        configuration.segmentBytes = segmentBytes
-        configuration.zeroFills = false
-        configuration.isReplicated = world.scenario.replicas > 1
-        configuration.mutant = world.mutant
-        let directory = try JournalDirectory(
-            path: "/node", identity: JournalIdentity(cluster: 0, node: UInt64(index)),
-            configuration: configuration, system: disk)
+    private func makeRecovery() -> NodeRecovery {
         let shards = world.scenario.shards
         let isCluster = world.scenario.isCluster
-        let recovery = NodeRecovery(
+        return NodeRecovery(
             shards: shards, cores: coreCount, node: isCluster ? index : 0,
             nodes: isCluster ? world.scenario.nodes : 1,
             owners: isCluster && world.scenario.replicas == 1
@@ -203,10 +201,26 @@ final class SimulatedNode {
             compactedRecords: 1,
             recentBytes: world.scenario.recentBytes,
             mutant: world.mutant)
+    }
+
+    private func recover() throws {
+        var configuration = JournalConfiguration()
+        configuration.segmentBytes = segmentBytes
+        configuration.zeroFills = false
+        configuration.isReplicated = world.scenario.replicas > 1
+        configuration.mutant = world.mutant
+        let directory = try JournalDirectory(
+            path: "/node", identity: JournalIdentity(cluster: 0, node: UInt64(index)),
+            configuration: configuration, system: disk)
+        var recovery = makeRecovery()
         let history = world.histories[index]
         history.begin(index, cores: coreCount)
         if world.scenario.replicas == 1 { recovery.observer = { history.take($0) } }
-        let report = try recovery.run(directory)
+        var report = try recovery.run(directory)
+        if try dropContradictedLogs(recovery, directory) {
+            recovery = makeRecovery()
+            report = try recovery.run(directory)
+        }
         let held = recovery.held
         // What was whole when the last process ended cannot be broken now.
         if let shard = recovery.lost.keys.filter(whole.contains).min(), !history.isDamaged {
@@ -272,6 +286,20 @@ final class SimulatedNode {
         disk = VirtualDisk(number: UInt64(index) | UInt64(boot) << 32, now: now)
         snapshotted = ShardSequences()
         whole = []
+    }
+
+    /// Puts another disk into a node that is down.
+    ///
+    /// - Returns: the disk that it had.
+    func exchangeDisk(for volume: Volume) -> Volume {
+        precondition(isDown)
+        let before = Volume(disk: disk, notes: notes)
+        disk = volume.disk
+        notes = volume.notes
+        whole = []
+        stoppedCleanly = false
+        world.shortLogs.suspects.insert(UInt64(index))
+        return before
     }
 
     func loseProcess() {

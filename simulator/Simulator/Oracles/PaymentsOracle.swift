@@ -90,6 +90,8 @@ final class PaymentsOracle: Oracle {
                         + ", the store has \(rows.map { $0.bought ? "goods" : "refund" })")
             }
         }
+        // A refund may have been lost with a disk.
+        if world.shortLogs.hasLostEntries { return }
         for order in refundedOrders where !world.histories[order.node].isGone {
             checkRefunds(world, order)
         }

@@ -36,6 +36,8 @@ public final class StoreModel: LedgerStore {
     public private(set) var payments: [Payment] = []
     /// What followers read; nil: nobody follows this store.
     var rows: RowsModel?
+    /// All its entries; nil unless the scenario rebuilds logs from them.
+    var log: StoredLogModel?
     private var books = BatchBooks()
     /// Watches what is committed, whoever is told of it.
     var committed: (StoreChanges) -> Void = { _ in }
@@ -302,6 +304,7 @@ public final class StoreModel: LedgerStore {
             note(batch.claims[claim])
             claim += 1
         }
+        log?.add(batch)
         committed(changes)
         return changes
     }

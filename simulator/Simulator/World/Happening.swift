@@ -46,6 +46,7 @@ enum Happening {
     case faultBegins(Int)
     case faultEnds(Int)
     case faultStrikes(Int, boot: Int)
+    case wrongDisk(fault: Int, WrongDiskStep)
     case restart(node: Int, stops: Int)
     /// The run looks whether it can go on to its next phase.
     case progress
@@ -111,6 +112,7 @@ enum Happening {
         case .hears(let node, let boot, let other): return pack(32, node, boot, other)
         case .leaves(let node, let boot): return pack(33, node, boot)
         case .rooms(let step): return pack(34, step.subject, step.name.utf8CodeUnitCount)
+        case .wrongDisk(let fault, let step): return pack(35, fault, step.rawValue)
         case .resend(let place): return pack(20, place.node, place.boot, place.core)
         }
     }
@@ -148,6 +150,7 @@ enum Happening {
         case .faultBegins(let index): "fault \(index) begins"
         case .faultEnds(let index): "fault \(index) ends"
         case .faultStrikes(let index, _): "fault \(index) strikes"
+        case .wrongDisk(let fault, let step): "fault \(fault): \(step)"
         case .restart(let node, _): "restart of \(node)"
         case .rooms(let step): "\(step.name) (\(step.subject))"
         case .progress: "progress?"

@@ -101,6 +101,19 @@ extension NodeHistory {
         rebuildLive()
     }
 
+    /// A disk was lost: the shard's history continues after `last` with other frames, or with none.
+    func replace(_ shard: ShardID, after last: UInt64, with frames: [[UInt8]]) {
+        rewoundNs[Int(shard)] = nowNs
+        leads[Int(shard)].tail = []
+        forgetCommitted(shard, after: last)
+        for frame in frames {
+            frame.withUnsafeBytes { bytes in
+                if let frame = try? JournalFrame.parse(bytes) { take(frame) }
+            }
+        }
+        rebuildLive()
+    }
+
     /// Since when the node that serves a shard does.
     func servesSinceNs(_ shard: ShardID) -> UInt64 { leads[Int(shard)].sinceNs }
 

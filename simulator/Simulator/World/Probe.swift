@@ -73,7 +73,24 @@ public enum Probe: String, Sendable, CaseIterable {
     case eventTrimmed
     case eventStreamFull
     case outboxCleaned
+    case shardWaited
+    case shardFenced
+    case diskReturned
+    case lossReported
+    case lossAccepted
+    case logDropped
+    case logRestored
+    case formerCopyWon
+    case entriesLost
+    case lostBeyondQuarantine
+    case storedPacketGrantedAgain
+    case poolBroken
     case allSettled
+
+    private static let ofWrongDisks: [Probe] = [
+        .shardWaited, .shardFenced, .diskReturned, .lossReported, .lossAccepted, .logDropped,
+        .logRestored, .formerCopyWon, .entriesLost, .lostBeyondQuarantine,
+    ]
 
     private static let betweenNodes: [Probe] = [
         .linked, .linkLost, .forwardedToNode, .forwardRefused,
@@ -109,8 +126,13 @@ public enum Probe: String, Sendable, CaseIterable {
             }
             if probe == .archiveAheadOfStore, !scenario.allows(.storeRestored) { return false }
             if !scenario.hasRedis, ofRedis.contains(probe) { return false }
+            if ofWrongDisks.contains(probe), !scenario.allows(.wrongDiskOfLastMember) {
+                return false
+            }
             // Once in some thousand seeds.
             if probe == .grantedAgain { return false }
+            // Known limits, not goals.
+            if probe == .storedPacketGrantedAgain || probe == .poolBroken { return false }
             if probe == .shardMoved, scenario.topology?.move == nil { return false }
             if probe == .zoneLost, scenario.topology == nil { return false }
             if probe == .storeRestored, !scenario.allows(.storeRestored) { return false }

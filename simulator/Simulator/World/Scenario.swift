@@ -61,12 +61,22 @@ public struct Scenario: Sendable, Hashable, Codable {
     /// Nil if the run has no rooms.
     public var rooms: RoomWorkload?
 
+    /// Whether nodes check their logs against the arbiter, each other and the store before they serve,
+    /// as servers do. It changes what a seed means, so it is off unless a scenario asks for it.
+    public var checksLogs: Bool {
+        get { logChecks ?? false }
+        set { logChecks = newValue ? true : nil }
+    }
+    /// Optional, so that bundles without it can be read.
+    private var logChecks: Bool?
+
     public init() {}
 
     /// Whether faults of a kind may come.
     public func allows(_ kind: FaultKind) -> Bool {
         if kind.isBetweenNodes || kind == .blackout, !isCluster { return false }
         if kind.isOfArbiter || kind == .shardPowerLoss, replicas == 1 { return false }
+        if kind.isWrongDisk, !checksLogs { return false }
         if kind.isOfRedis, !hasRedis { return false }
         // What a node cannot recover from by itself would end the whole cluster's run.
         if kind.isFatalAlone, isCluster { return false }

@@ -41,6 +41,7 @@ extension World {
             stop(node) { $0.losePower(fault.id) }
             node.loseDisk()
             compromise(node, "its disk was exchanged")
+        case .wrongDisk, .wrongDiskOfLastMember, .wrongDiskAfterBlackout: beginWrongDisk(index)
         case .misdirectedWrite:
             histories[node.index].misdirects()
             node.disk.faults.misdirectsBy = 4_096
@@ -105,7 +106,8 @@ extension World {
                 node.disk.faults.misdirectsBy = nil
             }
         case .clockForward, .clockBack, .brokenConnections, .configRollback, .retryStorm,
-            .busBroken, .redisFlushed, .redisKeyDeleted, .arbiterStalled:
+            .busBroken, .redisFlushed, .redisKeyDeleted, .arbiterStalled, .wrongDisk,
+            .wrongDiskOfLastMember, .wrongDiskAfterBlackout:
             break
         case .arbiterDown: arbiter.isDown = isActive(.arbiterDown)
         case .arbiterAnswerLost: arbiter.losesAnswers = isActive(.arbiterAnswerLost)
@@ -186,7 +188,7 @@ extension World {
         }
     }
 
-    private func stop(_ node: SimulatedNode, _ how: (SimulatedNode) -> Void) {
+    func stop(_ node: SimulatedNode, _ how: (SimulatedNode) -> Void) {
         node.stops += 1
         guard !node.isDown else { return }
         // A process that stands still cannot end in good order: the operator kills it.
@@ -199,7 +201,7 @@ extension World {
         stop(node) { $0.losePower(fault.id << 16 | UInt64($0.index)) }
     }
 
-    private func start(_ node: SimulatedNode) {
+    func start(_ node: SimulatedNode) {
         node.stops -= 1
         if node.isDown, node.stops == 0 { node.start() }
     }

@@ -7,6 +7,10 @@ extension World {
     /// Looks whether the run may go on to its next phase; at the end, asks every oracle.
     func advance() {
         schedule(nowNs + 250_000_000, .progress)
+        if waitsForBrokenPool {
+            probe(.poolBroken)
+            return enter(.over)
+        }
         if nowNs > scenario.faultsEndNs, nowNs > scenario.crowdEndNs,
             nowNs - max(lastProgressNs, phaseSinceNs, scenario.faultsEndNs) > scenario.patienceNs
         {
@@ -18,7 +22,7 @@ extension World {
         switch phase {
         case .crowd:
             guard nowNs > scenario.crowdEndNs, nowNs > scenario.faultsEndNs else { return }
-            if rooms?.isFinished == false { return }
+            if rooms?.isFinished == false || !wrongDisks.isEmpty { return }
             enter(.answers)
         case .answers:
             guard clients.isIdle, misplaced == nil else { return }

@@ -32,6 +32,7 @@ extension World {
     ///   - order: of a SKU, what was acknowledged is about this one.
     ///   - askedNs: when that was asked for.
     func mayHaveLost(_ plan: PoolPlan, order: String? = nil, askedNs: UInt64 = 0) -> Bool {
+        if shortLogs.hasLostEntries { return true }
         switch plan.durability {
         case .memory: return hasCrashed(plan)
         case .journal: return false

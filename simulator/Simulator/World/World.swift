@@ -47,6 +47,13 @@ public final class World {
     var struck: [Bool]
     /// The nodes that a loss of a shard's power has stopped, by fault.
     var dark: [Int: [Int]] = [:]
+    /// By fault: the exchanges of disks that are not over yet.
+    var wrongDisks: [Int: WrongDisk] = [:]
+    /// One of `oracles` if the scenario checks logs.
+    let shortLogs: ShortLogsOracle
+    /// Nodes believe their disks although the scenario checks logs: a bug for the oracle to find. Set
+    /// it before `run`.
+    public var withholdsEvidence = false
     var phase = Phase.crowd
     var demand: Demand?
     var phaseSinceNs: UInt64 = 0
@@ -116,7 +123,9 @@ public final class World {
         arbiter = ArbiterModel(shards: scenario.replicas > 1 ? scenario.shards : 0)
         active = Array(repeating: false, count: plan.faults.count)
         struck = active
-        oracles = Oracles.all()
+        let shortLogs = ShortLogsOracle(shards: scenario.shards)
+        self.shortLogs = shortLogs
+        oracles = Oracles.all() + (scenario.checksLogs ? [shortLogs] : [])
         for node in 0..<scenario.nodes {
             let isAlone = !scenario.isCluster || node == 0
             nodes.append(
@@ -135,6 +144,7 @@ public final class World {
                     PoolPlan.draw(index: pools.count, node: node, scenario, random))
             }
         }
+        if scenario.checksLogs { nodes[0].store.log = StoredLogModel(shards: scenario.shards) }
         if let topology = scenario.topology, let wanted = topology.move {
             move = TopologyMove(from: topology.members, to: wanted.members)
         }
@@ -215,7 +225,7 @@ public final class World {
     }
 
     func fail(_ oracle: String, _ detail: String, kind: Failure.Kind = .correctness) {
-        guard failure == nil else { return }
+        guard failure == nil, !isExcused(oracle) else { return }
         failure = Failure(
             oracle: oracle, kind: kind, detail: detail, event: events, timeNs: nowNs,
             digest: digest)
@@ -259,6 +269,7 @@ public final class World {
         case .faultBegins(let index): begin(index)
         case .faultEnds(let index): end(index)
         case .faultStrikes(let index, let boot): strike(index, boot: boot)
+        case .wrongDisk(let fault, let step): continueWrongDisk(fault, step)
         case .restart(let node, let stops): restart(nodes[node], stops)
         case .progress: advance()
         case .decideMove: decideMove()

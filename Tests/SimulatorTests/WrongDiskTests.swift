@@ -1,0 +1,37 @@
+import EdgeTypes
+import Simulator
+import Testing
+
+@Suite("Restarts on an empty or an older disk")
+struct WrongDiskTests {
+    /// In the middle of the crowd another node fails, and then node 0, which restarts on an empty disk.
+    private func run(withholdsEvidence: Bool) -> World {
+        var scenario = Scenario()
+        scenario.nodes = 3
+        scenario.isCluster = true
+        scenario.replicas = 2
+        scenario.checksLogs = true
+        scenario.mostCores = 1
+        scenario.shards = 8
+        scenario.users = 20
+        scenario.poolsPerNode = 1
+        scenario.crowdEndNs = 8_000_000_000
+        scenario.faultsEndNs = 8_000_000_000
+        let fault = Fault(
+            kind: .wrongDiskOfLastMember, startNs: 4_000_000_000, endNs: 5_000_000_000, node: 0,
+            magnitude: 0, id: 1)
+        let world = World(scenario, seed: 1, plan: FaultPlan([fault]))
+        world.withholdsEvidence = withholdsEvidence
+        world.run()
+        return world
+    }
+
+    @Test("the shards of a last member wait, and the oracle objects if they do not")
+    func lastMember() {
+        let sound = run(withholdsEvidence: false)
+        #expect(sound.failure == nil)
+        #expect(sound.probes.contains(.shardWaited))
+        let failure = run(withholdsEvidence: true).failure
+        #expect(failure?.oracle == "short logs")
+    }
+}
