@@ -44,6 +44,7 @@ final class ReplicaLosses: Sendable {
             lives: lives, stored: facts.ends.map { facts.stored($0.shard).sequence })
         for shard in Array(lost) + facts.dropped { evidence.short[shard] = .filesMissing }
         for one in book.file.diverged { evidence.short[one.shard] = .storeAhead }
+        evidence.storedEpochs = facts.ends.map { facts.stored($0.shard).epoch }
         evidence.accepted = Set(book.pending.map(\.shard))
         evidence.isCut = facts.isCut
         evidence.acceptsLoss = facts.acceptsLoss
