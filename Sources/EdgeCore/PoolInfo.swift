@@ -22,7 +22,7 @@ enum PoolRules {
         guard definition.hasSoundSliceRegions else { return "slices without a region" }
         if let problem = problem(definition.initial, definition.kind) { return problem }
         guard hasReplicas || definition.durability != .replicated else {
-            return "durability replicated needs a cluster: this node is on its own"
+            return "durability replicated needs a cluster with `arbiter: store`"
         }
         return definition.kind == .stock
             ? stockProblem(definition) : AmountRules.problem(definition)

@@ -24,7 +24,7 @@ struct PoolResolve: AsyncParsableCommand {
     @Argument(help: "A rain or a SKU.") var id: String
     @Flag(name: .customLong("release"), help: "Grant them, perhaps for the second time.")
     var releases = false
-    @Flag(name: .customLong("return"), help: "Give them back to whoever funded the pool.")
+    @Flag(name: .customLong("return"), help: "Give them back to the pool's funder.")
     var returns = false
     @Option(help: "rain or stock, where both have that name.") var family: Family?
     @Option(help: "Recognises a retry. Otherwise drawn, and told.") var request: String?

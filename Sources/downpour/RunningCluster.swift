@@ -81,7 +81,7 @@ struct RunningCluster {
             guard let primary = held.first,
                 let region = regionOf[names[primary]].flatMap({ regions.firstIndex(of: $0) })
             else {
-                Console.note("downpour topology: nobody has shard \(shard) yet: try again later")
+                Console.note("downpour topology: no node holds shard \(shard) yet; try again later")
                 throw Exit.tryLater
             }
             return ShardMap.Owner(

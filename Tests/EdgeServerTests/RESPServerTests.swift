@@ -223,7 +223,7 @@ extension ServerTests {
                         == "r9 by ann")
                 #expect(
                     try client.command("RAIN.CREATE r9 AMOUNT 10 COUNT 2 DURABILITY replicated")
-                        == "-BADARG DURABILITY replicated needs a cluster: this node is on its own"
+                        == "-BADARG DURABILITY replicated needs a cluster with `arbiter: store`"
                 )
                 #expect(try client.command("RESET") == "+RESET")
                 #expect(try client.command("PING") == "-NOAUTH Authentication required.")

@@ -37,14 +37,14 @@ enum AdminTopology {
                 buffer = try await request.body.collect(upTo: bodyBytes)
             } catch {
                 throw AdminProblem(
-                    status: .contentTooLarge, code: "too-large", detail: "at most 2 MiB")
+                    status: .contentTooLarge, code: "too-large", detail: "the body exceeds 2 MiB")
             }
             let decision: Decision
             do {
                 decision = try JSONDecoder().decode(
                     Decision.self, from: Data(buffer.readableBytesView))
             } catch {
-                throw AdminProblem.badRequest("version and members are expected")
+                throw AdminProblem.badRequest("the body needs the fields version and members")
             }
             var next = try await replicas.target()
             let wanted = try members(decision, cluster.plan)
@@ -56,7 +56,8 @@ enum AdminTopology {
             next.shardsAtOnce = decision.shardsAtOnce ?? ReplicaAgent.usualAtOnce
             next.bytesPerSecond = decision.bytesPerSecond ?? 0
             guard (1...1_024).contains(next.shardsAtOnce), next.bytesPerSecond >= 0 else {
-                throw AdminProblem.badRequest("shardsAtOnce: 1 to 1024; bytesPerSecond: 0 or more")
+                throw AdminProblem.badRequest(
+                    "shardsAtOnce must be 1 to 1024, and bytesPerSecond 0 or more")
             }
             return try await decide(next, runner, cluster, replicas)
         }
@@ -106,16 +107,16 @@ enum AdminTopology {
         }
         let count = decision.members[0].count
         guard (1...Topology.replicaLimit).contains(count) else {
-            throw AdminProblem.badRequest("1 to \(Topology.replicaLimit) nodes a shard")
+            throw AdminProblem.badRequest("each shard needs 1 to \(Topology.replicaLimit) nodes")
         }
         return try decision.members.map { names in
             guard names.count == count, Set(names).count == count else {
-                throw AdminProblem.badRequest("\(count) different nodes for every shard")
+                throw AdminProblem.badRequest("every shard must have \(count) different nodes")
             }
             return try names.map { name in
                 guard let number = plan.nodes.firstIndex(where: { $0.name == name }) else {
                     throw AdminProblem.badRequest(
-                        "\(name) is none of this cluster's nodes: it joins when it is started "
+                        "\(name) is not a node of this cluster; start it "
                             + "with a topology file that names it")
                 }
                 return UInt16(number)
@@ -126,7 +127,7 @@ enum AdminTopology {
     private static func retired(_ decision: Decision, _ plan: ClusterPlan) throws -> [UInt16] {
         guard let names = decision.nodes.map(Set.init) else { return [] }
         guard names.isSuperset(of: Set(decision.members.joined())) else {
-            throw AdminProblem.badRequest("a node that is not to stay is to hold a shard")
+            throw AdminProblem.badRequest("a shard is assigned to a node that the plan removes")
         }
         return plan.nodes.indices.filter { !names.contains(plan.nodes[$0].name) }.map(UInt16.init)
     }

@@ -39,7 +39,7 @@ final class DiskThread: @unchecked Sendable {
         pool.submit { [self] state in
             guard case .active = state else { return }
             do { try body() } catch {
-                log.warning("the disk refuses", metadata: ["error": "\(error)"])
+                log.warning("cannot write to the data directory", metadata: ["error": "\(error)"])
             }
         }
     }
@@ -63,7 +63,7 @@ final class DiskThread: @unchecked Sendable {
                 try body()
             } catch {
                 isDone = false
-                log.warning("the disk refuses", metadata: ["error": "\(error)"])
+                log.warning("cannot write to the data directory", metadata: ["error": "\(error)"])
             }
             let result = isDone
             eventLoop.execute { done(result) }
@@ -82,7 +82,7 @@ final class DiskThread: @unchecked Sendable {
         pool.submit { [self] state in
             guard case .active = state else { return }
             do { try directory.remember(spoken: spoken) } catch {
-                log.warning("the disk refuses", metadata: ["error": "\(error)"])
+                log.warning("cannot write to the data directory", metadata: ["error": "\(error)"])
             }
         }
     }

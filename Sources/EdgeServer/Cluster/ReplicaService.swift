@@ -167,9 +167,9 @@ final class ReplicaService: @unchecked Sendable {
         guard isStuckNow != isStuck else { return }
         isStuck = isStuckNow
         if isStuck {
-            log.error("the disk takes nothing: the other nodes go on without this one")
+            log.error("journal stalled for 3 s; this node's shards will fail over")
         } else {
-            log.info("the disk takes entries again")
+            log.info("the journal is being written again")
         }
     }
 
@@ -437,7 +437,7 @@ final class ReplicaService: @unchecked Sendable {
         case .reopen(let row, let last, let isSealed):
             losses.opened(row, last: last)
             log.warning(
-                "all members of a shard have restarted: this node goes on with it",
+                "all replicas of a shard restarted; it continues from this node's log",
                 metadata: ["shard": "\(row.shard)", "sealed": "\(isSealed)"])
             loop.tell(
                 .reopen(
@@ -586,7 +586,7 @@ final class ReplicaService: @unchecked Sendable {
         let later = rows.flatMap(\.members).first { $0.node == me.node && $0.boot > me.boot }
         guard later == nil else {
             log.critical(
-                "the arbiter knows a later life of this node: its clock is behind, or another process has its name"
+                "the arbiter knows a later start of this node; check this machine's clock, and that no other process uses its name"
             )
             exit(1)
         }

@@ -162,7 +162,7 @@ public final class NodeRunner: Sendable {
             ])
         for cut in report.cuts {
             log.warning(
-                "cut a torn tail: an unfinished write that nobody was told of",
+                "cut a torn tail: an unfinished write that was never acknowledged",
                 metadata: [
                     "file": "\(cut.file)", "offset": "\(cut.offset)", "bytes": "\(cut.bytes)",
                 ])
@@ -312,7 +312,7 @@ public final class NodeRunner: Sendable {
     func becomeWelcome(_ then: () throws -> Void) async throws {
         log.error("the other nodes refuse this one: it is not ready")
         while try await !isWelcome() { try await Task.sleep(for: .seconds(1)) }
-        log.info("the other nodes speak with this one")
+        log.info("the other nodes accept this one")
         try then()
     }
 
@@ -338,7 +338,9 @@ public final class NodeRunner: Sendable {
 
     private func sayGoodbye() async {
         do { try await cluster?.leave() } catch {
-            log.warning("gossip did not end well", metadata: ["error": "\(error)"])
+            log.warning(
+                "could not tell the other nodes that this one stops",
+                metadata: ["error": "\(error)"])
         }
     }
 
@@ -382,7 +384,7 @@ public final class NodeRunner: Sendable {
         for loop in loops { try await loop.halt().get() }
         await letAnswersLeave()
         do { try await cluster?.stop() } catch {
-            log.warning("the bus did not end well", metadata: ["error": "\(error)"])
+            log.warning("could not close the cluster bus", metadata: ["error": "\(error)"])
         }
         var isClean = true
         for writer in writers { isClean = writer.stop() && isClean }
@@ -394,7 +396,7 @@ public final class NodeRunner: Sendable {
             let withinMs = reconciler.status.consecutiveFailures > 0 ? 1_000 : 10_000
             if !reconciler.stop(withinMs: withinMs) {
                 log.warning(
-                    "the store has not everything yet: the next start brings the rest",
+                    "the store still lacks entries; the next start sends them",
                     metadata: ["entries": "\(reconciler.status.lagEntries)"])
             }
         }

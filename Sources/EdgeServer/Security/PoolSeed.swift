@@ -19,7 +19,7 @@ public enum PoolSeed {
         if draft.kind == .stock, durability == .memory { durability = .journal }
         if durability == .replicated, !profile.replicates {
             return .failure(
-                Refusal(text: "DURABILITY replicated needs a cluster: this node is on its own"))
+                Refusal(text: "DURABILITY replicated needs a cluster with `arbiter: store`"))
         }
         let seed = draft.seed ?? random()
         var definition = PoolDefinition(

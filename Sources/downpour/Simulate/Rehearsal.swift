@@ -83,7 +83,7 @@ struct RehearsalOptions: ParsableArguments {
         }
         guard topology.replicas == 1 || topology.arbiter == .store else {
             throw refusal(
-                "\(path): with several replicas somebody must decide who leads: say "
+                "\(path): replicas above 1 need "
                     + "`arbiter: store`")
         }
         return topology
