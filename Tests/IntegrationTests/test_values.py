@@ -7,6 +7,7 @@ import pytest
 
 from operators import operate
 from resp import Failure
+from rooms import command
 
 NEW_YEAR = 2114337600000  # 2036-12-31T20:00:00+08:00
 SECONDS = int(time.time()) + 3600
@@ -146,6 +147,18 @@ def test_relative_times_survive_retries_and_a_restart(start_node):
         assert "MISMATCH" in fails(connection, "RAIN.ALTER r once CLOSES +3h")
 
 
+def test_a_relative_time_may_be_retried_through_any_node(trio, name):
+    infos = []
+    for node in trio:
+        command(node, "RAIN.CREATE", name, "AMOUNT", "1元", "COUNT", 10, "OPENS", "+5m")
+        command(node, "RAIN.ALTER", name, "once", "CLOSES", "+2h")
+        infos.append(command(node, "RAIN.INFO", name))
+    assert infos[0] == infos[1] == infos[2]
+    info = infos[0]
+    assert info["opens"] == info["created"] + 300000
+    assert info["closes"] >= info["created"] + 7200000
+
+
 def test_a_relative_time_waits_for_the_upgrade(start_node):
     with start_node("--protocol", "12").resp() as connection:
         assert "protocol 13" in fails(connection, "RAIN.CREATE r AMOUNT 9 COUNT 3 OPENS +5m")
@@ -161,11 +174,11 @@ def test_an_alteration_in_seconds_closes_nothing(shared, resp, name):
         {"closes": SECONDS},
         listener="admin",
     )
-    command = operate(
+    result = operate(
         shared, "rain", "alter", name, "--request", "a", "--closes", SECONDS, check=False
     )
     error = fails(resp, f"RAIN.ALTER {name} a CLOSES {SECONDS}")
-    for message in (reply.json()["detail"], command.stderr, error):
+    for message in (reply.json()["detail"], result.stderr, error):
         assert "looks like seconds" in message and f"{SECONDS}000" in message
     assert resp.call(f"RAIN.GRAB {name} 1")[0] == "granted"
 
