@@ -417,9 +417,9 @@ class ClientConnection {
     }
 
     private final func finishIfDone() {
-        guard outstanding == 0, out.readableBytes == 0, lingerUntilMs == 0, let context else {
-            return
-        }
+        guard outstanding == 0, out.readableBytes == 0, stuckBytes == 0, lingerUntilMs == 0,
+            let context
+        else { return }
         // A close with unread input would reset the connection and destroy the last answer:
         // so the output ends first, and the rest of the input is read and dropped.
         lingerUntilMs = loop.nowMs + loop.limits.lingerMs
