@@ -9,7 +9,9 @@ extension EdgeNode {
     /// its home is asked to say so: once in a while, and until it does.
     @inline(never)
     mutating func seekCertificate(rain slot: Int, into effects: inout EffectBuffer) {
-        guard slices[slot].books.held == 0, !slices[slot].isSealed else { return }
+        guard slices[slot].books.held == 0, !slices[slot].isSealed, hasDoors,
+            noteRefusal(slices[slot].poolIndex, into: &effects)
+        else { return }
         seekCertificate(
             SliceName(pool: slices[slot].pool, slice: slices[slot].slice),
             SlicePlace(

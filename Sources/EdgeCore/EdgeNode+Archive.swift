@@ -91,6 +91,7 @@ extension EdgeNode {
                 let isHeldOfOrders =
                     isFull || (spoken < ProtocolVersion.archiveOrders && !has(.writesUnread))
                 var isDone = isHeld || archiveSome(into: &effects)
+                if !isFull { isDone = retireSome(into: &effects) && isDone }
                 if !isHeldOfOrders { isDone = archiveSomeOrders(into: &effects) && isDone }
                 archive.lookNs = isDone ? nowNs &+ Archive.lookEveryNs : nowNs
             }
@@ -138,6 +139,10 @@ extension EdgeNode {
         guard local >= 0, !slices[slot].isArchived, shards[local].isServing,
             isLeased(shards[local].id, current)
         else { return false }
+        // A small rain retires with its claims.
+        if small.isOn, slices[slot].isSealed, pools[slices[slot].poolIndex].definition.isSmallRain {
+            return false
+        }
         if has(.archivedUnsealed) { return slices[slot].claimCount > 0 }
         guard slices[slot].canArchive,
             slices[slot].unacknowledgedReturn == nil || pools[slices[slot].poolIndex].isClosed,
@@ -212,6 +217,9 @@ extension EdgeNode {
     public func claims(
         ofSlice slice: UInt32, _ key: PoolKey
     ) -> (held: Int, isArchived: Bool)? {
+        if let index = small.packed.find(key) {
+            return (Int(small.packed.items[index].claimCount), small.packed.items[index].isArchived)
+        }
         guard let (pool, slot) = pools.find(key, slice: slice),
             pools[pool].definition.kind != .stock
         else { return nil }

@@ -7,14 +7,15 @@ extension EdgeNode {
         _ request: Request, of wanted: PoolDefinition, _ existing: PoolDefinition,
         into effects: inout EffectBuffer
     ) {
-        let difference = zip(Self.options(of: existing), Self.options(of: wanted))
-            .first { $0.0 != $0.1 }?.0
-        let noun = existing.kind == .stock ? "SKU" : "rain"
         counters.errors &+= 1
-        effects.fail(
-            request.ticket, .exists,
-            "\(noun) '\(existing.name)' already exists with "
-                + "\(difference ?? "other SLICES, REGIONS or SEED"); use another id")
+        effects.fail(request.ticket, .exists, Self.existsDetail(wanted, existing))
+    }
+
+    static func existsDetail(_ wanted: PoolDefinition, _ existing: PoolDefinition) -> String {
+        let difference = zip(options(of: existing), options(of: wanted)).first { $0.0 != $0.1 }?.0
+        let noun = existing.kind == .stock ? "SKU" : "rain"
+        return "\(noun) '\(existing.name)' already exists with "
+            + "\(difference ?? "other SLICES, REGIONS or SEED"); use another id"
     }
 
     /// The values that are safe to show and that the node does not choose, as CREATE spells them.

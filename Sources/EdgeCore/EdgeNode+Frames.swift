@@ -60,6 +60,7 @@ extension EdgeNode {
     mutating func receive(_ frame: Frame, now: Instant, into effects: inout EffectBuffer) {
         // Sent when somebody else had the shard: it is sent again.
         if let shard = shard(of: frame), !isLocal(shard) { return }
+        if small.packed.count > 0 { unpack(pool(of: frame)) }
         if let branch = frame.branch {
             return receive(frame, atBranch: branch, now: now, into: &effects)
         }
@@ -98,7 +99,8 @@ extension EdgeNode {
             pools[index].isAnnounced = true
             show(index)
             if control.version >= pools[index].control.version { pools[index].control = control }
-            pools[index].isClosed = pools[index].isClosed || closed
+            if closed { pools.setClosed(index, true) }
+            noteAnnounced(index)
         case .opened(_, let holder), .controlled(_, let holder, _), .leaseTaken(_, let holder, _):
             receive(frame, from: holder, now: now, into: &effects)
         case .returned(let transfer): receive(frame, from: transfer.slice, now: now, into: &effects)
@@ -175,6 +177,7 @@ extension EdgeNode {
             }
             place(slot, pool, slice, local)
         } else {
+            if configuration.smallRains != nil, definition.isSmallRain { small.push(key) }
             let opened = RainSlice(
                 definition: definition, pool: key, slice: slice, shard: header.shard,
                 poolIndex: pool, localShard: local, control: control,
@@ -468,11 +471,13 @@ extension EdgeNode {
     mutating func announce(_ treasury: Int, into effects: inout EffectBuffer) {
         let told = treasuries[treasury]
         let frame = Frame.announce(told.definition, told.control, closed: told.isClosed)
-        tellEveryone(frame, from: placement.home(of: told.pool), into: &effects)
+        if isShared(treasury) {
+            tellEveryone(frame, from: placement.home(of: told.pool), into: &effects)
+        }
         guard let pool = pools.home(told.pool) else { return }
         show(pool)
         pools[pool].control = told.control
-        pools[pool].isClosed = told.isClosed
+        pools.setClosed(pool, told.isClosed)
     }
 
     /// Sends every slice what it has not confirmed.

@@ -72,7 +72,7 @@ extension EdgeNode {
     @inline(__always)
     private mutating func lookUp(_ pool: PoolKey) -> Bool {
         if pool != lastPool || lastPoolIndex < 0 {
-            guard let index = pools.find(pool) else { return false }
+            guard let index = pools.find(pool) ?? unpackServed(pool) else { return false }
             lastPool = pool
             lastPoolIndex = index
         }
@@ -258,12 +258,19 @@ extension EdgeNode {
             guard isLeased(placement.home(of: request.pool), now) else {
                 return refuseUnleased(request.ticket, into: &effects)
             }
+            if askIfRetired(request, payload, into: &effects) { return }
             counters.errors &+= 1
             effects.fail(request.ticket, .noRain, "no such rain", waits: false)
         case GrabPlan.Miss.unknownRegion:
             counters.errors &+= 1
             effects.fail(request.ticket, .badArgument, "no such region", waits: false)
         case GrabPlan.Miss.notOpened:
+            // This core may have missed the end of a rain whose shard it has since taken over.
+            if let pool = pools.find(request.pool), isOnlyKnown(pool),
+                askIfRetired(request, payload, into: &effects)
+            {
+                return
+            }
             counters.errors &+= 1
             effects.fail(request.ticket, .tryAgain, "the rain is being set up", waits: false)
         default:

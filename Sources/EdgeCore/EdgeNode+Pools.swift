@@ -106,7 +106,10 @@ extension EdgeNode {
         }
         guard isLeased(home, now) else { return refuseUnleased(request.ticket, into: &effects) }
         guard settling.count + inquiries.count + decisions.count < Self.settlingLimit else {
-            return effects.fail(request.ticket, .tryAgain, "too many commands are waiting")
+            return effects.fail(
+                request.ticket, .tryAgain,
+                "\(Self.settlingLimit) commands are waiting for slices, which is the limit; try again"
+            )
         }
         if request.operation == .poolCreate {
             guard case .definition(let definition, let actor) = payload else {
@@ -116,6 +119,7 @@ extension EdgeNode {
                 request, definition, actor, isFull: batch.storageIsFull, now: now, into: &effects)
         }
         guard let index = pools.home(request.pool) else {
+            if askIfRetired(request, payload, into: &effects) { return }
             return fail(request, request.family == .rain ? .noRain : .noStock, into: &effects)
         }
         let treasury = pools[index].treasury
@@ -139,19 +143,25 @@ extension EdgeNode {
         if let known = pools.home(request.pool) {
             definition.initial = wanted.initial.resolved(
                 from: treasuries[pools[known].treasury].createdMs)
-            guard isSame(pools[known].definition, definition) || has(.createOverwrites) else {
+            guard
+                pools[known].definition.matches(definition, shards: placement.shards)
+                    || has(.createOverwrites)
+            else {
                 return rejectCreation(
                     request, of: definition, pools[known].definition, into: &effects)
             }
             return awaitSettled(request, pools[known].treasury, now)
         }
+        if askIfRetired(request, .definition(wanted, actor: actor), into: &effects) { return }
         guard !pools.isMade(request.pool) else {
             return effects.fail(
-                request.ticket, .exists, "its home was lost, and not all of its units")
+                request.ticket, .exists,
+                "pool '\(wanted.name)' existed before its home was lost, and its units may still be "
+                    + "on other shards; use another id")
         }
         if isFull { return refuseFull(request.ticket, true, into: &effects) }
-        guard pools.count < Limits.pools else {
-            return effects.fail(request.ticket, .full, "the node knows \(Limits.pools) pools")
+        if let problem = capacityProblem(wanted, home: placement.home(of: request.pool)) {
+            return effects.fail(request.ticket, .full, problem)
         }
         definition.initial = wanted.initial.resolved(
             from: nextEntryTimeMs(placement.home(of: request.pool), now: now))
@@ -193,26 +203,6 @@ extension EdgeNode {
     /// Units below which a pool is not cut further.
     static let unitsPerSlice: Int64 = 10_000
 
-    private func isSame(_ there: PoolDefinition, _ wanted: PoolDefinition) -> Bool {
-        var wanted = wanted
-        if there.hasDefaultRegions, wanted.regions.isEmpty {
-            wanted.regions = there.regions
-            wanted.hasDefaultRegions = true
-        }
-        if wanted.slices == 0 || isSame(there, slices: wanted.slices) {
-            wanted.slices = there.slices
-            wanted.sliceRegions = there.sliceRegions
-            wanted.hasBranches = there.hasBranches
-        }
-        if !wanted.seedWasGiven {
-            wanted.seed = there.seed
-            wanted.commitment = there.commitment
-            wanted.seedWasGiven = there.seedWasGiven
-        }
-        wanted.userSecret = there.userSecret
-        return wanted == there
-    }
-
     /// Makes a treasury known here; its closing time is watched from now on.
     mutating func addTreasury(
         _ definition: PoolDefinition, key: PoolKey, seat: UInt32 = 0, createdMs: UnixMs
@@ -241,7 +231,9 @@ extension EdgeNode {
     }
 
     /// Puts a treasury where its pool finds it.
-    mutating func place(_ treasury: Treasury, _ pool: Int) {
+    mutating func place(_ treasury: Treasury, _ pool: Int, watchesClosing: Bool = true) {
+        // A record in a log that was discarded may never reach the store.
+        pools[pool].recordedAt = 0
         if let free = freeTreasuries.popLast() {
             treasuries[free] = treasury
             pools[pool][seat: treasury.seat] = free
@@ -249,7 +241,7 @@ extension EdgeNode {
             treasuries.append(treasury)
             pools[pool][seat: treasury.seat] = treasuries.count - 1
         }
-        if !treasury.isBranch { watchClosing(pools[pool].treasury) }
+        if watchesClosing, !treasury.isBranch { watchClosing(pools[pool].treasury) }
     }
 
     mutating func watchClosing(_ treasury: Int) {
@@ -258,9 +250,26 @@ extension EdgeNode {
         guard closesMs != 0, !treasuries[treasury].control.closing, isServedHere(treasury) else {
             return
         }
-        let place = closings.firstIndex { $0.timeMs > closesMs } ?? closings.count
-        closings.insert((timeMs: closesMs, pool: treasury), at: place)
+        var (low, high) = (0, closings.count)
+        while low < high {
+            let middle = (low + high) >> 1
+            if closings[middle].timeMs > closesMs { high = middle } else { low = middle + 1 }
+        }
+        closings.insert((timeMs: closesMs, pool: treasuries[treasury].pool), at: low)
         holdsChanged = true
+        if closings.count > 2 * heldPools + 4_096 { dropStaleClosings() }
+    }
+
+    /// Drops the closing times of pools that were closed early or altered. O(closings).
+    private mutating func dropStaleClosings() {
+        var seen: Set<PoolKey> = []
+        closings = closings.filter { closing in
+            let control =
+                pools.home(closing.pool).map { treasuries[pools[$0].treasury].control }
+                ?? small.packed.find(closing.pool).map { small.packed.items[$0].control }
+            guard let control, !control.closing else { return false }
+            return control.terms.closesMs == closing.timeMs && seen.insert(closing.pool).inserted
+        }
     }
 
     // MARK: Terms
@@ -275,10 +284,10 @@ extension EdgeNode {
         var fingerprint: Int64 = 0
         switch request.operation {
         case .poolAlter:
-            guard case .alteration(let opens, let closes, let limit, let name) = payload else {
+            guard case .alteration(let opens, let closes, let limit, let sender) = payload else {
                 preconditionFailure("an alteration without values")
             }
-            actor = name
+            actor = sender
             fingerprint = Self.fingerprint(opens, closes, limit)
             if let seen = treasuries[treasury].request(request.requestHash) {
                 guard seen.value == fingerprint else {
@@ -304,13 +313,17 @@ extension EdgeNode {
         }
         if treasuries[treasury].control.closing {
             if request.operation == .poolClose { return awaitSettled(request, treasury, now) }
-            return effects.fail(request.ticket, .badArgument, "the pool is closed")
+            return effects.fail(
+                request.ticket, .badArgument, PoolMessages.closed(name(of: treasury)))
         }
         // What carries no request id leaves nothing behind: a pool can always be closed.
         guard
             request.requestHash == 0
                 || treasuries[treasury].operatorRequests.count < Limits.operatorRequestsPerPool
-        else { return effects.fail(request.ticket, .full, "too many changes of one pool") }
+        else {
+            return effects.fail(
+                request.ticket, .full, PoolMessages.tooManyChanges(name(of: treasury)))
+        }
         if control != treasuries[treasury].control || request.operation == .poolAlter {
             change(
                 treasury, to: control, requestHash: request.requestHash, value: fingerprint,
@@ -319,8 +332,9 @@ extension EdgeNode {
         awaitSettled(request, treasury, now)
     }
 
-    private static func fingerprint(_ opens: UnixMs?, _ closes: UnixMs?, _ limit: UInt32?) -> Int64
-    {
+    func name(of treasury: Int) -> Text64 { treasuries[treasury].definition.name }
+
+    static func fingerprint(_ opens: UnixMs?, _ closes: UnixMs?, _ limit: UInt32?) -> Int64 {
         var hash = Hash64.mix(UInt64(bitPattern: opens ?? -1), UInt64(bitPattern: closes ?? -1))
         hash = Hash64.mix(hash, limit.map(UInt64.init) ?? .max)
         return Int64(bitPattern: hash)
@@ -349,8 +363,11 @@ extension EdgeNode {
 
     /// The closing time of a pool has come.
     mutating func closeByItself(
-        _ treasury: Int, at timeMs: UnixMs, now: Instant, into effects: inout EffectBuffer
+        _ key: PoolKey, at timeMs: UnixMs, now: Instant, into effects: inout EffectBuffer
     ) {
+        unpack(key)
+        guard let pool = pools.home(key) else { return }
+        let treasury = pools[pool].treasury
         var control = treasuries[treasury].control
         guard !control.closing, control.terms.closesMs == timeMs || has(.closesAtFormerTime)
         else { return }
@@ -366,7 +383,9 @@ extension EdgeNode {
     ) {
         let definition = treasuries[treasury].definition
         guard definition.kind == .stock else {
-            return effects.fail(request.ticket, .badArgument, "a rain takes no refill")
+            return effects.fail(
+                request.ticket, .badArgument,
+                "rain '\(definition.name)' cannot be refilled; create another")
         }
         if let seen = treasuries[treasury].request(request.requestHash), !has(.refillTwice) {
             guard seen.value == request.quantity else {
@@ -375,17 +394,20 @@ extension EdgeNode {
             return awaitSettled(request, treasury, now)
         }
         guard !treasuries[treasury].control.closing else {
-            return effects.fail(request.ticket, .badArgument, "the pool is closed")
+            return effects.fail(
+                request.ticket, .badArgument, PoolMessages.closed(name(of: treasury)))
         }
         guard request.quantity >= 1,
             request.quantity <= Limits.unitsPerPool - treasuries[treasury].funded
         else {
             return effects.fail(
                 request.ticket, .badArgument,
-                "a SKU holds 1 to \(Limits.unitsPerPool) units")
+                "SKU '\(definition.name)' cannot take \(request.quantity) more units; a refill adds at "
+                    + "least 1, up to \(Limits.unitsPerPool) in all")
         }
         guard treasuries[treasury].operatorRequests.count < Limits.operatorRequestsPerPool else {
-            return effects.fail(request.ticket, .full, "too many changes of one pool")
+            return effects.fail(
+                request.ticket, .full, PoolMessages.tooManyChanges(name(of: treasury)))
         }
         var actor = Text64()
         if case .actor(let name) = payload { actor = name }
@@ -485,10 +507,9 @@ extension EdgeNode {
             inquiry.ticket,
             .map(
                 PoolInfo.fields(
-                    treasury, totals, inBranches: inquiry.inBranches(of: treasury),
-                    lost: inquiry.lost.count,
-                    archived: inquiry.archived,
-                    nowMs: now.wallMs)),
+                    PoolInfo.Home(treasury, nowMs: now.wallMs), totals,
+                    inBranches: inquiry.inBranches(of: treasury), lost: inquiry.lost.count,
+                    archived: inquiry.archived)),
             stream: operatorStream)
     }
 
@@ -499,11 +520,16 @@ extension EdgeNode {
         guard case .listing(let after, let state) = payload else {
             preconditionFailure("a listing without its cursor")
         }
+        let most = Int(min(max(request.quantity, 1), Int64(RainListing.mostNames)))
+        if request.family == .rain {
+            let listing = RainListing(after: after, state: state, count: most)
+            if request.user != 0 { return listShard(request, listing, now: now, into: &effects) }
+            if listsByShard { return passToShell(request.ticket, listing.value, into: &effects) }
+        }
         let order = pools.sorted[Int(request.family.rawValue)]
         var place = after.isEmpty ? 0 : pools.position(after: after, family: request.family)
         var names: [Value] = []
         var last = Text64()
-        let most = Int(min(max(request.quantity, 1), 10_000))
         while place < order.count && names.count < most {
             let pool = Int(order[place])
             place += 1
@@ -513,10 +539,30 @@ extension EdgeNode {
             if let state, state != current { continue }
             names.append(.text(last.description))
         }
-        // "0" ends a listing. A pool of that name is told by a sign that names do not have, and
-        // that comes before all they do have.
-        let name = last == "0" ? "0+" : last.description
-        let cursor = place < order.count ? name : "0"
-        effects.answer(request.ticket, .array([.text(cursor), .array(names)]))
+        let page = RainListing.reply(names, last: place < order.count ? last.description : nil)
+        effects.answer(request.ticket, page)
+    }
+}
+
+extension PoolDefinition {
+    /// True if a CREATE of `wanted` repeats the one that made this pool.
+    func matches(_ wanted: PoolDefinition, shards: Int) -> Bool {
+        var wanted = wanted
+        if hasDefaultRegions, wanted.regions.isEmpty {
+            wanted.regions = regions
+            wanted.hasDefaultRegions = true
+        }
+        if wanted.slices == 0 || EdgeNode.isSame(self, slices: wanted.slices, shards: shards) {
+            wanted.slices = slices
+            wanted.sliceRegions = sliceRegions
+            wanted.hasBranches = hasBranches
+        }
+        if !wanted.seedWasGiven {
+            wanted.seed = seed
+            wanted.commitment = commitment
+            wanted.seedWasGiven = seedWasGiven
+        }
+        wanted.userSecret = userSecret
+        return wanted == self
     }
 }

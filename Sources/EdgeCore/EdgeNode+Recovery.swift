@@ -32,6 +32,9 @@ extension EdgeNode {
     /// Applies a journaled claim. The fast path of a restart.
     public mutating func replay(_ claim: Claim, _ header: EntryHeader) throws(ReplayError) {
         let local = try follow(header)
+        if small.packed.count > 0, small.packed.find(claim.pool) != nil {
+            unpack(forReplayOf: .claim(claim))
+        }
         guard let (pool, slot) = pools.find(claim.pool, slice: claim.slice),
             pools[pool].definition.kind != .stock,
             placement.shard(of: claim.pool, slice: claim.slice) == header.shard
@@ -54,7 +57,9 @@ extension EdgeNode {
     public mutating func replay(_ entry: Entry, _ header: EntryHeader) throws(ReplayError) {
         if case .claim(let claim) = entry { return try replay(claim, header) }
         let local = try follow(header, with: entry)
+        if small.isOn { unpack(forReplayOf: entry) }
         switch entry {
+        case .retirement(let key, let step): try replay(step, key, header)
         case .claim: preconditionFailure("handled above")
         case .orderReserved, .orderPaid, .orderCancelled, .orderExpired, .orderRefunded,
             .paymentRefused, .orderWithdrawn, .orderNumbersSkipped:
@@ -189,7 +194,7 @@ extension EdgeNode {
                 throw ReplayError(header: header, reason: "a pool closed before its slices")
             }
             treasuries[treasury].applyClosed()
-            pools[pool].isClosed = true
+            pools.setClosed(pool, true)
         }
     }
 
@@ -290,10 +295,11 @@ extension EdgeNode {
 
     /// What the other cores of this node must know of the pools whose home is here.
     public var announcements: [Frame] {
-        treasuries.indices.filter { isServedHere($0) && !treasuries[$0].isBranch }.map {
-            let treasury = treasuries[$0]
-            return .announce(treasury.definition, treasury.control, closed: treasury.isClosed)
-        }
+        treasuries.indices.filter { isServedHere($0) && !treasuries[$0].isBranch && isShared($0) }
+            .map {
+                let treasury = treasuries[$0]
+                return .announce(treasury.definition, treasury.control, closed: treasury.isClosed)
+            }
     }
 
     /// Takes another core's announcement before anything is served.
@@ -318,12 +324,13 @@ extension EdgeNode {
         told.startedNs = max(1, now.monotonicNs)
         for local in 0..<shards.count { awaitEarlierDoors(local) }
         if !cleanStop && !has(.quarantineSkipped) {
+            for local in 0..<shards.count { unpackOpen(local, [.memory]) }
             for slot in 0..<slices.count
             where isLocal(slices[slot].shard) && pools[slices[slot].poolIndex].isMemory {
                 quarantineRain(slot, now: now, into: &effects)
             }
         }
-        for treasury in treasuries.indices where isLocal(shard(ofTreasury: treasury)) {
+        for treasury in treasuries.indices where isServedHere(treasury) {
             if treasuries[treasury].isBranch {
                 resumeBranch(treasury, now: now, into: &effects)
                 continue
@@ -371,7 +378,7 @@ extension EdgeNode {
     mutating func quarantineRain(
         _ slot: Int, now: Instant, into effects: inout EffectBuffer
     ) {
-        guard !slices[slot].isQuarantined, !slices[slot].isSealed,
+        guard slices[slot].localShard >= 0, !slices[slot].isQuarantined, !slices[slot].isSealed,
             slices[slot].books.credited > 0
         else { return }
         _ = journal(

@@ -50,7 +50,8 @@ extension EdgeNode {
         let numbers = regions.names.map { name in
             UInt8(definition.regions.firstIndex { $0.name == name } ?? definition.regions.count)
         }
-        var coverage = coverage(definition.regions, wanted: wanted.slices)
+        var coverage = Self.coverage(
+            definition.regions, wanted: wanted.slices, shards: placement.shards)
         while !coverage.isWhole {
             let slice = UInt32(definition.sliceRegions.count)
             let owner = owners[Int(placement.shard(of: pool, slice: slice))]
@@ -78,9 +79,9 @@ extension EdgeNode {
     }
 
     /// Whether a pool gets the slices that there are if its creator asks for `wanted`.
-    func isSame(_ made: PoolDefinition, slices wanted: UInt32) -> Bool {
+    static func isSame(_ made: PoolDefinition, slices wanted: UInt32, shards: Int) -> Bool {
         if made.sliceRegions.isEmpty { return wanted == made.slices }
-        var coverage = coverage(made.regions, wanted: wanted)
+        var coverage = coverage(made.regions, wanted: wanted, shards: shards)
         for region in made.sliceRegions {
             if coverage.isWhole { return false }
             coverage.add(region)
@@ -88,9 +89,11 @@ extension EdgeNode {
         return coverage.isWhole
     }
 
-    private func coverage(_ regions: [RegionShare], wanted: UInt32) -> SliceCoverage {
+    private static func coverage(_ regions: [RegionShare], wanted: UInt32, shards: Int)
+        -> SliceCoverage
+    {
         // A second one on a shard serves nobody better: only who asks for so many has them.
-        let most = min(max(Int(wanted), placement.shards), Self.mostRegionSlices)
+        let most = min(max(Int(wanted), shards), Self.mostRegionSlices)
         return SliceCoverage(wanted: Int(wanted), most: most, regions: regions.count)
     }
 

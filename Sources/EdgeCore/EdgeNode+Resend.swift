@@ -49,6 +49,8 @@ struct Unconfirmed: Sendable {
     mutating func returnTaken(_ pool: PoolKey, _ slice: UInt32, _ number: UInt32) {
         let item = Return(pool: pool, slice: slice)
         if let open = openReturns[item], open <= number { openReturns[item] = nil }
+        // Returns within a core are taken at once, so no resending ever shortens the list.
+        if returns.count > 2 * openReturns.count + 4_096 { _ = returning() }
     }
 
     /// Drops returns of slices that are not served here any more.
@@ -143,7 +145,8 @@ extension EdgeNode {
 
     /// Tells a node that has just been linked of every pool whose home is here.
     mutating func greet(_ node: Int, into effects: inout EffectBuffer) {
-        for index in treasuries.indices where isServedHere(index) && !treasuries[index].isBranch {
+        for index in treasuries.indices
+        where isServedHere(index) && !treasuries[index].isBranch && isShared(index) {
             let treasury = treasuries[index]
             let home = placement.home(of: treasury.pool)
             let frame = Frame.announce(

@@ -52,7 +52,8 @@ extension EdgeNode {
             request.requestHash != 0
         else {
             return effects.fail(
-                request.ticket, .badArgument, "RELEASE or RETURN, and a request id, are required")
+                request.ticket, .badArgument,
+                "RESOLVE needs a request id, and either RELEASE or RETURN")
         }
         var actor = Text64()
         if case .actor(let name) = payload { actor = name }
@@ -66,7 +67,8 @@ extension EdgeNode {
                 $0.treasury == treasury && $0.decision.requestHash == request.requestHash
             }
         if isPending {
-            return effects.fail(request.ticket, .tryAgain, "the same request is under way")
+            return effects.fail(
+                request.ticket, .tryAgain, "a RESOLVE with this request id is under way; try again")
         }
         if let seen = treasuries[treasury].request(request.requestHash) {
             if seen.value == decision.value(isDone: true) {
@@ -83,7 +85,10 @@ extension EdgeNode {
                 return effects.fail(request.ticket, .badArgument, problem)
             }
             guard treasuries[treasury].operatorRequests.count < Limits.operatorRequestsPerPool
-            else { return effects.fail(request.ticket, .full, "too many changes of one pool") }
+            else {
+                return effects.fail(
+                    request.ticket, .full, PoolMessages.tooManyChanges(name(of: treasury)))
+            }
         }
         inquire(request.ticket, treasury, for: decision, now: now, into: &effects)
     }
@@ -92,7 +97,9 @@ extension EdgeNode {
         guard decision.resolution == .release, treasuries[treasury].control.closing else {
             return nil
         }
-        return "the pool is closed: what is quarantined can only be returned"
+        return
+            "the pool is closed, so quarantined units of '\(name(of: treasury))' can only be "
+            + "returned; use RETURN"
     }
 
     /// All slices have told: those that the decision is about are told of it.
@@ -107,7 +114,9 @@ extension EdgeNode {
             guard treasuries[inquiry.treasury].request(decision.requestHash) == nil else {
                 return finish(pending, now: now, into: &effects)
             }
-            return effects.fail(inquiry.ticket, .badArgument, "nothing is quarantined")
+            return effects.fail(
+                inquiry.ticket, .badArgument,
+                PoolMessages.nothingQuarantined(name(of: inquiry.treasury)))
         }
         // It may have begun to close meanwhile.
         if let problem = problem(decision, inquiry.treasury) {

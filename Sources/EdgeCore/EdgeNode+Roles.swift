@@ -124,6 +124,7 @@ extension EdgeNode {
             if !treasuries[treasury].isClosed { sendUnconfirmed(treasury, into: &effects) }
             watchClosing(treasury)
         }
+        watchPackedClosings(local)
         denyWhatStands(local, into: &effects)
         nextInquiry = max(nextInquiry, UInt64(clamping: now.wallMs) << 20 | 1)
         sealWhatCloses(local, now: now, into: &effects)
@@ -157,6 +158,8 @@ extension EdgeNode {
         if missing == .replicated, has(.sealedGrants) { return }
         // First of all: stores may have entries where the others would be.
         if missing != .memory { leaveOutNumbers(local, now: now, into: &effects) }
+        let atRisk: [Durability] = missing == .memory ? [.memory] : [.memory, .replicated]
+        unpackOpen(local, missing == .everything ? Durability.allCases : atRisk)
         for slot in 0..<slices.count where slices[slot].localShard == local {
             let pool = slices[slot].poolIndex
             guard missing == .everything || pools[pool].isMemory || pools[pool].isReplicated
@@ -225,10 +228,8 @@ extension EdgeNode {
             treasuries[treasury].rest()
             dropped.append(treasury)
         }
-        var left: [(timeMs: UnixMs, pool: Int)] = []
-        for closing in closings where !lies(closing.pool, on: shard) { left.append(closing) }
-        closings = left
         let placement = placement
+        closings.removeAll { placement.home(of: $0.pool) == shard }
         unconfirmed.forget { placement.shard(of: $0.pool, slice: $0.slice) == shard }
         unconfirmed.isStale = true
         holdsChanged = true
@@ -260,7 +261,7 @@ extension EdgeNode {
         let local = placement.localIndex(of: shard)
         // What `memory` pools have granted is surely known to others only after that.
         let restsFirst =
-            spoken < ProtocolVersion.servingHandOvers
+            spoken < ProtocolVersion.servingHandOvers || hasPackedMemoryRain(local)
             || (0..<slices.count).contains {
                 slices[$0].localShard == local && pools[slices[$0].poolIndex].isMemory
             }
@@ -376,6 +377,7 @@ extension EdgeNode {
             freeSlices.append(slot)
         }
         forgetTails(local)
+        discardSmallRains(local)
         var book = StockBook(shard: shard, touchLimit: configuration.touchedOrders)
         swap(&books[local], &book)
         if book.counts.allocatedBytes > Archive.bytesPerStep { giveBack(book) }
@@ -384,7 +386,6 @@ extension EdgeNode {
             let (key, seat) = (treasuries[treasury].pool, treasuries[treasury].seat)
             if let (pool, _) = pools.treasury(key, seat: seat) { pools[pool][seat: seat] = -1 }
             if let pool = pools.unseen(key) { show(pool) }
-            closings.removeAll { $0.pool == treasury }
             freeTreasuries.append(treasury)
         }
         unconfirmed.isStale = true

@@ -28,6 +28,7 @@ extension EdgeNode {
             replicas?.shards[local].wasSentNothing ?? true
         else { return }
         for stored in entries {
+            if case .claim(let claim) = stored.entry { unpack(claim.pool) }
             guard stored.header.shard == shard, let entry = completed(stored.entry, on: shard)
             else { return }
             var header = stored.header
@@ -78,6 +79,9 @@ extension EdgeNode {
         for slot in 0..<slices.count where slices[slot].localShard == local {
             let pool = slices[slot].poolIndex
             if !pools[pool].isClosed { names.append(pools[pool].definition.name.description) }
+        }
+        for place in small.packed.sorted[local] where !small.packed.items[Int(place)].isClosed {
+            names.append(String(decoding: small.packed.items[Int(place)].name, as: UTF8.self))
         }
         for slot in 0..<books[local].sliceCount {
             guard let pool = pool(ofStock: slot, local) else { continue }

@@ -11,6 +11,8 @@ extension EdgeNode {
     static let snapshotVersion: UInt32 = 6
     /// Version 6 with a rain's `userSecret` or orders of text users; written only if it has them.
     static let textUsersVersion: UInt32 = 7
+    /// Version 7 with the filter of retired rains after the header; written only if one has retired.
+    static let retiredVersion: UInt32 = 8
     /// Before orders could be archived. Read; and written where nobody needs to know more.
     static let plainVersion: UInt32 = 5
 
@@ -24,7 +26,10 @@ extension EdgeNode {
     /// The oldest format that can hold a shard. O(pools and slices of the core).
     private func version(of shard: ShardID, homes: [Int], isPlain: Bool) -> UInt32 {
         let local = placement.localIndex(of: shard)
-        var hasSecret = homes.contains { treasuries[$0].definition.userSecret != nil }
+        if retired.shards[local].recordedAt > 0 { return Self.retiredVersion }
+        var hasSecret =
+            homes.contains { treasuries[$0].definition.userSecret != nil }
+            || small.packed.sorted[local].contains { small.packed.items[Int($0)].hasSecret }
         for slot in 0..<slices.count where !hasSecret && slices[slot].localShard == local {
             hasSecret = pools[slices[slot].poolIndex].definition.userSecret != nil
         }
@@ -49,7 +54,7 @@ extension EdgeNode {
         var (count, bytes) = (0, 0)
         for local in 0..<shards.count where shards[local].isServing {
             count += 1
-            bytes += books[local].counts.allocatedBytes
+            bytes += books[local].counts.allocatedBytes + small.packed.sizeBytes[local]
         }
         for slot in 0..<slices.count {
             let local = slices[slot].localShard
@@ -87,29 +92,40 @@ extension EdgeNode {
         let isPlain = isPlain(local)
         var homes: [Int] = []
         for index in treasuries.indices where lies(index, on: shard) { homes.append(index) }
-        sink.append(integer: version(of: shard, homes: homes, isPlain: isPlain))
+        let version = version(of: shard, homes: homes, isPlain: isPlain)
+        sink.append(integer: version)
         sink.append(integer: UInt32(placement.shards))
         sink.append(integer: header.epoch)
         sink.append(integer: header.sequence)
         sink.append(integer: header.timeMs)
-        sink.append(integer: UInt32(homes.count))
+        if version >= Self.retiredVersion { retired.shards[local].write(into: &sink) }
+        let packed = small.packed.sorted[local].map(Int.init)
+        sink.append(integer: UInt32(homes.count + packed.count))
+        for index in packed { small.packed.items[index].writeTreasury(into: &sink) }
         for index in homes {
             Self.write(
                 treasuries[index].definition, treasuries[index].control, treasuries[index].seat,
                 into: &sink)
             treasuries[index].write(into: &sink)
         }
-        var count: UInt32 = 0
+        var count = UInt32(packed.count)
         for slot in 0..<slices.count where slices[slot].localShard == local { count += 1 }
         sink.append(integer: count)
+        for index in packed { small.packed.items[index].writeSlice(into: &sink) }
         for slot in 0..<slices.count where slices[slot].localShard == local {
             let pool = slices[slot].poolIndex
             Self.write(
                 pools[pool].definition, slices[slot].control, slices[slot].slice, into: &sink)
+            // A small rain may be packed or retired before its turn would come.
+            if configuration.smallRains != nil, pools[pool].definition.isSmallRain {
+                slices[slot].writeWhole(into: &sink)
+                continue
+            }
             slices[slot].writeHead(into: &sink, forgetsArchive: has(.archivedMarkForgotten))
             parts.append(.fixed(end: sink.count))
             for log in RainSlice.Log.allCases {
-                parts.append(.log(slot: slot, log, count: slices[slot].count(of: log)))
+                parts.append(
+                    .log(slot: slot, slices[slot].pool, log, count: slices[slot].count(of: log)))
             }
         }
         parts += [.fixed(end: sink.count), .book]
@@ -132,9 +148,10 @@ extension EdgeNode {
                 snapshot.copyFixed(count)
                 room -= count
                 if snapshot.fixedDone == end { snapshot.part += 1 }
-            case .log(let slot, let log, let counted):
+            case .log(let slot, let pool, let log, let counted):
                 let count = has(.snapshotCopiesLater) ? slices[slot].count(of: log) : counted
-                guard slices[slot].count(of: log) >= count else {
+                guard slices[slot].count(of: log) >= count, count == 0 || slices[slot].pool == pool
+                else {
                     snapshot.isBroken = true
                     return true
                 }
@@ -185,7 +202,9 @@ extension EdgeNode {
         else {
             throw SnapshotError(shard: shard, reason: "not an empty shard of this core")
         }
+        retired.shards[local] = image.retired
         for treasury in image.treasuries {
+            unpack(treasury.pool)
             if let problem = treasuryProblem(
                 treasury.definition, treasury.pool, treasury.control, seat: treasury.seat, shard)
             {
@@ -196,6 +215,7 @@ extension EdgeNode {
         for index in 0..<image.rains.count {
             let definition = image.definitions[index]
             let key = image.rains[index].pool
+            unpack(key)
             let slice = image.rains[index].slice
             let control = image.rains[index].control
             if let problem = openingProblem(definition, key, slice, control, shard) {
@@ -214,6 +234,7 @@ extension EdgeNode {
         shards[local].sequence = header.sequence
         shards[local].stepStart = header.sequence
         shards[local].timeMs = header.timeMs
+        packIdle(atMost: .max)
     }
 
     private mutating func restore(_ treasury: Treasury) {
@@ -222,7 +243,7 @@ extension EdgeNode {
         place(treasury, index)
         guard !treasury.isBranch else { return }
         pools[index].control = treasury.control
-        pools[index].isClosed = treasury.isClosed
+        pools.setClosed(index, treasury.isClosed)
         pools[index].soldOut = treasury.parts.map(\.soldOut)
     }
 
@@ -242,7 +263,7 @@ extension EdgeNode {
         }
     }
 
-    private static func write(
+    static func write(
         _ definition: PoolDefinition, _ control: PoolControl, _ slice: UInt32,
         into sink: inout ByteSink
     ) {

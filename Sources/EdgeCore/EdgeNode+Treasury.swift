@@ -332,7 +332,9 @@ extension EdgeNode {
         let pool = treasuries[treasury].pool
         _ = journal(
             .poolSoldOut(pool, soldOut), placement.home(of: pool), now: now, into: &effects)
+        let wasShared = isShared(treasury)
         treasuries[treasury].apply(soldOut)
+        if !wasShared { announce(treasury, into: &effects) }
         tellSoldOut(treasury, Int(soldOut.part), into: &effects)
     }
 

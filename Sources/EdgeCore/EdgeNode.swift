@@ -48,7 +48,7 @@ public struct EdgeNode: ~Copyable {
     var decisions: [PendingDecision] = []
     var nextInquiry: UInt64 = 1
     /// Pools by the time at which they close by themselves, soonest first.
-    var closings: [(timeMs: UnixMs, pool: Int)] = []
+    var closings: [(timeMs: UnixMs, pool: PoolKey)] = []
     /// Frames for shards of this same core: taken before the step ends.
     var localFrames: [Frame] = []
     /// What was sent and is not confirmed: see `EdgeNode+Resend.swift`.
@@ -81,6 +81,9 @@ public struct EdgeNode: ~Copyable {
     var told = ToldWinners()
     /// Claims that leave memory: see `EdgeNode+Archive.swift`.
     var archive: Archive
+    /// See `EdgeNode+Packing.swift` and `EdgeNode+Retirement.swift`.
+    var small: SmallRains
+    var retired: Retired
     /// Requests whose shard nobody serves now: see `EdgeNode+Moving.swift`.
     var moving: [MovingRequest] = []
     var isServing = false
@@ -97,7 +100,7 @@ public struct EdgeNode: ~Copyable {
 
     /// Grabs that are prefetched together before they are applied.
     static let prefetchWindow = 32
-    /// Orders that one step lets expire at most on one shard; the rest follow in the next.
+    /// The most orders of a shard that expire, and pools that close, in one step; the rest follow.
     static let expiriesPerStep = 256
     /// A shard that no node serves, as far as this one knows.
     public static let nobody = UInt16.max
@@ -114,6 +117,8 @@ public struct EdgeNode: ~Copyable {
         }
         pools = PoolTable()
         archive = Archive(shards: count, isOn: configuration.isArchiving)
+        small = SmallRains(configuration.smallRains, shards: count)
+        retired = Retired(shards: Array(repeating: RetiredNames(), count: count))
         owners = PlainList(capacity: configuration.shards)
         let isReplicated = configuration.replica != nil
         for _ in 0..<configuration.shards {
@@ -135,7 +140,10 @@ public struct EdgeNode: ~Copyable {
         current = now
         if told.startedNs == 0 { told.startedNs = max(1, now.monotonicNs) }
         isStorageFull = batch.storageIsFull
-        if let said = batch.spoken { spoken = said }
+        if let said = batch.spoken {
+            spoken = said
+            noteProtocol(into: &effects)
+        }
         if let told = batch.regions { regions = told }
         // First of all: what this step is about to ask for is not durable yet.
         if awaitsDurability && batch.isCaughtUp { durable() }
@@ -158,6 +166,8 @@ public struct EdgeNode: ~Copyable {
         effects.nextDeadlineMs = min(effects.nextDeadlineMs, deadlineMs)
         if archive.dueNs != .max { tendArchive(isFull: batch.storageIsFull, into: &effects) }
         if isUnconfirmed { resend(now: now, into: &effects) }
+        if small.excess > 0 { packIdle(atMost: Self.packsPerStep) }
+        if now.monotonicNs >= small.sweepNs { sweepSome() }
         if configuration.replica != nil { replicate(batch, now: now, into: &effects) }
     }
 
@@ -186,6 +196,7 @@ public struct EdgeNode: ~Copyable {
     ) {
         let payload = batch.payload(of: request)
         var request = request
+        if request.family == .rain { unpackServed(request.pool) }
         if request.userText >= 0 {
             guard acceptsTextUsers else { return rejectTextUser(request.ticket, into: &effects) }
             request.user = number(of: batch.userTexts[Int(request.userText)], in: request.pool)
@@ -215,9 +226,10 @@ public struct EdgeNode: ~Copyable {
             expireOrders(local, now: now, into: &effects)
         }
         let closeMs = has(.stockClosesLate) ? now.wallMs - 2_000 : now.wallMs
-        while let first = closings.first, first.timeMs <= closeMs {
-            closings.removeFirst()
-            closeByItself(first.pool, at: first.timeMs, now: now, into: &effects)
+        let due = Array(closings.prefix(Self.expiriesPerStep).prefix { $0.timeMs <= closeMs })
+        closings.removeFirst(due.count)
+        for closing in due {
+            closeByItself(closing.pool, at: closing.timeMs, now: now, into: &effects)
         }
         settle(now: now, into: &effects)
     }

@@ -20,6 +20,11 @@ public struct NodeConfiguration: Sendable {
     public var archiveAfterMs = Int64.max
     /// Likewise how long after the last thing that happened to its orders a closed SKU's slice does.
     public var archiveOrdersAfterMs = Int64.max
+    /// nil: every core knows every pool, and no rain retires. A shell that sets it completes the
+    /// replies that hold a `RetiredQuestion` or a `RainListing`.
+    public var smallRains: SmallRainSettings?
+    /// Most pools that the core knows and that are not closed.
+    public var livePools = Limits.pools
     /// Archived orders of a shard with late payments and refunds that are told apart.
     public var touchedOrders = Limits.touchedOrders
     /// Random bits from which a shard's first order number is drawn; nil: orders count from 0.
@@ -82,6 +87,8 @@ public struct NodeCounters: Sendable {
     public var archivedOrders: UInt64 = 0
     public var compactions: UInt64 = 0
     public var archivedQuestions: UInt64 = 0
+    /// Rains that have left this core's memory altogether.
+    public var retiredRains: UInt64 = 0
     /// Payments and refunds of archived orders that were decided, and that were asked anew since the
     /// order had changed.
     public var recalledOrders: UInt64 = 0

@@ -58,14 +58,35 @@ enum PoolRules {
 
 /// The map that INFO answers with.
 enum PoolInfo {
+    /// What INFO shows of a pool's treasury.
+    struct Home {
+        let definition: PoolDefinition
+        let state: PoolState
+        let terms: PoolTerms
+        let createdMs: UnixMs
+        let funded: Int64
+        let unleased: Int64
+        let returned: Int64
+    }
+
+    static func fields(_ rain: RetiredRain) -> [Value.Field] {
+        let home = Home(
+            definition: rain.definition, state: .closed, terms: rain.terms,
+            createdMs: rain.createdMs, funded: rain.definition.units, unleased: 0,
+            returned: rain.returned)
+        var totals = SliceTotals()
+        totals.granted = rain.granted
+        totals.grantedFen = rain.grantedFen
+        return fields(
+            home, totals, inBranches: SliceTotals(), lost: rain.isLost ? 1 : 0, archived: 1)
+    }
+
     static func fields(
-        _ treasury: Treasury, _ totals: SliceTotals, inBranches: SliceTotals, lost: Int,
-        archived: Int,
-        nowMs: UnixMs
+        _ treasury: Home, _ totals: SliceTotals, inBranches: SliceTotals, lost: Int, archived: Int
     ) -> [Value.Field] {
         let definition = treasury.definition
-        let state = treasury.state(nowMs: nowMs)
-        let terms = treasury.control.terms
+        let state = treasury.state
+        let terms = treasury.terms
         // The total is exact, so what came back is what is neither granted nor quarantined. Before
         // the end that is what operators have taken out.
         let returnedFen =
@@ -127,6 +148,15 @@ enum PoolInfo {
                 .init("seed", state == .closed ? .text(definition.seed.hex) : .null))
         }
         return fields
+    }
+}
+
+extension PoolInfo.Home {
+    init(_ treasury: Treasury, nowMs: UnixMs) {
+        self.init(
+            definition: treasury.definition, state: treasury.state(nowMs: nowMs),
+            terms: treasury.control.terms, createdMs: treasury.createdMs, funded: treasury.funded,
+            unleased: treasury.unleased, returned: treasury.returned)
     }
 }
 

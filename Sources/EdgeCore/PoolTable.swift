@@ -15,7 +15,7 @@ struct KnownPool: ~Copyable {
     /// Where they wait for the disk even if their shard has other replicas.
     let streamFlags: UInt8
     var isReplicated: Bool { definition.durability == .replicated }
-    var isClosed = false
+    fileprivate(set) var isClosed = false
 
     let key: PoolKey
     /// Hashes the ids of text users.
@@ -43,6 +43,13 @@ struct KnownPool: ~Copyable {
     private(set) var localSlices: [UInt32] = []
     /// Whether its home has told of it: all replicas of the home have had it, and a disk.
     var isAnnounced = false
+    /// The entry in which this core, as the primary, gave the store the rain's record; 0: none.
+    var recordedAt: UInt64 = 0
+    /// Of a small rain: its `soldout` replies, and when it was last announced because of them.
+    var refusals: UInt32 = 0
+    var announcedNs: UInt64 = 0
+    /// True once the pool is removed, until its number is used again.
+    fileprivate(set) var isFree = false
     /// Another definition of the name, of which something is held, too; −1: none. See `PoolTable`.
     fileprivate var next = -1
 
@@ -149,7 +156,43 @@ struct PoolTable: ~Copyable {
     /// Pool numbers per family, in order of names.
     private(set) var sorted: [[Int32]] = [[], []]
 
-    var count: Int { pools.count }
+    private var free: [Int] = []
+    private(set) var closedCount = 0
+
+    var count: Int { pools.count - free.count }
+    /// Pool numbers are below this; some of them are free.
+    var places: Int { pools.count }
+
+    /// The pool's number, if the name has only one definition.
+    func only(_ key: PoolKey) -> Int? { find(key).flatMap { pools[$0].next < 0 ? $0 : nil } }
+
+    mutating func setClosed(_ pool: Int, _ isClosed: Bool) {
+        if isClosed != pools[pool].isClosed { closedCount += isClosed ? 1 : -1 }
+        pools[pool].isClosed = isClosed
+    }
+
+    /// Forgets a definition. The caller has dropped all that refers to its number.
+    mutating func remove(_ pool: Int) {
+        let (key, next) = (pools[pool].key, pools[pool].next)
+        guard var before = find(key) else { preconditionFailure("a pool is removed twice") }
+        if before == pool {
+            let family = pools[pool].definition.kind.family
+            let place = position(after: pools[pool].definition.name, family: family) - 1
+            if next >= 0 {
+                byKey.set(key.rawValue, to: next)
+                sorted[Int(family.rawValue)][place] = Int32(next)
+            } else {
+                byKey.remove(key.rawValue)
+                sorted[Int(family.rawValue)].remove(at: place)
+            }
+        } else {
+            while pools[before].next != pool { before = pools[before].next }
+            pools[before].next = next
+        }
+        setClosed(pool, false)
+        pools[pool].isFree = true
+        free.append(pool)
+    }
 
     func find(_ key: PoolKey) -> Int? { byKey.find(key.rawValue) }
 
@@ -215,11 +258,18 @@ struct PoolTable: ~Copyable {
         }
         if unused >= 0 {
             let next = pools[unused].next
+            setClosed(unused, false)
             pools[unused] = KnownPool(definition, key: key, control: control)
             pools[unused].next = next
             return unused
         }
-        let index = pools.append(KnownPool(definition, key: key, control: control))
+        let index: Int
+        if let place = free.popLast() {
+            index = place
+            pools[index] = KnownPool(definition, key: key, control: control)
+        } else {
+            index = pools.append(KnownPool(definition, key: key, control: control))
+        }
         if last >= 0 {
             pools[last].next = index
             return index

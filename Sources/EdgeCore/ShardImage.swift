@@ -21,6 +21,7 @@ public struct SnapshotError: Error, Sendable, CustomStringConvertible {
 public final class ShardImage: ShardContent, @unchecked Sendable {
     // SAFETY: one thread at a time has it: who reads it, then the core that empties it.
     let header: EntryHeader
+    let retired: RetiredNames
     let treasuries: [Treasury]
     /// Slices of rains, and their definitions.
     var rains: SlotArray<RainSlice>
@@ -47,7 +48,7 @@ public final class ShardImage: ShardContent, @unchecked Sendable {
         _ shard: ShardID, _ configuration: NodeConfiguration, _ reader: inout SnapshotReader
     ) throws {
         let version: UInt32 = try reader.integer()
-        guard (EdgeNode.plainVersion...EdgeNode.textUsersVersion).contains(version) else {
+        guard (EdgeNode.plainVersion...EdgeNode.retiredVersion).contains(version) else {
             throw SnapshotError(
                 shard: shard, reason: "written by another release", isOfOtherRelease: true)
         }
@@ -62,8 +63,11 @@ public final class ShardImage: ShardContent, @unchecked Sendable {
         guard EntryRules.isSound(header), sequence < 1 << 62 else {
             throw SnapshotError(shard: shard, reason: "an impossible time or sequence")
         }
+        retired =
+            try version < EdgeNode.retiredVersion
+            ? RetiredNames() : RetiredNames(reading: &reader, sequence: sequence)
         var treasuries: [Treasury] = []
-        for _ in 0..<(try reader.count(limit: Limits.pools, itemBytes: 64)) {
+        for _ in 0..<(try reader.count(limit: Limits.heldPools, itemBytes: 64)) {
             let (definition, control, seat) = try Self.pool(&reader, shard)
             guard seat == 0 || Holder.isBranch(seat) else {
                 throw SnapshotError(shard: shard, reason: "a slice among treasuries")
@@ -77,7 +81,7 @@ public final class ShardImage: ShardContent, @unchecked Sendable {
         self.treasuries = treasuries
         var definitions: [PoolDefinition] = []
         rains = SlotArray()
-        for index in 0..<(try reader.count(limit: Limits.pools * 16, itemBytes: 64)) {
+        for index in 0..<(try reader.count(limit: Limits.heldPools * 16, itemBytes: 64)) {
             let (definition, control, slice) = try Self.pool(&reader, shard)
             guard definition.kind != .stock else {
                 throw SnapshotError(shard: shard, reason: "a SKU among rains")

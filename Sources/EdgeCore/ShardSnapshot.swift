@@ -25,12 +25,12 @@ public struct ShardSnapshot: ~Copyable, Sendable {
         /// Bytes of `fixed` up to `end`.
         case fixed(end: Int)
         /// The first `count` elements of a rain slice's log.
-        case log(slot: Int, RainSlice.Log, count: Int)
+        case log(slot: Int, PoolKey, RainSlice.Log, count: Int)
         /// The stock book, which comes last.
         case book
 
         var logBytes: Int {
-            guard case .log(_, let log, let count) = self else { return 0 }
+            guard case .log(_, _, let log, let count) = self else { return 0 }
             return count * log.elementBytes
         }
     }

@@ -267,6 +267,7 @@ public struct EntryBatch: Sendable {
             1
         // A store may index all of its claims: one at a time.
         case .sliceArchived: 65_536
+        case .retirement: 8
         }
     }
 }

@@ -118,7 +118,7 @@ public struct LedgerFold: Sendable {
         case .sliceQuarantined, .sliceResolved: try applySlice(header, entry)
         case .claim, .orderNumbersSkipped, .poolCreated, .poolControlled, .poolFunded, .poolLeased,
             .poolTookBack, .poolClosed, .poolSoldOut, .poolMoved, .poolResolved, .sliceOpened,
-            .sliceControlled, .sliceCredited, .sliceReturned, .sliceArchived, .branch:
+            .sliceControlled, .sliceCredited, .sliceReturned, .sliceArchived, .retirement, .branch:
             break
         }
     }
@@ -169,6 +169,7 @@ public struct LedgerFold: Sendable {
         case .orderReserved, .orderPaid, .orderCancelled, .orderExpired, .orderWithdrawn,
             .orderRefunded, .paymentRefused:
             try applyOrder(header, entry)
+        case .retirement: break
         case .orderNumbersSkipped: break
         case .poolCreated, .poolControlled, .poolFunded, .poolLeased, .poolTookBack, .poolClosed,
             .poolSoldOut, .poolResolved, .poolMoved:
@@ -215,7 +216,7 @@ public struct LedgerFold: Sendable {
         case .claim, .orderReserved, .orderPaid, .orderCancelled, .orderExpired, .orderRefunded,
             .paymentRefused, .orderWithdrawn, .orderNumbersSkipped, .sliceOpened, .sliceControlled,
             .sliceCredited,
-            .sliceReturned, .sliceQuarantined, .sliceResolved, .sliceArchived, .branch:
+            .sliceReturned, .sliceQuarantined, .sliceResolved, .sliceArchived, .retirement, .branch:
             preconditionFailure("not an entry of a pool's home")
         }
     }
@@ -278,7 +279,7 @@ public struct LedgerFold: Sendable {
             .paymentRefused, .orderWithdrawn, .orderNumbersSkipped, .poolCreated, .poolControlled,
             .poolFunded,
             .poolLeased, .poolTookBack, .poolClosed, .poolSoldOut, .poolResolved, .poolMoved,
-            .branch:
+            .retirement, .branch:
             preconditionFailure("not an entry of a slice")
         }
     }
@@ -324,7 +325,7 @@ public struct LedgerFold: Sendable {
         case .claim, .orderNumbersSkipped, .poolCreated, .poolControlled, .poolFunded, .poolLeased,
             .poolTookBack, .poolClosed, .poolSoldOut, .sliceOpened, .sliceControlled,
             .sliceCredited, .sliceReturned, .sliceQuarantined, .sliceResolved, .sliceArchived,
-            .poolResolved, .poolMoved, .branch:
+            .poolResolved, .poolMoved, .retirement, .branch:
             preconditionFailure("not an entry of an order")
         }
     }

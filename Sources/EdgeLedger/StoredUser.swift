@@ -22,12 +22,12 @@ extension UserName {
     }
 
     /// The user in a query to the store, as it travels between nodes.
-    static func value(_ number: UserID, _ text: UserText?) -> Value {
+    public static func value(_ number: UserID, _ text: UserText?) -> Value {
         text.map { .text($0.description) } ?? .integer(Int64(bitPattern: number))
     }
 
     /// Reads what `value` made; nil if it is not a user.
-    init?(value: Value) {
+    public init?(value: Value) {
         if case .integer(let bits) = value {
             self = .number(UserID(bitPattern: bits))
         } else if case .text(let given) = value, let text = UserText(given) {

@@ -35,6 +35,27 @@ public struct KeyTable: ~Copyable {
         place(Slot(key: key, number: Int32(number)))
     }
 
+    /// Removes a key, if it is there. Later keys of its run move up, so that no search ends early.
+    public mutating func remove(_ key: UInt64) {
+        let mask = slots.count - 1
+        func home(_ key: UInt64) -> Int {
+            Int(truncatingIfNeeded: (key &* 0x9e37_79b9_7f4a_7c15) >> 20) & mask
+        }
+        var hole = home(key)
+        while slots[hole].number >= 0 && slots[hole].key != key { hole = (hole + 1) & mask }
+        guard slots[hole].number >= 0 else { return }
+        var next = (hole + 1) & mask
+        while slots[next].number >= 0 {
+            if (next - home(slots[next].key)) & mask >= (next - hole) & mask {
+                slots[hole] = slots[next]
+                hole = next
+            }
+            next = (next + 1) & mask
+        }
+        slots[hole].number = -1
+        count -= 1
+    }
+
     private mutating func place(_ slot: Slot) {
         let mask = slots.count - 1
         var index = Int(truncatingIfNeeded: (slot.key &* 0x9e37_79b9_7f4a_7c15) >> 20) & mask

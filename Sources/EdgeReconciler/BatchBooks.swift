@@ -53,6 +53,7 @@ public final class BatchBooks {
 
     /// Names of pools that are in the store, over all batches.
     private var names: [PoolKey: PoolName] = [:]
+    private static let mostNames = 8_192
 
     private let extraEvents: ExtraEvents
 
@@ -73,7 +74,7 @@ public final class BatchBooks {
         poolIndex.removeAll(keepingCapacity: true)
         sliceIndex.removeAll(keepingCapacity: true)
         orderIndex.removeAll(keepingCapacity: true)
-        if names.count > Limits.pools { names.removeAll() }
+        if names.count > Self.mostNames { names.removeAll() }
         return batch.neededOrders()
     }
 
@@ -235,7 +236,7 @@ public final class BatchBooks {
             slices[try sliceAt(header, key, slice)].row.books.quarantine()
         case .sliceResolved(let key, let slice, let resolution, _):
             slices[try sliceAt(header, key, slice)].row.books.resolve(resolution)
-        case .sliceArchived, .orderNumbersSkipped, .branch: break
+        case .retirement, .sliceArchived, .orderNumbersSkipped, .branch: break
         }
     }
 

@@ -56,7 +56,7 @@ public final class NodeRecovery {
     public init(
         shards: Int, cores count: Int, node: Int = 0, nodes: Int = 1, owners: [UInt16] = [],
         replica: ReplicaID? = nil, hasStore: Bool = true, archiveAfterMs: Int64 = .max,
-        archiveOrdersAfterMs: Int64 = .max,
+        archiveOrdersAfterMs: Int64 = .max, smallRains: SmallRainSettings? = nil,
         touchedOrders: Int = Limits.touchedOrders, orderSalt: UInt64? = nil,
         compactedRecords: Int = Limits.compactedRecords, recentBytes: Int = 4 << 20,
         mutant: Mutant = .none
@@ -73,6 +73,7 @@ public final class NodeRecovery {
             configuration.hasStore = hasStore
             configuration.archiveAfterMs = hasStore ? archiveAfterMs : .max
             configuration.archiveOrdersAfterMs = hasStore ? archiveOrdersAfterMs : .max
+            configuration.smallRains = smallRains
             configuration.touchedOrders = touchedOrders
             configuration.orderSalt = orderSalt
             configuration.compactedRecords = compactedRecords

@@ -68,6 +68,9 @@ public enum Entry: Hashable, Sendable {
     case poolResolved(
         PoolKey, Resolution, isDone: Bool, requestHash: UInt64, actor: Text64)
 
+    /// A closed rain of one slice leaves memory.
+    case retirement(PoolKey, Retirement)
+
     /// The treasury of a region, by its number as a `Holder`.
     case branch(PoolKey, UInt32, BranchEntry)
 

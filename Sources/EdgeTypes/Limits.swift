@@ -18,8 +18,12 @@ public enum Limits {
     public static let partners = 62
     /// Most slices of a pool.
     public static let slices = 16_384
-    /// Most pools a node knows.
+    /// Most pools that one core knows and that are not closed.
     public static let pools = 100_000
+    /// Most pools in the memory of one core, closed ones included. Retired rains do not count.
+    public static let heldPools = 1_000_000
+    /// Most packets of a rain that only its home shard's nodes know.
+    public static let smallRainPackets: Int64 = 1_000
     /// Most packets of one rain, or units of one SKU.
     public static let unitsPerPool: Int64 = 1_000_000_000
     /// Units that ever came to a slice, or went back: the same ones may do so many times.

@@ -64,6 +64,9 @@ extension JournalCodec {
             sink.integer(requestHash)
             sink.text(actor)
         case .poolMoved(let move): write(move, to: &sink)
+        case .retirement(let pool, let step):
+            sink.integer(pool.rawValue)
+            write(step, to: &sink)
         case .branch(let pool, let branch, let entry):
             sink.integer(pool.rawValue)
             sink.integer(branch)
@@ -130,6 +133,8 @@ extension JournalCodec {
                 readPool(&reader), readResolution(&reader), isDone: reader.flag(),
                 requestHash: reader.integer(), actor: reader.text())
         case .poolMoved: .poolMoved(readMove(&reader))
+        case .rainRecorded: .retirement(readPool(&reader), .recorded(readRetiredRain(&reader)))
+        case .rainDropped: .retirement(readPool(&reader), .dropped(recordedAt: reader.integer()))
         case .branch: readBranch(&reader)
         case .sliceOpened:
             .sliceOpened(

@@ -106,6 +106,8 @@ public enum JournalCodec {
         case .poolSoldOut: .poolSoldOut
         case .poolResolved: .poolResolved
         case .poolMoved: .poolMoved
+        case .retirement(_, .recorded): .rainRecorded
+        case .retirement(_, .dropped): .rainDropped
         case .branch: .branch
         case .sliceOpened: .sliceOpened
         case .sliceControlled: .sliceControlled

@@ -41,6 +41,9 @@ public enum JournalKind: UInt8, Sendable, CaseIterable {
     case sliceResolved = 37
     case sliceArchived = 38
 
+    case rainRecorded = 40
+    case rainDropped = 41
+
     // A refund of a payment that bought nothing, and the same for an archived order.
     case refundSettled = 44
     case archivedSettled = 45

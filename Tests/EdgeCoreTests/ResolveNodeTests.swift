@@ -109,7 +109,7 @@ struct ResolveNodeTests {
         for resolution in Resolution.allCases {
             let answer = fresh.send(.resolve("a", resolution, "x"))
             #expect(answer.failure == .badArgument)
-            #expect(answer.body == .text("nothing is quarantined"))
+            #expect(answer.body == .text("nothing is quarantined in pool 'a'"))
         }
         #expect(try Self.told(fresh).isEmpty)
         #expect(fresh.send(.resolve("b", .release, "x")).failure == .noRain)

@@ -93,6 +93,7 @@ final class TestNode {
     let shards: Int
     let archiveAfterMs: Int64
     let archiveOrdersAfterMs: Int64
+    let smallRains: SmallRainSettings?
     /// How far the store has each shard: the cores are told with their next step.
     var stored: [ShardID: UInt64] = [:]
     var nodes = SlotArray<EdgeNode>(capacity: 4)
@@ -140,8 +141,10 @@ final class TestNode {
 
     init(
         cores: Int = 1, shards: Int = 8, archiveAfterMs: Int64 = .max,
-        archiveOrdersAfterMs: Int64 = .max
+        archiveOrdersAfterMs: Int64 = .max, smallRains: SmallRainSettings? = nil,
+        livePools: Int = Limits.pools
     ) {
+        self.smallRains = smallRains
         self.archiveAfterMs = archiveAfterMs
         self.archiveOrdersAfterMs = archiveOrdersAfterMs
         self.cores = cores
@@ -153,6 +156,8 @@ final class TestNode {
             var configuration = NodeConfiguration(shards: shards, cores: cores, core: core)
             configuration.archiveAfterMs = archiveAfterMs
             configuration.archiveOrdersAfterMs = archiveOrdersAfterMs
+            configuration.smallRains = smallRains
+            configuration.livePools = livePools
             nodes.append(EdgeNode(configuration))
         }
     }
@@ -160,11 +165,12 @@ final class TestNode {
     /// A node that starts from a journal.
     convenience init(
         replaying entries: some Sequence<Entry>, cores: Int = 1, shards: Int = 8, nowMs: UnixMs,
-        cleanStop: Bool = true, archiveAfterMs: Int64 = .max, archiveOrdersAfterMs: Int64 = .max
+        cleanStop: Bool = true, archiveAfterMs: Int64 = .max, archiveOrdersAfterMs: Int64 = .max,
+        smallRains: SmallRainSettings? = nil
     ) throws {
         self.init(
             cores: cores, shards: shards, archiveAfterMs: archiveAfterMs,
-            archiveOrdersAfterMs: archiveOrdersAfterMs)
+            archiveOrdersAfterMs: archiveOrdersAfterMs, smallRains: smallRains)
         self.nowMs = nowMs
         for entry in entries { try replay(entry) }
         for core in 0..<cores {
@@ -191,7 +197,7 @@ final class TestNode {
     func restartedFromSnapshots(cores: Int) throws -> TestNode {
         let other = TestNode(
             cores: cores, shards: shards, archiveAfterMs: archiveAfterMs,
-            archiveOrdersAfterMs: archiveOrdersAfterMs)
+            archiveOrdersAfterMs: archiveOrdersAfterMs, smallRains: smallRains)
         other.nowMs = nowMs
         for shard in 0..<shards {
             var snapshot = nodes[shard % self.cores].beginSnapshot(of: ShardID(shard))

@@ -107,7 +107,7 @@ struct SampleRandom: RandomNumberGenerator {
         return order
     }
 
-    static let kinds = 34
+    static let kinds = 36
 
     /// One entry of each kind for `kind` in `0 ..< kinds`.
     mutating func entry(_ kind: Int) -> Entry {
@@ -176,8 +176,19 @@ struct SampleRandom: RandomNumberGenerator {
                     order: order(), request: text(), amountFen: any(), restock: any(),
                     archived: kind == 32 ? nil : ArchivedSlice(pool: pool(), slice: any()),
                     settles: DuePayment(payment: text(), dueFen: any())))
+        case 34: .retirement(pool(), .recorded(retiredRain()))
+        case 35: .retirement(pool(), .dropped(recordedAt: any()))
         default: .branch(pool(), any(), branchEntry())
         }
+    }
+
+    private mutating func retiredRain() -> RetiredRain {
+        var rain = RetiredRain(definition(), terms: control().terms)
+        (rain.createdMs, rain.granted, rain.grantedFen) = (any(), any(), any())
+        (rain.returned, rain.openedAt, rain.sealedAt) = (any(), any(), any())
+        rain.isLost = flag()
+        if flag() { rain.requests = [.init(hash: any(), value: any())] }
+        return rain
     }
 
     private mutating func branchEntry() -> BranchEntry {

@@ -24,6 +24,7 @@ public import StrictYAML
 ///     archive: 500ms    # closed rains leave memory after so long; absent: they stay
 ///     absence: 40s      # one node is away for so long after the crowd; more than 20s
 ///     archive-orders: 500ms # likewise the orders of closed SKUs
+///     retire: true      # small rains are packed, and retire when they are archived
 ///     upgrade: true     # nodes begin with the oldest protocol; each restart upgrades its node
 ///     rooms: {count: 3, viewers: 24} # live rooms beside the pools; needs a cluster
 ///     faults: {from: 500ms, until: 20s, most: 3, only: [crash], without: [bitRot]}
@@ -167,6 +168,7 @@ public enum FaultScenarioFile {
         if let recent = map.optional("recent-bytes") {
             scenario.recentBytes = try recent.count(in: 1_000...(4 << 20))
         }
+        if let retire = map.optional("retire") { scenario.retiresRains = try retire.bool() }
         if let upgrade = map.optional("upgrade") { scenario.isUpgraded = try upgrade.bool() }
         if let rooms = map.optional("rooms") {
             scenario.rooms = try rooms.map { map throws(StrictYAMLError) in

@@ -24,7 +24,7 @@ extension StockBook {
             .sliceResolved, .sliceArchived:
             applySlice(entry, header)
         case .claim, .poolCreated, .poolControlled, .poolFunded, .poolLeased, .poolTookBack,
-            .poolClosed, .poolSoldOut, .poolResolved, .poolMoved, .branch:
+            .poolClosed, .poolSoldOut, .poolResolved, .poolMoved, .retirement, .branch:
             false
         }
     }
@@ -47,7 +47,7 @@ extension StockBook {
             .paymentRefused, .orderWithdrawn, .orderNumbersSkipped, .poolCreated, .poolControlled,
             .poolFunded,
             .poolLeased, .poolTookBack, .poolClosed, .poolSoldOut, .poolResolved, .poolMoved,
-            .branch:
+            .retirement, .branch:
             return false
         }
         guard let slot = slot(of: pool, slice: slice) else { return false }

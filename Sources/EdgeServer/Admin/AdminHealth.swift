@@ -164,6 +164,9 @@ enum MetricsText {
                 "Orders that have left memory: the store has them.", label,
                 Double(counters.archivedOrders))
             text.add(
+                "downpour_retired_rains_total", "counter",
+                "Rains that have left memory altogether.", label, Double(counters.retiredRains))
+            text.add(
                 "downpour_stock_compactions_total", "counter",
                 "Shards' stock books built anew without the orders that have left.", label,
                 Double(counters.compactions))

@@ -1,7 +1,7 @@
 public import EdgeLedger
 import EdgeReconciler
 public import EdgeStores
-import EdgeTypes
+public import EdgeTypes
 import Glibc
 import NIOPosix
 import Synchronization
@@ -27,6 +27,10 @@ public final class ArchiveReader: Sendable {
         case claims([ArchivedClaim])
         /// What `ArchivedOrders` asks for, and how far the store had their shard.
         case orders([StoredOrder], asOf: UInt64)
+        /// What a `RetiredQuestion` needs.
+        case rain(RetiredRain?, [ArchivedClaim], asOf: UInt64)
+        /// The names of closed rains.
+        case names([String])
         /// Nothing now, for this reason.
         case nothing(String)
     }
@@ -56,6 +60,26 @@ public final class ArchiveReader: Sendable {
     ///
     /// - Parameter then: is told once, in any thread.
     public func ask(_ question: StoreQuestion, then: @escaping @Sendable (Found) -> Void) {
+        let query: Query = { history in
+            switch question {
+            case .claims(let question):
+                .claims(
+                    try history.claims(
+                        of: question.user, text: question.userText, pool: question.pool,
+                        from: question.first, through: question.last))
+            case .orders(let question):
+                .orders(
+                    try history.orders(question),
+                    asOf: try history.watermarks()[EntryID.shard(of: question.last)].sequence)
+            }
+        }
+        read(seen: [question.last], query, then: then)
+    }
+
+    typealias Query = @Sendable (StoreHistory) throws -> Found
+
+    /// Runs a query on a store that has the entries `seen`, which are `EntryID`s.
+    func read(seen: [Int64], _ query: @escaping Query, then: @escaping @Sendable (Found) -> Void) {
         guard open.wrappingAdd(1, ordering: .relaxed).oldValue < Self.mostOpen else {
             open.wrappingSubtract(1, ordering: .relaxed)
             told.withLock { $0.refused += 1 }
@@ -80,7 +104,7 @@ public final class ArchiveReader: Sendable {
             let found: Found =
                 switch state {
                 case .cancelled: .nothing("the node stops")
-                case .active: find(question, asked)
+                case .active: find(seen, query, asked)
                 }
             open.wrappingSubtract(1, ordering: .relaxed)
             then(found)
@@ -89,26 +113,14 @@ public final class ArchiveReader: Sendable {
 
     private static let tooLong = "the store takes too long for all who ask"
 
-    private func find(_ question: StoreQuestion, _ asked: ContinuousClock.Instant) -> Found {
+    private func find(_ seen: [Int64], _ query: Query, _ asked: ContinuousClock.Instant) -> Found {
         guard ContinuousClock.now - asked < Self.patience else {
             told.withLock { $0.refused += 1 }
             return .nothing(Self.tooLong)
         }
         setpriority(Int32(PRIO_PROCESS.rawValue), 0, Self.niceness)  // 0: this thread
         do {
-            let found: Found = try history.read(seen: [question.last]) { history in
-                switch question {
-                case .claims(let question):
-                    .claims(
-                        try history.claims(
-                            of: question.user, text: question.userText, pool: question.pool,
-                            from: question.first, through: question.last))
-                case .orders(let question):
-                    .orders(
-                        try history.orders(question),
-                        asOf: try history.watermarks()[EntryID.shard(of: question.last)].sequence)
-                }
-            }
+            let found = try history.read(seen: seen, query)
             told.withLock { $0.answered += 1 }
             return found
         } catch StoreError.behind {

@@ -20,6 +20,8 @@ public final class CoreLoop<Core: SteppingCore & ~Copyable>: ServerLoop, @unchec
 
     override var speaksRooms: Bool { core.spoken >= ProtocolVersion.rooms }
 
+    override var keepsSmallRainsAtHome: Bool { core.keepsSmallRainsAtHome }
+
     override func leader(of shard: ShardID, now: Instant) -> ShardLeader? {
         core.leader(of: shard, now: now)
     }

@@ -1,3 +1,4 @@
+import EdgeCore
 import EdgeLedger
 import EdgeMemory
 import EdgeTypes
@@ -11,6 +12,10 @@ extension ServerLoop {
     ///
     /// - Parameter body: the question, as the core made it.
     final func askStore(_ reply: Reply, _ body: Value?) {
+        if let question = body.flatMap(RetiredQuestion.init) {
+            return askStore(reply.ticket, question)
+        }
+        if let listing = body.flatMap(RainListing.init) { return list(reply.ticket, listing) }
         guard let archive = shared.settings.archive, let body,
             let question = StoreQuestion(body)
         else { return answerArchived(reply, nil, .nothing(RESPEncoder.archivedDetail)) }
@@ -33,13 +38,14 @@ extension ServerLoop {
             case .decide(let request, let payload): askAgain(request, payload)
             }
         case (.nothing(let why), _): refuse(reply.ticket, why)
-        case (.claims, _), (.orders, _): preconditionFailure("an answer to another question")
+        case (.claims, _), (.orders, _), (.rain, _), (.names, _):
+            preconditionFailure("an answer to another question")
         }
         closeRun()
     }
 
     /// The owner of an order decides with what the store has said; whoever asked goes on waiting.
-    private final func askAgain(_ request: Request, _ payload: Payload) {
+    final func askAgain(_ request: Request, _ payload: Payload) {
         guard !isHalted else { return refuse(request.ticket, "the node stops") }
         batch.append(request, payload: payload)
         scheduleTick()

@@ -1,3 +1,4 @@
+import EdgeCore
 import EdgeMemory
 import EdgeTypes
 import EdgeWire
@@ -83,6 +84,8 @@ public class ServerLoop: @unchecked Sendable {
     /// Questions of the admin plane, by position.
     final var asks: [UInt32: CheckedContinuation<CoreAnswer, Never>] = [:]
     final var nextAsk: UInt32 = 0
+    /// Listings of rains, of which the first is running.
+    final var listings: [(ticket: Ticket, listing: RainListing)] = []
     final var heldAnswers: [Held<HeldAnswer>] = []
     final var heldReplies: [Held<RemoteReply>] = []
     final var heldFrames: [Held<OutboundFrame>] = []
@@ -138,6 +141,9 @@ public class ServerLoop: @unchecked Sendable {
 
     /// True once every node of the cluster has rooms.
     var speaksRooms: Bool { preconditionFailure("a loop without a core") }
+
+    /// True while only a small rain's home shard knows that it exists.
+    var keepsSmallRainsAtHome: Bool { preconditionFailure("a loop without a core") }
 
     func leader(of shard: ShardID, now: Instant) -> ShardLeader? {
         preconditionFailure("a loop without a core")
@@ -357,10 +363,10 @@ public class ServerLoop: @unchecked Sendable {
     /// To whom is no client's connection.
     private final func deliverElsewhere(_ reply: Reply, _ body: Value?, _ needs: Release) {
         if reply.ticket.connection == Self.askSlot {
+            if reply.shape == .archived { return askStore(reply, body) }
             if reply.ticket.generation == RoomLoop.queryGeneration {
                 return rooms.poolReplied(reply, body)
             }
-            if reply.shape == .archived { return askStore(reply, body) }
             return answerAsk(reply, body, needs)
         }
         // What another node's client asked of an archived slice, that node asks the store.

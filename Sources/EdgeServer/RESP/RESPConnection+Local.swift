@@ -1,3 +1,4 @@
+import EdgeCluster
 import EdgeMemory
 import EdgeTypes
 import EdgeWire
@@ -224,10 +225,26 @@ extension RESPConnection {
         }
         do throws(RESPRefusal) {
             let whose = try RESPRequests.whose(bytes, loop.arguments)
+            if asksHome(of: whose.pool, whose.user, region: whose.region) { return }
             value(row(Int(try shard(whose.pool, whose.user, region: whose.region))))
         } catch {
             refuse(error, of: .shards, bytes)
         }
+    }
+
+    /// A name that this node does not know may be a small rain, which lies on its home shard.
+    ///
+    /// - Returns: true if the home shard was asked, and the reply follows.
+    private func asksHome(of name: Text64, _ user: UserName, region: UInt32) -> Bool {
+        let key = PoolKey.of(.rain, name)
+        guard loop.keepsSmallRainsAtHome,
+            case .noPool = loop.shard(of: user, in: key, region: region),
+            case .noPool = loop.shard(of: user, in: .of(.stock, name), region: region)
+        else { return false }
+        let home = Placement(shards: loop.shared.settings.profile.shards, cores: 1).home(of: key)
+        loop.reply(row(Int(home)), to: ticket, ifRainExists: key)
+        sent()
+        return true
     }
 
     /// A rain's; where there is no such rain, a SKU's.

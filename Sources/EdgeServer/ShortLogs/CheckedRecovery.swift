@@ -1,3 +1,4 @@
+import EdgeCore
 import EdgeJournal
 import EdgeLedger
 import EdgeRecovery
@@ -72,6 +73,9 @@ struct CheckedRecovery {
                     replica: parts?.start.me, hasStore: try NodeRunner.storeURL(options) != nil,
                     archiveAfterMs: options.archiveAfterMs,
                     archiveOrdersAfterMs: options.archiveOrdersAfterMs,
+                    smallRains: SmallRainSettings(
+                        protocolAtStart: min(
+                            options.newestProtocol, cluster == nil ? .max : directory.spoken)),
                     orderSalt: PoolSeed.random().words.0)
                 do {
                     return (recovery, try recovery.run(directory))

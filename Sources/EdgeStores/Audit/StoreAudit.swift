@@ -387,7 +387,8 @@ final class AuditPass {
             .orderNumbersSkipped,
             .poolCreated, .poolControlled, .poolFunded, .poolLeased, .poolTookBack, .poolClosed,
             .poolSoldOut, .poolMoved, .branch, .sliceOpened, .sliceControlled, .sliceCredited,
-            .sliceReturned, .sliceQuarantined, .sliceResolved, .sliceArchived, .poolResolved:
+            .sliceReturned, .sliceQuarantined, .sliceResolved, .sliceArchived, .retirement,
+            .poolResolved:
             break
         }
         if let movement = movement(of: entry) {
@@ -427,6 +428,7 @@ final class AuditPass {
             .poolTookBack, .poolClosed, .poolSoldOut, .poolMoved, .branch, .sliceOpened,
             .sliceControlled,
             .sliceCredited, .sliceReturned, .sliceQuarantined, .sliceResolved, .sliceArchived,
+            .retirement,
             .poolResolved:
             return nil
         }

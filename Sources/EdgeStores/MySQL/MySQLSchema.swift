@@ -67,10 +67,10 @@ struct MySQLSchema: Sendable {
                         table: $0, name: "user_text",
                         definition: "VARCHAR(128) CHARACTER SET utf8mb4", isExact: true)
                 }),
-            // Refunds of payments that bought nothing.
+            // Refunds of payments that bought nothing, and retired rains.
             MySQLMigration(
                 number: 8, name: "settlements", isAdditive: true,
-                statements: MySQLViews.settlementStatements,
+                statements: MySQLViews.settlementStatements + [MySQLTables.retiredRains.sql],
                 columns: [
                     .init(
                         table: "payments", name: "settled_fen",

@@ -39,6 +39,14 @@ enum MySQLTables {
     private static let label = "VARCHAR(64)"
     private static let user = "BIGINT UNSIGNED NOT NULL"
 
+    /// Added in version 8: see `RetiredRains`.
+    static let retiredRains = MySQLTable(
+        "retired_rains",
+        [
+            ("entry_id", integer), ("pool_key", integer),
+            ("record", "TEXT CHARACTER SET ascii COLLATE ascii_bin NOT NULL"),
+        ], keys: ["PRIMARY KEY (entry_id)", "KEY retired_rains_by_pool (pool_key)"])
+
     /// Since version 9; see `StoredLog`.
     static let logEntries = MySQLTable(
         "log_entries",

@@ -34,6 +34,7 @@ final class LedgerWriter {
             try bytes.withMemoryRebound(to: CChar.self) { try writeClaims(batch, userBytes: $0) }
         }
         try indexArchived(batch)
+        try RetiredRains.write(batch, engine)
         try writeOrders()
         try writePools()
         try writeSlices()
@@ -342,7 +343,7 @@ final class LedgerWriter {
             let last = EntryID.of(shard: other.header.shard, sequence: other.header.sequence)
             try engine.run(
                 """
-                INSERT INTO archived_claims (first_id, user, grant_id)
+                INSERT OR IGNORE INTO archived_claims (first_id, user, grant_id)
                 SELECT ?, user, grant_id FROM claims
                 WHERE grant_id >= ? AND grant_id <= ? AND pool = ? ORDER BY user, grant_id
                 """,
@@ -351,7 +352,7 @@ final class LedgerWriter {
                     .text(books.name(of: key).description),
                 ])
             try engine.run(
-                "INSERT INTO archived_slices (first_id, last_id) VALUES (?, ?)",
+                "INSERT OR IGNORE INTO archived_slices (first_id, last_id) VALUES (?, ?)",
                 [.integer(first), .integer(last)])
         }
     }

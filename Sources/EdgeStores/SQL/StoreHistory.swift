@@ -399,7 +399,7 @@ public final class StoreHistory {
         ) { row in (EntryID.sequence(of: row.integer(0)), row.text(1)) }
     }
 
-    private func fetch<T>(
+    func fetch<T>(
         _ sql: String, _ values: [SQLValue], _ row: (any SQLRow) throws -> T
     ) throws(StoreError) -> [T] {
         try run {

@@ -49,7 +49,8 @@ public enum SQLiteSchema {
                     ELSE coalesce(s.retired, 0) END AS returned
                     """)),
         SchemaMigration(number: 7, name: "text users", isAdditive: true, sql: textUsers),
-        SchemaMigration(number: 8, name: "settlements", isAdditive: true, sql: settlements),
+        SchemaMigration(
+            number: 8, name: "settlements", isAdditive: true, sql: retiredRains + settlements),
         SchemaMigration(number: 9, name: "log entries", isAdditive: true, sql: logEntries),
     ]
 
@@ -287,6 +288,17 @@ public enum SQLiteSchema {
         UPDATE sqlite_master SET sql = replace(sql, '''refund_due'')', '''refund_due'', ''refunded'')')
             WHERE type = 'table' AND name = 'payments';
         PRAGMA writable_schema = RESET;
+
+        """
+
+    // See `RetiredRains`.
+    private static let retiredRains = """
+        CREATE TABLE retired_rains (
+            entry_id INTEGER PRIMARY KEY,
+            pool_key INTEGER NOT NULL,
+            record TEXT NOT NULL
+        ) STRICT;
+        CREATE INDEX retired_rains_by_pool ON retired_rains (pool_key);
 
         """
 

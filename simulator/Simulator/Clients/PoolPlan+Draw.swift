@@ -30,7 +30,7 @@ extension PoolPlan {
         if scenario.replicas > 1, plan.durability == .journal, below(4, 20) != 0 {
             plan.durability = .replicated
         }
-        plan.drawSlices(below)
+        if !scenario.retiresRains || kind == .stock || below(4, 24) == 0 { plan.drawSlices(below) }
         // The cluster's regions, or others' names: never both in one pool.
         if scenario.regions > 0, plan.regions.count > scenario.regions {
             for region in plan.regions.indices {

@@ -1,18 +1,39 @@
+import EdgeCore
 import EdgeLedger
 import EdgeMemory
 import EdgeTypes
 
 /// An answer that waits for the store.
 struct AskedStore {
+    enum Question {
+        case archived(StoreQuestion)
+        case retired(RetiredQuestion)
+
+        init?(_ body: Value) {
+            guard
+                let question = StoreQuestion(body).map(Self.archived)
+                    ?? RetiredQuestion(body).map(Self.retired)
+            else { return nil }
+            self = question
+        }
+
+        var last: Int64 {
+            switch self {
+            case .archived(let question): question.last
+            case .retired(let question): question.last
+            }
+        }
+    }
+
     var reply: Reply
-    var question: StoreQuestion
+    var question: Question
 }
 
 /// Answers that only the store can give: what the server's loops do.
 extension SimulatedNode {
     /// What a client asked has left memory.
     func askStore(_ reply: Reply, _ body: Value) {
-        guard let question = StoreQuestion(body) else {
+        guard let question = AskedStore.Question(body) else {
             return world.fail("archive", "a question that is none: \(body)")
         }
         let number = askedStore.add(AskedStore(reply: reply, question: question))
@@ -38,12 +59,20 @@ extension SimulatedNode {
             return refuse(reply, "the store has not come as far again")
         }
         switch question {
-        case .claims(let question):
+        case .retired(let question):
+            let rain = store.retiredRains[question.pool]
+            let claims = rain.flatMap(question.claimsQuestion).map(store.claims) ?? []
+            if !claims.isEmpty { world.probe(.archivedWinnerAnswered) }
+            switch question.answer(reply.ticket, rain, claims, asOf: store.marks[shard].sequence) {
+            case .reply(let answer, let body): self.answer(answer, body)
+            case .create(let request, let payload): askAgain(reply, request, payload)
+            }
+        case .archived(.claims(let question)):
             let claims = store.claims(question)
             if !claims.isEmpty { world.probe(.archivedWinnerAnswered) }
             let (answer, body) = question.answer(reply, claims)
             self.answer(answer, body)
-        case .orders(let question):
+        case .archived(.orders(let question)):
             let orders = store.orders(question)
             if !orders.isEmpty { world.probe(.archivedOrderAnswered) }
             switch question.answer(reply, orders, asOf: store.marks[shard].sequence) {
@@ -51,17 +80,32 @@ extension SimulatedNode {
             case .decide(let request, let payload):
                 // The owner may be far away, and a payment beside it.
                 world.probe(.orderRecalled)
-                let core = Int(reply.ticket.core)
-                guard !isHalted, cores.indices.contains(core) else {
-                    return refuse(reply, "the node stops")
-                }
-                cores[core].batch.append(request, payload: payload)
-                scheduleTick(core)
+                askAgain(reply, request, payload)
             }
         }
     }
 
+    private func askAgain(_ reply: Reply, _ request: Request, _ payload: Payload) {
+        let core = Int(reply.ticket.core)
+        guard !isHalted, cores.indices.contains(core) else {
+            return refuse(reply, "the node stops")
+        }
+        cores[core].batch.append(request, payload: payload)
+        scheduleTick(core)
+    }
+
     private func refuse(_ reply: Reply, _ text: String) {
         answer(Reply(ticket: reply.ticket, shape: .error, error: .tryAgain), .text(text))
+    }
+}
+
+extension Scenario {
+    var smallRains: SmallRainSettings? {
+        guard retiresRains else { return nil }
+        var settings = SmallRainSettings(
+            protocolAtStart: isUpgraded ? ProtocolVersion.oldest : ProtocolVersion.newest)
+        settings.unpacked = 0
+        settings.hotRefusals = 8
+        return settings
     }
 }

@@ -195,6 +195,7 @@ final class SimulatedNode {
                 ? Int64(world.scenario.archiveAfterNs / 1_000_000) : .max,
             archiveOrdersAfterMs: world.scenario.archiveOrdersAfterNs > 0
                 ? Int64(world.scenario.archiveOrdersAfterNs / 1_000_000) : .max,
+            smallRains: world.scenario.smallRains,
             // Few, so that more than these change.
             touchedOrders: 2,
             // Few, so that orders change while their book is compacted.

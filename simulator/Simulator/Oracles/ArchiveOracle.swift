@@ -8,6 +8,9 @@ final class ArchiveOracle: Oracle {
     let name = "archive"
 
     func wrote(_ world: World, _ node: Int, _ header: EntryHeader, _ entry: Entry) {
+        if case .retirement(let pool, .dropped(let recordedAt)) = entry {
+            return dropped(world, node, header, pool, recordedAt)
+        }
         guard case .sliceArchived(let pool, let slice, let first) = entry else { return }
         world.probe(.archived)
         let history = world.histories[node]
@@ -34,6 +37,20 @@ final class ArchiveOracle: Oracle {
         let leastMs = Int64(world.scenario.archiveAfterNs / 1_000_000)
         if header.timeMs - known.sealedMs < leastMs {
             return fail("\(header.timeMs - known.sealedMs) ms after it was closed")
+        }
+    }
+
+    /// A rain retires only when it is closed for good and the store has its record.
+    private func dropped(
+        _ world: World, _ node: Int, _ header: EntryHeader, _ pool: PoolKey, _ recordedAt: UInt64
+    ) {
+        world.probe(.archived)
+        let known = world.histories[node].live.slice(pool, 0)
+        guard let known, known.isSealed, known.totals.held + known.totals.quarantined == 0 else {
+            return world.fail(name, "rain \(pool.rawValue) retires before it is closed for good")
+        }
+        if world.nodes[node].store.highest[header.shard].sequence < recordedAt {
+            world.fail(name, "rain \(pool.rawValue) retires before the store has its record")
         }
     }
 
@@ -76,6 +93,7 @@ final class ArchiveOracle: Oracle {
                 // One that follows may be behind.
                 guard core.node.isServing(shard) else { continue }
                 let told = core.node.claims(ofSlice: key.slice, key.pool)
+                if told == nil, slice.isArchived, world.scenario.retiresRains { continue }
                 let held = slice.isArchived ? 0 : Int(slice.totals.granted)
                 if told?.isArchived != slice.isArchived || told?.held != held {
                     world.fail(

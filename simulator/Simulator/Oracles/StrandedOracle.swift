@@ -54,7 +54,7 @@ final class StrandedOracle: Oracle {
         case .orderCancelled, .orderExpired, .orderRefunded, .paymentRefused, .orderWithdrawn,
             .orderNumbersSkipped,
             .poolControlled, .poolLeased, .poolTookBack, .poolClosed, .poolSoldOut, .sliceOpened,
-            .sliceControlled, .sliceArchived, .poolResolved, .poolMoved, .branch:
+            .sliceControlled, .sliceArchived, .retirement, .poolResolved, .poolMoved, .branch:
             break
         }
     }

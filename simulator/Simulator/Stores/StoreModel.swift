@@ -45,6 +45,7 @@ public final class StoreModel: LedgerStore {
     /// Claims by their user, where they are asked for.
     private var claims: [ClaimKey: [ClaimRecord]] = [:]
     private let keepsClaims: Bool
+    private(set) var retiredRains: [PoolKey: RetiredRain] = [:]
     /// Most transactions that one batch is written in.
     private let writers: Int
     /// The highest that each shard ever stood at, also before a backup was restored.
@@ -62,6 +63,7 @@ public final class StoreModel: LedgerStore {
     private struct Backup {
         var id: UInt64
         var claims: [ClaimKey: [ClaimRecord]]
+        var retiredRains: [PoolKey: RetiredRain]
         var requests: [OrderID: UInt64]
         var refunds: [OrderID: [OrderRefunded]]
         var fold: LedgerFold
@@ -282,6 +284,8 @@ public final class StoreModel: LedgerStore {
             }
             try fold.apply(other.header, other.entry)
             switch other.entry {
+            case .retirement(let pool, .recorded(let rain)): retiredRains[pool] = rain
+            case .retirement(_, .dropped): break
             case .orderPaid(let paid):
                 payments.append(Payment(order: paid.order, payment: paid.payment, bought: true))
             case .paymentRefused(let refused):
@@ -317,7 +321,8 @@ public final class StoreModel: LedgerStore {
     func backUp(_ id: UInt64) {
         backups.append(
             Backup(
-                id: id, claims: claims, requests: requests, refunds: refunds, fold: fold,
+                id: id, claims: claims, retiredRains: retiredRains, requests: requests,
+                refunds: refunds, fold: fold,
                 marks: marks, cursors: cursors,
                 payments: payments, rows: rows))
     }
@@ -331,6 +336,7 @@ public final class StoreModel: LedgerStore {
         late = []
         let isLess = marks.shards.contains { marks[$0] != backup.marks[$0] }
         claims = backup.claims
+        retiredRains = backup.retiredRains
         requests = backup.requests
         refunds = backup.refunds
         fold = backup.fold

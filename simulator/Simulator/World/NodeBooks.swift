@@ -159,6 +159,9 @@ struct NodeBooks {
         case .poolCreated, .poolControlled, .poolFunded, .poolLeased, .poolTookBack, .poolClosed,
             .poolSoldOut, .poolResolved, .poolMoved:
             applyHome(entry)
+        case .retirement(_, .recorded): break
+        case .retirement(let pool, .dropped):
+            change(SliceKey(pool: pool, slice: 0)) { $0.isArchived = true }
         case .branch(let pool, let branch, let entry): apply(entry, pool, branch)
         case .sliceOpened, .sliceControlled, .sliceCredited, .sliceReturned, .sliceQuarantined,
             .sliceResolved, .sliceArchived:

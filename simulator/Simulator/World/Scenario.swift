@@ -39,6 +39,8 @@ public struct Scenario: Sendable, Hashable, Codable {
     public var absenceNs: UInt64 = 0
     /// Likewise closed SKUs.
     public var archiveOrdersAfterNs: UInt64 = 0
+    /// Most rains have one slice; they are packed after every step, and retire when archived.
+    public var retiresRains = false
     var isArchiving: Bool { archiveAfterNs > 0 || archiveOrdersAfterNs > 0 }
     /// Entries that each core keeps for replicas which miss a few, in bytes.
     public var recentBytes = 4 << 20

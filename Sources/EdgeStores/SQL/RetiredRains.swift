@@ -1,0 +1,100 @@
+import EdgeLedger
+import EdgeReconciler
+public import EdgeTypes
+import EdgeWire
+
+/// The table `retired_rains`: the final state of rains that have left the nodes' memory.
+///
+/// `record` is the journal entry as text. A rain may have several rows, of which the last counts.
+enum RetiredRains {
+    private static let table = SQLTable(
+        "retired_rains", key: ["entry_id"], ["pool_key", "record"], .replace)
+    /// How many rains one scan of a shard's claims looks for.
+    private static let rainsPerScan = 512
+
+    /// Writes the records of a batch, after its claims.
+    static func write(_ batch: EntryBatch, _ engine: any SQLEngine) throws {
+        var records: [(header: EntryHeader, key: PoolKey, rain: RetiredRain)] = []
+        for other in batch.others {
+            guard case .retirement(let key, .recorded(let rain)) = other.entry else { continue }
+            records.append((other.header, key, rain))
+        }
+        guard !records.isEmpty else { return }
+        try engine.write(table, rows: records.count) { index, sink in
+            let (header, key, rain) = records[index]
+            sink.put(EntryID.of(shard: header.shard, sequence: header.sequence))
+            sink.put(Int64(bitPattern: key.rawValue))
+            sink.put(JournalCodec.text(of: .retirement(key, .recorded(rain))))
+        }
+        guard !engine.indexesUsers else { return }
+        // The claims of a larger rain were indexed when its slice was archived.
+        let small = records.filter { $0.rain.definition.isSmallRain }
+        let byShard = Dictionary(grouping: small) { $0.header.shard }
+        for (shard, own) in byShard.sorted(by: { $0.key < $1.key }) {
+            for first in stride(from: 0, to: own.count, by: rainsPerScan) {
+                try index(own[first...].prefix(rainsPerScan).map(\.rain), shard, engine)
+            }
+        }
+    }
+
+    /// Indexes the claims of small rains by user. The claims of many rains are interleaved, so one
+    /// scan serves them all. O(the shard's claims while these rains were open).
+    private static func index(
+        _ rains: [RetiredRain], _ shard: ShardID, _ engine: any SQLEngine
+    ) throws {
+        var firstIDs: [Text64: Int64] = [:]
+        var (from, through) = (Int64.max, Int64.min)
+        for rain in rains {
+            let first = EntryID.of(shard: shard, sequence: rain.openedAt)
+            let last = EntryID.of(shard: shard, sequence: rain.sealedAt)
+            firstIDs[rain.definition.name] = first
+            (from, through) = (min(from, first), max(through, last))
+            try engine.run(
+                "INSERT OR IGNORE INTO archived_slices (first_id, last_id) VALUES (?, ?)",
+                [.integer(first), .integer(last)])
+        }
+        // The number of parameters is a power of two, so that few statements are prepared.
+        var names = rains.map { SQLValue.text($0.definition.name.description) }
+        while names.count.nonzeroBitCount != 1 { names.append(names[0]) }
+        let marks = Array(repeating: "?", count: names.count).joined(separator: ",")
+        var rows: [[SQLValue]] = []
+        try engine.read(
+            "SELECT pool, user, grant_id FROM claims WHERE grant_id >= ? AND grant_id <= ? "
+                + "AND pool IN (\(marks))", [.integer(from), .integer(through)] + names
+        ) { row in
+            guard let name = row.text64(0), let first = firstIDs[name], let user = row.user(1)
+            else { throw StoreError.badRow("claim \(row.integer(2))") }
+            rows.append([.integer(first), .user(user), .integer(row.integer(2))])
+        }
+        for row in rows {
+            try engine.run(
+                "INSERT OR IGNORE INTO archived_claims (first_id, user, grant_id) VALUES (?, ?, ?)",
+                row)
+        }
+    }
+}
+
+extension StoreHistory {
+    /// The record of a retired rain; nil if the store has none. O(log n).
+    public func retiredRain(_ key: PoolKey) throws -> RetiredRain? {
+        let texts = try fetch(
+            "SELECT record FROM retired_rains WHERE pool_key = ? ORDER BY entry_id DESC LIMIT 1",
+            [.integer(Int64(bitPattern: key.rawValue))]
+        ) { $0.text(0) }
+        guard let text = texts.first else { return nil }
+        guard case .retirement(key, .recorded(let rain))? = JournalCodec.entry(text: text) else {
+            throw StoreError.badRow("retired_rains, pool_key \(Int64(bitPattern: key.rawValue))")
+        }
+        return rain
+    }
+
+    /// The names of closed rains after a cursor, in byte order, at most `limit`.
+    public func closedRains(after cursor: Text64, limit: Int) throws -> [String] {
+        // Names are printable ASCII, and MySQL compares their column with nothing else.
+        let after = String(decoding: cursor.bytes.map { min(max($0, 0x21), 0x7e) }, as: UTF8.self)
+        return try fetch(
+            "SELECT pool FROM rains WHERE pool > ? AND state = 'closed' ORDER BY pool LIMIT ?",
+            [.text(after), .integer(Int64(limit))]
+        ) { $0.text(0) }
+    }
+}

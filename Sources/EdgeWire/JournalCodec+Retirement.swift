@@ -1,0 +1,72 @@
+import EdgeMemory
+public import EdgeTypes
+
+extension JournalCodec {
+    static func write(_ step: Retirement, to sink: inout some JournalFieldSink) {
+        switch step {
+        case .dropped(let recordedAt): sink.integer(recordedAt)
+        case .recorded(let rain):
+            write(rain.definition, to: &sink)
+            sink.integer(rain.terms.opensMs)
+            sink.integer(rain.terms.closesMs)
+            sink.integer(rain.terms.limit)
+            sink.integer(rain.createdMs)
+            sink.integer(rain.granted)
+            sink.integer(rain.grantedFen)
+            sink.integer(rain.returned)
+            sink.integer(UInt8(rain.isLost ? 1 : 0))
+            sink.integer(rain.openedAt)
+            sink.integer(rain.sealedAt)
+            sink.integer(UInt16(rain.requests.count))
+            for request in rain.requests {
+                sink.integer(request.hash)
+                sink.integer(request.value)
+            }
+        }
+    }
+
+    static func readRetiredRain(_ reader: inout JournalFieldReader) -> RetiredRain {
+        var rain = RetiredRain(
+            readDefinition(&reader),
+            terms: PoolTerms(
+                opensMs: reader.integer(), closesMs: reader.integer(), limit: reader.integer()))
+        rain.createdMs = reader.integer()
+        rain.granted = reader.integer()
+        rain.grantedFen = reader.integer()
+        rain.returned = reader.integer()
+        rain.isLost = reader.flag()
+        rain.openedAt = reader.integer()
+        rain.sealedAt = reader.integer()
+        let count = Int(reader.integer(UInt16.self))
+        if count > RetiredRain.mostRequests { reader.fail() }
+        for _ in 0..<count where reader.isIntact {
+            rain.requests.append(.init(hash: reader.integer(), value: reader.integer()))
+        }
+        return rain
+    }
+
+    /// An entry as hexadecimal digits with a checksum, for places that hold only text.
+    public static func text(of entry: Entry) -> String {
+        var sink = ByteSink(capacity: 512)
+        encode(entry, header: EntryHeader(shard: 0, epoch: 0, sequence: 0, timeMs: 0), into: &sink)
+        func digit(_ value: UInt8) -> UInt8 { value < 10 ? value + 48 : value + 87 }
+        var digits: [UInt8] = []
+        digits.reserveCapacity(sink.count * 2)
+        for byte in sink.bytes {
+            digits.append(digit(byte >> 4))
+            digits.append(digit(byte & 15))
+        }
+        return String(decoding: digits, as: UTF8.self)
+    }
+
+    /// Reads what `text(of:)` wrote; nil if the text is damaged.
+    public static func entry(text: String) -> Entry? {
+        let digits = Array(text.utf8)
+        func value(_ digit: UInt8) -> UInt8 { (digit < 97 ? digit &- 48 : digit &- 87) & 15 }
+        var bytes: [UInt8] = []
+        for index in 0..<(digits.count / 2) {
+            bytes.append((value(digits[2 * index]) << 4) | value(digits[2 * index + 1]))
+        }
+        return bytes.withUnsafeBytes { try? JournalFrame.parse($0).entry() }
+    }
+}
