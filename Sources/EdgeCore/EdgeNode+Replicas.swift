@@ -263,8 +263,9 @@ extension EdgeNode {
             guard told.shard == shard else { return refuseFrame() }
         case .noted(let epoch):
             effects.replicas.append(.noted(shard, epoch: epoch, sender))
+        case .seekCopy: return announcePools(of: shard, to: Int(sender.node), into: &effects)
         // Those come with their bytes.
-        case .copy, .entries, .holding, .seekCopy, .takeOver: return refuseFrame()
+        case .copy, .entries, .holding, .takeOver: return refuseFrame()
         case .position, .diverged: break
         }
         run(shard, now: now, into: &effects) { $0.receive(message, from: sender, into: &$1) }

@@ -107,6 +107,7 @@ extension EdgeNode {
         let shard = shards[local].id
         quarantine(local, missing, now: now, into: &effects)
         shards[local].hasLostEntries = false
+        let remade = missing == .everything ? remakeLostParts(local, now: now, into: &effects) : []
         // What the tail credited is applied here and may not be committed.
         if shards[local].sequence > 0 { awaitDurability(local, into: &effects) }
         for treasury in treasuries.indices where lies(treasury, on: shard) {
@@ -125,6 +126,10 @@ extension EdgeNode {
             watchClosing(treasury)
         }
         watchPackedClosings(local)
+        for pool in remade {
+            let key = PoolKey.of(pool.kind.family, pool.name)
+            closeByItself(key, at: pool.initial.closesMs, now: now, into: &effects)
+        }
         denyWhatStands(local, into: &effects)
         nextInquiry = max(nextInquiry, UInt64(clamping: now.wallMs) << 20 | 1)
         sealWhatCloses(local, now: now, into: &effects)

@@ -10,6 +10,11 @@ extension NodeRecovery {
         cores[Int(shard) % cores.count].standing(of: shard)
     }
 
+    /// As `EdgeNode.poolNames`, while the cores are here.
+    public func poolNames(on shard: ShardID) -> [String] {
+        cores[Int(shard) % cores.count].poolNames(on: shard)
+    }
+
     /// After `run` has stopped at damage: saves what was read before it as snapshots, so that the
     /// journal can be set aside without losing that part.
     public func saveWhatWasRead(to directory: JournalDirectory) throws(JournalError) {

@@ -10,12 +10,15 @@ struct LossSurvey {
         let mayBeChanged: Bool
         let waiting: [[String: Any]]
         let reports: [[String: Any]]
+        /// Waiting shards of which the store has entries that it cannot give back.
+        let unrestorable: [Int]
 
         init(_ answer: AdminClient.Answer, _ client: AdminClient, mayBeChanged: Bool) {
             name = answer.string("node") ?? client.base
             self.client = client
             self.mayBeChanged = mayBeChanged
             waiting = answer["waiting"] as? [[String: Any]] ?? []
+            unrestorable = (answer["unrestorable"] as? [NSNumber] ?? []).map(\.intValue)
             reports = answer["possibleLosses"] as? [[String: Any]] ?? []
         }
     }
@@ -45,7 +48,10 @@ struct LossSurvey {
 
     func json() throws -> String {
         let list = nodes.map { node -> [String: Any] in
-            ["name": node.name, "waiting": node.waiting, "possibleLosses": node.reports]
+            [
+                "name": node.name, "waiting": node.waiting, "possibleLosses": node.reports,
+                "unrestorable": node.unrestorable,
+            ]
         }
         let data = try JSONSerialization.data(
             withJSONObject: ["nodes": list, "silent": silent] as [String: Any],
@@ -67,7 +73,15 @@ struct LossSurvey {
             lines.append(
                 "\(node.name): \(node.waiting.count) shards are waiting because their log is short; "
                     + "their requests get TRYAGAIN")
-            lines += node.waiting.map { Self.line($0, verb: "would give up entries since") }
+            lines += Self.lines(node.waiting, verb: "--accept-loss gives up any entries after")
+            if node.unrestorable.isEmpty {
+                lines.append("  --accept-loss first restores the entries that the store has")
+            } else {
+                lines.append(
+                    "  WARNING: an earlier release wrote the store's entries of shards "
+                        + node.unrestorable.map { "\($0)" }.joined(separator: " ")
+                        + ", and --accept-loss cannot restore them: the node would forget them")
+            }
             lines.append(
                 "  bring back the data directory of \(node.name) and restart it; if that is gone for "
                     + "good, restart it once with --accept-loss")
@@ -75,7 +89,7 @@ struct LossSurvey {
         for node in nodes where !node.reports.isEmpty {
             lines.append(
                 "\(node.name): \(node.reports.count) shards may have lost acknowledged entries")
-            lines += node.reports.map { Self.line($0, verb: "possibly lost since") }
+            lines += Self.lines(node.reports, verb: "possibly lost since")
             lines.append(
                 "  compare these pools with your payment records, resolve quarantined units "
                     + "(`downpour pool resolve`), then run `downpour loss dismiss`")
@@ -83,9 +97,24 @@ struct LossSurvey {
         return lines
     }
 
+    /// One line for each shard that is known to have had entries, and one for all the others.
+    private static func lines(_ shards: [[String: Any]], verb: String) -> [String] {
+        let used = shards.filter {
+            ($0["sinceMs"] as? NSNumber)?.int64Value != 0 || !pools($0).isEmpty
+        }
+        let unused = shards.count - used.count
+        let cause = shards.first?["cause"] as? String ?? ""
+        let rest = unused > 0 ? ["  \(unused) shards with no known entries: \(cause)"] : []
+        return used.map { line($0, verb: verb) } + rest
+    }
+
+    private static func pools(_ shard: [String: Any]) -> [String] {
+        shard["pools"] as? [String] ?? []
+    }
+
     private static func line(_ shard: [String: Any], verb: String) -> String {
         func text(_ key: String) -> String { shard[key].map { "\($0)" } ?? "?" }
-        let pools = shard["pools"] as? [String] ?? []
+        let pools = Self.pools(shard)
         return "  shard \(text("shard")): \(text("cause")) (journal \(text("journalEntries")), "
             + "store \(text("storeEntries"))); \(verb) \(text("since")); pools: "
             + (pools.isEmpty ? "none known" : pools.joined(separator: " "))

@@ -182,6 +182,8 @@ def test_a_node_whose_store_is_ahead_grants_nothing(single, fault):
     connection = node.start().resp()
     assert {answer(connection, "RAIN.GRAB", "rain", user) for user in USERS} == {"TRYAGAIN"}
     assert {answer(connection, "ORDER.INFO", order) for order in single.orders} == {"TRYAGAIN"}
+    # The store may have missed entries of the other shards.
+    assert metric(node, "downpour_shards_waiting") == 64
     assert_waits(node)
     audit = single.audit()
     assert audit.returncode == 1 and "their log is short" in audit.stdout
@@ -201,6 +203,7 @@ def test_a_store_that_returns_stops_the_shards_that_it_contradicts(single, direc
     assert {connection.call("RAIN.GRAB", "rain", user)[0] for user in range(5000, 5160)} == {
         "granted"
     }
+    connection.call("RAIN.CREATE other AMOUNT 1000 COUNT 100 SLICES 16")
     single.store.rmdir()
     for path in sorted(away.iterdir(), reverse=True):
         path.rename(directory / path.name)
@@ -210,6 +213,13 @@ def test_a_store_that_returns_stops_the_shards_that_it_contradicts(single, direc
     node.kill()
     assert answer(node.start().resp(), "RAIN.GRAB", "rain", 7000) == "TRYAGAIN"
     single.assert_recovers()
+    assert answer(node.resp(), "RAIN.INFO", "other") == "NORAIN"
+
+
+def test_a_damaged_identity_names_its_remedy(single):
+    (single.node.data / "boot").write_bytes(b"x" * 40)
+    assert single.node.launch().wait() == 65
+    assert "start as after a lost disk" in single.node.log()
 
 
 def flip_a_bit(node):
@@ -364,3 +374,32 @@ def test_a_damaged_replica_is_set_aside_and_copied_again(three):
     three.assert_whole()
     three.cluster.wait_settled()
     assert operate(three.n3, "loss", "show").returncode == 0
+
+
+def test_pools_that_the_store_never_saw_can_be_closed_and_grant_nothing_twice(directory, make_node):
+    cluster = Cluster(directory, make_node, cores=1, shards=16, arbiter="store").start()
+    cluster.wait_settled()
+    n1, n2 = cluster.nodes["n1"], cluster.nodes["n2"]
+    connection = n2.resp()
+    rains = [f"late-{number}" for number in range(12)]
+    store = directory / "shared.sqlite"
+    with closing(sqlite3.connect(store, isolation_level=None, timeout=10)) as lock:
+        lock.execute("BEGIN IMMEDIATE")
+        for rain in rains:
+            insist(connection, f"RAIN.CREATE {rain} AMOUNT 1000 COUNT 160 SLICES 16")
+        told = {
+            (rain, user): insist(connection, "RAIN.GRAB", rain, user)
+            for rain in rains
+            for user in range(30)
+        }
+        n1.kill()
+    replace(n1.data, None)
+    accept_loss(n1)
+    for rain in rains:
+        assert insist(connection, f"RAIN.CREATE {rain} AMOUNT 1000 COUNT 160 SLICES 16") == "OK"
+        told |= {(rain, n): insist(connection, "RAIN.GRAB", rain, n) for n in range(100, 300)}
+        packets = [one[2] for key, one in told.items() if key[0] == rain and one[0] == "granted"]
+        assert len(packets) == len(set(packets))
+        assert insist(connection, "RAIN.CLOSE", rain) == "OK"
+        eventually(lambda rain=rain: fields(connection, "RAIN.INFO", rain)["state"] == "closed")
+    eventually(lambda: all(rain in operate(n2, "loss", "show").stdout for rain in rains))

@@ -70,7 +70,9 @@ extension ReplicaAgent {
         {
             return .otherDirectory
         }
-        guard row.primary == member, isBehindStore(row.shard) else { return nil }
+        guard row.primary == member, isBehindStore(row.shard) else {
+            return isDirectoryOld && row.members.count == 1 ? .otherDirectory : nil
+        }
         // A primary's disk has every entry before the store does, but only once it has served: after a
         // leadership transfer the arbiter names it earlier than that.
         let epochs = evidence.storedEpochs

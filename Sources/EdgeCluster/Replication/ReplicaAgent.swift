@@ -102,6 +102,8 @@ public struct ReplicaAgent: Sendable {
     let evidence: LogEvidence?
     /// Shards that this node is no member of, and whose copy from before the start it keeps.
     var formerCopies: Set<ShardID> = []
+    /// The store is ahead of a log that this disk should hold in full, so the others may be short too.
+    var isDirectoryOld = false
     /// True once all nodes speak `ProtocolVersion.formerCopies`.
     public var seeksCopies = false
     /// The arbiter was read once: what the disk holds is resumed or forgotten.
@@ -333,6 +335,7 @@ public struct ReplicaAgent: Sendable {
     /// The disk's logs are of use where this node's process was alone, and of none elsewhere.
     private mutating func begin(_ outputs: inout [AgentOutput]) {
         hasBegun = true
+        isDirectoryOld = rows.contains { $0.flatMap { doubt($0) } == .storeAhead }
         for shard in rows.indices {
             guard let row = rows[shard] else {
                 outputs.append(.forget(ShardID(shard)))

@@ -8,12 +8,21 @@ enum AdminLosses {
     static func add(to router: RouterGroup<BasicRequestContext>, _ runner: NodeRunner) {
         router.get("v1/losses") { _, _ in
             var file = runner.losses.file
+            var unrestorable: [ShardID] = []
             if !file.waiting.isEmpty, let store = try NodeRunner.storeURL(runner.options) {
                 // An empty directory knows no pools; the store does.
-                let shards = file.waiting.map(\.shard)
-                let names = try? await BackgroundThread.run {
-                    try StoredLog(store).poolNames(on: shards, limit: ShortShard.mostPools)
+                let waiting = file.waiting
+                let found = try? await BackgroundThread.run {
+                    let log = try StoredLog(store)
+                    let names = try log.poolNames(
+                        on: waiting.map(\.shard), limit: ShortShard.mostPools)
+                    let holes = try waiting.filter {
+                        try !log.canRestore($0.shard, after: $0.entries)
+                    }
+                    return (names, holes.map(\.shard))
                 }
+                let names = found?.0
+                unrestorable = found?.1 ?? []
                 for index in file.waiting.indices {
                     file.waiting[index].add(pools: names?[file.waiting[index].shard] ?? [])
                 }
@@ -22,6 +31,7 @@ enum AdminLosses {
                 .map([
                     .init("node", .text(runner.options.name)),
                     .init("waiting", .array(file.waiting.map(value))),
+                    .init("unrestorable", .array(unrestorable.map { .integer(Int64($0)) })),
                     .init("possible_losses", .array(file.reports.map(value))),
                 ]))
         }

@@ -249,7 +249,8 @@ final class LoopReplicas: @unchecked Sendable {
                 service.heard(row)
                 endCopy(of: shard, from, ObjectIdentifier(connection))
             case .stale(let row): service.heard(row)
-            case .holding, .seekCopy, .takeOver: return service.receive(told, shard, from)
+            case .holding, .takeOver: return service.receive(told, shard, from)
+            case .seekCopy: service.receive(told, shard, from)
             default: break
             }
             loop.tell(.message(shard, told, from: from), shard)

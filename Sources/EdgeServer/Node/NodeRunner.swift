@@ -51,6 +51,7 @@ public final class NodeRunner: Sendable {
         configuration.segmentBytes = Self.segmentBytes(options)
         configuration.isReplicated = options.cluster?.replicas != nil
         let directory = try Self.open(
+            log,
             path: options.dataDirectory,
             identity: JournalIdentity(
                 cluster: options.cluster?.ownersKey ?? 0, node: options.cluster?.nodeKey ?? 0),
@@ -140,11 +141,13 @@ public final class NodeRunner: Sendable {
     }
 
     private static func open(
-        path: String, identity: JournalIdentity, configuration: JournalConfiguration
+        _ log: Logger, path: String, identity: JournalIdentity, configuration: JournalConfiguration
     ) throws -> JournalDirectory {
         do throws(JournalError) {
             return try JournalDirectory(
                 path: path, identity: identity, configuration: configuration)
+        } catch .damaged(let damage) {
+            throw CheckedRecovery.identityDamaged(damage, log)
         } catch .foreign {
             throw ClusterError(
                 description: "\(path) is of another node, of another cluster, or of a topology "
@@ -208,7 +211,7 @@ public final class NodeRunner: Sendable {
         follow: @escaping @Sendable (StoreChanges) -> Void
     ) throws -> Reconciler? {
         guard let store = try storeURL(options) else { return nil }
-        let watch = LogWatch(loops: loops, losses: losses, log: log)
+        let watch = LogWatch(loops: loops, fencesAll: shipping == nil, losses: losses, log: log)
         return Reconciler(
             openSources: {
                 try sources(directory, writers) { header in

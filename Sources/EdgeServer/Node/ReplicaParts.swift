@@ -35,7 +35,14 @@ struct ReplicaParts: Sendable {
             throw ClusterError(
                 description: "the arbiter is with the store, and DOWNPOUR_STORE_URL says none")
         }
-        let sole = try directory.openSoleRecords()
+        let sole: SoleRecords
+        let lives: DirectoryLives
+        do {
+            sole = try directory.openSoleRecords()
+            lives = try directory.lives(lastBoot: sole.boot)
+        } catch JournalError.damaged(let damage) {
+            throw CheckedRecovery.identityDamaged(damage, log)
+        }
         // Later than any before, also where the disk is new; and no other node's.
         let nowMs = UInt64(clamping: SystemClock.now().wallMs)
         let life = max(sole.boot + 1, nowMs << 16 | UInt64.random(in: 0..<1 << 16))
@@ -57,7 +64,7 @@ struct ReplicaParts: Sendable {
         start = ReplicaStart(
             me: ReplicaID(node: UInt64(number), boot: life), target: target,
             nodes: cluster.nodes.count, records: sole.records, held: [], lost: [:],
-            acceptsLoss: options.acceptsLoss, lives: try directory.lives(lastBoot: sole.boot),
+            acceptsLoss: options.acceptsLoss, lives: lives,
             cleanBoot: sole.cleanBoot == sole.boot && sole.boot > 0 ? sole.boot : nil)
     }
 

@@ -1,6 +1,7 @@
 import EdgeCore
 import EdgeJournal
 import EdgeLedger
+import EdgeReconciler
 import EdgeRecovery
 import EdgeStores
 import EdgeTypes
@@ -25,9 +26,13 @@ struct CheckedRecovery {
         let store = try NodeRunner.storeURL(options)
         let reading = store.map { StoreMarks($0) }
         var marks = options.acceptsLoss ? reading?.wait(seconds: Self.storeSeconds.accepting) : nil
-        let acceptsLoss = options.acceptsLoss && (store == nil || marks != nil)
-        if options.acceptsLoss, !acceptsLoss {
-            log.error("--accept-loss has no effect: the store must reply first; start again then")
+        let acceptsLoss = options.acceptsLoss
+        if acceptsLoss {
+            guard store == nil || marks != nil else {
+                throw StoreError.unreachable(
+                    "--accept-loss needs its entries; start the store first")
+            }
+            log.warning("started with --accept-loss; remove the flag before the next start")
         }
         let run = Run(options: options, directory: directory, losses: losses, log: log)
         var (recovery, report) = try run.recover(&parts, acceptsLoss: acceptsLoss)
@@ -53,6 +58,16 @@ struct CheckedRecovery {
             ends: (0..<options.shards).map { [recovery] in recovery.end(of: ShardID($0)) },
             marks: marks, isCut: !report.truncatedFiles.isEmpty, acceptsLoss: acceptsLoss,
             dropped: dropped)
+    }
+
+    /// Logs the remedy for a damaged `boot`, `sole`, `lives` or `dropped` file.
+    static func identityDamaged(_ damage: JournalDamage, _ log: Logger) -> JournalError {
+        log.critical(
+            """
+            a file that identifies the data directory is damaged; restore it, or move everything \
+            but store.sqlite* out of the directory and start as after a lost disk
+            """, metadata: ["file": "\(damage.file)"])
+        return .damaged(damage)
     }
 
     private struct Run {
@@ -148,6 +163,13 @@ struct CheckedRecovery {
                     let isOther = try diverged.contains(shard) || stored.contradicts(end)
                     if isOther, try stored.hasBeginning(of: shard) { unusable.insert(shard) }
                 }
+                // A single node that served without its store may have spread a new pool over shards
+                // that are given up and shards that are not. It returns to the store's state in all.
+                if options.cluster == nil, !diverged.isEmpty, diverged.isSubset(of: unusable),
+                    try marks.shards.allSatisfy({ try stored.hasBeginning(of: $0) })
+                {
+                    unusable.formUnion(options.ownShards)
+                }
             }
             guard !unusable.isEmpty else { return [] }
             let shards = unusable.sorted()
@@ -161,6 +183,7 @@ struct CheckedRecovery {
                     ShortShard(
                         shard: shard, reason: .storeAhead, entries: end.sequence,
                         stored: marks?[shard].sequence ?? 0, sinceMs: marks?[shard].timeMs ?? 0,
+                        pools: Array(recovery.poolNames(on: shard).prefix(ShortShard.mostPools)),
                         isAccepted: true, isPending: true))
             }
             try directory.drop(shards)

@@ -37,7 +37,17 @@ extension NodeRunner {
         if !accepted.isEmpty { try await reopen(accepted.map(\.shard), facts) }
     }
 
+    /// One short log shows that the directory is not the one that was written last. The other shards
+    /// may then lack entries that had not reached the store, so all of them count as short.
     private func shortShards(_ facts: LogFacts) -> [ShortShard] {
+        let known = Dictionary(uniqueKeysWithValues: provenShort(facts).map { ($0.shard, $0) })
+        guard !known.isEmpty else { return [] }
+        return options.ownShards.map {
+            known[$0] ?? facts.describe($0, facts.isCut ? .journalCut : .otherDirectory)
+        }
+    }
+
+    private func provenShort(_ facts: LogFacts) -> [ShortShard] {
         let file = losses.file
         return options.ownShards.compactMap { shard in
             let (end, mark) = (facts.ends[Int(shard)], facts.stored(shard))
@@ -56,7 +66,7 @@ extension NodeRunner {
     /// Shards that are served although nothing vouches for them: the store will be asked when it is
     /// back, and a journal that was cut off is reported unless the store has nothing more.
     private func noteUnconfirmed(_ facts: LogFacts, except short: Set<ShardID>) async throws {
-        let isReported = facts.isCut && (facts.marks == nil || !short.isEmpty)
+        let isReported = facts.isCut && facts.marks == nil
         for shard in options.ownShards where !short.contains(shard) {
             if facts.marks == nil { losses.serveUnverified(facts.ends[Int(shard)]) }
             guard isReported else { continue }
@@ -99,6 +109,8 @@ extension NodeRunner {
 /// thread, and blocks that.
 struct LogWatch: Sendable {
     let loops: [NodeLoop]
+    /// Without replicas, one short log puts all shards in doubt.
+    let fencesAll: Bool
     let losses: LossBook
     let log: Logger
 
@@ -127,6 +139,13 @@ struct LogWatch: Sendable {
 
     /// - Returns: whether any of them was being served.
     private func fence(_ shards: [ShardID], _ marks: WatermarkTable) -> Bool {
+        guard stop(shards, marks, haveDiverged: true) else { return false }
+        if fencesAll { _ = stop(served().map(\.shard), marks, haveDiverged: false) }
+        return true
+    }
+
+    private func stop(_ shards: [ShardID], _ marks: WatermarkTable, haveDiverged: Bool) -> Bool {
+        let reason: ShortLogReason = haveDiverged ? .storeAhead : .otherDirectory
         let fenced = shards.compactMap { shard -> ShortShard? in
             let loop = loops[Int(shard) % loops.count]
             let mark = marks[shard]
@@ -135,14 +154,14 @@ struct LogWatch: Sendable {
                 loop.batch.replicas.append(.fence(shard))
                 loop.forceStep()
                 var short = ShortShard(
-                    shard: shard, reason: .storeAhead, entries: loop.core.sequence(of: shard),
+                    shard: shard, reason: reason, entries: loop.core.sequence(of: shard),
                     stored: mark.sequence, sinceMs: mark.timeMs)
                 short.add(pools: loop.core.poolNames(on: shard))
                 return short
             }
             return try? stopped.wait()
         }
-        losses.fence(fenced, haveDiverged: true)
+        losses.fence(fenced, haveDiverged: haveDiverged)
         do { try losses.save() } catch {
             log.warning("cannot write \(LossFile.name)", metadata: ["error": "\(error)"])
         }

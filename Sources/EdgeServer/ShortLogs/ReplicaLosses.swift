@@ -70,9 +70,13 @@ final class ReplicaLosses: Sendable {
         report.epoch = row.epoch
         book.report(report)
         save()
-        let loop = loops[Int(row.shard) % loops.count]
+        notePools(on: row.shard)
+    }
+
+    private func notePools(on shard: ShardID) {
+        let loop = loops[Int(shard) % loops.count]
         loop.eventLoop.execute { [book] in
-            book.describe(row.shard, pools: loop.core.poolNames(on: row.shard), endMs: nil)
+            book.describe(shard, pools: loop.core.poolNames(on: shard), endMs: nil)
         }
     }
 
@@ -116,6 +120,7 @@ final class ReplicaLosses: Sendable {
             let isDurable = committed.contains {
                 $0.shard == one.shard && $0.sequence > max(one.entries, one.stored)
             }
+            if isDurable { notePools(on: one.shard) }
             if hasMoved == true || isDurable { book.quarantined(one.shard) }
         }
         if book.needsSaving { save() }

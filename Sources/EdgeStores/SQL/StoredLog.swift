@@ -65,6 +65,17 @@ public final class StoredLog {
         try !read(shard, after: 0, limit: 1).isEmpty
     }
 
+    /// Whether the store can give back all its entries after `sequence`. At most 64 reads are made;
+    /// holes are left by earlier releases, so they come early.
+    public func canRestore(_ shard: ShardID, after sequence: UInt64) throws -> Bool {
+        var last = sequence
+        for _ in 0..<64 where last < ends[shard].sequence {
+            guard let next = try read(shard, after: last).last else { return false }
+            last = next.header.sequence
+        }
+        return true
+    }
+
     /// By shard: the names of up to `limit` open rains and SKUs that have a slice there.
     public func poolNames(on shards: [ShardID], limit: Int) throws -> [ShardID: [String]] {
         var names = Dictionary(shards.map { ($0, [String]()) }) { first, _ in first }
