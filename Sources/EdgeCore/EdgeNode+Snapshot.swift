@@ -11,7 +11,8 @@ extension EdgeNode {
     static let snapshotVersion: UInt32 = 6
     /// Version 6 with a rain's `userSecret` or orders of text users; written only if it has them.
     static let textUsersVersion: UInt32 = 7
-    /// Version 7 with the filter of retired rains after the header; written only if one has retired.
+    /// Version 7 with the filter of retired rains after the header; written only if one has retired,
+    /// or if the stock book holds a settled payment.
     static let retiredVersion: UInt32 = 8
     /// Before orders could be archived. Read; and written where nobody needs to know more.
     static let plainVersion: UInt32 = 5
@@ -26,7 +27,9 @@ extension EdgeNode {
     /// The oldest format that can hold a shard. O(pools and slices of the core).
     private func version(of shard: ShardID, homes: [Int], isPlain: Bool) -> UInt32 {
         let local = placement.localIndex(of: shard)
-        if retired.shards[local].recordedAt > 0 { return Self.retiredVersion }
+        if retired.shards[local].recordedAt > 0 || books[local].hasSettlements {
+            return Self.retiredVersion
+        }
         var hasSecret =
             homes.contains { treasuries[$0].definition.userSecret != nil }
             || small.packed.sorted[local].contains { small.packed.items[Int($0)].hasSecret }
