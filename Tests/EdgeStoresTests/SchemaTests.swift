@@ -68,6 +68,7 @@ struct SchemaTests {
         try tamper(path, "ALTER TABLE payments DROP COLUMN settled_fen")
         try tamper(path, "ALTER TABLE refunds DROP COLUMN payment")
         try tamper(path, "DROP TABLE log_entries")
+        try tamper(path, "DROP TABLE retired_rains")
         try tamper(path, "DROP TABLE archived_slices")
         try tamper(path, "DROP TABLE archived_claims")
         try tamper(path, "DELETE FROM schema_migrations WHERE number > 1")
