@@ -135,8 +135,8 @@ def test_relative_times_survive_retries_and_a_restart(start_node):
     commands = ["RAIN.CREATE r AMOUNT 100 COUNT 10 OPENS +5m", "RAIN.ALTER r once CLOSES +2h"]
     before = time.time() * 1000
     with node.resp() as connection:
-        for command in commands:
-            connection.call(command)
+        for line in commands:
+            connection.call(line)
         first = connection.mapping("RAIN.INFO r")
     assert before - 1 <= first["closes"] - 7200000 <= time.time() * 1000
     node.kill()
