@@ -141,8 +141,8 @@ def test_relative_times_survive_retries_and_a_restart(start_node):
     assert before - 1 <= first["closes"] - 7200000 <= time.time() * 1000
     node.kill()
     with node.start().resp() as connection:
-        for command in commands:
-            connection.call(command)
+        for line in commands:
+            connection.call(line)
         assert connection.mapping("RAIN.INFO r") == first
         assert "MISMATCH" in fails(connection, "RAIN.ALTER r once CLOSES +3h")
 

@@ -98,11 +98,12 @@ final class ReplicaLosses: Sendable {
         }
     }
 
-    /// A shard is opened from this disk. If the store did not reply at the start, it is asked later.
+    /// A shard is opened from this disk. The store is asked once more, because it may have been
+    /// down at the start, or have received entries from the old primary since.
     func opened(_ row: ShardConfiguration, last: UInt64) {
-        guard facts.marks == nil else { return }
+        let known = max(last, facts.stored(row.shard).sequence)
         book.serveUnverified(
-            EntryHeader(shard: row.shard, epoch: row.epoch, sequence: last, timeMs: 0))
+            EntryHeader(shard: row.shard, epoch: row.epoch, sequence: known, timeMs: 0))
     }
 
     func opened(_ row: ShardConfiguration) {
