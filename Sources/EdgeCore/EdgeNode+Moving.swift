@@ -72,6 +72,7 @@ extension EdgeNode {
         counters.errors &+= 1
         effects.fail(
             request.ticket, .tryAgain,
-            "shard \(shard) is unavailable; retry, or see `downpour cluster status`", waits: false)
+            "shard \(shard) is unavailable; retry, or see `downpour loss show` and `cluster status`",
+            waits: false)
     }
 }

@@ -17,15 +17,16 @@ struct AuditCommand: AsyncParsableCommand {
             copied for it. Otherwise the node at --admin is audited, with all other nodes of its \
             cluster. A MySQL store must be named, by --store or DOWNPOUR_STORE_URL.
 
-            Exit code 0: no difference; 1: there is one; 69: a journal is missing; others: it could not look.
+            Exit code 0: no difference; 1: there is one; 69: a journal is missing; any other \
+            code: the audit could not run.
             """)
 
     @Option(
         help:
-            "The data directory of a node, or its admin API; of a cluster that has one store: all.")
+            "A node's data directory or admin API. Repeat it for all nodes that share the store.")
     var data: [String] = []
     @Option(
-        help: "Their store, where that is not in the first's data directory; or DOWNPOUR_STORE_URL."
+        help: "The store, unless it is in the first data directory; or set DOWNPOUR_STORE_URL."
     )
     var store: String?
     @Option(

@@ -19,8 +19,8 @@ enum AdminStore {
                 throw AdminProblem(
                     status: .conflict, code: "shared",
                     detail:
-                        "the store is that of all nodes, and this one's journal holds only what "
-                        + "it has; `downpour audit --admin` reads the journals of all nodes")
+                        "all nodes share the store, and this node's journal has only some of its "
+                        + "shards; `downpour audit --admin` reads the journals of all nodes")
             }
             do {
                 return AdminJSON.response(AuditJSON.of(try await runner.audit(store)))

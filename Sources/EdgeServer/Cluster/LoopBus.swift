@@ -187,7 +187,7 @@ final class LoopBus: BusOwner, @unchecked Sendable {
     func speak() {
         let told = view.spoken
         guard told != spoken else { return }
-        log.info("what all nodes speak", metadata: ["protocol": "\(told)"])
+        log.info("cluster protocol in use", metadata: ["protocol": "\(told)"])
         spoken = told
         loop.batch.spoken = told
         loop.scheduleTick()

@@ -41,7 +41,7 @@ struct DescriptorBudget {
         if budget.clients < limits.connections {
             log.log(
                 level: budget.clients < 1_000 ? .warning : .info,
-                "the open file limit allows fewer clients than --max-connections; raise ulimit -n",
+                "the open file limit (ulimit -n) allows fewer clients than --max-connections",
                 metadata: [
                     "descriptors": "\(budget.descriptors)", "reserved": "\(budget.reserved)",
                     "clients": "\(budget.clients)", "admin": "\(budget.admin)",

@@ -89,7 +89,7 @@ struct ReplicaParts: Sendable {
                 guard store.isTransient(error) else { throw error }
                 if error != told {
                     log.warning(
-                        "waits for the arbiter: this node serves nothing until it has answered",
+                        "this node waits for the arbiter, and serves nothing until it replies",
                         metadata: ["error": "\(error)"])
                 }
                 told = error

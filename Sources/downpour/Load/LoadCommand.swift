@@ -11,15 +11,15 @@ struct LoadCommand: ParsableCommand {
         commandName: "load",
         abstract: "Send a capacity scenario's users to a live cluster; does its SLO hold?",
         discussion: """
-            Rains are made for it, and closed in the end. Users come at the scenario's moments, \
-            whatever becomes of those before them, and latency counts from these moments. Losses, \
-            doors and links are the simulator's: here they are what they are.
+            It creates the scenario's rains and closes them at the end. Users arrive at the \
+            scenario's times even if earlier ones are still waiting, and latency counts from those \
+            times. The scenario's packet loss and link settings apply only in the simulator.
 
-            DOWNPOUR_RESP_USER (name:password, or a file in DOWNPOUR_RESP_USER_FILE) says who \
-            asks; an operator, where the cluster has users.
+            If the cluster has RESP users, set DOWNPOUR_RESP_USER (or DOWNPOUR_RESP_USER_FILE) to \
+            the name:password of an operator.
 
-            Exit 0: the SLO and all checks hold; 1: one does not; 65: bad file; 69: no answer; \
-            77: the cluster does not let this user.
+            Exit code 0: the SLO and all checks hold; 1: one does not; 65: bad file; 69: no reply; \
+            77: the cluster rejected the user.
             """)
 
     @Argument(help: "The scenario file (kind: capacity).") var scenario: String
