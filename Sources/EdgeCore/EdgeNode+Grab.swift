@@ -109,8 +109,11 @@ extension EdgeNode {
         into effects: inout EffectBuffer
     ) {
         let user = plan.user
-        let requestHash = batch.requests[index].requestHash
+        var requestHash = batch.requests[index].requestHash
         let slot = Int(plan.slot)
+        if batch.requests[index].order.rawValue != 0 {
+            requestHash = storedKey(of: batch.requests[index], user: user, rain: slot)
+        }
         let poolIndex = slices[slot].poolIndex
         let local = slices[slot].localShard
         let givenFlag = shards[local].givenFlag

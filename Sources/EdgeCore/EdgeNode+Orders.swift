@@ -18,7 +18,7 @@ extension EdgeNode {
         let nowMs = max(now.wallMs, shards[local].timeMs)
         var decision = books[local].decideReserve(
             slot: slot, user: request.user, quantity: request.quantity,
-            requestHash: request.requestHash, nowMs: nowMs)
+            requestHash: storedKey(of: request, stock: slot, local), nowMs: nowMs)
         if configuration.mutant != .none {
             decision = mutated(decision, request, local, slot, nowMs: nowMs)
         }

@@ -98,6 +98,18 @@ def test_keys_that_a_former_release_stored_still_match(make_node):
     assert again == orders
 
 
+@pytest.mark.parametrize("key", ['"quoted"', "space "])
+def test_a_key_that_was_stored_with_its_quotes_or_space_still_matches(node, client, sku, key):
+    # Over RESP a key is stored as it is, as earlier releases did over HTTP.
+    with node.resp() as resp:
+        order = resp.call("STOCK.RESERVE", sku, 7, 1, key)[1]
+        resp.call("RAIN.CREATE", sku, "AMOUNT", 1000, "COUNT", 10, "LIMIT", 5)
+        packet = resp.call("RAIN.GRAB", sku, 7, key)[2]
+    assert reserve(client, sku, f"Idempotency-Key: {key}").json()["order"] == order
+    grab = client.ask("POST", f"/v1/rains/{sku}/grab", USER, f"Idempotency-Key: {key}").json()
+    assert (grab["packet"], grab["replayed"]) == (packet, True)
+
+
 def test_space_around_values_means_nothing(client, sku):
     client.send(f"POST /v1/stock/{sku}/reserve HTTP/1.1\r\nHost: localhost \r\nX-User:\t8 \t\r\n"
                 "Idempotency-Key:k\r\nContent-Type: Application/JSON ;charset=utf-8 \r\n"

@@ -140,6 +140,7 @@ extension HTTPConnection {
             request.pool = .of(.rain, name)
             guard let hash = requestHash(isRequired: false) else { return }
             request.requestHash = hash
+            request.order = verbatimKeyHash
         case .rain(let name):
             current.shape = .pool
             request.operation = .poolInfo
@@ -157,6 +158,7 @@ extension HTTPConnection {
                 return
             }
             request.requestHash = hash
+            request.order = verbatimKeyHash
             request.quantity = quantity
             if let trace = fields.trace {
                 let text = caller.text.flatMap { UserText($0) }
@@ -210,6 +212,12 @@ extension HTTPConnection {
             return nil
         }
         return hash
+    }
+
+    /// What `Request.order` carries in a grab or a reservation: see `EdgeNode+VerbatimKeys.swift`.
+    private var verbatimKeyHash: OrderID {
+        guard var key = fields.verbatimKey else { return OrderID(rawValue: 0) }
+        return OrderID(rawValue: key.withUTF8 { RequestID.hash(UnsafeRawBufferPointer($0)) } ?? 0)
     }
 
     /// Reads `{"qty":1}`.

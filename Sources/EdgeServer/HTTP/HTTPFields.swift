@@ -10,6 +10,8 @@ struct HTTPFields {
     var authorization: String?
     /// Without its quotes, if it has any.
     var idempotencyKey: String?
+    /// The header's value as it was sent, if it has quotes or trailing space.
+    var verbatimKey: String?
     /// The request has several `Idempotency-Key` headers that differ.
     var hasRivalKeys = false
     var origin: String?
@@ -42,6 +44,9 @@ struct HTTPFields {
             count += 1
             sizeBytes += name.utf8.count + value.utf8.count
             add(name, value.trimmingHeaderSpace)
+            if name.utf8.count == 15, Self.equal(name, "idempotency-key"), value != idempotencyKey {
+                verbatimKey = value
+            }
         }
         guard hasUpgrade else { return }
         upgradeHead = head
