@@ -146,9 +146,9 @@ public final class NodeRunner: Sendable {
         do throws(JournalError) {
             return try JournalDirectory(
                 path: path, identity: identity, configuration: configuration)
-        } catch .damaged(let damage) {
-            throw CheckedRecovery.identityDamaged(damage, log)
-        } catch .foreign {
+        } catch {
+            CheckedRecovery.logRemedy(forIdentity: error, log)
+            guard case .foreign = error else { throw error }
             throw ClusterError(
                 description: "\(path) is of another node, of another cluster, or of a topology "
                     + "with another number of shards or that gives them to other nodes: with `arbiter: none` they stay where they "

@@ -35,14 +35,7 @@ struct ReplicaParts: Sendable {
             throw ClusterError(
                 description: "the arbiter is with the store, and DOWNPOUR_STORE_URL says none")
         }
-        let sole: SoleRecords
-        let lives: DirectoryLives
-        do {
-            sole = try directory.openSoleRecords()
-            lives = try directory.lives(lastBoot: sole.boot)
-        } catch JournalError.damaged(let damage) {
-            throw CheckedRecovery.identityDamaged(damage, log)
-        }
+        let (sole, lives) = try Self.identity(of: directory, log)
         // Later than any before, also where the disk is new; and no other node's.
         let nowMs = UInt64(clamping: SystemClock.now().wallMs)
         let life = max(sole.boot + 1, nowMs << 16 | UInt64.random(in: 0..<1 << 16))
@@ -66,6 +59,18 @@ struct ReplicaParts: Sendable {
             nodes: cluster.nodes.count, records: sole.records, held: [], lost: [:],
             acceptsLoss: options.acceptsLoss, lives: lives,
             cleanBoot: sole.cleanBoot == sole.boot && sole.boot > 0 ? sole.boot : nil)
+    }
+
+    private static func identity(
+        of directory: JournalDirectory, _ log: Logger
+    ) throws -> (SoleRecords, DirectoryLives) {
+        do throws(JournalError) {
+            let sole = try directory.openSoleRecords()
+            return (sole, try directory.lives(lastBoot: sole.boot))
+        } catch {
+            CheckedRecovery.logRemedy(forIdentity: error, log)
+            throw error
+        }
     }
 
     /// Between two tries to reach the arbiter.

@@ -222,7 +222,9 @@ public final class TokenVerifier: Sendable {
         guard isFromIssuer || issuers.isEmpty else { throw .issuer }
         guard isForUs || audiences.isEmpty else { throw .audience }
         guard var caller = Self.caller(subject) else { throw .subject }
-        guard let expires else { throw .expiry }
+        guard var expires else { throw .expiry }
+        // Thirteen digits are milliseconds, as all other times are; as seconds they would never pass.
+        if (1_000_000_000_000..<10_000_000_000_000).contains(expires) { expires /= 1_000 }
         // An issuer's clock may be a minute ahead.
         guard notBefore <= nowSeconds + 60 else { throw .tooEarly }
         guard nowSeconds < expires else { throw .expired }

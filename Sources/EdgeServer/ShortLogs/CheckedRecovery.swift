@@ -61,13 +61,13 @@ struct CheckedRecovery {
     }
 
     /// Logs the remedy for a damaged `boot`, `sole`, `lives` or `dropped` file.
-    static func identityDamaged(_ damage: JournalDamage, _ log: Logger) -> JournalError {
+    static func logRemedy(forIdentity error: JournalError, _ log: Logger) {
+        guard case .damaged(let damage) = error else { return }
         log.critical(
             """
             a file that identifies the data directory is damaged; restore it, or move everything \
             but store.sqlite* out of the directory and start as after a lost disk
             """, metadata: ["file": "\(damage.file)"])
-        return .damaged(damage)
     }
 
     private struct Run {
@@ -94,7 +94,10 @@ struct CheckedRecovery {
                     orderSalt: PoolSeed.random().words.0)
                 do {
                     return (recovery, try recovery.run(directory))
-                } catch JournalError.damaged(let damage) where !hasSetAside {
+                } catch {
+                    guard !hasSetAside, case .damaged(let damage)? = error as? JournalError else {
+                        throw error
+                    }
                     let isCopied = try parts?.othersHoldEveryShard() ?? false
                     guard isCopied || acceptsLoss else { throw refusal(damage) }
                     if !isCopied, try directory.setAside(snapshot: damage.file) { continue }
