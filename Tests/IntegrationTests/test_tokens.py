@@ -181,7 +181,7 @@ def test_a_refusal_names_the_claims_of_rooms_and_the_expiry(node):
 def test_an_expiry_in_milliseconds_passes(node):
     now_ms = int(time.time() * 1000)
     assert verdict(node, spelled(exp=str(now_ms - 5000))) == "401 the token has expired (exp)"
-    assert not verdict(node, spelled(exp=str(now_ms + 600_000))).startswith("401")
+    assert verdict(node, spelled(exp=str(now_ms + 600_000))) == "ok"
 
 
 def test_a_remembered_signature_does_not_outlast_the_expiry(node):
