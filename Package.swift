@@ -52,7 +52,9 @@ var targets: [Target] = [
         ],
         swiftSettings: strict),
     // Commands that are declared once, for every entrance.
-    .target(name: "EdgeMachine", dependencies: ["EdgeWire", "EdgeTypes"], swiftSettings: strict),
+    .target(
+        name: "EdgeMachine", dependencies: ["EdgeWire", "EdgeMemory", "EdgeTypes"],
+        swiftSettings: strict),
     .target(name: "WordFilter", exclude: ["generate-tables.py"], swiftSettings: strict),
     // Centrifugo's client protocol, in JSON and Protobuf.
     .target(name: "ViewerProtocol", dependencies: ["EdgeMemory"], swiftSettings: strict),
@@ -86,6 +88,7 @@ var targets: [Target] = [
         dependencies: [
             "EdgeRecovery", "EdgeCore", "EdgeReconciler", "EdgeJournal", "EdgeLedger", "EdgeWire",
             "EdgeDomain", "EdgeCluster", "EdgeMemory", "EdgeTypes", "Rooms", "ViewerProtocol",
+            "EdgeMachine",
         ],
         path: "simulator/Simulator", exclude: ["Domains/Rooms/README.md"], swiftSettings: strict),
     .executableTarget(

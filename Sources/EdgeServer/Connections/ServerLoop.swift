@@ -1,4 +1,5 @@
 import EdgeCore
+import EdgeMachine
 import EdgeMemory
 import EdgeTypes
 import EdgeWire
@@ -45,25 +46,15 @@ public class ServerLoop: @unchecked Sendable {
     final var live = 0
     final var emptied: EventLoopPromise<Void>?
 
-    // The journal's positions: given out last, committed last.
-    private final var submitted: UInt64 = 0
+    private final var gate: CommitGate
     /// What the journal must hold for everything that the core has done.
-    final var lastPosition: UInt64 { submitted }
-    /// Up to here the journal was told that somebody waits.
-    private final var wanted: UInt64 = 0
-    final var committed: UInt64 = 0
-    /// By stream: up to where everything may leave, on a node with replicas (`CommitStream`).
-    private final var released = InlineArray<64, UInt64>(repeating: .max)
-    /// Streams from this one on hold up nothing.
-    private final var streams = 1
-    /// What has replicas is waited for beyond the journal.
-    private final let isReplicated: Bool
+    final var lastPosition: UInt64 { gate.submitted }
+    final var committed: UInt64 { gate.committed }
+    private final var isReplicated: Bool { gate.isReplicated }
     /// Replicas wait for the journal to hold this much; nil: none does.
     private final var diskAwaited: UInt64?
     /// How far the core was told that it does.
     private final var diskTold: UInt64 = 0
-    /// The core wants to know when all up to here is durable.
-    private final var noticed: UInt64 = 0
     private let reported = Atomic<UInt64>(0)
     private let isCommitScheduled = Atomic<Bool>(false)
     /// Since when clients are not read from, for the journal's backlog, ns; 0: they are. Read by all
@@ -120,7 +111,7 @@ public class ServerLoop: @unchecked Sendable {
         self.shared = shared
         self.journal = journal
         limits = shared.settings.limits
-        isReplicated = shared.settings.profile.replicates
+        gate = CommitGate(isReplicated: shared.settings.profile.replicates)
         respUserBuckets = UserBuckets(limits.respUserRate, users: limits.ratedUsers)
         httpUserBuckets = UserBuckets(limits.httpUserRate, users: limits.ratedUsers)
         httpClientBuckets = UserBuckets(limits.httpRate, users: limits.ratedUsers)
@@ -210,11 +201,8 @@ public class ServerLoop: @unchecked Sendable {
 
     private final func step() {
         batch.storageIsFull = journal?.isFull ?? false
-        batch.isCaughtUp =
-            journal == nil
-            || (committed >= noticed
-                && mayLeave(Release(position: noticed, stream: CommitStream.all)))
-        batch.laneEnd = submitted
+        batch.isCaughtUp = journal == nil || gate.isCaughtUp
+        batch.laneEnd = gate.submitted
         statistics.steps &+= 1
         statistics.requests &+= UInt64(batch.requests.count)
         stepCore(now: now)
@@ -226,8 +214,7 @@ public class ServerLoop: @unchecked Sendable {
     final func execute() {
         submitEntries()
         if isReplicated { executeReplicas() }
-        // What waits for replicas may not leave though the journal has it all.
-        let end = isReplicated || submitted > committed ? submitted : 0
+        let end = gate.stepEnd
         deliverReplies(end)
         routeEffects(end)
         let next = effects.nextDeadlineMs
@@ -241,10 +228,9 @@ public class ServerLoop: @unchecked Sendable {
 
     /// What a step says of replicas: before its answers wait with others.
     private final func executeReplicas() {
-        streams = effects.streams
-        for stream in 1..<streams { released[stream] = effects.released[stream] }
+        gate.noteReplicas(effects)
         if effects.wantsDisk {
-            diskAwaited = submitted
+            diskAwaited = gate.submitted
             tellDisk()
         }
         for output in effects.replicas {
@@ -268,37 +254,30 @@ public class ServerLoop: @unchecked Sendable {
 
     /// Has the journal take to the disk what was submitted. On this loop.
     final func wantDisk() {
-        guard let journal, submitted > max(committed, wanted) else { return }
+        guard let journal, gate.hasLazyEntries else { return }
         _ = journal.submit(&effects.journal, needsSync: true)
-        waitForDisk(upTo: submitted)
+        gate.didDemandSync()
+        watchDisk()
     }
 
-    private final func waitForDisk(upTo position: UInt64) {
-        wanted = position
-        if isReplicated, position > committed, diskSilentNs.load(ordering: .relaxed) == 0 {
+    /// Starts the clock by which a stalled disk is noticed.
+    private final func watchDisk() {
+        if isReplicated, gate.awaitsSync, diskSilentNs.load(ordering: .relaxed) == 0 {
             diskSilentNs.store(max(1, now.monotonicNs), ordering: .relaxed)
         }
     }
 
     private final func submitEntries() {
         guard let journal else { return effects.journal.removeAll() }
-        let isWaitedFor =
-            effects.asksForDurability || effects.wantsDisk
-            || effects.frames.contains { CommitStream.needsDisk($0.stream) }
-            || effects.replies.contains { $0.waitsForJournal && CommitStream.needsDisk($0.stream) }
-        let hasEntries = effects.journal.count > 0
-        // An answer may have read what was left to become durable lazily.
-        let isOwed = isWaitedFor && submitted > max(committed, wanted)
-        guard hasEntries || isOwed else {
-            // All of it is on its way to the disk, or there.
-            if effects.asksForDurability { noticed = submitted }
-            return
+        let syncs = CommitGate.needsSync(effects)
+        var position = gate.submitted
+        // A reply may have read entries that were left to the periodic flush.
+        if effects.journal.count > 0 || (syncs && gate.hasLazyEntries) {
+            position = journal.submit(&effects.journal, needsSync: syncs)
+            precondition(effects.journal.count == 0)
         }
-        let position = journal.submit(&effects.journal, needsSync: isWaitedFor)
-        precondition(position >= submitted && effects.journal.count == 0)
-        submitted = position
-        if isWaitedFor { waitForDisk(upTo: position) }
-        if effects.asksForDurability { noticed = position }
+        gate.didSubmit(upTo: position, syncs: syncs, isWatched: effects.asksForDurability)
+        if syncs { watchDisk() }
     }
 
     /// Has everything that was submitted made durable now. From any thread.
@@ -476,9 +455,9 @@ public class ServerLoop: @unchecked Sendable {
 
     private final func takeCommit() {
         isCommitScheduled.store(false, ordering: .sequentiallyConsistent)
-        committed = reported.load(ordering: .sequentiallyConsistent)
+        gate.committed = reported.load(ordering: .sequentiallyConsistent)
         if isReplicated {
-            let waits = wanted > committed
+            let waits = gate.awaitsSync
             diskSilentNs.store(
                 waits ? max(1, shared.settings.clock().monotonicNs) : 0, ordering: .relaxed)
         }
@@ -496,22 +475,7 @@ public class ServerLoop: @unchecked Sendable {
 
     /// Whether what waits for `needs` may leave.
     @inline(__always)
-    final func mayLeave(_ needs: Release) -> Bool {
-        if needs.stream == CommitStream.disk { return needs.position <= committed }
-        return isReplicated ? haveReplicas(needs) : needs.position <= committed
-    }
-
-    private final func haveReplicas(_ needs: Release) -> Bool {
-        if CommitStream.needsDisk(needs.stream), needs.position > committed { return false }
-        if CommitStream.isAll(needs.stream) {
-            for stream in 1..<streams where released[stream] < needs.position {
-                return false
-            }
-            return true
-        }
-        let group = CommitStream.number(needs.stream)
-        return group == Int(CommitStream.disk) || released[group] >= needs.position
-    }
+    final func mayLeave(_ needs: Release) -> Bool { gate.mayLeave(needs.position, needs.stream) }
 
     /// Lets go what the journal or the replicas hold now.
     private final func releaseHeld() {

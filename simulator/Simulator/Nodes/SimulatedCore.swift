@@ -1,5 +1,6 @@
 import EdgeCore
 import EdgeJournal
+import EdgeMachine
 import EdgeMemory
 import EdgeTypes
 import EdgeWire
@@ -15,14 +16,11 @@ final class SimulatedCore {
     let writer: SteppedWriter
     /// Submitted and not yet written.
     var pending = ByteSink(capacity: 4_096)
-    /// Positions in the lane: given out last, written last, durable.
-    var submitted: UInt64 = 0
+    var gate: CommitGate
+    /// The end of what has been written to the lane's file.
     var written: UInt64 = 0
-    var committed: UInt64 = 0
-    /// Somebody waits for all up to here.
-    var wanted: UInt64 = 0
-    /// The core wants to know when all up to here is durable.
-    var noticed: UInt64 = 0
+    var submitted: UInt64 { gate.submitted }
+    var committed: UInt64 { gate.committed }
     var isSyncing = false
     var isFlushScheduled = false
     var isTickScheduled = false
@@ -47,8 +45,6 @@ final class SimulatedCore {
 
     /// What may leave once the lane is durable so far; in order.
     var held: [Held] = []
-    /// By stream: the lane's position up to which everything may leave.
-    var released = Array(repeating: UInt64.max, count: CommitStream.count)
     /// Replicas wait for the disk.
     var wantsDurable = false
 
@@ -62,15 +58,6 @@ final class SimulatedCore {
         }
     }
 
-    /// Whether what waits on `stream` for a position may leave.
-    func hasReached(_ needs: UInt64, _ stream: UInt8) -> Bool {
-        if CommitStream.needsDisk(stream), committed < needs { return false }
-        if CommitStream.isAll(stream) {
-            return (1..<effects.streams).allSatisfy { released[$0] >= needs }
-        }
-        let group = CommitStream.number(stream)
-        return group == Int(CommitStream.disk) || released[group] >= needs
-    }
     /// Mail on its way here, with the time it arrives: in order.
     var mailbox: [Mail] = []
     /// Mail ever posted here: names the next in draws.
@@ -96,6 +83,7 @@ final class SimulatedCore {
     }
 
     init(node: consuming EdgeNode, writer: SteppedWriter) {
+        gate = CommitGate(isReplicated: node.configuration.replica != nil)
         self.node = node
         self.writer = writer
     }

@@ -1,4 +1,5 @@
 import EdgeJournal
+import EdgeMachine
 import EdgeTypes
 
 /// A core's lane of the journal: writing, syncing, and what waited for that.
@@ -15,7 +16,7 @@ extension SimulatedNode {
         }
         // A segment that ended was synced on the way.
         if shell.writer.committedPosition > shell.committed {
-            shell.committed = shell.writer.committedPosition
+            shell.gate.committed = shell.writer.committedPosition
             world.committed(self, core, upTo: shell.committed)
             securedReplicas(core)
             release(core)
@@ -36,7 +37,7 @@ extension SimulatedNode {
                 return abort("\(error)")
             }
         }
-        shell.committed =
+        shell.gate.committed =
             world.mutant == .fsyncSkipped ? shell.written : shell.writer.committedPosition
         world.committed(self, core, upTo: shell.committed)
         securedReplicas(core)
@@ -46,7 +47,7 @@ extension SimulatedNode {
             world.probe(.diskExhausted)
             shell.isFlushScheduled = true
             world.schedule(world.nowNs + 200_000_000, .lazyFlush(place(core)))
-        } else if shell.wanted > shell.committed {
+        } else if shell.gate.awaitsSync {
             startSync(core)
         } else if !shell.isFlushScheduled {
             shell.isFlushScheduled = true
@@ -74,7 +75,7 @@ extension SimulatedNode {
     func demandSync(_ core: Int) {
         let shell = cores[core]
         guard !shell.isDurable else { return }
-        shell.wanted = shell.submitted
+        shell.gate.didDemandSync()
         if shell.writer.backlogBytes == 0 { startSync(core) }
     }
 
@@ -87,8 +88,8 @@ extension SimulatedNode {
             for held in ready { leave(core, held.item, needs: 0) }
         } else {
             let held = shell.held
-            shell.held = held.filter { !shell.hasReached($0.needs, $0.stream) }
-            for item in held where shell.hasReached(item.needs, item.stream) {
+            shell.held = held.filter { !shell.gate.mayLeave($0.needs, $0.stream) }
+            for item in held where shell.gate.mayLeave(item.needs, item.stream) {
                 leave(core, item.item, needs: 0)
             }
         }

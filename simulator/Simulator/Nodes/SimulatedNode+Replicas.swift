@@ -2,6 +2,7 @@ import EdgeCluster
 import EdgeCore
 import EdgeJournal
 import EdgeLedger
+import EdgeMachine
 import EdgeMemory
 import EdgeReconciler
 import EdgeTypes
@@ -245,9 +246,7 @@ extension SimulatedNode {
         let shell = cores[core]
         let outputs = shell.effects.replicas
         for output in outputs { execute(output, core) }
-        for stream in 1..<shell.effects.streams {
-            shell.released[stream] = shell.effects.released[stream]
-        }
+        shell.gate.noteReplicas(shell.effects)
         noteCommits(core)
         if shell.effects.wantsDisk { shell.wantsDurable = true }
     }

@@ -1,5 +1,6 @@
 import EdgeCore
 import EdgeJournal
+import EdgeMachine
 import EdgeMemory
 import EdgeTypes
 import EdgeWire
@@ -125,9 +126,7 @@ extension SimulatedNode {
         guard isRunning else { return }
         shell.batch.storageIsFull = shell.writer.space != .free
         if shell.batch.storageIsFull { world.probe(.steppedWithFullDisk) }
-        shell.batch.isCaughtUp =
-            shell.committed >= shell.noticed
-            && (replicas == nil || shell.hasReached(shell.noticed, CommitStream.all))
+        shell.batch.isCaughtUp = shell.gate.isCaughtUp
         shell.batch.laneEnd = shell.submitted
         shell.node.step(shell.batch, now: now, into: &shell.effects)
         if shell.node.counters.doorRefusals > 0 { world.probe(.refusedAtDoor) }
@@ -180,19 +179,16 @@ extension SimulatedNode {
     /// Does what a step left to do, in the server's order.
     func execute(_ core: Int) {
         let shell = cores[core]
-        let isWaitedFor =
-            !shell.effects.frames.isEmpty || shell.effects.asksForDurability
-            || shell.effects.replies.contains { $0.waitsForJournal }
-        shell.submitted += UInt64(shell.effects.journal.count)
+        shell.gate.didSubmit(
+            upTo: shell.submitted + UInt64(shell.effects.journal.count),
+            syncs: CommitGate.needsSync(shell.effects), isWatched: shell.effects.asksForDurability)
         if replicas != nil { serveReplicas(core) }
         world.submitted(self, core, shell.effects.journal.bytes)
         shell.pending.append(shell.effects.journal.bytes)
         shell.effects.journal.removeAll()
-        if isWaitedFor { shell.wanted = shell.submitted }
-        if shell.effects.asksForDurability { shell.noticed = shell.submitted }
         executeReplicas(core)
         let isReplicated = replicas != nil
-        let position = shell.isDurable && !isReplicated ? 0 : shell.submitted
+        let position = shell.gate.stepEnd
         for number in 0..<shell.effects.replies.count {
             let reply = shell.effects.replies[number]
             let body = reply.body >= 0 ? shell.effects.bodies[Int(reply.body)] : nil
@@ -221,9 +217,9 @@ extension SimulatedNode {
         if isReplicated { release(core) }
         if shell.wantsDurable {
             shell.wantsDurable = false
-            if shell.isDurable { securedReplicas(core) } else { shell.wanted = shell.submitted }
+            if shell.isDurable { securedReplicas(core) } else { shell.gate.didDemandSync() }
         }
-        if shell.wanted > shell.committed, shell.writer.backlogBytes == 0 {
+        if shell.gate.awaitsSync, shell.writer.backlogBytes == 0 {
             startSync(core)
         } else if !shell.isDurable, !shell.isFlushScheduled {
             shell.isFlushScheduled = true
@@ -286,7 +282,7 @@ extension SimulatedNode {
         if world.pools[pool].durability != .memory { return true }
         return reply.shape == .grab && reply.outcome == .granted
             && cores.contains {
-                $0.noticed > $0.committed
+                $0.gate.watched > $0.committed
             }
     }
 
