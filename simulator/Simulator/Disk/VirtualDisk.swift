@@ -32,6 +32,9 @@ public final class VirtualDisk: FileSystem, @unchecked Sendable {
     /// Space taken by all files, reserved space included.
     public internal(set) var usedBytes = 0
 
+    /// A hash of every write so far, for the run's digest.
+    private(set) var writeDigest: UInt64 = 0
+
     var root = VirtualFolder(parent: nil)
     /// Folders by the paths that they were asked for.
     var folders: [String: VirtualFolder] = [:]
@@ -115,6 +118,10 @@ public final class VirtualDisk: FileSystem, @unchecked Sendable {
         if faults.isReadOnly { return -Int(EROFS) }
         let total = slices.reduce(0) { $0 + $1.iov_len }
         guard total > 0 else { return 0 }
+        for slice in slices where slice.iov_len > 0 {
+            let bytes = UnsafeRawBufferPointer(start: slice.iov_base, count: slice.iov_len)
+            writeDigest = Hash64.bytes(bytes, salt: writeDigest ^ UInt64(offset))
+        }
         var place = offset
         if let distance = faults.misdirectsBy {
             faults.misdirectsBy = nil

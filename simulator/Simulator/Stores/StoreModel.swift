@@ -2,6 +2,7 @@ public import EdgeLedger
 import EdgeMemory
 public import EdgeReconciler
 public import EdgeTypes
+import EdgeWire
 
 /// A store as the reconciler sees it: transactions, watermarks, and the ways in which a database
 /// fails its client.
@@ -27,6 +28,8 @@ public final class StoreModel: LedgerStore {
     public private(set) var marks = WatermarkTable()
     private var cursors: [(lane: String, cursor: SourceCursor)] = []
     public private(set) var transactions = 0
+    /// A hash of every row written so far, for the run's digest.
+    private(set) var digest: UInt64 = 0
     /// Transactions under way whose client is gone.
     private var late: [EntryBatch] = []
     public private(set) var lostAnswers = 0
@@ -309,8 +312,27 @@ public final class StoreModel: LedgerStore {
             claim += 1
         }
         log?.add(batch)
+        digestRows(of: batch)
         committed(changes)
         return changes
+    }
+
+    private func digestRows(of batch: EntryBatch) {
+        var rows = ByteSink(capacity: 1_024)
+        for row in batch.claims {
+            for number in [row.grantID, row.packet, row.amountFen, row.timeMs] {
+                rows.append(integer: number)
+            }
+            rows.append(integer: row.user)
+        }
+        for other in batch.others {
+            JournalCodec.encode(other.entry, header: other.header, into: &rows)
+        }
+        for event in self.rows == nil ? [] : books.events {
+            rows.append(integer: event.id)
+            Array(event.data.utf8).withUnsafeBytes { rows.append($0) }
+        }
+        digest = Hash64.bytes(rows.bytes, salt: digest)
     }
 
     public func close() {}

@@ -101,6 +101,7 @@ extension World {
 
     private func finish() {
         enter(.over)
+        digestStorage()
         probe(.allSettled)
         for oracle in oracles where failure == nil { oracle.ended(self) }
     }

@@ -201,8 +201,16 @@ public final class World {
     private func note(_ happening: Happening) {
         digest = Hash64.mix(digest ^ nowNs, happening.word &+ events)
         events += 1
-        if events % Self.trailStep == 0 { trail.append(digest) }
+        if events % Self.trailStep == 0 {
+            digestStorage()
+            trail.append(digest)
+        }
         if let trace { trace(events, nowNs, happening.description) }
+    }
+
+    /// Takes into the digest what has been written to the disks and the stores.
+    func digestStorage() {
+        for node in nodes { digest = Hash64.mix(digest ^ node.disk.writeDigest, node.store.digest) }
     }
 
     /// Takes bytes into the digest.
