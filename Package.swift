@@ -27,7 +27,7 @@ let exampleFiles = [
 ]
 let embeddedFiles = pageFiles.map { "Demo/Page/" + $0 } + exampleFiles.map { "Init/Examples/" + $0 }
 
-// The core: imports point one way, the four siblings never import each other.
+// The core. Imports point one way, and no domain imports another.
 var targets: [Target] = [
     .target(name: "CPrefetch"),
     .target(name: "CChecksum"),
@@ -36,7 +36,6 @@ var targets: [Target] = [
     .target(
         name: "EdgeMemory", dependencies: ["EdgeTypes", "CPrefetch", "CChecksum"],
         swiftSettings: lifetimes),
-    .target(name: "EdgeDomain", dependencies: ["EdgeMemory", "EdgeTypes"], swiftSettings: strict),
     .target(name: "EdgeCluster", dependencies: ["EdgeMemory", "EdgeTypes"], swiftSettings: strict),
     .target(name: "EdgeLedger", dependencies: ["EdgeMemory", "EdgeTypes"], swiftSettings: strict),
     // Times, money, durations and counts as people write them, for every entrance.
@@ -48,12 +47,18 @@ var targets: [Target] = [
     .target(
         name: "EdgeCore",
         dependencies: [
-            "EdgeDomain", "EdgeCluster", "EdgeLedger", "EdgeWire", "EdgeMemory", "EdgeTypes",
+            "Pools", "EdgeMachine", "EdgeCluster", "EdgeWire", "EdgeMemory", "EdgeTypes",
         ],
         swiftSettings: strict),
-    // Commands that are declared once, for every entrance.
     .target(
-        name: "EdgeMachine", dependencies: ["EdgeWire", "EdgeMemory", "EdgeTypes"],
+        name: "Pools",
+        dependencies: [
+            "EdgeMachine", "EdgeCluster", "EdgeLedger", "EdgeWire", "EdgeMemory", "EdgeTypes",
+        ],
+        path: "Sources/Domains/Pools", swiftSettings: strict),
+    // What every domain builds on: the log, commands, state machines and the commit rule.
+    .target(
+        name: "EdgeMachine", dependencies: ["EdgeCluster", "EdgeWire", "EdgeMemory", "EdgeTypes"],
         swiftSettings: strict),
     .target(name: "WordFilter", exclude: ["generate-tables.py"], swiftSettings: strict),
     // Centrifugo's client protocol, in JSON and Protobuf.
@@ -87,7 +92,7 @@ var targets: [Target] = [
         name: "Simulator",
         dependencies: [
             "EdgeRecovery", "EdgeCore", "EdgeReconciler", "EdgeJournal", "EdgeLedger", "EdgeWire",
-            "EdgeDomain", "EdgeCluster", "EdgeMemory", "EdgeTypes", "Rooms", "ViewerProtocol",
+            "Pools", "EdgeCluster", "EdgeMemory", "EdgeTypes", "Rooms", "ViewerProtocol",
             "EdgeMachine",
         ],
         path: "simulator/Simulator", exclude: ["Domains/Rooms/README.md"], swiftSettings: strict),
@@ -105,13 +110,13 @@ var targets: [Target] = [
         name: "SimulatorTests",
         dependencies: [
             "Simulator", "EdgeReconciler", "EdgeRecovery", "EdgeCore", "EdgeJournal", "EdgeLedger",
-            "EdgeWire", "EdgeDomain", "EdgeCluster", "EdgeMemory", "EdgeTypes",
+            "EdgeWire", "Pools", "EdgeCluster", "EdgeMemory", "EdgeTypes",
         ],
         swiftSettings: strict),
 
     .executableTarget(
         name: "downpour-engine",
-        dependencies: ["EdgeCore", "EdgeDomain", "EdgeMemory", "EdgeTypes"], path: "bench/Engine",
+        dependencies: ["EdgeCore", "Pools", "EdgeMemory", "EdgeTypes"], path: "bench/Engine",
         swiftSettings: strict),
     .executableTarget(
         name: "downpour-events-bench", dependencies: ["Simulator", "EdgeMemory"],
@@ -123,7 +128,7 @@ var targets: [Target] = [
     .testTarget(
         name: "EdgeMemoryTests", dependencies: ["EdgeMemory", "EdgeTypes"], swiftSettings: strict),
     .testTarget(
-        name: "EdgeDomainTests", dependencies: ["EdgeDomain", "EdgeMemory", "EdgeTypes"],
+        name: "PoolsTests", dependencies: ["Pools", "EdgeMemory", "EdgeTypes"],
         swiftSettings: strict),
     .testTarget(
         name: "EdgeClusterTests", dependencies: ["EdgeCluster", "EdgeMemory", "EdgeTypes"],
@@ -151,7 +156,7 @@ var targets: [Target] = [
     .testTarget(
         name: "EdgeCoreTests",
         dependencies: [
-            "EdgeCore", "EdgeDomain", "EdgeCluster", "EdgeWire", "EdgeMemory",
+            "EdgeCore", "Pools", "EdgeCluster", "EdgeWire", "EdgeMemory",
             "EdgeTypes",
         ],
         swiftSettings: strict),
@@ -194,7 +199,7 @@ if !coreOnly {
         .target(
             name: "EdgeStores",
             dependencies: [
-                "EdgeReconciler", "EdgeJournal", "EdgeLedger", "EdgeWire", "EdgeDomain",
+                "EdgeReconciler", "EdgeJournal", "EdgeLedger", "EdgeWire", "Pools",
                 "EdgeMemory", "EdgeTypes", "CMariaDB", "CHiredis", "COpenSSL",
                 .product(name: "GRDB", package: "GRDB.swift"),
                 .product(name: "GRDBSQLite", package: "GRDB.swift"),
@@ -219,7 +224,7 @@ if !coreOnly {
             name: "EdgeServer",
             dependencies: [
                 "EdgeRecovery", "EdgeCore", "EdgeJournal", "EdgeReconciler", "EdgeStores",
-                "EdgeLedger", "EdgeWire", "EdgeDomain", "EdgeCluster", "EdgeMemory", "EdgeTypes",
+                "EdgeLedger", "EdgeWire", "Pools", "EdgeCluster", "EdgeMemory", "EdgeTypes",
                 "Rooms", "EdgeMachine", "ViewerProtocol", "WordFilter", "EdgeWebSocket", "COpenSSL",
                 "Quantities",
                 .product(name: "NIOConcurrencyHelpers", package: "swift-nio"),
@@ -237,7 +242,7 @@ if !coreOnly {
             name: "downpour",
             dependencies: [
                 "EdgeServer", "EdgeCore", "EdgeCluster", "EdgeStores", "EdgeReconciler",
-                "EdgeJournal", "EdgeLedger", "EdgeWire", "EdgeDomain", "EdgeMemory", "EdgeTypes",
+                "EdgeJournal", "EdgeLedger", "EdgeWire", "Pools", "EdgeMemory", "EdgeTypes",
                 "COpenSSL", "ScenarioFiles", "CapacitySimulator", "Simulator", "TopologyFiles",
                 "StrictYAML", "Rooms", "EdgeMachine", "Quantities",
                 .product(name: "ArgumentParser", package: "swift-argument-parser"),
@@ -256,7 +261,7 @@ if !coreOnly {
         .target(
             name: "CapacitySimulator",
             dependencies: [
-                "Simulator", "EdgeCore", "EdgeDomain", "EdgeCluster", "EdgeMemory", "EdgeTypes",
+                "Simulator", "EdgeCore", "Pools", "EdgeCluster", "EdgeMemory", "EdgeTypes",
                 .product(name: "Histogram", package: "hdrhistogram-swift"),
             ],
             path: "simulator/Capacity", swiftSettings: strict),

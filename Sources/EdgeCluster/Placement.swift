@@ -63,13 +63,13 @@ public struct PartSlices: RandomAccessCollection, Sendable {
     /// Empty where they are a row.
     private let scattered: [UInt32]
 
-    init(_ row: Range<UInt32>) {
+    package init(_ row: Range<UInt32>) {
         first = row.lowerBound
         rowCount = row.count
         scattered = []
     }
 
-    init(_ scattered: [UInt32]) {
+    package init(_ scattered: [UInt32]) {
         first = 0
         rowCount = 0
         self.scattered = scattered
@@ -217,7 +217,7 @@ public struct SliceMap: Sendable {
     }
 
     /// Cuts a range into even parts, in order.
-    static func split(_ range: UnitRange, into parts: Int) -> [UnitRange] {
+    package static func split(_ range: UnitRange, into parts: Int) -> [UnitRange] {
         (0..<parts).map { part in
             let low = proportion(range.count, Int64(part), Int64(parts))
             let high = proportion(range.count, Int64(part) + 1, Int64(parts))

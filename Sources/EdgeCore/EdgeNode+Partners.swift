@@ -1,4 +1,5 @@
 import EdgeCluster
+import EdgeMachine
 import EdgeMemory
 import EdgeTypes
 
@@ -23,7 +24,9 @@ extension EdgeNode {
         if known[place].id.boot < id.boot {
             // Its earlier life is over: nothing is sent to that any more.
             replicas?.partners[place] = Replicas.Partner(id: id)
-            for local in 0..<shards.count { shards[local].followers &= ~(1 << UInt64(place)) }
+            for local in 0..<log.shards.count {
+                log.shards[local].followers &= ~(1 << UInt64(place))
+            }
         }
         return place
     }
@@ -32,9 +35,9 @@ extension EdgeNode {
     private func isIdle(_ partner: Int) -> Bool {
         let stream = CommitStream.firstPartner + UInt8(partner)
         guard replicas?.streams.isEmpty(stream) == true else { return false }
-        for local in 0..<shards.count
-        where shards[local].followers & 1 << UInt64(partner) != 0
-            || shards[local].stream == stream
+        for local in 0..<log.shards.count
+        where log.shards[local].followers & 1 << UInt64(partner) != 0
+            || log.shards[local].stream == stream
         {
             return false
         }
@@ -51,7 +54,7 @@ extension EdgeNode {
             lose(other, local, now: now, into: &effects)
             return false
         }
-        shards[local].followers |= 1 << UInt64(partner)
+        log.shards[local].followers |= 1 << UInt64(partner)
         return true
     }
 
@@ -65,15 +68,15 @@ extension EdgeNode {
 
     /// Entries go to nobody who follows the shard no more.
     mutating func forgetStrangers(_ local: Int) {
-        guard shards[local].followers != 0, let known = replicas else { return }
+        guard log.shards[local].followers != 0, let known = replicas else { return }
         let following = known.shards[local].following
         for place in known.partners.indices where !following.contains(known.partners[place].id) {
-            shards[local].followers &= ~(1 << UInt64(place))
+            log.shards[local].followers &= ~(1 << UInt64(place))
         }
     }
 
     mutating func unfollow(_ local: Int, _ other: ReplicaID) {
         guard let partner = replicas?.partners.firstIndex(where: { $0.id == other }) else { return }
-        shards[local].followers &= ~(1 << UInt64(partner))
+        log.shards[local].followers &= ~(1 << UInt64(partner))
     }
 }

@@ -1,70 +1,9 @@
 import EdgeCluster
+import EdgeMachine
 import EdgeMemory
 import EdgeTypes
 import EdgeWire
-
-/// What a core of a replicated cluster knows about the replicas of its shards.
-struct Replicas: Sendable {
-    let me: ReplicaID
-    /// By local shard.
-    var shards: [ShardReplica]
-    /// By local shard: whether it came here with all that was acknowledged, of `memory` pools too. A
-    /// process that was started again knows that of none: the one before may have ended in good order,
-    /// and not have served it yet.
-    var isWhole: [Bool]
-    /// By local shard: the epoch at which its log began here. What the journal holds of earlier ones
-    /// is of logs that were dropped.
-    var born: [UInt32]
-    /// Other processes that follow shards here or are followed: their numbers are bits of
-    /// `ShardState.followers`. One that is gone gives its number to the next.
-    var partners: [Partner] = []
-    /// By node: the lease that its last life has given.
-    var leases: [Lease] = []
-    /// Local shards with entries of this step.
-    var dirty: [Int] = []
-    var streams = CommitStreams()
-    var recent: RecentEntries
-    /// Entries of shards without other members that the disk does not hold yet, oldest first.
-    var unflushed: [Unflushed] = []
-    /// Shards that wait for the disk with what they hold at the end of this step.
-    var flushing: [Int] = []
-    /// What followers miss, to be sent at the end of the step.
-    var tails: [(to: ReplicaID, local: Int, after: UInt64)] = []
-    /// Reused.
-    var effects: [ReplicaEffect] = []
-    /// By local shard: the number of its run in the message that is taken; -1: none yet. Reused.
-    var runs: [Int]
-
-    struct Partner: Sendable {
-        var id: ReplicaID
-        var bytes: [UInt8] = []
-    }
-
-    struct Lease: Sendable {
-        var boot: UInt64 = 0
-        var untilNs: UInt64 = 0
-    }
-
-    struct Unflushed: Sendable {
-        var position: UInt64
-        var local: Int
-        var sequence: UInt64
-        var incarnation: UInt32
-    }
-
-    init(_ configuration: NodeConfiguration, _ me: ReplicaID, shards ids: [ShardID]) {
-        self.me = me
-        shards = ids.map {
-            ShardReplica(
-                shard: $0, me: me, hasStore: configuration.hasStore,
-                mutant: configuration.replicationMutant)
-        }
-        isWhole = Array(repeating: true, count: ids.count)
-        born = Array(repeating: 0, count: ids.count)
-        runs = Array(repeating: -1, count: ids.count)
-        recent = RecentEntries(keptBytes: configuration.recentBytes)
-    }
-}
+import Pools
 
 /// The replicas of this core's shards: what the protocol (`ShardReplica`) says is done here, with
 /// the entries that it speaks of.
@@ -82,7 +21,7 @@ extension EdgeNode {
         switch input {
         case .configuration(let told):
             // Of a shard of this core the replica's word counts.
-            if local(told.shard) == nil { learnOwner(told) }
+            if log.local(told.shard) == nil { log.learnOwner(told) }
             run(told.shard, now: now, into: &effects) { $0.adopt(told, into: &$1) }
         case .decided(let change, let outcome):
             run(change.next.shard, now: now, into: &effects) {
@@ -90,12 +29,14 @@ extension EdgeNode {
             }
         case .resume(let told, let boot, let epoch, let born, let isWhole):
             // One that was sealed may have ended before it put anything out of play.
-            if let local = local(told.shard) {
+            if let local = log.local(told.shard) {
                 replicas?.isWhole[local] = isWhole && !told.isSealed
             }
             resume(told, boot: boot, epoch: epoch, born: born, now: now, into: &effects)
         case .reopen(let told, let last, let isSealed, let born):
-            guard let local = local(told.shard), shards[local].sequence == last else { return }
+            guard let local = log.local(told.shard), log.shards[local].sequence == last else {
+                return
+            }
             replicas?.born[local] = born
             // Grants of `memory` pools are in the journal of whoever made them.
             let isOwn = told.primary.node == UInt64(configuration.node)
@@ -104,11 +45,11 @@ extension EdgeNode {
                 $0.reopen(told, last: last, isSealed: isSealed, into: &$1)
             }
         case .forget(let shard):
-            if let local = local(shard), replicas?.shards[local].wasSentNothing == true {
-                shards[local].hasLostEntries = false
+            if let local = log.local(shard), replicas?.shards[local].wasSentNothing == true {
+                log.shards[local].hasLostEntries = false
             }
             // One that has just learned an empty shard has nothing to forget, and waits for its disk.
-            guard let local = local(shard), shards[local].sequence > 0,
+            guard let local = log.local(shard), log.shards[local].sequence > 0,
                 replicas?.shards[local].wasSentNothing == true
             else { return }
             discard(local, into: &effects)
@@ -128,59 +69,53 @@ extension EdgeNode {
             if isFenced(shard) { return }
             handOver(shard, to: member, now: now, into: &effects)
         case .stored(let shard, let sequence):
-            noteStored(shard, sequence)
+            pools.noteStored(shard, sequence, log)
             if replicas == nil || isFenced(shard) { return }
             run(shard, now: now, into: &effects) { $0.stored(upTo: sequence, into: &$1) }
         case .invite(let shard, let learner):
             if isFenced(shard) { return }
             run(shard, now: now, into: &effects) { $0.invite(learner, into: &$1) }
         case .drop(let shard, let member):
-            if let local = local(shard) { lose(member, local, now: now, into: &effects) }
+            if let local = log.local(shard) { lose(member, local, now: now, into: &effects) }
         case .secured(let shard, let epoch, let last, let incarnation):
             run(shard, now: now, into: &effects) {
                 $0.secured(epoch: epoch, last, incarnation: incarnation, into: &$1)
             }
         case .based(let shard, let incarnation):
-            guard let local = local(shard),
+            guard let local = log.local(shard),
                 replicas?.shards[local].incarnation == incarnation
             else { return }
             run(local, now: now, into: &effects) { $0.based(into: &$1) }
             // The journal held all before this.
             replicas?.flushing.append(local)
-        case .nodes(let count): configuration.nodes = max(configuration.nodes, count)
+        case .nodes(let count):
+            log.nodes = max(log.nodes, count)
+            configuration.nodes = log.nodes
         case .durable(let position): flushed(position, now: now, into: &effects)
         case .lease(let partner, let untilNs): lease(partner, untilNs)
         case .connected(let other):
             // What was on its way is lost: nothing more is sent before the greeting is answered.
-            for local in 0..<shards.count {
+            for local in 0..<log.shards.count {
                 run(local, now: now, into: &effects) { $0.connected(other, into: &$1) }
             }
         case .lost(let other):
-            for local in 0..<shards.count { lose(other, local, now: now, into: &effects) }
+            for local in 0..<log.shards.count { lose(other, local, now: now, into: &effects) }
         case .graceIsOver(let other):
-            for local in 0..<shards.count {
+            for local in 0..<log.shards.count {
                 run(local, now: now, into: &effects) { $0.graceIsOver(of: other, into: &$1) }
             }
         case .remind:
-            for local in 0..<shards.count {
+            for local in 0..<log.shards.count {
                 run(local, now: now, into: &effects) { $0.remind(into: &$1) }
             }
         }
-    }
-
-    /// The shard's number among this core's; nil: another core's.
-    func local(_ shard: ShardID) -> Int? {
-        guard Int(shard) < placement.shards, placement.core(of: shard) == configuration.core else {
-            return nil
-        }
-        return placement.localIndex(of: shard)
     }
 
     private mutating func run(
         _ shard: ShardID, now: Instant, into effects: inout EffectBuffer,
         _ body: (inout ShardReplica, inout [ReplicaEffect]) -> Void
     ) {
-        guard let local = local(shard) else { return }
+        guard let local = log.local(shard) else { return }
         run(local, now: now, into: &effects, body)
     }
 
@@ -190,7 +125,7 @@ extension EdgeNode {
         _ body: (inout ShardReplica, inout [ReplicaEffect]) -> Void
     ) {
         guard var known = replicas.take() else { preconditionFailure("a core without replicas") }
-        let sequence = shards[local].sequence
+        let sequence = log.shards[local].sequence
         if known.shards[local].takesRequests, sequence > known.shards[local].last {
             known.shards[local].appended(upTo: sequence, into: &known.effects)
         }
@@ -210,7 +145,7 @@ extension EdgeNode {
         replicas = consume known
         if after != before {
             configured(local)
-        } else if isProposing, shards[local].isServing {
+        } else if isProposing, log.shards[local].isServing {
             renewLease(local)
         }
         for effect in todo { execute(effect, local, now: now, into: &effects) }
@@ -219,20 +154,20 @@ extension EdgeNode {
     private mutating func execute(
         _ effect: ReplicaEffect, _ local: Int, now: Instant, into effects: inout EffectBuffer
     ) {
-        let shard = shards[local].id
+        let shard = log.shards[local].id
         switch effect {
         case .send(let message, let to):
             if case .begin = message { unfollow(local, to) }
             effects.replicas.append(.send(shard, message, to: to))
         case .stream(let to, let after):
-            guard follows(local, to, now: now, into: &effects), after < shards[local].stepStart
+            guard follows(local, to, now: now, into: &effects), after < log.shards[local].stepStart
             else { return }
             replicas?.tails.append((to, local, after))
         case .copy(let to):
             guard follows(local, to, now: now, into: &effects) else { return }
             effects.replicas.append(
                 .copy(
-                    shard, epoch: shards[local].epoch, last: shards[local].sequence,
+                    shard, epoch: log.shards[local].epoch, last: log.shards[local].sequence,
                     beginCopy(of: shard), to: to))
         case .propose(let change): effects.replicas.append(.propose(change))
         case .flush: replicas?.flushing.append(local)
@@ -240,13 +175,13 @@ extension EdgeNode {
             guard let known = replicas else { return }
             effects.replicas.append(
                 .secure(
-                    shard, epoch: epoch, born: known.born[local], last: shards[local].sequence,
+                    shard, epoch: epoch, born: known.born[local], last: log.shards[local].sequence,
                     incarnation: known.shards[local].incarnation))
         case .readConfiguration: effects.replicas.append(.read(shard))
         case .depose(let other): effects.replicas.append(.depose(shard, other))
         case .discard: discard(local, into: &effects)
         case .serve: serve(local, now: now, into: &effects)
-        case .rest: if shards[local].isServing { rest(local, into: &effects) }
+        case .rest: if log.shards[local].isServing { rest(local, into: &effects) }
         case .handedOver(let told): effects.replicas.append(.handedOver(told))
         case .stop: stop(local, into: &effects)
         }
@@ -263,13 +198,14 @@ extension EdgeNode {
             guard told.shard == shard else { return refuseFrame() }
         case .noted(let epoch):
             effects.replicas.append(.noted(shard, epoch: epoch, sender))
-        case .seekCopy: return announcePools(of: shard, to: Int(sender.node), into: &effects)
+        case .seekCopy:
+            return pools.announcePools(of: shard, to: Int(sender.node), &log, into: &effects)
         // Those come with their bytes.
         case .copy, .entries, .holding, .takeOver: return refuseFrame()
         case .position, .diverged: break
         }
         run(shard, now: now, into: &effects) { $0.receive(message, from: sender, into: &$1) }
-        if case .diverged = message, let local = local(shard) { forgetStrangers(local) }
+        if case .diverged = message, let local = log.local(shard) { forgetStrangers(local) }
     }
 
     /// Entries that a shard's primary has just made. Those of one shard follow each other. O(1) each.
@@ -281,7 +217,7 @@ extension EdgeNode {
             var offset = 0
             while offset < bytes.count {
                 guard let frame = try? JournalFrame.parse(bytes, at: offset),
-                    let local = local(frame.shard)
+                    let local = log.local(frame.shard)
                 else { return refuseFrame() }
                 offset += frame.length
                 var place = replicas?.runs[local] ?? -1
@@ -307,7 +243,7 @@ extension EdgeNode {
         _ shard: ShardID, _ epoch: UInt32, _ first: UInt64, _ bytes: [UInt8], _ sender: ReplicaID,
         now: Instant, into effects: inout EffectBuffer
     ) {
-        guard let local = local(shard) else { return }
+        guard let local = log.local(shard) else { return }
         var run: EntryRun?
         bytes.withUnsafeBytes { bytes in
             var offset = 0
@@ -353,7 +289,7 @@ extension EdgeNode {
     private mutating func take(
         _ frame: JournalFrame, _ run: inout EntryRun, into effects: inout EffectBuffer
     ) {
-        let known = shards[run.local].sequence
+        let known = log.shards[run.local].sequence
         if run.isBroken { return }
         guard run.isTaken, frame.sequence > known else {
             run.count += 1
@@ -366,13 +302,13 @@ extension EdgeNode {
                 try replay(try frame.entry(), frame.header)
             }
         } catch {
-            counters.errors &+= 1
+            log.counters.errors &+= 1
             run.isBroken = true
             return
         }
         run.count += 1
         effects.journal.append(frame.bytes)
-        counters.entries &+= 1
+        log.counters.entries &+= 1
     }
 
     private mutating func finish(
@@ -388,7 +324,7 @@ extension EdgeNode {
         guard run.isBroken else { return }
         // What does not follow from what is here: the primary goes on without this replica.
         effects.replicas.append(
-            .send(shards[run.local].id, .diverged(epoch: run.epoch), to: sender))
+            .send(log.shards[run.local].id, .diverged(epoch: run.epoch), to: sender))
     }
 
     private mutating func takeCopy(
@@ -398,13 +334,13 @@ extension EdgeNode {
         guard let image = content as? ShardImage, image.header.shard == shard,
             image.header.sequence == last
         else { return refuseFrame() }
-        guard let local = local(shard),
+        guard let local = log.local(shard),
             replicas?.shards[local].takesCopy(epoch, last: last) == true
         else { return }
         if replicas?.shards[local].last != 0 || replicas?.shards[local].isBased == false {
             run(local, now: now, into: &effects) { $0.dropLog(into: &$1) }
         }
-        if shards[local].sequence != 0 { discard(local, into: &effects) }
+        if log.shards[local].sequence != 0 { discard(local, into: &effects) }
         do {
             try adopt(image)
         } catch {
@@ -445,7 +381,7 @@ extension EdgeNode {
         if isNews { leases[node] = Replicas.Lease(boot: other.boot, untilNs: untilNs) }
         replicas?.leases = leases
         guard isNews else { return }
-        for local in 0..<shards.count where shards[local].isServing { renewLease(local) }
+        for local in 0..<log.shards.count where log.shards[local].isServing { renewLease(local) }
     }
 
     /// A shard's lease is over when that of any of its grantors is.
@@ -459,17 +395,10 @@ extension EdgeNode {
                 && known.leases[node].boot == other.boot
             untilNs = min(untilNs, hasLease ? known.leases[node].untilNs : 0)
         }
-        shards[local].leaseUntilNs = untilNs
+        log.shards[local].leaseUntilNs = untilNs
     }
 
     // MARK: The end of a step
-
-    /// Marks a shard that has entries in this step, before the first of them.
-    @inline(never)
-    mutating func touch(_ local: Int) {
-        shards[local].isTouched = true
-        replicas?.dirty.append(local)
-    }
 
     /// Sends what this step has appended to whoever follows, and says what may leave.
     mutating func replicate(
@@ -480,12 +409,12 @@ extension EdgeNode {
         sendLive(into: &effects)
         guard var known = replicas.take() else { return }
         known.recent.append(effects.journal.bytes)
-        let dirty = known.dirty
-        known.dirty.removeAll(keepingCapacity: true)
+        let dirty = log.touched
+        log.touched.removeAll(keepingCapacity: true)
         replicas = consume known
         for local in dirty {
-            shards[local].isTouched = false
-            shards[local].stepStart = shards[local].sequence
+            log.shards[local].isTouched = false
+            log.shards[local].stepStart = log.shards[local].sequence
             // `run` tells the replica how far its log reaches now.
             run(local, now: now, into: &effects) { _, _ in }
             queue(local, position)
@@ -497,8 +426,8 @@ extension EdgeNode {
     /// Answers that have read what a shard holds now wait for it.
     private mutating func queue(_ local: Int, _ position: UInt64) {
         guard let replica = replicas?.shards[local], replica.isPrimary else { return }
-        let sequence = shards[local].sequence
-        let stream = shards[local].stream
+        let sequence = log.shards[local].sequence
+        let stream = log.shards[local].stream
         guard replica.committed < sequence else { return }
         replicas?.streams.wait(stream, local: local, sequence: sequence, position: position)
     }
@@ -509,7 +438,7 @@ extension EdgeNode {
         replicas?.flushing.removeAll(keepingCapacity: true)
         effects.wantsDisk = true
         for local in waiting {
-            let sequence = shards[local].sequence
+            let sequence = log.shards[local].sequence
             guard let incarnation = replicas?.shards[local].incarnation else { continue }
             if let last = replicas?.unflushed.last, last.local == local, last.sequence == sequence {
                 continue
@@ -539,7 +468,7 @@ extension EdgeNode {
         replicas?.tails.removeAll(keepingCapacity: true)
         for id in replicas?.partners.map(\.id) ?? [] {
             var wanted = tails.filter { $0.to == id }.map {
-                RecentEntries.Tail(shard: shards[$0.local].id, after: $0.after)
+                RecentEntries.Tail(shard: log.shards[$0.local].id, after: $0.after)
             }
             guard !wanted.isEmpty else { continue }
             replicas?.recent.fill(&wanted)
@@ -548,7 +477,8 @@ extension EdgeNode {
                 if tail.first == tail.after + 1 {
                     effects.replicas.append(
                         .tail(
-                            tail.shard, epoch: shards[local].epoch, first: tail.first, tail.bytes,
+                            tail.shard, epoch: log.shards[local].epoch, first: tail.first,
+                            tail.bytes,
                             to: id))
                 } else if has(.learnerLeftBehind) {
                     lose(id, local, now: now, into: &effects)
@@ -568,7 +498,7 @@ extension EdgeNode {
         while offset < bytes.count {
             let length = Int(bytes.loadUnaligned(fromByteOffset: offset + 4, as: UInt32.self))
             let shard = bytes.loadUnaligned(fromByteOffset: offset + 10, as: ShardID.self)
-            var followers = shards[placement.localIndex(of: shard)].followers
+            var followers = log.shards[placement.localIndex(of: shard)].followers
             while followers != 0 {
                 let partner = followers.trailingZeroBitCount
                 known.partners[partner].bytes.append(

@@ -52,13 +52,13 @@ public struct SliceBooks: Hashable, Sendable {
         grantedFen += amountFen
     }
 
-    public mutating func credit(_ transfer: Transfer) {
+    public mutating func credit(_ transfer: UnitTransfer) {
         credited += transfer.units
         credits = transfer.number
         setAside()
     }
 
-    public mutating func giveBack(_ transfer: Transfer) {
+    public mutating func giveBack(_ transfer: UnitTransfer) {
         returned += transfer.units
         returns = transfer.number
         if transfer.final { seal() }
@@ -123,12 +123,12 @@ public struct TreasuryBooks: Hashable, Sendable {
 
     public mutating func fund(_ units: Int64) { funded += units }
 
-    public mutating func lease(_ transfer: Transfer) {
+    public mutating func lease(_ transfer: UnitTransfer) {
         leased += transfer.units
         leases += 1
     }
 
-    public mutating func takeBack(_ transfer: Transfer) {
+    public mutating func takeBack(_ transfer: UnitTransfer) {
         takenBack += transfer.units
         takeBacks += 1
     }

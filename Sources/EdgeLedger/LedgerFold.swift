@@ -407,7 +407,7 @@ public struct LedgerFold: Sendable {
     }
 
     private mutating func checkNumber(
-        _ transfer: Transfer, after last: UInt32, _ header: EntryHeader
+        _ transfer: UnitTransfer, after last: UInt32, _ header: EntryHeader
     ) {
         guard transfer.number != last &+ 1 else { return }
         report.add(

@@ -7,7 +7,7 @@ public struct RequestBatch: ~Copyable {
     public var payloads: [Payload] = []
     /// The ids of text users: see `Request.userText`.
     public var userTexts = PlainList<UserText>(capacity: 8)
-    public var frames: [Frame] = []
+    public var frames: [ShardMessage] = []
     /// Nodes that can be reached since now: they are told what everybody must know.
     public var linked: [UInt16] = []
     /// What the nodes of the cluster speak (`ProtocolVersion`), where that has changed.
@@ -95,11 +95,11 @@ public struct OutboundFrame: Sendable {
     public var to: Route
     /// Whom the frame is for, beyond the route; of an announcement: whom it is from.
     public var shard: ShardID
-    public var frame: Frame
+    public var frame: ShardMessage
     /// On whom it waits: see `CommitStream`.
     public var stream: UInt8
 
-    public init(to: Route, shard: ShardID, frame: Frame, stream: UInt8 = CommitStream.disk) {
+    public init(to: Route, shard: ShardID, frame: ShardMessage, stream: UInt8 = CommitStream.disk) {
         self.to = to
         self.shard = shard
         self.frame = frame

@@ -4,6 +4,7 @@ public import EdgeJournal
 public import EdgeMemory
 public import EdgeTypes
 public import EdgeWire
+import Pools
 
 /// The node cannot start from what is on disk.
 public struct RecoveryFailure: Error, CustomStringConvertible {
@@ -53,13 +54,14 @@ public final class NodeRecovery {
     ///   - compactedRecords: orders and payments that a step of a compaction reads.
     ///   - recentBytes: of entries that each core keeps for replicas which miss a few.
     ///   - mutant: a built-in bug; only simulators set one.
+    ///   - configure: changes each core's configuration before the core is made.
     public init(
         shards: Int, cores count: Int, node: Int = 0, nodes: Int = 1, owners: [UInt16] = [],
         replica: ReplicaID? = nil, hasStore: Bool = true, archiveAfterMs: Int64 = .max,
         archiveOrdersAfterMs: Int64 = .max, smallRains: SmallRainSettings? = nil,
         touchedOrders: Int = Limits.touchedOrders, orderSalt: UInt64? = nil,
         compactedRecords: Int = Limits.compactedRecords, recentBytes: Int = 4 << 20,
-        mutant: Mutant = .none
+        mutant: Mutant = .none, configure: (inout NodeConfiguration) -> Void = { _ in }
     ) {
         precondition(owners.isEmpty || owners.count == shards)
         self.shards = shards
@@ -78,6 +80,7 @@ public final class NodeRecovery {
             configuration.orderSalt = orderSalt
             configuration.compactedRecords = compactedRecords
             configuration.recentBytes = recentBytes
+            configure(&configuration)
             cores.append(EdgeNode(configuration))
             for (shard, owner) in owners.enumerated() {
                 cores[core].setOwner(of: ShardID(shard), to: owner)

@@ -21,11 +21,11 @@ public enum BranchEntry: Hashable, Sendable {
     case opened(PoolDefinition)
     case controlled(PoolControl)
     /// From the home, and to it. Of the last return only the number of units counts.
-    case credited(Transfer)
-    case returned(Transfer)
+    case credited(UnitTransfer)
+    case returned(UnitTransfer)
     /// To one of its slices, and from one.
-    case leased(Transfer)
-    case tookBack(Transfer)
+    case leased(UnitTransfer)
+    case tookBack(UnitTransfer)
 }
 
 extension PoolDefinition {

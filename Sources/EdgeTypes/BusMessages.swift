@@ -12,7 +12,7 @@ public enum BusMessage: Sendable {
     /// The answer. It leaves only once it may be told, so it never waits for the journal again.
     case reply(id: UInt64, Reply, Value?)
     /// From a pool's home to one of its slices, or back: the shard that it is for.
-    indirect case frame(ShardID, Frame)
+    indirect case frame(ShardID, ShardMessage)
     case replica(ShardID, ReplicaMessage)
     /// Journal entries of a shard from `first` on, beside it.
     case entries(ShardID, epoch: UInt32, first: UInt64)

@@ -56,8 +56,8 @@ public enum Entry: Hashable, Sendable {
     case poolCreated(PoolDefinition, actor: Text64)
     case poolControlled(PoolKey, PoolControl, requestHash: UInt64, value: Int64, actor: Text64)
     case poolFunded(PoolKey, units: Int64, requestHash: UInt64, actor: Text64)
-    case poolLeased(Transfer)
-    case poolTookBack(Transfer)
+    case poolLeased(UnitTransfer)
+    case poolTookBack(UnitTransfer)
     /// Nothing is left but what it says; or units have come back.
     case poolSoldOut(PoolKey, SoldOut)
     /// Units of one region go to another.
@@ -77,8 +77,8 @@ public enum Entry: Hashable, Sendable {
     // A pool's slices.
     case sliceOpened(PoolDefinition, slice: UInt32, PoolControl)
     case sliceControlled(PoolKey, slice: UInt32, PoolControl)
-    case sliceCredited(Transfer)
-    case sliceReturned(Transfer)
+    case sliceCredited(UnitTransfer)
+    case sliceReturned(UnitTransfer)
     /// A crash took a `memory` slice's tail along: what it held is out of play.
     case sliceQuarantined(PoolKey, slice: UInt32)
     /// An operator has decided what becomes of what is quarantined there.
@@ -229,7 +229,7 @@ public struct ArchivedSlice: BitwiseCopyable, Hashable, Sendable {
 
 /// Units on their way between a pool's treasury and one of its slices (`Holder`). Numbers are contiguous
 /// from 1 per (slice, direction), so a frame that comes twice is known.
-public struct Transfer: Hashable, Sendable {
+public struct UnitTransfer: Hashable, Sendable {
     public var pool: PoolKey
     public var slice: UInt32
     public var number: UInt32

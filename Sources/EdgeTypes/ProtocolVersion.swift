@@ -49,6 +49,8 @@ public enum ProtocolVersion {
     /// A node that has lost the only copy of a shard asks the others for their former copies:
     /// `ReplicaMessage.seekCopy` and `takeOver`.
     public static let formerCopies: UInt16 = 13
+    /// A creation or alteration may carry a `RelativeTime` to the pool's home.
+    public static let relativeTimes: UInt16 = 13
     public static let newest: UInt16 = 13
 }
 

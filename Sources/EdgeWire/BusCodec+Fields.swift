@@ -132,17 +132,17 @@ extension BusCodec {
 
     // MARK: Frames
 
-    static func tag(of frame: Frame) -> UInt8 {
+    static func tag(of frame: ShardMessage) -> UInt8 {
         switch frame {
         case .open: 0
         case .control: 1
-        case .lease: 2
+        case .allotment: 2
         case .returnTaken: 3
         case .recall: 4
         case .inquire: 5
         case .opened: 6
         case .controlled: 7
-        case .leaseTaken: 8
+        case .allotmentTaken: 8
         case .returned: 9
         case .ask: 10
         case .swept: 11
@@ -159,7 +159,7 @@ extension BusCodec {
         }
     }
 
-    static func write(_ frame: Frame, to sink: inout some JournalFieldSink) {
+    static func write(_ frame: ShardMessage, to sink: inout some JournalFieldSink) {
         switch frame {
         case .open(let definition, let slice, let control):
             JournalCodec.write(definition, to: &sink)
@@ -168,10 +168,10 @@ extension BusCodec {
         case .control(let pool, let slice, let control):
             place(pool, slice, to: &sink)
             JournalCodec.write(control, to: &sink)
-        case .lease(let transfer), .returned(let transfer):
+        case .allotment(let transfer), .returned(let transfer):
             JournalCodec.write(transfer, to: &sink)
         case .returnTaken(let pool, let slice, let number),
-            .leaseTaken(let pool, let slice, let number),
+            .allotmentTaken(let pool, let slice, let number),
             .controlled(let pool, let slice, let number),
             .freed(let pool, let slice, let number):
             place(pool, slice, to: &sink)
@@ -219,13 +219,13 @@ extension BusCodec {
         }
     }
 
-    static func readFrame(_ tag: UInt8, _ reader: inout JournalFieldReader) -> Frame? {
+    static func readFrame(_ tag: UInt8, _ reader: inout JournalFieldReader) -> ShardMessage? {
         switch tag {
         case 0:
             return .open(
                 JournalCodec.readDefinition(&reader), slice: reader.integer(),
                 JournalCodec.readControl(&reader))
-        case 2: return .lease(JournalCodec.readTransfer(&reader))
+        case 2: return .allotment(JournalCodec.readTransfer(&reader))
         case 9: return .returned(JournalCodec.readTransfer(&reader))
         case 13:
             return .announce(
@@ -250,14 +250,14 @@ extension BusCodec {
     /// A frame that begins with a pool and a slice.
     private static func readSliceFrame(
         _ tag: UInt8, _ pool: PoolKey, slice: UInt32, _ reader: inout JournalFieldReader
-    ) -> Frame? {
+    ) -> ShardMessage? {
         switch tag {
         case 1: .control(pool, slice: slice, JournalCodec.readControl(&reader))
         case 3: .returnTaken(pool, slice: slice, number: reader.integer())
         case 5: .inquire(pool, slice: slice, inquiry: reader.integer())
         case 6: .opened(pool, slice: slice)
         case 7: .controlled(pool, slice: slice, version: reader.integer())
-        case 8: .leaseTaken(pool, slice: slice, number: reader.integer())
+        case 8: .allotmentTaken(pool, slice: slice, number: reader.integer())
         case 10:
             .ask(
                 UnitsAsked(

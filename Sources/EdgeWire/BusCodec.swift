@@ -69,7 +69,8 @@ public enum BusCodec {
     }
 
     /// Appends a frame for a shard.
-    public static func encode(_ frame: Frame, for shard: ShardID, into sink: inout ByteSink) {
+    public static func encode(_ frame: ShardMessage, for shard: ShardID, into sink: inout ByteSink)
+    {
         var sizer = JournalSizer()
         write(frame, to: &sizer)
         var filler = begin(.frame, tag(of: frame), shard, fields: sizer.count, into: &sink)

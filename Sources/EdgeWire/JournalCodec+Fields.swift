@@ -448,7 +448,7 @@ extension JournalCodec {
 
     // MARK: Transfers
 
-    static func write(_ transfer: Transfer, to sink: inout some JournalFieldSink) {
+    static func write(_ transfer: UnitTransfer, to sink: inout some JournalFieldSink) {
         sink.integer(transfer.pool.rawValue)
         sink.integer(transfer.slice)
         sink.integer(transfer.number)
@@ -478,12 +478,12 @@ extension JournalCodec {
         return UnitMove(pool: pool, from: from, to: to, ranges: readRanges(&reader))
     }
 
-    static func readTransfer(_ reader: inout JournalFieldReader) -> Transfer {
+    static func readTransfer(_ reader: inout JournalFieldReader) -> UnitTransfer {
         let pool = readPool(&reader)
         let slice = reader.integer(UInt32.self)
         let number = reader.integer(UInt32.self)
         let final = reader.flag()
-        return Transfer(
+        return UnitTransfer(
             pool: pool, slice: slice, number: number, final: final, ranges: readRanges(&reader))
     }
 

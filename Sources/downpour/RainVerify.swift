@@ -1,9 +1,9 @@
 import ArgumentParser
 import EdgeCore
-import EdgeDomain
 import EdgeServer
 import EdgeTypes
 import Foundation
+import Pools
 
 /// Recomputes every published amount of a closed rain from its revealed seed.
 struct RainVerify: AsyncParsableCommand {

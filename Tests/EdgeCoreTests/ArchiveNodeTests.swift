@@ -1,10 +1,11 @@
 import EdgeCluster
 import EdgeCore
-import EdgeDomain
 import EdgeLedger
+import EdgeMachine
 import EdgeMemory
 import EdgeTypes
 import EdgeWire
+import Pools
 import Testing
 
 /// Closed rains leave memory once the store has them; what only the store knows is asked for there.
@@ -47,7 +48,7 @@ struct ArchiveNodeTests {
         var sum = 0
         for slice in 0..<slices {
             for core in 0..<node.cores {
-                sum += node.nodes[core].claims(ofSlice: slice, key)?.held ?? 0
+                sum += node.nodes[core].pools.claims(ofSlice: slice, key)?.held ?? 0
             }
         }
         return sum
@@ -231,7 +232,7 @@ struct ArchiveNodeTests {
         #expect(isWhole && bytes < 2_000)
         let other = TestNode(shards: 16)
         try other.nodes[0].loadSnapshot(shard, next.content.bytes)
-        #expect(other.nodes[0].claims(ofSlice: 0, Self.key)?.isArchived == true)
+        #expect(other.nodes[0].pools.claims(ofSlice: 0, Self.key)?.isArchived == true)
     }
 
     @Test("an entry that archives what is not closed is refused")

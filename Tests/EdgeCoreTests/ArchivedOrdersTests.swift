@@ -1,10 +1,10 @@
 import EdgeCluster
 import EdgeCore
-import EdgeDomain
 import EdgeLedger
 import EdgeMemory
 import EdgeTypes
 import EdgeWire
+import Pools
 import Testing
 
 /// A closed SKU's orders leave memory once the store has them; what becomes of them is decided from
@@ -205,7 +205,7 @@ struct ArchivedOrdersTests {
         let orders = try Self.orders(house)
         #expect(orders == (try Self.orders(plain)))
         let held = (0..<16).map { shard in
-            house.node.nodes[shard % cores].bookSize(of: ShardID(shard)).orders
+            house.node.nodes[shard % cores].pools.bookSize(of: ShardID(shard)).orders
         }
         #expect(held.reduce(0, +) <= 80)
         for ask in Self.asks(orders) {
@@ -231,7 +231,7 @@ struct ArchivedOrdersTests {
         try house.archive()
         let node = try TestNode(replaying: house.node.journal, shards: 16, nowMs: house.node.nowMs)
         func books() -> [(orders: Int, bytes: Int, isSparse: Bool)] {
-            (0..<16).map { node.nodes[0].bookSize(of: ShardID($0)) }
+            (0..<16).map { node.nodes[0].pools.bookSize(of: ShardID($0)) }
         }
         #expect(books().contains { $0.isSparse })
         #expect(node.deadlineMs[0] <= node.nowMs + 2)
@@ -323,7 +323,8 @@ struct ArchivedOrdersTests {
         house.node.advance(toMs: house.node.nowMs + 3_000)
         #expect(try house.archived() == 4)
         #expect(
-            house.node.nodes[0].orders(ofSlice: 0, PoolKey.of(.stock, "open"))?.isArchived == false)
+            house.node.nodes[0].pools.orders(ofSlice: 0, PoolKey.of(.stock, "open"))?.isArchived
+                == false)
         // A payment that comes later keeps its slice for as long again.
         let young = Self.closed(cores: 1, archives: true, slices: 1)
         young.node.advance(toMs: young.node.nowMs + Self.afterMs - 5_000)

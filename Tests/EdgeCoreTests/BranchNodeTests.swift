@@ -181,7 +181,7 @@ struct BranchNodeTests {
     func leaseBeforeClosing(toBranch: Bool) {
         let node = Self.node(with: Self.rain)
         node.loses = { frame, _ in
-            guard case .lease(let lease) = frame else { return false }
+            guard case .allotment(let lease) = frame else { return false }
             return Holder.isBranch(lease.slice) == toBranch
         }
         let won = Self.granted(node, 0..<400, toBranch ? "south" : "north").count
@@ -264,11 +264,11 @@ struct BranchNodeTests {
         let key = Self.rain.request.pool
         for holder in [0, 3, 4, 99].map(Holder.branch(beside:)) {
             let ranges = [UnitRange(start: 0, count: 1)]
-            let transfer = Transfer(
+            let transfer = UnitTransfer(
                 pool: key, slice: holder, number: 1, final: false, ranges: ranges)
-            let frames: [Frame] = [
+            let frames: [ShardMessage] = [
                 .open(definition, slice: holder, PoolControl(version: 1, terms: PoolTerms())),
-                .lease(transfer), .returned(transfer), .opened(key, slice: holder),
+                .allotment(transfer), .returned(transfer), .opened(key, slice: holder),
                 .ask(UnitsAsked(pool: key, slice: holder, after: 1, wanted: 1, least: 1)),
                 .recallBranch(Recall(pool: key, part: 9, round: 1, after: 0), holder, wanted: -1),
             ]

@@ -3,6 +3,7 @@ import EdgeCore
 import EdgeMemory
 import EdgeTypes
 import EdgeWire
+import Pools
 import Testing
 
 /// A home that died has left a creation on its disk that nobody was told of, and the pool that was
@@ -31,7 +32,8 @@ struct DefinitionTests {
     ) -> Int? {
         let key = PoolKey.of(family, "a")
         return family == .rain
-            ? core.claims(ofSlice: slice, key)?.held : core.orders(ofSlice: slice, key)?.held
+            ? core.pools.claims(ofSlice: slice, key)?.held
+            : core.pools.orders(ofSlice: slice, key)?.held
     }
 
     @Test(

@@ -1,5 +1,6 @@
 import EdgeMemory
 import EdgeTypes
+import Pools
 import Testing
 
 @testable import EdgeCore
@@ -14,9 +15,9 @@ import Testing
     func asks() {
         let node = made()
         let asked = UnitsAsked(pool: .of(.rain, "r"), slice: 0, after: 3, wanted: 1, least: 1)
-        #expect(node.stream(of: 0, .ask(asked)) & CommitStream.andDisk != 0)
+        #expect(node.pools.stream(of: 0, .ask(asked), node.log) & CommitStream.andDisk != 0)
         let recall = Recall(pool: .of(.rain, "r"), part: 0, round: 1, after: 0)
-        #expect(node.stream(of: 0, .recall(recall)) & CommitStream.andDisk == 0)
+        #expect(node.pools.stream(of: 0, .recall(recall), node.log) & CommitStream.andDisk == 0)
     }
 
     @Test("a sweep waits for all replicas, and for the disk where a slice is over for good")
@@ -27,9 +28,9 @@ import Testing
                 SweptSlice(
                     slice: UInt32(slice), returnNumber: 0, isQuiet: true, isFinal: isFinal)
             }
-            return node.stream(
+            return node.pools.stream(
                 of: nil,
-                .swept(Sweep(pool: .of(.rain, "r"), part: 0, round: 1, slices: slices)))
+                .swept(Sweep(pool: .of(.rain, "r"), part: 0, round: 1, slices: slices)), node.log)
         }
         for isFinal in [false, true] {
             #expect(CommitStream.isAll(stream(isFinal: isFinal)))
@@ -40,13 +41,14 @@ import Testing
     @Test("a late word that all is gone is no news; one that something has come back always is")
     func news() {
         let pool = PoolKey.of(.rain, "r")
-        let limitNs = EdgeNode.certificateNs
-        let soldOut = Frame.soldOut(pool, SoldOut(part: 0, epoch: 1, generation: 1, left: 0))
-        let withdrawn = Frame.soldOut(pool, SoldOut(part: 0, epoch: 1, generation: 2, left: -1))
-        #expect(EdgeNode.isNews(soldOut, afterNs: limitNs - 1))
-        #expect(!EdgeNode.isNews(soldOut, afterNs: limitNs))
-        #expect(EdgeNode.isNews(withdrawn, afterNs: .max))
-        #expect(EdgeNode.isNews(.renew(pool, part: 0), afterNs: .max))
+        let limitNs = PoolMachine.certificateNs
+        let soldOut = ShardMessage.soldOut(pool, SoldOut(part: 0, epoch: 1, generation: 1, left: 0))
+        let withdrawn = ShardMessage.soldOut(
+            pool, SoldOut(part: 0, epoch: 1, generation: 2, left: -1))
+        #expect(PoolMachine.isNews(soldOut, afterNs: limitNs - 1))
+        #expect(!PoolMachine.isNews(soldOut, afterNs: limitNs))
+        #expect(PoolMachine.isNews(withdrawn, afterNs: .max))
+        #expect(PoolMachine.isNews(.renew(pool, part: 0), afterNs: .max))
     }
 
     @Test("operators are answered when all replicas and the disk have it")

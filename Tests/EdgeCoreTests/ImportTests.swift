@@ -7,19 +7,21 @@ struct ImportTests {
     static let allowed: [String: Set<String>] = [
         "EdgeTypes": [],
         "EdgeMemory": ["EdgeTypes", "CPrefetch", "CChecksum", "Glibc"],
-        "EdgeDomain": ["EdgeTypes", "EdgeMemory"],
         "EdgeCluster": ["EdgeTypes", "EdgeMemory"],
         "EdgeLedger": ["EdgeTypes", "EdgeMemory"],
         "Quantities": [],
         "EdgeWire": ["EdgeTypes", "EdgeMemory", "Quantities"],
-        "EdgeMachine": ["EdgeTypes", "EdgeWire"],
+        "EdgeMachine": ["EdgeTypes", "EdgeMemory", "EdgeCluster", "EdgeWire"],
+        "Domains/Pools": [
+            "EdgeTypes", "EdgeMemory", "EdgeCluster", "EdgeLedger", "EdgeWire", "EdgeMachine",
+        ],
         "WordFilter": [],
         "ViewerProtocol": ["EdgeMemory"],
         "Domains/Rooms": [
             "EdgeTypes", "EdgeMemory", "EdgeWire", "EdgeMachine", "ViewerProtocol", "WordFilter",
         ],
         "EdgeCore": [
-            "EdgeTypes", "EdgeMemory", "EdgeDomain", "EdgeCluster", "EdgeLedger", "EdgeWire",
+            "EdgeTypes", "EdgeMemory", "EdgeCluster", "EdgeWire", "EdgeMachine", "Pools",
         ],
     ]
 

@@ -1,3 +1,4 @@
+import EdgeMachine
 import EdgeMemory
 import EdgeTypes
 import Testing
@@ -28,17 +29,17 @@ import Testing
     func limits() {
         let me = ReplicaID(node: 0, boot: 1)
         var node = EdgeNode(NodeConfiguration(shards: 1, nodes: 2, replica: me))
-        let limit = UInt32(EdgeNode.movingLimit)
+        let limit = UInt32(ShardLog.movingLimit)
 
         let refused = step(&node, grabs: 0..<limit + 1, afterNs: 0)
         #expect(refused.map(\.ticket.position) == [limit])
-        let early = step(&node, grabs: 0..<0, afterNs: EdgeNode.movingNs - 1)
+        let early = step(&node, grabs: 0..<0, afterNs: ShardLog.movingNs - 1)
         #expect(early.isEmpty)
-        let late = step(&node, grabs: 0..<0, afterNs: EdgeNode.movingNs)
+        let late = step(&node, grabs: 0..<0, afterNs: ShardLog.movingNs)
         #expect(late.map(\.ticket.position) == Array(0..<limit))
         #expect((refused + late).allSatisfy { $0.shape == .error && $0.error == .tryAgain })
         // There is room again.
-        let next = step(&node, grabs: 0..<1, afterNs: EdgeNode.movingNs)
+        let next = step(&node, grabs: 0..<1, afterNs: ShardLog.movingNs)
         #expect(next.isEmpty)
     }
 }

@@ -1,6 +1,6 @@
-import EdgeDomain
 import EdgeMemory
 import EdgeTypes
+import Pools
 import Testing
 
 @Suite("Orders through a core's step")

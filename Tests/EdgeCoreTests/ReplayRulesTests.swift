@@ -1,4 +1,5 @@
 import EdgeCore
+import EdgeMachine
 import EdgeMemory
 import EdgeTypes
 import EdgeWire
@@ -103,7 +104,7 @@ struct ReplayRulesTests {
         for kind in 0..<4 {
             var isChanged = false
             let error = try Self.replay { _, entry in
-                func changed(_ transfer: Transfer) -> Transfer {
+                func changed(_ transfer: UnitTransfer) -> UnitTransfer {
                     isChanged = true
                     var transfer = transfer
                     transfer.ranges = [range, range]

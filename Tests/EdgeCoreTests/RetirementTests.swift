@@ -4,6 +4,7 @@ import EdgeLedger
 import EdgeMemory
 import EdgeTypes
 import EdgeWire
+import Pools
 import Testing
 
 @Suite("Small rains are packed, and closed rains of one slice retire")
@@ -19,7 +20,7 @@ struct RetirementTests {
     }
 
     private static func held(_ node: TestNode) -> Int {
-        (0..<node.cores).reduce(0) { $0 + node.nodes[$1].heldPools }
+        (0..<node.cores).reduce(0) { $0 + node.nodes[$1].pools.heldPools }
     }
 
     /// Lets the store catch up, and time pass, as often as a retirement needs.

@@ -2,6 +2,7 @@ import EdgeCore
 import EdgeMemory
 import EdgeTypes
 import EdgeWire
+import Pools
 
 /// One answer, with its body, as a test compares it.
 struct Answer: Equatable, CustomStringConvertible {
@@ -99,7 +100,7 @@ final class TestNode {
     var nodes = SlotArray<EdgeNode>(capacity: 4)
     private var batch = RequestBatch()
     private var effects = EffectBuffer()
-    private var frames: [[Frame]]
+    private var frames: [[ShardMessage]]
     private var waiting: [[Ask]]
     private var answers: [UInt32: Answer] = [:]
     private var nextPosition: UInt32 = 0
@@ -119,7 +120,7 @@ final class TestNode {
     /// The core that the next requests come in at.
     var entryCore = 0
     /// Frames that get lost on their way to a core.
-    var loses: (Frame, Int) -> Bool = { _, _ in false }
+    var loses: (ShardMessage, Int) -> Bool = { _, _ in false }
 
     static let startMs: UnixMs = 1_700_000_000_000
 
@@ -251,7 +252,7 @@ final class TestNode {
     func send(_ ask: Ask) -> Answer { send([ask])[0] }
 
     /// Another node says something to a core.
-    func receive(_ frame: Frame, core: Int) {
+    func receive(_ frame: ShardMessage, core: Int) {
         frames[core].append(frame)
         run()
     }

@@ -128,7 +128,7 @@ enum Sample {
                         order: order, payment: Text64("pay-\(hash)"), amountFen: 7, late: true))
             case 2:
                 .poolLeased(
-                    Transfer(
+                    UnitTransfer(
                         pool: pool, slice: 1, number: 2, final: false,
                         ranges: [UnitRange(start: 0, count: Int64(hash % 100))]))
             default:

@@ -79,8 +79,8 @@ struct RulesTests {
 
     @Test("What comes to a slice that is out of play is, too, until an operator resolves it")
     func quarantine() {
-        func transfer(_ number: UInt32, _ units: Int64, final: Bool = false) -> Transfer {
-            Transfer(
+        func transfer(_ number: UInt32, _ units: Int64, final: Bool = false) -> UnitTransfer {
+            UnitTransfer(
                 pool: PoolKey(rawValue: 5), slice: 0, number: number, final: final,
                 ranges: [UnitRange(start: 0, count: units)])
         }

@@ -136,13 +136,13 @@ struct BusSamples {
             known: known[below(known.count)], asOf: random.any())
     }
 
-    private mutating func frame(_ kind: Int) -> Frame {
+    private mutating func frame(_ kind: Int) -> ShardMessage {
         let pool = random.pool()
         let slice = random.any(UInt32.self)
         switch kind {
         case 0: return .open(random.definition(), slice: slice, random.control())
         case 1: return .control(pool, slice: slice, random.control())
-        case 2: return .lease(random.transfer())
+        case 2: return .allotment(random.transfer())
         case 3: return .returnTaken(pool, slice: slice, number: random.any())
         case 4:
             return .recall(
@@ -150,7 +150,7 @@ struct BusSamples {
         case 5: return .inquire(pool, slice: slice, inquiry: random.any())
         case 6: return .opened(pool, slice: slice)
         case 7: return .controlled(pool, slice: slice, version: random.any())
-        case 8: return .leaseTaken(pool, slice: slice, number: random.any())
+        case 8: return .allotmentTaken(pool, slice: slice, number: random.any())
         case 9: return .returned(random.transfer())
         case 10:
             return .ask(

@@ -42,9 +42,9 @@ struct SampleRandom: RandomNumberGenerator {
 
     mutating func bits() -> Bits256 { Bits256(any(), any(), any(), any()) }
 
-    mutating func transfer() -> Transfer {
+    mutating func transfer() -> UnitTransfer {
         let ranges = (0..<Int(next() % 12)).map { _ in UnitRange(start: any(), count: any()) }
-        return Transfer(
+        return UnitTransfer(
             pool: pool(), slice: any(), number: any(), final: flag(), ranges: ranges)
     }
 

@@ -66,7 +66,7 @@ struct DiskLane {
         count += 1
         var sink = ByteSink()
         let ranges = [UnitRange](repeating: UnitRange(start: 0, count: 9), count: 3_000)
-        let transfer = Transfer(
+        let transfer = UnitTransfer(
             pool: PoolKey(rawValue: 7), slice: 1, number: 2, final: false, ranges: ranges)
         JournalCodec.encode(.poolLeased(transfer), header: header, into: &sink)
         try writer.append(&sink)

@@ -1,5 +1,6 @@
 import EdgeCore
 import EdgeJournal
+import EdgeMachine
 import EdgeMemory
 import EdgeRecovery
 import EdgeTypes

@@ -128,7 +128,7 @@ public struct History {
         }
         let leased = UnitRange(start: range.start, count: count)
         pools[pool].slices[slice].credits += 1
-        let transfer = Transfer(
+        let transfer = UnitTransfer(
             pool: pools[pool].key, slice: UInt32(slice),
             number: pools[pool].slices[slice].credits, final: false, ranges: [leased])
         emit(pools[pool].home, .poolLeased(transfer))
@@ -145,7 +145,7 @@ public struct History {
         let stock = pools[pool].isStock
         let held = pools[pool].slices[slice].held
         let returned = stock ? [UnitRange(start: 0, count: held)] : ranges
-        let transfer = Transfer(
+        let transfer = UnitTransfer(
             pool: pools[pool].key, slice: UInt32(slice),
             number: pools[pool].slices[slice].returns, final: final, ranges: returned)
         emit(pools[pool].slices[slice].shard, .sliceReturned(transfer))

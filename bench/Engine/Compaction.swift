@@ -1,6 +1,6 @@
-import EdgeDomain
 import EdgeMemory
 import EdgeTypes
+import Pools
 
 /// How long it takes a shard's book to let archived orders go, and to be copied. Both are many steps of its
 /// core, and nobody else is served during a step.
@@ -86,7 +86,7 @@ private struct Shop: ~Copyable {
             .sliceOpened(definition, slice: 0, PoolControl(version: 1, terms: PoolTerms(limit: 1))))
         commit(
             .sliceCredited(
-                Transfer(
+                UnitTransfer(
                     pool: key, slice: 0, number: 1, final: false,
                     ranges: [UnitRange(start: 0, count: units)])))
         return book.sliceCount - 1

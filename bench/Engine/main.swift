@@ -1,8 +1,8 @@
 import EdgeCore
-import EdgeDomain
 import EdgeMemory
 import EdgeTypes
 import Glibc
+import Pools
 
 // The engine alone: one core, no sockets, no journal files. Every grab is decided, its amount
 // computed, its journal entry encoded and its reply made; tables grow and pages are faulted in.

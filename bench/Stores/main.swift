@@ -33,7 +33,7 @@ struct BenchSource: EntrySource {
         let each = Int64((claims + shards - 1) / shards)
         for slice in 0..<shards {
             let range = UnitRange(start: Int64(slice) * each, count: each)
-            let transfer = Transfer(
+            let transfer = UnitTransfer(
                 pool: key, slice: UInt32(slice), number: 1, final: false, ranges: [range])
             emit(
                 slice,

@@ -40,9 +40,9 @@ extension CapacityRun where Queue: ~Copyable {
     ///
     /// - Returns: the map that answers it.
     private mutating func settle(
-        _ question: borrowing RequestBatch, reports: inout [Frame]
+        _ question: borrowing RequestBatch, reports: inout [ShardMessage]
     ) -> [Value.Field] {
-        var seen: [Frame] = []
+        var seen: [ShardMessage] = []
         var fields: [Value.Field] = []
         settle(question, at: instant(nowNs)) { frame, reply, body in
             if let frame { seen.append(frame) }
@@ -55,7 +55,7 @@ extension CapacityRun where Queue: ~Copyable {
     /// - Parameter see: is shown every frame on its way, every reply, and the reply's body.
     private mutating func settle(
         _ command: borrowing RequestBatch, at now: Instant,
-        _ see: (Frame?, Reply?, Value?) -> Void
+        _ see: (ShardMessage?, Reply?, Value?) -> Void
     ) {
         var pending: [OutboundFrame] = []
         var forwarded: [Forward] = []
@@ -243,7 +243,7 @@ extension CapacityRun where Queue: ~Copyable {
                 ticket: Ticket(core: 0, generation: 0, connection: 0, position: 0),
                 operation: .poolInfo, pool: pools[index].key))
         var books = PoolBooks()
-        var reports: [Frame] = []
+        var reports: [ShardMessage] = []
         for field in settle(question, reports: &reports) {
             guard case .integer(let value) = field.value else { continue }
             switch field.key {

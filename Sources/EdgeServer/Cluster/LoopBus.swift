@@ -4,6 +4,7 @@ import EdgeTypes
 import EdgeWire
 import Logging
 import NIOCore
+import Pools
 
 /// One event loop's links to the other nodes: what it asks them, and what they ask it.
 ///
@@ -286,7 +287,7 @@ final class LoopBus: BusOwner, @unchecked Sendable {
         }
     }
 
-    private func send(_ frame: Frame, _ shard: ShardID, to node: Int) {
+    private func send(_ frame: ShardMessage, _ shard: ShardID, to node: Int) {
         // Who is slow gets it later: what is not confirmed is sent again.
         guard node < links.count, let connection = links[node]?.connection,
             !connection.isOverloaded
@@ -344,7 +345,7 @@ final class LoopBus: BusOwner, @unchecked Sendable {
             loop.answered(reply, body)
         case .frame(let shard, let frame):
             let delayNs = UInt64(max(0, connection.greatestDelay.nanoseconds))
-            if EdgeNode.isNews(frame, afterNs: delayNs) {
+            if PoolMachine.isNews(frame, afterNs: delayNs) {
                 loop.received(frame, for: shard)
             } else {
                 statistics.stale &+= 1

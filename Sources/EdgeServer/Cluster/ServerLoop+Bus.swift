@@ -18,7 +18,7 @@ extension ServerLoop {
     }
 
     /// A frame of another node.
-    func received(_ frame: Frame, for shard: ShardID) {
+    func received(_ frame: ShardMessage, for shard: ShardID) {
         if frame.isForEveryCore {
             for peer in peers.indices { pass(frame, to: peer) }
         } else {
@@ -45,7 +45,7 @@ extension ServerLoop {
         for core in peers.indices { tell(input, core: core) }
     }
 
-    private func pass(_ frame: Frame, to core: Int) {
+    private func pass(_ frame: ShardMessage, to core: Int) {
         if core == Int(index) {
             batch.frames.append(frame)
         } else {

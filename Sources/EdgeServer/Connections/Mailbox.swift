@@ -13,7 +13,7 @@ struct RemoteReply: Sendable {
 struct Mail: Sendable {
     var forwards: [Forward] = []
     var replies: [RemoteReply] = []
-    var frames: [Frame] = []
+    var frames: [ShardMessage] = []
     var replicas: [ReplicaInput] = []
     var rooms: [RoomMessage] = []
 

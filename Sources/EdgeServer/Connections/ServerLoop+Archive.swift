@@ -4,6 +4,7 @@ import EdgeMemory
 import EdgeTypes
 import EdgeWire
 import NIOCore
+import Pools
 
 /// Answers that only the store can give.
 extension ServerLoop {

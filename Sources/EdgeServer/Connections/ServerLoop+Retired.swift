@@ -4,6 +4,7 @@ import EdgeMemory
 import EdgeStores
 import EdgeTypes
 import NIOCore
+import Pools
 
 /// Replies about rains that this node does not hold: retired ones, and small ones of other shards.
 extension ServerLoop {

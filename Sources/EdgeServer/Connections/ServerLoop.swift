@@ -4,6 +4,7 @@ import EdgeMemory
 import EdgeTypes
 import EdgeWire
 public import NIOCore
+import Pools
 import Synchronization
 
 /// One event loop's share of a node: its core, the connections it holds, and its mail.

@@ -6,6 +6,7 @@ import EdgeRecovery
 import EdgeStores
 import EdgeTypes
 import Logging
+import Pools
 
 /// A node's recovery from its data directory, together with what the store knows of its shards.
 ///

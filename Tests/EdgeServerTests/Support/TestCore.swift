@@ -69,10 +69,10 @@ struct TestCore: ~Copyable, SteppingCore {
         nextInquiry += 1
     }
 
-    private mutating func receive(_ frame: Frame, into effects: inout EffectBuffer) {
+    private mutating func receive(_ frame: ShardMessage, into effects: inout EffectBuffer) {
         switch frame {
         case .inquire(let pool, let asker, let inquiry):
-            let report = Frame.report(
+            let report = ShardMessage.report(
                 pool, slice: asker, inquiry: inquiry, SliceTotals(),
                 SliceStanding(quarantines: 0, isLost: false))
             send(report, to: UInt64(asker), &effects)
@@ -85,7 +85,7 @@ struct TestCore: ~Copyable, SteppingCore {
         }
     }
 
-    private func send(_ frame: Frame, to core: UInt64, _ effects: inout EffectBuffer) {
+    private func send(_ frame: ShardMessage, to core: UInt64, _ effects: inout EffectBuffer) {
         // The frame tells of this entry, and must not leave before it is durable.
         if behaviour.isDurable { effects.journal.append(integer: core) }
         effects.frames.append(OutboundFrame(to: .core(Int(core)), shard: 0, frame: frame))

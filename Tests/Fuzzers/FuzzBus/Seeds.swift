@@ -17,7 +17,7 @@ enum Seeds {
             seed: .zero, seedWasGiven: true, commitment: .zero, durability: .replicated,
             initial: terms)
         let control = PoolControl(version: 3, terms: terms, paused: true)
-        let transfer = Transfer(
+        let transfer = UnitTransfer(
             pool: pool, slice: 1, number: 2, final: true,
             ranges: [UnitRange(start: 5, count: 10), UnitRange(start: 50, count: 1)])
         let members = [ReplicaID(node: 1, boot: 2), ReplicaID(node: 3, boot: 4)]
@@ -27,13 +27,13 @@ enum Seeds {
             .init("a", .array([.null, .integer(5), .text("包")])), .init("b", .map([])),
         ])
         let reply = Reply(ticket: ticket, shape: .grab, fen: 88, packet: 3, timeMs: 1)
-        let frames: [Frame] = [
+        let frames: [ShardMessage] = [
             .open(definition, slice: 1, control), .control(pool, slice: 1, control),
-            .lease(transfer), .returnTaken(pool, slice: 1, number: 1),
+            .allotment(transfer), .returnTaken(pool, slice: 1, number: 1),
             .recall(Recall(pool: pool, part: 0, round: 1, after: 0)),
             .inquire(pool, slice: 1, inquiry: 1),
             .opened(pool, slice: 1), .controlled(pool, slice: 1, version: 1),
-            .leaseTaken(pool, slice: 1, number: 1), .returned(transfer),
+            .allotmentTaken(pool, slice: 1, number: 1), .returned(transfer),
             .ask(UnitsAsked(pool: pool, slice: 1, after: 1, wanted: 1, least: 1)),
             .swept(
                 Sweep(

@@ -77,7 +77,7 @@ final class SimulatedCore {
 
         enum Content {
             case forward(Forward)
-            case frame(Frame)
+            case frame(ShardMessage)
             case reply(Reply, Value?)
         }
     }

@@ -2,6 +2,7 @@ import EdgeCore
 import EdgeLedger
 import EdgeMemory
 import EdgeTypes
+import Pools
 
 /// An answer that waits for the store.
 struct AskedStore {

@@ -3,6 +3,7 @@ import EdgeJournal
 import EdgeMemory
 import EdgeTypes
 import EdgeWire
+import Pools
 
 /// A request that another node was asked.
 struct AskedRequest {
@@ -85,11 +86,11 @@ extension SimulatedNode {
         }
     }
 
-    private func send(_ frame: Frame, _ shard: ShardID, _ core: Int, _ peer: Int) {
+    private func send(_ frame: ShardMessage, _ shard: ShardID, _ core: Int, _ peer: Int) {
         world.send(
             encode(.frame(shard, frame)), from: self, core, to: peer,
             Int(shard) % world.nodes[peer].coreCount
-        ) { EdgeNode.isNews(frame, afterNs: $0) }
+        ) { PoolMachine.isNews(frame, afterNs: $0) }
     }
 
     /// A message of another node arrives at a core.

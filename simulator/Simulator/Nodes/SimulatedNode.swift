@@ -7,6 +7,7 @@ import EdgeReconciler
 import EdgeRecovery
 import EdgeTypes
 import EdgeWire
+import Pools
 
 /// Numbers for draws, one after the other.
 struct DrawCounter {
@@ -201,7 +202,7 @@ final class SimulatedNode {
             // Few, so that orders change while their book is compacted.
             compactedRecords: 1,
             recentBytes: world.scenario.recentBytes,
-            mutant: world.mutant)
+            mutant: world.mutant, configure: { $0.poolWrapper = FaultyPools(world.mutant) })
     }
 
     private func recover() throws {

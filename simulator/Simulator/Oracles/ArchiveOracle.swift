@@ -1,6 +1,7 @@
 import EdgeCore
 import EdgeLedger
 import EdgeTypes
+import Pools
 
 /// What leaves memory is closed for good, is in the store, and has stayed as long as was asked; once
 /// it is gone nobody holds it, and nobody lets go what was not archived.
@@ -92,7 +93,7 @@ final class ArchiveOracle: Oracle {
                 let core = node.cores[Int(shard) % node.coreCount]
                 // One that follows may be behind.
                 guard core.node.isServing(shard) else { continue }
-                let told = core.node.claims(ofSlice: key.slice, key.pool)
+                let told = core.node.pools.claims(ofSlice: key.slice, key.pool)
                 if told == nil, slice.isArchived, world.scenario.retiresRains { continue }
                 let held = slice.isArchived ? 0 : Int(slice.totals.granted)
                 if told?.isArchived != slice.isArchived || told?.held != held {
@@ -115,7 +116,7 @@ final class ArchiveOracle: Oracle {
                 guard let shard = history.shard(of: key.pool, slice: key.slice) else { continue }
                 let core = node.cores[Int(shard) % node.coreCount]
                 guard core.node.isServing(shard) else { continue }
-                let told = core.node.orders(ofSlice: key.slice, key.pool)
+                let told = core.node.pools.orders(ofSlice: key.slice, key.pool)
                 let held = slice.isArchived ? 0 : slice.orders
                 live[shard, default: 0] += held
                 if told?.isArchived != slice.isArchived || told?.held != held {
@@ -129,7 +130,7 @@ final class ArchiveOracle: Oracle {
                 let shard = ShardID(number)
                 guard let least = live[shard] else { continue }
                 let core = node.cores[number % node.coreCount]
-                let (logged, _, isSparse) = core.node.bookSize(of: shard)
+                let (logged, _, isSparse) = core.node.pools.bookSize(of: shard)
                 if logged > 2 * least, !isSparse {
                     world.fail(
                         name,

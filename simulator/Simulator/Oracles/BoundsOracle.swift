@@ -2,6 +2,7 @@ import EdgeCore
 import EdgeJournal
 import EdgeMemory
 import EdgeTypes
+import Pools
 
 /// Every queue has a limit and stays below it, and holds what it must: the request of each open
 /// connection waits in exactly one of a node's queues until it is answered, and once everything
@@ -26,7 +27,7 @@ final class BoundsOracle: Oracle {
                 SimulatedCore.mostBacklogBytes + Self.mostStepBytes)
             limit(
                 "requests wait for slices", core.node.waiting.count,
-                EdgeNode.settlingLimit + Limits.waitersPerCore)
+                PoolMachine.settlingLimit + Limits.waitersPerCore)
         }
         if node.backlog.count > SimulatedNode.mostBacklog + 8 * node.cores.count {
             world.fail(name, "node \(node.index): \(node.backlog.count) events wait for SIGCONT")

@@ -3,6 +3,7 @@ import EdgeCore
 import EdgeLedger
 import EdgeMemory
 import EdgeTypes
+import Pools
 
 /// Nobody is told `soldout` in front of units that were never granted, wherever they lie: since
 /// the pool was last given any, there was a moment at which too few were left. And while users
@@ -128,7 +129,7 @@ final class StrandedOracle: Oracle {
     }
 
     /// For so long a certificate is believed, and may be on its way.
-    static let staleNs = EdgeNode.beliefNs + EdgeNode.certificateNs
+    static let staleNs = PoolMachine.beliefNs + PoolMachine.certificateNs
 
     // MARK: Demand
 

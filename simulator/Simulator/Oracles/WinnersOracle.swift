@@ -1,5 +1,5 @@
-import EdgeDomain
 import EdgeTypes
+import Pools
 
 /// No packet goes to two users, no user is told of more than the limit allows, every amount is the
 /// one that the seed gives, all that was won is within the total, and all of it is in the entries.

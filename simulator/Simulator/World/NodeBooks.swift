@@ -1,6 +1,6 @@
-import EdgeDomain
 import EdgeMemory
 import EdgeTypes
+import Pools
 
 /// What a node's entries add up to, for oracles: worked out from the rules as they are promised,
 /// not with the code that is looked at.
@@ -306,7 +306,7 @@ struct NodeBooks {
         }
     }
 
-    private func sumFen(_ transfer: Transfer) -> Fen {
+    private func sumFen(_ transfer: UnitTransfer) -> Fen {
         guard let amounts = amounts[transfer.pool] else { return 0 }
         return transfer.ranges.reduce(0) { sum, range in
             sum + amounts.amounts.sum(range.start..<(range.start + range.count))

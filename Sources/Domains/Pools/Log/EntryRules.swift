@@ -1,0 +1,79 @@
+import EdgeCluster
+import EdgeMachine
+import EdgeMemory
+import EdgeTypes
+
+/// What an entry or a snapshot may say at all, before it is compared with the state it meets.
+///
+/// Their checksums were good, so whatever fails here was written by a defective program or
+/// altered by hand: a restart ends with a reason instead of a trap, or of books that do not
+/// balance.
+enum EntryRules {
+    /// Why the pool cannot be; nil where it can.
+    static func problem(
+        _ definition: PoolDefinition, _ control: PoolControl
+    ) -> String? {
+        if definition.name.isEmpty { return "a pool without a name" }
+        if let problem = PoolRules.problem(definition, hasReplicas: true) { return problem }
+        return problem(control, definition.kind)
+    }
+
+    static func problem(_ control: PoolControl, _ kind: PoolKind) -> String? {
+        guard control.version >= 1, control.version < .max else { return "an impossible version" }
+        guard control.terms.opensMs <= EntryHeader.latestMs,
+            control.terms.closesMs <= EntryHeader.latestMs
+        else {
+            return "an impossible time"
+        }
+        return PoolRules.problem(control.terms, kind)
+    }
+
+    /// Whether every range lies in a pool of so many units; stock has no places, only amounts.
+    static func isSound(_ ranges: [UnitRange], _ definition: PoolDefinition) -> Bool {
+        let most = definition.kind == .stock ? Limits.unitsPerPool : definition.units
+        var sum: Int64 = 0
+        for range in ranges {
+            guard range.start >= 0, range.count >= 0, range.count <= most,
+                range.start <= most - range.count
+            else { return false }
+            sum += range.count
+            guard sum <= most else { return false }
+        }
+        return true
+    }
+}
+
+extension PoolMachine {
+    /// Why a slice cannot be opened with an entry of `shard`; nil where it can.
+    func openingProblem(
+        _ definition: PoolDefinition, _ key: PoolKey, _ slice: UInt32, _ control: PoolControl,
+        _ shard: ShardID
+    ) -> String? {
+        if let problem = EntryRules.problem(definition, control) { return problem }
+        guard slice < definition.slices, placement.shard(of: key, slice: slice) == shard else {
+            return "a slice of another shard"
+        }
+        if pools.find(key, slice: slice) != nil || clashes(definition, key) {
+            return "a slice is opened twice"
+        }
+        guard definition.kind == .stock else { return nil }
+        let local = placement.localIndex(of: shard)
+        guard case .take = books[local].decideOpen(definition, slice: slice) else {
+            return "a SKU that its shard does not take"
+        }
+        return nil
+    }
+
+    /// Why a treasury cannot be of `shard`; nil where it can.
+    func treasuryProblem(
+        _ definition: PoolDefinition, _ key: PoolKey, _ control: PoolControl, seat: UInt32 = 0,
+        _ shard: ShardID
+    ) -> String? {
+        if let problem = EntryRules.problem(definition, control) { return problem }
+        guard seat == 0 || definition.has(branch: seat),
+            placement.shard(of: key, slice: seat) == shard
+        else { return "a treasury of another shard" }
+        return pools.treasury(key, seat: seat) == nil && !clashes(definition, key)
+            ? nil : "a pool created twice"
+    }
+}

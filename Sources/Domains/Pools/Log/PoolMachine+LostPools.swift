@@ -1,0 +1,72 @@
+import EdgeCluster
+import EdgeMachine
+import EdgeMemory
+import EdgeTypes
+import EdgeWire
+
+/// Pools that were created so shortly before a disk was lost that a shard's log lacks them altogether,
+/// while their other shards have them. The missing parts are made anew so that the pool can be closed,
+/// and so that its name is not used again.
+extension PoolMachine {
+    /// Tells a node that has lost a shard which pools have their home there. O(pools of the core).
+    package mutating func announcePools(
+        of home: ShardID, to node: Int, _ log: inout ShardLog, into effects: inout EffectBuffer
+    ) {
+        for pool in sharedOpenPools() where placement.home(of: pools[pool].key) == home {
+            let frame = ShardMessage.announce(
+                pools[pool].definition, pools[pool].control, closed: false)
+            effects.frames.append(
+                OutboundFrame(to: .node(node), shard: home, frame: frame, stream: CommitStream.all))
+        }
+    }
+
+    /// Opens the slices that the shard lacks, empty and quarantined, and creates the treasuries that it
+    /// lacks. Call it after the quarantine, and close the returned pools before any request is taken:
+    /// a new treasury does not know what the lost one had leased after the first leases.
+    mutating func remakeLostParts(
+        _ local: Int, _ log: inout ShardLog, into effects: inout EffectBuffer
+    ) -> [PoolDefinition] {
+        let shard = log.shards[local].id
+        var remade: [PoolDefinition] = []
+        for pool in sharedOpenPools() {
+            let (key, definition) = (pools[pool].key, pools[pool].definition)
+            let first = PoolControl(version: 1, terms: definition.initial)
+            for slice in 0..<definition.slices
+            where placement.shard(of: key, slice: slice) == shard
+                && openingProblem(definition, key, slice, first, shard) == nil
+            {
+                append(.sliceOpened(definition, slice: slice, first), shard, &log, into: &effects)
+                append(.sliceQuarantined(key, slice: slice), shard, &log, into: &effects)
+            }
+            guard !definition.hasBranches, treasuryProblem(definition, key, first, shard) == nil
+            else { continue }
+            let header = log.append(
+                .poolCreated(definition, actor: "recovery"), to: shard, into: &effects)
+            let treasury = addTreasury(definition, key: key, createdMs: header.timeMs, log)
+            for allotment in treasuries[treasury].firstAllotments() {
+                log.append(.poolLeased(allotment), to: shard, into: &effects)
+                treasuries[treasury].applyAllotment(allotment)
+            }
+            remade.append(definition)
+        }
+        return remade
+    }
+
+    /// The announced pools of several slices that are not closed.
+    private func sharedOpenPools() -> [Int] {
+        (0..<pools.places).filter { pool in
+            !pools[pool].isFree && pools[pool].isAnnounced && !pools[pool].isClosed
+                && pools[pool].definition.slices > 1 && pools.find(pools[pool].key) == pool
+        }
+    }
+
+    /// Applies an entry as a replica would, and journals it if it follows.
+    private mutating func append(
+        _ entry: Entry, _ shard: ShardID, _ log: inout ShardLog, into effects: inout EffectBuffer
+    ) {
+        let header = log.shards[placement.localIndex(of: shard)].following(log.now.wallMs)
+        do { try replay(entry, header, &log) } catch { return }
+        JournalCodec.encode(entry, header: header, into: &effects.journal)
+        log.counters.entries &+= 1
+    }
+}

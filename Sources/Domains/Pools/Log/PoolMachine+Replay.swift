@@ -1,0 +1,257 @@
+import EdgeCluster
+import EdgeMachine
+import EdgeMemory
+import EdgeTypes
+
+/// Restart: entries in the order of their shard's sequence, then `finishRecovery` once.
+extension PoolMachine {
+    /// Asks for the memory that `replay` of this claim will read.
+    package func prefetch(_ claim: Claim) {
+        guard let (pool, slot) = pools.find(claim.pool, slice: claim.slice),
+            pools[pool].definition.kind != .stock
+        else { return }
+        slices[slot].prefetch(slices[slot].hash(claim.user))
+    }
+
+    /// Applies a journaled claim. The fast path of a restart.
+    package mutating func replay(_ claim: Claim, _ header: EntryHeader, _ log: inout ShardLog)
+        throws(ReplayError)
+    {
+        let local = try log.follow(header)
+        if small.packed.count > 0, small.packed.find(claim.pool) != nil {
+            unpack(forReplayOf: .claim(claim), log)
+        }
+        guard let (pool, slot) = pools.find(claim.pool, slice: claim.slice),
+            pools[pool].definition.kind != .stock,
+            placement.shard(of: claim.pool, slice: claim.slice) == header.shard
+        else { throw ReplayError(header: header, reason: "a claim on an unknown slice") }
+        guard slices[slot].accepts(packet: claim.packet) else {
+            throw ReplayError(header: header, reason: "packet \(claim.packet) is not the next")
+        }
+        guard nextAmount(slot) == claim.amountFen else {
+            throw ReplayError(
+                header: header, reason: "packet \(claim.packet) holds another amount")
+        }
+        let hash = slices[slot].hash(claim.user)
+        slices[slot].apply(
+            claim.user, hash: hash,
+            requestHash: has(.replayForgetsRequests) ? 0 : claim.requestHash,
+            packet: claim.packet, amountFen: claim.amountFen, timeMs: header.timeMs)
+        log.advance(local, header)
+    }
+
+    package mutating func replay(_ entry: Entry, _ header: EntryHeader, _ log: inout ShardLog)
+        throws(ReplayError)
+    {
+        if case .claim(let claim) = entry { return try replay(claim, header, &log) }
+        let local = try log.follow(header, with: entry)
+        if small.isOn { unpack(forReplayOf: entry, log) }
+        switch entry {
+        case .retirement(let key, let step): try replay(step, key, header, &log)
+        case .claim: preconditionFailure("handled above")
+        case .orderReserved, .orderPaid, .orderCancelled, .orderExpired, .orderRefunded,
+            .paymentRefused, .orderWithdrawn, .orderNumbersSkipped:
+            guard apply(entry, header, ofBook: local, log) else {
+                throw ReplayError(header: header, reason: "an order entry does not follow")
+            }
+        case .poolCreated(let definition, _):
+            let key = PoolKey.of(definition.kind.family, definition.name)
+            let control = PoolControl(version: 1, terms: definition.initial)
+            if let problem = treasuryProblem(definition, key, control, header.shard) {
+                throw ReplayError(header: header, reason: problem)
+            }
+            _ = addTreasury(definition, key: key, createdMs: header.timeMs, log)
+        case .poolControlled, .poolFunded, .poolLeased, .poolTookBack, .poolSoldOut, .poolClosed,
+            .poolResolved, .poolMoved:
+            try replayHome(entry, header, log)
+        case .branch(let key, let branch, let entry): try replay(entry, key, branch, header, log)
+        case .sliceOpened(let definition, let slice, let control):
+            let key = PoolKey.of(definition.kind.family, definition.name)
+            if let problem = openingProblem(definition, key, slice, control, header.shard) {
+                throw ReplayError(header: header, reason: problem)
+            }
+            openSlice(definition, key, slice, control, header, log)
+        case .sliceControlled(let key, let slice, _), .sliceQuarantined(let key, let slice),
+            .sliceArchived(let key, let slice, _):
+            try replaySlice(entry, key, slice, local, header, &log)
+        case .sliceResolved(let key, let slice, _, _):
+            try replaySlice(entry, key, slice, local, header, &log)
+        case .sliceCredited(let transfer), .sliceReturned(let transfer):
+            try replaySlice(entry, transfer.pool, transfer.slice, local, header, &log)
+        }
+        log.advance(local, header)
+    }
+
+    private mutating func replayHome(
+        _ entry: Entry, _ header: EntryHeader, _ log: borrowing ShardLog
+    ) throws(ReplayError) {
+        let key: PoolKey
+        switch entry {
+        case .poolControlled(let pool, _, _, _, _): key = pool
+        case .poolFunded(let pool, _, _, _): key = pool
+        case .poolLeased(let transfer), .poolTookBack(let transfer): key = transfer.pool
+        case .poolSoldOut(let pool, _), .poolClosed(let pool), .poolResolved(let pool, _, _, _, _):
+            key = pool
+        case .poolMoved(let move): key = move.pool
+        default: preconditionFailure("not a home's entry")
+        }
+        guard let pool = pools.home(key), placement.home(of: key) == header.shard
+        else { throw ReplayError(header: header, reason: "an unknown pool") }
+        let treasury = pools[pool].treasury
+        if case .poolResolved(_, let resolution, let isDone, let requestHash, let actor) = entry {
+            let decision = Decision(
+                resolution: resolution, requestHash: requestHash, actor: actor)
+            treasuries[treasury].applyDecision(
+                requestHash, value: decision.value(isDone: isDone))
+            return
+        }
+        guard !treasuries[treasury].isClosed else {
+            throw ReplayError(header: header, reason: "a pool that was closed")
+        }
+        switch entry {
+        case .poolControlled(_, let control, let requestHash, let value, _):
+            guard control.version == treasuries[treasury].control.version + 1 else {
+                throw ReplayError(header: header, reason: "a version is missing")
+            }
+            if let problem = EntryRules.problem(control, treasuries[treasury].definition.kind) {
+                throw ReplayError(header: header, reason: problem)
+            }
+            let closesMs = treasuries[treasury].control.terms.closesMs
+            treasuries[treasury].apply(control, requestHash: requestHash, value: value)
+            if control.terms.closesMs != closesMs { watchClosing(treasury, log) }
+            pools[pool].control = control
+        case .poolFunded(_, let units, let requestHash, _):
+            guard treasuries[treasury].canApplyFunding(units) else {
+                throw ReplayError(header: header, reason: "funds that the pool cannot take")
+            }
+            treasuries[treasury].applyFunding(units, requestHash: requestHash)
+        case .poolLeased(let transfer):
+            guard treasuries[treasury].canApplyAllotment(transfer) else {
+                throw ReplayError(header: header, reason: "a lease does not follow")
+            }
+            treasuries[treasury].applyAllotment(transfer)
+        case .poolTookBack(let transfer):
+            guard treasuries[treasury].canApplyReturn(transfer),
+                EntryRules.isSound(transfer.ranges, treasuries[treasury].definition)
+            else {
+                throw ReplayError(header: header, reason: "a return does not follow")
+            }
+            treasuries[treasury].applyReturn(transfer)
+        case .poolSoldOut(_, let soldOut):
+            guard treasuries[treasury].canApply(soldOut) else {
+                throw ReplayError(header: header, reason: "a certificate does not follow")
+            }
+            treasuries[treasury].apply(soldOut)
+            pools[pool].soldOut[Int(soldOut.part)] = soldOut
+        case .poolMoved(let move):
+            guard treasuries[treasury].canApply(move),
+                EntryRules.isSound(move.ranges, treasuries[treasury].definition)
+            else {
+                throw ReplayError(header: header, reason: "a move between regions does not follow")
+            }
+            treasuries[treasury].apply(move)
+        default:
+            guard treasuries[treasury].canClose else {
+                throw ReplayError(header: header, reason: "a pool closed before its slices")
+            }
+            treasuries[treasury].applyClosed()
+            pools.setClosed(pool, true)
+        }
+    }
+
+    /// Applies another primary's entry to a stock book, and notes a slice that was empty before.
+    private mutating func apply(
+        _ entry: Entry, _ header: EntryHeader, ofBook local: Int, _ log: borrowing ShardLog
+    ) -> Bool {
+        let slot = slot(givenUnitsBy: entry, local)
+        let wasEmpty = slot.map { books[local].holdings(slot: $0) == 0 } ?? false
+        guard books[local].apply(entry, header) else { return false }
+        if let slot, wasEmpty, books[local].holdings(slot: slot) > 0 { noteWoken(local, slot, log) }
+        return true
+    }
+
+    /// The slice that an entry may bring units.
+    private func slot(givenUnitsBy entry: Entry, _ local: Int) -> Int? {
+        switch entry {
+        case .orderCancelled(let order), .orderExpired(let order): books[local].slot(of: order)
+        case .orderRefunded(let refund): books[local].slot(of: refund.order)
+        case .sliceCredited(let transfer):
+            books[local].slot(of: transfer.pool, slice: transfer.slice)
+        default: nil
+        }
+    }
+
+    private mutating func replaySlice(
+        _ entry: Entry, _ key: PoolKey, _ slice: UInt32, _ local: Int, _ header: EntryHeader,
+        _ log: inout ShardLog
+    ) throws(ReplayError) {
+        guard let (pool, slot) = pools.find(key, slice: slice),
+            placement.shard(of: key, slice: slice) == header.shard
+        else { throw ReplayError(header: header, reason: "an unknown slice") }
+        if pools[pool].definition.kind == .stock {
+            let held = books[local].orders(slot: slot)
+            guard apply(entry, header, ofBook: local, log) else {
+                throw ReplayError(header: header, reason: "a slice's entry does not follow")
+            }
+            if case .sliceArchived = entry { archivedOrders(local, slot, held, &log) }
+            return
+        }
+        switch entry {
+        case .sliceControlled(_, _, let control):
+            if let problem = EntryRules.problem(control, pools[pool].definition.kind) {
+                throw ReplayError(header: header, reason: problem)
+            }
+            slices[slot].apply(control)
+        case .sliceCredited(let transfer):
+            guard transfer.number == slices[slot].creditedNumber + 1 else {
+                throw ReplayError(header: header, reason: "a lease is missing")
+            }
+            guard EntryRules.isSound(transfer.ranges, pools[pool].definition),
+                !slices[slot].isSealed
+            else { throw ReplayError(header: header, reason: "a lease does not follow") }
+            credit(slot, transfer)
+        case .sliceReturned(let transfer):
+            guard slices[slot].follows(transfer) else {
+                throw ReplayError(header: header, reason: "a return does not follow")
+            }
+            slices[slot].giveBack(transfer, header)
+        case .sliceResolved(_, _, let resolution, _):
+            guard slices[slot].canResolve(resolution) else {
+                throw ReplayError(header: header, reason: "a decision about nothing")
+            }
+            slices[slot].resolve(resolution)
+        case .sliceArchived(_, _, let first):
+            guard slices[slot].canArchive || has(.archivedUnsealed),
+                first == slices[slot].openedAt
+            else {
+                throw ReplayError(header: header, reason: "a slice is archived that is not closed")
+            }
+            if !has(.archivedReplicaKeeps) { archiveSlice(slot, &log) }
+        default:
+            guard !slices[slot].isSealed else {
+                throw ReplayError(header: header, reason: "a sealed slice holds nothing")
+            }
+            quarantine(slot)
+        }
+    }
+
+    /// Gives a rain's slice what its treasury leased it.
+    mutating func credit(_ slot: Int, _ transfer: UnitTransfer) {
+        let amountFen =
+            slices[slot].isQuarantined ? sumFen(transfer.ranges, slices[slot].poolIndex) : 0
+        slices[slot].credit(transfer, amountFen: amountFen)
+    }
+
+    private func sumFen(_ ranges: [UnitRange], _ pool: Int) -> Fen {
+        ranges.reduce(0) { sum, range in
+            sum + pools[pool].amounts.sum(range.start..<(range.start + range.count))
+        }
+    }
+
+    /// Puts what a slice holds out of play. O(packets held): their amounts are summed.
+    mutating func quarantine(_ slot: Int) {
+        let pool = slices[slot].poolIndex
+        let amountFen = sumFen(slices[slot].heldRanges, pool)
+        slices[slot].quarantine(amountFen: amountFen)
+    }
+}

@@ -1,0 +1,115 @@
+import EdgeCluster
+import EdgeMachine
+import EdgeMemory
+import EdgeTypes
+
+/// The end of a restart, after the journal has been replayed.
+extension PoolMachine {
+    /// What the other cores of this node must know of the pools whose home is here.
+    package func announcements(_ log: borrowing ShardLog) -> [ShardMessage] {
+        treasuries.indices.filter {
+            isServedHere($0, log) && !treasuries[$0].isBranch && isShared($0)
+        }
+        .map {
+            let treasury = treasuries[$0]
+            return .announce(treasury.definition, treasury.control, closed: treasury.isClosed)
+        }
+    }
+
+    /// Takes another core's announcement before anything is served.
+    package mutating func adopt(_ announcement: ShardMessage, _ log: inout ShardLog) {
+        guard case .announce = announcement else { preconditionFailure("an announcement") }
+        var effects = EffectBuffer(capacity: 1)
+        receive(announcement, &log, into: &effects)
+    }
+
+    /// Ends a restart: what was in memory only is taken up again, and what the crash may have
+    /// taken along is put out of play.
+    ///
+    /// - Parameter cleanStop: whether the journal proves that it is complete. Otherwise `memory`
+    ///   slices are quarantined: claims that were acknowledged may be missing from the journal,
+    ///   so none of their packets is ever granted again.
+    package mutating func finishRecovery(
+        cleanStop: Bool, _ log: inout ShardLog, into effects: inout EffectBuffer
+    ) {
+        told.startedNs = max(1, log.now.monotonicNs)
+        for local in 0..<log.shards.count { awaitEarlierDoors(local, log) }
+        if !cleanStop && !has(.quarantineSkipped) {
+            for local in 0..<log.shards.count { unpackOpen(local, [.memory], log) }
+            for slot in 0..<slices.count
+            where log.isLocal(slices[slot].shard) && pools[slices[slot].poolIndex].isMemory {
+                quarantineRain(slot, &log, into: &effects)
+            }
+        }
+        for treasury in treasuries.indices where isServedHere(treasury, log) {
+            if treasuries[treasury].isBranch {
+                resumeBranch(treasury, &log, into: &effects)
+                continue
+            }
+            allotWhatIsLeft(treasury, &log, into: &effects)
+            announce(treasury, log, into: &effects)
+            certifyAnew(treasury, &log, into: &effects)
+            if !treasuries[treasury].isClosed { sendUnconfirmed(treasury, log, into: &effects) }
+        }
+        // Answers to what an earlier process asked are none to what this one asks.
+        nextInquiry = UInt64(clamping: log.now.wallMs) << 20 | 1
+        for local in 0..<log.shards.count where !log.shards[local].isFenced {
+            sealWhatCloses(local, &log, into: &effects)
+        }
+        settle(&log, into: &effects)
+        if isUnconfirmed { resend(&log, into: &effects) }
+        // Nobody may come to ask before the first of them.
+        deadlineMs = earliestDeadlineMs(log)
+        effects.nextDeadlineMs = has(.restartSleeps) ? .max : deadlineMs
+        if archive.hasRemains {
+            effects.nextDeadlineMs = min(effects.nextDeadlineMs, log.now.wallMs)
+        }
+    }
+
+    /// Slices that were closing when the node stopped: what is missing of that is done, and what
+    /// they returned is sent again. Whether the home has taken it is not journaled.
+    mutating func sealWhatCloses(
+        _ local: Int, _ log: inout ShardLog, into effects: inout EffectBuffer
+    ) {
+        for slot in 0..<slices.count
+        where slices[slot].localShard == local && !pools[slices[slot].poolIndex].isClosed {
+            if slices[slot].control.closing {
+                sealRain(slot, &log, into: &effects)
+            } else if let transfer = slices[slot].unacknowledgedReturn {
+                unconfirmed.returned(transfer)
+                isUnconfirmed = true
+                tellTreasury(.returned(transfer), log, into: &effects)
+            }
+        }
+        for slot in 0..<books[local].sliceCount {
+            guard let pool = pool(ofStock: slot, local), !pools[pool].isClosed else { continue }
+            sealStock(local, slot, &log, into: &effects)
+        }
+    }
+
+    /// Puts what a `memory` slice holds out of play, where it ever held anything.
+    mutating func quarantineRain(
+        _ slot: Int, _ log: inout ShardLog, into effects: inout EffectBuffer
+    ) {
+        guard slices[slot].localShard >= 0, !slices[slot].isQuarantined, !slices[slot].isSealed,
+            slices[slot].books.credited > 0
+        else { return }
+        log.append(
+            .sliceQuarantined(slices[slot].pool, slice: slices[slot].slice),
+            to: slices[slot].shard, into: &effects)
+        quarantine(slot)
+    }
+
+    /// Leases what a crash left in a treasury between its funding and its leases.
+    mutating func allotWhatIsLeft(
+        _ treasury: Int, _ log: inout ShardLog, into effects: inout EffectBuffer
+    ) {
+        if has(.unleasedForgotten) { return }
+        let key = treasuries[treasury].pool
+        for allotment in treasuries[treasury].dueAllotments() {
+            log.append(.poolLeased(allotment), to: placement.home(of: key), into: &effects)
+            treasuries[treasury].applyAllotment(allotment)
+        }
+        treasuries[treasury].awaitAllotments()
+    }
+}

@@ -1,0 +1,225 @@
+import EdgeCluster
+import EdgeMachine
+import EdgeMemory
+import EdgeTypes
+
+/// The pools of a shard whose role on this core changes.
+///
+/// A backup keeps its slices in the same tables as a primary, but hides them from requests
+/// (`KnownPool.slots` below −1). A grab therefore needs no check of the role.
+extension PoolMachine {
+    /// This core is the shard's primary from now on.
+    package mutating func startServing(
+        _ local: Int, _ lost: LostEntries, _ log: inout ShardLog, into effects: inout EffectBuffer
+    ) {
+        reveal(local, log)
+        awaitEarlierDoors(local, log)
+        takeUp(local, lost, &log, into: &effects)
+    }
+
+    /// This core is no longer the shard's primary. Waiting requests are forwarded or rejected.
+    package mutating func stopServing(
+        _ local: Int, _ log: inout ShardLog, into effects: inout EffectBuffer
+    ) {
+        let shard = log.shards[local].id
+        told.forget(local)
+        hide(local)
+        var dropped: [Int] = []
+        for treasury in treasuries.indices where lies(treasury, on: shard) {
+            dropWaiting(treasury, into: &effects)
+            treasuries[treasury].rest()
+            dropped.append(treasury)
+        }
+        let placement = placement
+        closings.removeAll { placement.home(of: $0.pool) == shard }
+        unconfirmed.forget { placement.shard(of: $0.pool, slice: $0.slice) == shard }
+        unconfirmed.isStale = true
+        holdsChanged = true
+        releaseAll(local, &log, into: &effects)
+        dryParts.removeAll { dropped.contains($0.treasury) }
+    }
+
+    /// Drops everything that is held of a shard that is not served.
+    package mutating func discard(
+        _ local: Int, _ log: inout ShardLog, into effects: inout EffectBuffer
+    ) {
+        let shard = log.shards[local].id
+        eachSlot(local) { pools, pool, slice, _ in pools[pool].close(slice) }
+        for slot in 0..<slices.count
+        where slices[slot].localShard == local {
+            let isLarge = slices[slot].heldBytes > Archive.bytesPerStep
+            let tables = slices[slot].free()
+            if isLarge { giveBack(tables, log) }
+            freeSlices.append(slot)
+        }
+        forgetTails(local)
+        discardSmallRains(local, log)
+        var book = StockBook(shard: shard, touchLimit: configuration.touchedOrders)
+        swap(&books[local], &book)
+        if book.counts.allocatedBytes > Archive.bytesPerStep { giveBack(book, log) }
+        for treasury in treasuries.indices where lies(treasury, on: shard) {
+            dropWaiting(treasury, into: &effects)
+            let (key, seat) = (treasuries[treasury].pool, treasuries[treasury].seat)
+            if let (pool, _) = pools.treasury(key, seat: seat) { pools[pool][seat: seat] = -1 }
+            if let pool = pools.unseen(key) { show(pool, log) }
+            freeTreasuries.append(treasury)
+        }
+        unconfirmed.isStale = true
+        holdsChanged = true
+    }
+
+    /// True if one of the shard's rains grants without waiting for the journal or the replicas.
+    package func grantsFromMemory(_ local: Int) -> Bool {
+        hasPackedMemoryRain(local)
+            || (0..<slices.count).contains {
+                slices[$0].localShard == local && pools[slices[$0].poolIndex].isMemory
+            }
+    }
+
+    /// Takes up what the shard's memory says and its journal does not: see `finishRecovery`.
+    private mutating func takeUp(
+        _ local: Int, _ missing: LostEntries, _ log: inout ShardLog,
+        into effects: inout EffectBuffer
+    ) {
+        let shard = log.shards[local].id
+        quarantine(local, missing, &log, into: &effects)
+        let remade = missing == .everything ? remakeLostParts(local, &log, into: &effects) : []
+        // What the tail credited is applied here and may not be committed.
+        if log.shards[local].sequence > 0 { awaitDurability(local, &log, into: &effects) }
+        for treasury in treasuries.indices where lies(treasury, on: shard) {
+            if treasuries[treasury].isBranch {
+                resumeBranch(treasury, &log, into: &effects)
+                continue
+            }
+            allotWhatIsLeft(treasury, &log, into: &effects)
+            announce(treasury, log, into: &effects)
+            if missing == .nothing {
+                repeatCertificates(treasury, &log, into: &effects)
+            } else {
+                certifyAnew(treasury, &log, into: &effects)
+            }
+            if !treasuries[treasury].isClosed { sendUnconfirmed(treasury, log, into: &effects) }
+            watchClosing(treasury, log)
+        }
+        watchPackedClosings(local)
+        for pool in remade {
+            let key = PoolKey.of(pool.kind.family, pool.name)
+            closeByItself(key, at: pool.initial.closesMs, &log, into: &effects)
+        }
+        denyWhatStands(local, log, into: &effects)
+        nextInquiry = max(nextInquiry, UInt64(clamping: log.now.wallMs) << 20 | 1)
+        sealWhatCloses(local, &log, into: &effects)
+        settle(&log, into: &effects)
+        holdsChanged = true
+    }
+
+    /// A shard is served here from now on: what its slices hold, certificates may not know of.
+    private mutating func denyWhatStands(
+        _ local: Int, _ log: borrowing ShardLog, into effects: inout EffectBuffer
+    ) {
+        var taken: [(pool: Int, slice: UInt32)] = []
+        eachSlot(local) { _, pool, slice, _ in taken.append((pool, slice)) }
+        for (pool, slice) in taken { deny(pool, slice, log, into: &effects) }
+    }
+
+    /// Puts out of play what slices hold whose grants may be missing: others were told of them.
+    private mutating func quarantine(
+        _ local: Int, _ missing: LostEntries, _ log: inout ShardLog,
+        into effects: inout EffectBuffer
+    ) {
+        if missing == .nothing || has(.takeoverKeepsMemory) { return }
+        if missing == .replicated, has(.sealedGrants) { return }
+        // First of all: stores may have entries where the others would be.
+        if missing != .memory { leaveOutNumbers(local, &log, into: &effects) }
+        let atRisk: [Durability] = missing == .memory ? [.memory] : [.memory, .replicated]
+        unpackOpen(local, missing == .everything ? Durability.allCases : atRisk, log)
+        for slot in 0..<slices.count where slices[slot].localShard == local {
+            let pool = slices[slot].poolIndex
+            guard missing == .everything || pools[pool].isMemory || pools[pool].isReplicated
+            else { continue }
+            if missing == .memory, !pools[pool].isMemory { continue }
+            quarantineRain(slot, &log, into: &effects)
+        }
+        guard missing != .memory else { return }
+        for slot in 0..<books[local].sliceCount
+        where (missing == .everything || books[local].durability(slot: slot) == .replicated)
+            && !books[local].isQuarantined(slot: slot) && !books[local].isSealed(slot: slot)
+        {
+            let entry = Entry.sliceQuarantined(
+                books[local].poolKey(slot: slot), slice: books[local].sliceNumber(slot: slot))
+            let header = log.append(entry, to: log.shards[local].id, into: &effects)
+            let applied = books[local].apply(entry, header)
+            precondition(applied, "a slice that is not quarantined is refused that")
+        }
+    }
+
+    /// Neither orders nor entries that are lost have anything in common with those that follow.
+    private mutating func leaveOutNumbers(
+        _ local: Int, _ log: inout ShardLog, into effects: inout EffectBuffer
+    ) {
+        // A node on an empty directory may not know what the others speak. Every release does this.
+        let version = log.shards[local].hasLostEntries ? ProtocolVersion.lostSequences : log.spoken
+        guard version >= ProtocolVersion.lostOrders, !has(.lostNumbersReused),
+            let entry = books[local].afterLoss
+        else { return }
+        if version >= ProtocolVersion.lostSequences,
+            let next = EntryHeader.afterLoss(epoch: log.shards[local].epoch),
+            next > log.shards[local].sequence
+        {
+            log.shards[local].sequence = next - 1
+        }
+        apply(entry, local, &log, into: &effects)
+    }
+
+    /// Whether the treasury is there, and on the shard.
+    func lies(_ treasury: Int, on shard: ShardID) -> Bool {
+        let (key, seat) = (treasuries[treasury].pool, treasuries[treasury].seat)
+        return self.shard(ofTreasury: treasury) == shard
+            && pools.treasury(key, seat: seat)?.treasury == treasury
+    }
+
+    /// Operators who wait for a treasury that is not here any more.
+    private mutating func dropWaiting(_ treasury: Int, into effects: inout EffectBuffer) {
+        for reply in settling where reply.treasury == treasury {
+            effects.fail(reply.ticket, .unknown, "the pool's home is on the move", waits: false)
+        }
+        settling.removeAll { $0.treasury == treasury }
+        for inquiry in inquiries where inquiry.treasury == treasury {
+            effects.fail(inquiry.ticket, .tryAgain, "the pool's home is on the move", waits: false)
+        }
+        inquiries.removeAll { $0.treasury == treasury }
+        for pending in decisions where pending.treasury == treasury {
+            effects.fail(pending.ticket, .unknown, "the pool's home is on the move", waits: false)
+        }
+        decisions.removeAll { $0.treasury == treasury }
+    }
+
+    mutating func reveal(_ local: Int, _ log: borrowing ShardLog) {
+        var unseen: Set<Int> = []
+        eachSlot(local) { pools, pool, slice, slot in
+            pools[pool].open(slice, slot)
+            if pools.find(pools[pool].key) != pool { unseen.insert(pool) }
+        }
+        for pool in unseen.sorted() { show(pool, log) }
+    }
+
+    private mutating func hide(_ local: Int) {
+        eachSlot(local) { pools, pool, slice, slot in pools[pool].hide(slice, slot) }
+    }
+
+    private mutating func eachSlot(
+        _ local: Int, _ body: (inout PoolTable, _ pool: Int, _ slice: UInt32, _ slot: Int) -> Void
+    ) {
+        for slot in 0..<slices.count
+        where slices[slot].localShard == local {
+            body(&pools, slices[slot].poolIndex, slices[slot].slice, slot)
+        }
+        for slot in 0..<books[local].sliceCount {
+            let slice = books[local].sliceNumber(slot: slot)
+            guard let held = pools.find(books[local].poolKey(slot: slot), slice: slice) else {
+                continue
+            }
+            body(&pools, held.pool, slice, slot)
+        }
+    }
+}

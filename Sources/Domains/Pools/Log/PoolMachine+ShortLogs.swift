@@ -1,0 +1,45 @@
+import EdgeCluster
+import EdgeMachine
+import EdgeMemory
+import EdgeTypes
+
+/// What pools contribute when a shard's log is extended from the store, or a loss is reported.
+extension PoolMachine {
+    /// Fills in what a claim's row does not hold. Its slice is the one whose next packet it got.
+    package mutating func completed(_ entry: Entry, on shard: ShardID, _ log: borrowing ShardLog)
+        -> Entry?
+    {
+        guard case .claim(var claim) = entry else { return entry }
+        unpack(claim.pool, log)
+        guard let known = pools.find(claim.pool) else { return nil }
+        for slice in 0..<pools[known].definition.slices
+        where placement.shard(of: claim.pool, slice: slice) == shard {
+            guard let (pool, slot) = pools.find(claim.pool, slice: slice),
+                pools[pool].definition.kind != .stock, slices[slot].accepts(packet: claim.packet)
+            else { continue }
+            claim.slice = slice
+            if let text = claim.userText { claim.user = pools[pool].userKey.number(of: text) }
+            return .claim(claim)
+        }
+        return nil
+    }
+
+    /// The names of the pools that have a slice on a local shard, sorted. Closed rains are left out;
+    /// the orders of a closed SKU may still change. O(slices of the core).
+    package func poolNames(on shard: ShardID, _ log: borrowing ShardLog) -> [String] {
+        guard let local = log.local(shard) else { return [] }
+        var names: [String] = []
+        for slot in 0..<slices.count where slices[slot].localShard == local {
+            let pool = slices[slot].poolIndex
+            if !pools[pool].isClosed { names.append(pools[pool].definition.name.description) }
+        }
+        for place in small.packed.sorted[local] where !small.packed.items[Int(place)].isClosed {
+            names.append(String(decoding: small.packed.items[Int(place)].name, as: UTF8.self))
+        }
+        for slot in 0..<books[local].sliceCount {
+            guard let pool = pool(ofStock: slot, local) else { continue }
+            names.append(pools[pool].definition.name.description)
+        }
+        return Set(names).sorted()
+    }
+}

@@ -1,0 +1,222 @@
+import EdgeCluster
+import EdgeMachine
+import EdgeMemory
+import EdgeTypes
+import EdgeWire
+
+/// A shard as bytes: its treasuries, its rain slices and its stock book.
+///
+/// Definitions and controls are written as the journal writes them; the rest is flat arrays.
+extension PoolMachine {
+    /// Whether a snapshot of a shard has to say which orders are archived, or since when slices have
+    /// been closed. An earlier release cannot read such a one: none is in the cluster then.
+    private func isPlain(_ local: Int, _ log: borrowing ShardLog) -> Bool {
+        !books[local].hasArchived && !books[local].hasTextUsers && !books[local].hasSettlements
+            && (!archivesOrders || log.spoken < ProtocolVersion.archiveOrders)
+    }
+
+    /// The oldest format that can hold a shard. O(pools and slices of the core).
+    private func version(of shard: ShardID, homes: [Int], isPlain: Bool) -> UInt32 {
+        let local = placement.localIndex(of: shard)
+        if retired.shards[local].recordedAt > 0 || books[local].hasSettlements {
+            return SnapshotVersion.retiredRains
+        }
+        var hasSecret =
+            homes.contains { treasuries[$0].definition.userSecret != nil }
+            || small.packed.sorted[local].contains { small.packed.items[Int($0)].hasSecret }
+        for slot in 0..<slices.count where !hasSecret && slices[slot].localShard == local {
+            hasSecret = pools[slices[slot].poolIndex].definition.userSecret != nil
+        }
+        if hasSecret || books[local].hasTextUsers { return SnapshotVersion.textUsers }
+        return isPlain ? SnapshotVersion.plain : SnapshotVersion.archivedOrders
+    }
+
+    /// About how many bytes the pools of all served shards take in snapshots.
+    ///
+    /// Complexity: O(shards and slices of the core).
+    package func servedBytes(_ log: borrowing ShardLog) -> Int {
+        var bytes = 0
+        for local in 0..<log.shards.count where log.shards[local].isServing {
+            bytes += books[local].counts.allocatedBytes + small.packed.sizeBytes[local]
+        }
+        for slot in 0..<slices.count {
+            let local = slices[slot].localShard
+            guard local >= 0, log.shards[local].isServing else { continue }
+            for column in RainSlice.Log.allCases {
+                bytes += slices[slot].count(of: column) * column.elementBytes
+            }
+        }
+        return bytes
+    }
+
+    /// Begins a snapshot of what the shard holds now.
+    ///
+    /// Complexity: O(pools and slices of the shard); its claims and orders are left to
+    /// `continueSnapshot`.
+    ///
+    /// - Parameter oldest: the oldest format that the rest of the snapshot can be written in.
+    package mutating func beginSnapshot(
+        of shard: ShardID, oldest: UInt32, _ log: borrowing ShardLog
+    ) -> PoolSnapshot {
+        let local = placement.localIndex(of: shard)
+        var sink = ByteSink()
+        var parts: [PoolSnapshot.Part] = []
+        let isPlain = isPlain(local, log)
+        var homes: [Int] = []
+        for index in treasuries.indices where lies(index, on: shard) { homes.append(index) }
+        let version = max(oldest, version(of: shard, homes: homes, isPlain: isPlain))
+        if version >= SnapshotVersion.retiredRains { retired.shards[local].write(into: &sink) }
+        let packed = small.packed.sorted[local].map(Int.init)
+        sink.append(integer: UInt32(homes.count + packed.count))
+        for index in packed { small.packed.items[index].writeTreasury(into: &sink) }
+        for index in homes {
+            Self.write(
+                treasuries[index].definition, treasuries[index].control, treasuries[index].seat,
+                into: &sink)
+            treasuries[index].write(into: &sink)
+        }
+        var count = UInt32(packed.count)
+        for slot in 0..<slices.count where slices[slot].localShard == local { count += 1 }
+        sink.append(integer: count)
+        for index in packed { small.packed.items[index].writeSlice(into: &sink) }
+        for slot in 0..<slices.count where slices[slot].localShard == local {
+            let pool = slices[slot].poolIndex
+            Self.write(
+                pools[pool].definition, slices[slot].control, slices[slot].slice, into: &sink)
+            // A small rain may be packed or retired before its turn would come.
+            if configuration.smallRains != nil, pools[pool].definition.isSmallRain {
+                slices[slot].writeWhole(into: &sink)
+                continue
+            }
+            slices[slot].writeHead(into: &sink, forgetsArchive: has(.archivedMarkForgotten))
+            parts.append(.fixed(end: sink.count))
+            for column in RainSlice.Log.allCases {
+                parts.append(
+                    .log(
+                        slot: slot, slices[slot].pool, column, count: slices[slot].count(of: column)
+                    ))
+            }
+        }
+        parts += [.fixed(end: sink.count), .book]
+        let book = books[local].beginCopy(
+            isPlain: isPlain, forgetsArchive: has(.archivedOrdersForgotten))
+        return PoolSnapshot(local: local, version: version, fixed: sink, parts: parts, book: book)
+    }
+
+    /// Copies some more of a snapshot. Entries may have been applied since it began: none of
+    /// them is in it.
+    ///
+    /// - Parameter bytes: about how many to copy at most.
+    /// - Returns: whether all is copied, or it broke (`PoolSnapshot.isBroken`).
+    package func continueSnapshot(
+        _ snapshot: inout PoolSnapshot, bytes: Int, into content: inout ByteSink
+    ) -> Bool {
+        var room = bytes
+        while room > 0, snapshot.part < snapshot.parts.count {
+            switch snapshot.parts[snapshot.part] {
+            case .fixed(let end):
+                let count = min(room, end - snapshot.fixedDone)
+                snapshot.copyFixed(count, into: &content)
+                room -= count
+                if snapshot.fixedDone == end { snapshot.part += 1 }
+            case .log(let slot, let pool, let column, let counted):
+                let count = has(.snapshotCopiesLater) ? slices[slot].count(of: column) : counted
+                guard slices[slot].count(of: column) >= count,
+                    count == 0 || slices[slot].pool == pool
+                else {
+                    snapshot.isBroken = true
+                    return true
+                }
+                let first = snapshot.offset
+                let end = min(count, first + max(1, room / column.elementBytes))
+                slices[slot].write(column, first..<end, into: &content)
+                room -= (end - first) * column.elementBytes
+                snapshot.offset = end
+                if end == count {
+                    snapshot.offset = 0
+                    snapshot.part += 1
+                }
+            case .book:
+                snapshot.copyBook(
+                    books[snapshot.local], bytes: room, isLate: has(.snapshotOrdersLater),
+                    into: &content)
+                room = 0
+            }
+        }
+        return snapshot.part == snapshot.parts.count || snapshot.isBroken
+    }
+
+    /// Takes over what was read of a shard that it has nothing of. The image is empty then.
+    ///
+    /// Complexity: O(pools and slices of the shard), however many claims and orders it holds.
+    package mutating func adopt(
+        _ image: inout PoolImage, _ header: EntryHeader, _ log: borrowing ShardLog
+    ) throws(SnapshotError) {
+        let shard = header.shard
+        let local = placement.localIndex(of: shard)
+        retired.shards[local] = image.retired
+        for treasury in image.treasuries {
+            unpack(treasury.pool, log)
+            if let problem = treasuryProblem(
+                treasury.definition, treasury.pool, treasury.control, seat: treasury.seat, shard)
+            {
+                throw SnapshotError(shard: shard, reason: problem)
+            }
+            restore(treasury, log)
+        }
+        for index in 0..<image.rains.count {
+            let definition = image.definitions[index]
+            let key = image.rains[index].pool
+            unpack(key, log)
+            let slice = image.rains[index].slice
+            let control = image.rains[index].control
+            if let problem = openingProblem(definition, key, slice, control, shard) {
+                throw SnapshotError(shard: shard, reason: problem)
+            }
+            openSlice(definition, key, slice, control, header, log)
+            guard let (_, slot) = pools.find(key, slice: slice) else {
+                preconditionFailure("a slice that was just opened is not there")
+            }
+            slices[slot].become(&image.rains[index])
+        }
+        swap(&books[local], &image.book)
+        try adoptBook(local, log)
+        if has(.snapshotForgetsHolds) { books[local].forgetHolds() }
+        packIdle(atMost: .max)
+    }
+
+    private mutating func restore(_ treasury: Treasury, _ log: borrowing ShardLog) {
+        let index = pools.add(
+            treasury.definition, key: treasury.pool, control: treasury.control)
+        place(treasury, index, log)
+        guard !treasury.isBranch else { return }
+        pools[index].control = treasury.control
+        pools.setClosed(index, treasury.isClosed)
+        pools[index].soldOut = treasury.parts.map(\.soldOut)
+    }
+
+    /// The pool table learns of the slices that a loaded stock book holds.
+    private mutating func adoptBook(_ local: Int, _ log: borrowing ShardLog) throws(SnapshotError) {
+        for slot in 0..<books[local].sliceCount {
+            let definition = books[local].definition(slot: slot)
+            let key = books[local].poolKey(slot: slot)
+            if let problem = EntryRules.problem(definition, books[local].control(slot: slot)) {
+                throw SnapshotError(shard: log.shards[local].id, reason: problem)
+            }
+            let pool = pools.add(
+                definition, key: key, control: books[local].control(slot: slot))
+            place(slot, pool, books[local].sliceNumber(slot: slot), local, log)
+            // When it was empty last is not in a snapshot.
+            noteWoken(local, slot, log)
+        }
+    }
+
+    static func write(
+        _ definition: PoolDefinition, _ control: PoolControl, _ slice: UInt32,
+        into sink: inout ByteSink
+    ) {
+        let header = EntryHeader(shard: 0, epoch: 0, sequence: 0, timeMs: 0)
+        JournalCodec.encode(
+            .sliceOpened(definition, slice: slice, control), header: header, into: &sink)
+    }
+}

@@ -1,0 +1,63 @@
+import EdgeMemory
+import EdgeTypes
+
+/// The pools' part of a shard's snapshot. Treasuries and totals are copied when it begins; claims and
+/// orders follow piece by piece.
+package struct PoolSnapshot: ~Copyable, Sendable {
+    let local: Int
+    /// The oldest `SnapshotVersion` that can hold it.
+    package let version: UInt32
+    package let totalBytes: Int
+    let parts: [Part]
+    private let fixed: ByteSink
+    private var book: StockCopy
+    /// The part being copied, and how far.
+    var part = 0
+    var offset = 0
+    /// Claims were archived, or orders compacted, before they were copied: the snapshot is of no use.
+    package internal(set) var isBroken = false
+    private(set) var fixedDone = 0
+
+    enum Part: Sendable {
+        /// Bytes of `fixed` up to `end`.
+        case fixed(end: Int)
+        /// The first `count` elements of a rain slice's log.
+        case log(slot: Int, PoolKey, RainSlice.Log, count: Int)
+        /// The stock book, which comes last.
+        case book
+
+        var logBytes: Int {
+            guard case .log(_, _, let log, let count) = self else { return 0 }
+            return count * log.elementBytes
+        }
+    }
+
+    init(
+        local: Int, version: UInt32, fixed: consuming ByteSink, parts: [Part],
+        book: consuming StockCopy
+    ) {
+        self.local = local
+        self.version = version
+        totalBytes = parts.reduce(fixed.count + book.totalBytes) { $0 + $1.logBytes }
+        self.parts = parts
+        self.fixed = fixed
+        self.book = book
+    }
+
+    /// - Parameter isLate: only for a built-in bug (see `Mutant`).
+    mutating func copyBook(
+        _ source: borrowing StockBook, bytes: Int, isLate: Bool, into content: inout ByteSink
+    ) {
+        if isLate { book.forgetBeforeImages() }
+        switch source.continueCopy(&book, bytes: bytes, into: &content) {
+        case .partial: break
+        case .whole: part += 1
+        case .broken: isBroken = true
+        }
+    }
+
+    mutating func copyFixed(_ count: Int, into content: inout ByteSink) {
+        content.append(UnsafeRawBufferPointer(rebasing: fixed.bytes[fixedDone..<fixedDone + count]))
+        fixedDone += count
+    }
+}

@@ -1,0 +1,40 @@
+import EdgeCluster
+import EdgeMachine
+import EdgeMemory
+import EdgeTypes
+
+extension PoolMachine {
+    /// Rejects the creation of a pool that exists with other values, and names the first of them.
+    mutating func rejectCreation(
+        _ request: Request, of wanted: PoolDefinition, _ existing: PoolDefinition,
+        _ log: inout ShardLog, into effects: inout EffectBuffer
+    ) {
+        log.counters.errors &+= 1
+        effects.fail(request.ticket, .exists, Self.existsDetail(wanted, existing))
+    }
+
+    static func existsDetail(_ wanted: PoolDefinition, _ existing: PoolDefinition) -> String {
+        let difference = zip(options(of: existing), options(of: wanted)).first { $0.0 != $0.1 }?.0
+        let noun = existing.kind == .stock ? "SKU" : "rain"
+        return "\(noun) '\(existing.name)' already exists with "
+            + "\(difference ?? "other SLICES, REGIONS or SEED"); use another id"
+    }
+
+    /// The values that are safe to show and that the node does not choose, as CREATE spells them.
+    private static func options(of pool: PoolDefinition) -> [String] {
+        let own: [String] =
+            if pool.kind == .stock {
+                ["UNITS \(pool.units)", "PRICE \(pool.amountFen)", "HOLD \(pool.holdMs / 1_000)"]
+            } else {
+                [
+                    "AMOUNT \(pool.amountFen)", "COUNT \(pool.units)", "KIND \(pool.kind)",
+                    "MIN \(pool.minFen)", "MAX \(pool.maxFen)",
+                ]
+            }
+        let shared: [String] = [
+            "LIMIT \(pool.initial.limit)", "DURABILITY \(pool.durability)",
+            "OPENS \(pool.initial.opensMs)", "CLOSES \(pool.initial.closesMs)",
+        ]
+        return own + shared
+    }
+}

@@ -1,0 +1,47 @@
+import EdgeCluster
+import EdgeMachine
+import EdgeMemory
+import EdgeTypes
+
+/// Text users. A pool knows one by the keyed hash of the text (`UserKey`). A request carries the
+/// text wherever it goes, and each core that knows the pool computes the hash for itself.
+extension PoolMachine {
+    /// True once every node can read the messages and entries of text users.
+    func acceptsTextUsers(_ log: borrowing ShardLog) -> Bool {
+        log.spoken >= ProtocolVersion.textUsers
+    }
+
+    /// Rejects the request of a text user while some node runs an earlier protocol.
+    mutating func rejectTextUser(
+        _ ticket: Ticket, _ log: inout ShardLog, into effects: inout EffectBuffer
+    ) {
+        log.counters.errors &+= 1
+        effects.fail(ticket, .tryAgain, Self.textUsersDetail, waits: false)
+    }
+
+    private static let textUsersDetail =
+        "user ids that are not numbers need protocol \(ProtocolVersion.textUsers) on every node; "
+        + "finish the upgrade"
+
+    /// The number under which a pool knows a text user; 0 if this core does not know the pool.
+    func number(of text: UserText, in pool: PoolKey) -> UserID {
+        pools.find(pool).map { pools[$0].userKey.number(of: text) } ?? 0
+    }
+
+    /// The shard of a user's claims or orders, as far as this core knows the pool.
+    public func shard(of user: UserName, in pool: PoolKey, region: UInt32) -> UserShard {
+        switch user {
+        case .number(let number): shard(of: number, in: pool, region: region)
+        case .text(let text): shard(of: number(of: text, in: pool), in: pool, region: region)
+        }
+    }
+
+    /// The payload without a new rain's `userSecret` while some node could not read it.
+    func readableByAll(_ payload: Payload?, _ log: borrowing ShardLog) -> Payload? {
+        guard !acceptsTextUsers(log), case .definition(var definition, let actor) = payload else {
+            return payload
+        }
+        definition.userSecret = nil
+        return .definition(definition, actor: actor)
+    }
+}

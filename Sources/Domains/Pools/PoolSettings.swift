@@ -1,0 +1,33 @@
+import EdgeTypes
+
+/// The part of a core's configuration that pools need. `NodeConfiguration` describes the fields.
+package struct PoolSettings: Sendable {
+    package var mutant = Mutant.none
+    package var isReplicated = false
+    package var cores = 1
+    package var core = 0
+    package var node = 0
+    package var archiveAfterMs = Int64.max
+    package var archiveOrdersAfterMs = Int64.max
+    package var smallRains: SmallRainSettings?
+    package var livePools = Limits.pools
+    package var touchedOrders = Limits.touchedOrders
+    package var orderSalt: UInt64?
+    package var compactedRecords = Limits.compactedRecords
+
+    var isArchiving: Bool { archiveAfterMs != .max || archiveOrdersAfterMs != .max }
+
+    package init() {}
+}
+
+/// How a core treats small rains, and rains that leave memory.
+public struct SmallRainSettings: Sendable {
+    /// The protocol that the cluster is known to have spoken when the node starts.
+    public var protocolAtStart: UInt16
+    /// How many small rains a core keeps unpacked.
+    public var unpacked = 1_024
+    /// After this many `soldout` replies a small rain is announced to all nodes.
+    public var hotRefusals: UInt32 = 128
+
+    public init(protocolAtStart: UInt16) { self.protocolAtStart = protocolAtStart }
+}

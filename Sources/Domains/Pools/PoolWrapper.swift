@@ -1,0 +1,34 @@
+import EdgeCluster
+import EdgeMachine
+import EdgeMemory
+import EdgeTypes
+
+/// Stands between a core and its `PoolMachine`. The simulator uses one to add a bug, and so proves
+/// that its oracles can fail. Servers have none.
+package protocol PoolWrapper: Sendable {
+    /// As `PoolMachine.execute`.
+    func execute(
+        _ batch: borrowing RequestBatch, from start: Int, on pools: inout PoolMachine,
+        _ log: inout ShardLog, into effects: inout EffectBuffer
+    ) -> Int
+}
+
+/// What a wrapper may look up.
+extension PoolMachine {
+    /// The slice that a numeric user's request is for; nil unless this core serves it.
+    package func servedSlice(of request: Request) -> (slot: Int, shard: ShardID)? {
+        guard let pool = pools.find(request.pool),
+            let slice = pools[pool].map.slice(of: request.user, region: request.region),
+            pools[pool].slots[Int(slice)] >= 0
+        else { return nil }
+        return (Int(pools[pool].slots[Int(slice)]), placement.shard(of: request.pool, slice: slice))
+    }
+
+    package func definition(ofRain slot: Int) -> PoolDefinition {
+        pools[slices[slot].poolIndex].definition
+    }
+
+    package func amount(ofRain slot: Int, packet: Int64) -> Fen {
+        pools[slices[slot].poolIndex].amounts.amount(packet)
+    }
+}

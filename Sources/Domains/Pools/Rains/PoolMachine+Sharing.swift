@@ -1,0 +1,96 @@
+import EdgeCluster
+import EdgeMachine
+import EdgeMemory
+import EdgeTypes
+
+/// Which nodes know a rain of one slice.
+///
+/// A small rain is not announced. A core that does not know it forwards requests to the home shard,
+/// where the slice is. Only when many users find it sold out is it announced, so that other nodes
+/// can reject non-winners locally. Cores that do not hold a rain of one slice forget it when it
+/// closes.
+extension PoolMachine {
+    private static let sweepDelayNs: UInt64 = 1_000_000_000
+    private static let announceAgainNs: UInt64 = 250_000_000
+
+    /// True while a core that does not know a rain must ask its home shard whether it exists.
+    public var keepsSmallRainsAtHome: Bool { small.isOn }
+
+    /// True if every node is to know the pool.
+    func isShared(_ treasury: Int) -> Bool {
+        !small.isOn || !treasuries[treasury].definition.isSmallRain
+            || treasuries[treasury].parts[0].soldOut.generation > 0
+    }
+
+    /// Follows a change of the cluster's protocol, in either direction.
+    package mutating func noteProtocol(_ log: inout ShardLog, into effects: inout EffectBuffer) {
+        let isOn = configuration.smallRains != nil && log.spoken >= ProtocolVersion.retiredPools
+        guard isOn != small.isOn else { return }
+        small.isOn = isOn
+        if isOn { return scheduleSweep(log) }
+        for index in small.packed.items.indices where !small.packed.items[index].isFree {
+            unpack(at: index, log)
+        }
+        for treasury in treasuries.indices
+        where isServedHere(treasury, log) && treasuries[treasury].definition.canRetire {
+            announce(treasury, log, into: &effects)
+        }
+    }
+
+    /// Counts a `soldout` reply of a small rain.
+    ///
+    /// - Returns: true if the rain is hot enough for a certificate.
+    mutating func noteRefusal(_ pool: Int, _ log: inout ShardLog, into effects: inout EffectBuffer)
+        -> Bool
+    {
+        guard small.isOn, pools[pool].definition.isSmallRain,
+            let most = configuration.smallRains?.hotRefusals
+        else { return true }
+        guard pools[pool].refusals >= most else {
+            pools[pool].refusals += 1
+            return false
+        }
+        // The certificate may have overtaken the announcement, and then nobody kept it.
+        if pools[pool].soldOut[0].stands, pools[pool].treasury >= 0,
+            log.now.monotonicNs &- pools[pool].announcedNs >= Self.announceAgainNs
+        {
+            pools[pool].announcedNs = log.now.monotonicNs
+            announce(pools[pool].treasury, log, into: &effects)
+            repeatSoldOut(pools[pool].key, 0, &log, into: &effects)
+        }
+        return true
+    }
+
+    /// Forgets an announced rain that has closed. A small one stays only if a certificate follows.
+    mutating func noteAnnounced(_ pool: Int, _ log: borrowing ShardLog) {
+        guard small.isOn, isOnlyKnown(pool) else { return }
+        if pools[pool].isClosed { return removeRain(pool) }
+        if pools[pool].definition.isSmallRain { scheduleSweep(log) }
+    }
+
+    /// True for a rain of one slice of which this core holds nothing but the definition.
+    func isOnlyKnown(_ pool: Int) -> Bool {
+        pools[pool].definition.canRetire && pools[pool].treasury < 0 && !pools[pool].hasSlices
+    }
+
+    mutating func scheduleSweep(_ log: borrowing ShardLog) {
+        guard small.isOn else { return }
+        // A sweep that has begun starts over, so that it sees every pool.
+        small.sweepCursor = 0
+        small.sweepNs = min(small.sweepNs, log.now.monotonicNs &+ Self.sweepDelayNs)
+    }
+
+    /// Looks at some more pools, and forgets those that this core need not know.
+    @inline(never)
+    mutating func sweepSome() {
+        let end = min(pools.places, small.sweepCursor + Archive.looksPerStep)
+        for pool in small.sweepCursor..<end
+        where small.isOn && !pools[pool].isFree && isOnlyKnown(pool) {
+            let isCold =
+                pools[pool].definition.isSmallRain && pools[pool].soldOut[0].generation == 0
+            if isCold || pools[pool].isClosed { removeRain(pool) }
+        }
+        small.sweepCursor = end
+        if end == pools.places { small.sweepNs = .max }
+    }
+}

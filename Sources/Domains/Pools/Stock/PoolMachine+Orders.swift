@@ -1,0 +1,359 @@
+import EdgeCluster
+import EdgeLedger
+import EdgeMachine
+import EdgeMemory
+import EdgeTypes
+import EdgeWire
+
+extension PoolMachine {
+    /// One reservation, from request to reply: decide, journal, apply.
+    mutating func reserve(
+        _ request: Request, _ payload: Payload?, isFull: Bool,
+        _ log: inout ShardLog, into effects: inout EffectBuffer
+    ) {
+        // Older nodes know of no traces.
+        let payload = log.spoken >= ProtocolVersion.traces ? payload : nil
+        guard let place = stockPlace(request, payload, &log, into: &effects) else { return }
+        let (local, slot) = place
+        let nowMs = max(log.now.wallMs, log.shards[local].timeMs)
+        let decision = books[local].decideReserve(
+            slot: slot, user: request.user, quantity: request.quantity,
+            requestHash: storedKey(of: request, stock: slot, local, log), nowMs: nowMs)
+        switch decision {
+        case .reserve where awaitsDoors(local, slot, log):
+            queue(
+                request, payload, units: request.quantity, stock: slot, local, &log, into: &effects)
+        case .reserve(var entry):
+            if isFull { return refuseFull(request.ticket, true, &log, into: &effects) }
+            if books[local].awaitsFirstOrder, let first = firstOrder(local, nowMs: nowMs, log) {
+                entry.order = first
+            }
+            entry.trace = payload?.trace
+            entry.userText = payload?.userText
+            told.forget(local, slot)
+            apply(.orderReserved(entry), local, &log, into: &effects)
+            log.counters.orders[Int(Outcome.reserved.rawValue)] &+= 1
+            effects.replies.append(
+                Reply(
+                    ticket: request.ticket, shape: .reserve, outcome: .reserved,
+                    timeMs: entry.expiresMs, order: entry.order))
+            ranLow(stock: slot, local, &log, into: &effects)
+        case .answer(.soldOut, _, _)
+        where mayGetMore(stock: slot, local, units: request.quantity, log):
+            queue(
+                request, payload, units: request.quantity, stock: slot, local, &log, into: &effects)
+        case .answer(let outcome, let order, let timeMs):
+            log.counters.orders[Int(outcome.rawValue)] &+= 1
+            effects.replies.append(
+                Reply(
+                    ticket: request.ticket, shape: .reserve, outcome: outcome, timeMs: timeMs,
+                    order: order))
+            if outcome == .soldOut { seekCertificate(stock: slot, local, &log, into: &effects) }
+        case .archived: askArchive(request, payload, stock: slot, local, &log, into: &effects)
+        case .error(let code): fail(request, code, &log, into: &effects)
+        }
+    }
+
+    /// The id of a shard's first order; nil if orders count from 0. Replicas learn it from the entry.
+    private func firstOrder(_ local: Int, nowMs: UnixMs, _ log: borrowing ShardLog) -> OrderID? {
+        guard let salt = configuration.orderSalt, log.spoken >= ProtocolVersion.randomOrderNumbers
+        else { return nil }
+        let ofShard = Hash64.keyed(UInt64(log.shards[local].id), salt: salt)
+        let random = Hash64.keyed(UInt64(bitPattern: nowMs), salt: ofShard)
+        return books[local].firstOrder(random: random)
+    }
+
+    /// Where a request's SKU slice is; answers or forwards the request where it is not here.
+    private mutating func stockPlace(
+        _ request: Request, _ payload: Payload?,
+        _ log: inout ShardLog, into effects: inout EffectBuffer
+    ) -> (local: Int, slot: Int)? {
+        guard let pool = pools.find(request.pool) else {
+            if isElsewhere(homeOf: request.pool, log) {
+                log.forward(request, payload, to: placement.home(of: request.pool), into: &effects)
+            } else if !log.isLeased(placement.home(of: request.pool)) {
+                log.refuseUnleased(request.ticket, into: &effects)
+            } else {
+                effects.fail(request.ticket, .noStock, "no such SKU")
+            }
+            return nil
+        }
+        guard let slice = pools[pool].map.slice(of: request.user, region: request.region) else {
+            effects.fail(request.ticket, .badArgument, "no such region")
+            return nil
+        }
+        let shard = placement.shard(of: request.pool, slice: slice)
+        guard log.isLocal(shard) else {
+            if isRefusedAtDoor(request, &log, into: &effects) { return nil }
+            log.forward(request, payload, to: shard, into: &effects)
+            return nil
+        }
+        guard log.isLeased(shard) else {
+            log.refuseUnleased(request.ticket, into: &effects)
+            return nil
+        }
+        let slot = Int(pools[pool].slots[Int(slice)])
+        guard slot >= 0 else {
+            effects.fail(request.ticket, .tryAgain, "the SKU is being set up")
+            return nil
+        }
+        return (placement.localIndex(of: shard), slot)
+    }
+
+    /// Payments, cancellations, refunds and look-ups of one order.
+    mutating func order(
+        _ request: Request, _ payload: Payload?, _ log: inout ShardLog,
+        into effects: inout EffectBuffer
+    ) {
+        let shard = request.order.shard
+        guard request.order.isWellFormed, Int(shard) < placement.shards else {
+            return fail(request, .noOrder, &log, into: &effects)
+        }
+        if case .namedRefund = payload, log.spoken < ProtocolVersion.namedRefunds {
+            return fail(request, .tryAgain, OrderErrors.needsProtocol, &log, into: &effects)
+        }
+        guard log.isLocal(shard) else {
+            return log.forward(request, payload, to: shard, into: &effects)
+        }
+        guard log.isLeased(shard) else { return log.refuseUnleased(request.ticket, into: &effects) }
+        let local = placement.localIndex(of: shard)
+        if books[local].place(of: request.order) == .archived {
+            return archivedOrder(request, payload, local, &log, into: &effects)
+        }
+        guard let owner = books[local].userName(of: request.order),
+            !request.ownOnly
+                || owner == (payload?.userText.map(UserName.text) ?? .number(request.user))
+        else { return fail(request, .noOrder, &log, into: &effects) }
+        var text = Text64()
+        if case .text(let given) = payload { text = given }
+        if case .recalled(let given, _) = payload { text = given }
+        if case .namedRefund(let named) = payload {
+            return refund(request, named.request, named.payment, local, &log, into: &effects)
+        }
+        switch request.operation {
+        case .orderPay: pay(request, text, local, &log, into: &effects)
+        case .orderCancel: cancel(request, local, &log, into: &effects)
+        case .orderRefund: refund(request, text, nil, local, &log, into: &effects)
+        default: info(request, owner, local, &log, into: &effects)
+        }
+    }
+
+    private mutating func pay(
+        _ request: Request, _ payment: Text64, _ local: Int, _ log: inout ShardLog,
+        into effects: inout EffectBuffer
+    ) {
+        let nowMs = max(log.now.wallMs, log.shards[local].timeMs)
+        let isDry = !mayGetMore(of: request.order, local, log)
+        var decision = books[local].decidePay(
+            order: request.order, payment: payment,
+            amountFen: has(.mismatchPaid) ? -1 : request.amountFen, nowMs: nowMs,
+            treasuryIsDry: isDry)
+        if configuration.mutant != .none {
+            decision = mutated(
+                decision, isPaid: books[local].info(request.order)?.state == .paid)
+        }
+        switch decision {
+        case .pay(let entry):
+            apply(.orderPaid(entry), local, &log, into: &effects)
+            if has(.latePaymentTakesNothing), entry.late { conjureUnits(of: request.order, local) }
+            answer(request, entry.late ? .late : .paid, &log, into: &effects)
+            sealIfDone(local, request.order, &log, into: &effects)
+        case .refuse(let entry):
+            apply(.paymentRefused(entry), local, &log, into: &effects)
+            answer(request, .refund, &log, into: &effects)
+        case .answer(let outcome): answer(request, outcome, &log, into: &effects)
+        case .needsUnits(let units):
+            guard let slot = books[local].slot(of: request.order) else {
+                preconditionFailure("an order without its slice")
+            }
+            queue(
+                request, .text(payment), units: books[local].holdings(slot: slot) + units,
+                stock: slot, local, &log, into: &effects)
+        case .error(let code):
+            let errors = OrderErrors(request, books[local].info(request.order))
+            fail(request, code, errors?.ofPayment(code), &log, into: &effects)
+        }
+    }
+
+    /// Whether units may be found for an order that has lost its own.
+    private func mayGetMore(of order: OrderID, _ local: Int, _ log: borrowing ShardLog) -> Bool {
+        guard let info = books[local].info(order), info.state == .expired,
+            let slot = books[local].slot(of: order)
+        else { return false }
+        return mayGetMore(stock: slot, local, units: Int64(info.quantity), log)
+    }
+
+    private mutating func cancel(
+        _ request: Request, _ local: Int, _ log: inout ShardLog, into effects: inout EffectBuffer
+    ) {
+        let nowMs = max(log.now.wallMs, log.shards[local].timeMs)
+        switch books[local].decideCancel(order: request.order, nowMs: nowMs) {
+        case .cancel where has(.cancelNotJournaled):
+            answer(request, .cancelled, &log, into: &effects)
+        case .cancel(let order):
+            apply(.orderCancelled(order), local, &log, into: &effects)
+            if has(.cancelReturnsTwice) { conjureUnits(of: order, local) }
+            answer(request, .cancelled, &log, into: &effects)
+            sealIfDone(local, order, &log, into: &effects)
+            freed(order, local, &log, into: &effects)
+        case .withdraw(let order):
+            if log.spoken >= ProtocolVersion.withdrawals, !has(.withdrawnSold) {
+                apply(.orderWithdrawn(order), local, &log, into: &effects)
+            }
+            answer(request, .cancelled, &log, into: &effects)
+        case .answer(let outcome):
+            answer(request, has(.cancelsPaid) ? .cancelled : outcome, &log, into: &effects)
+        case .error(let code): fail(request, code, &log, into: &effects)
+        }
+    }
+
+    private mutating func refund(
+        _ request: Request, _ id: Text64, _ payment: Text64?, _ local: Int, _ log: inout ShardLog,
+        into effects: inout EffectBuffer
+    ) {
+        var request = request
+        if has(.restocksLess), request.amountFen > 0 {
+            request.quantity = max(0, request.quantity - 1)
+        }
+        var decision =
+            if let payment {
+                books[local].decideRefund(
+                    order: request.order, request: id, payment: payment,
+                    amountFen: request.amountFen, restock: request.quantity)
+            } else {
+                books[local].decideRefund(
+                    order: request.order, request: id, amountFen: request.amountFen,
+                    restock: request.quantity)
+            }
+        if configuration.mutant != .none { decision = mutated(decision, request, local, log) }
+        switch decision {
+        case .refund(let entry):
+            apply(.orderRefunded(entry), local, &log, into: &effects)
+            if has(.restockTwice), let slot = books[local].slot(of: request.order) {
+                books[local].conjure(Int64(entry.restock), slot: slot)
+            }
+            answer(request, .refunded, &log, into: &effects)
+            freed(request.order, local, &log, into: &effects)
+        case .answer(let outcome): answer(request, outcome, &log, into: &effects)
+        case .error(let code):
+            let info = books[local].info(request.order)
+            var named = NamedRefund(request: id, payment: payment ?? Text64())
+            named.dueFen = books[local].dueFen(of: named.payment, order: request.order)
+            let isPlain = payment == nil || payment == info?.payment
+            let detail = OrderErrors(request, info)?.ofRefund(code, id, isPlain ? nil : named)
+            fail(request, code, detail, &log, into: &effects)
+        }
+    }
+
+    private mutating func info(
+        _ request: Request, _ owner: UserName, _ local: Int, _ log: inout ShardLog,
+        into effects: inout EffectBuffer
+    ) {
+        guard let info = books[local].info(request.order) else {
+            return fail(request, .noOrder, &log, into: &effects)
+        }
+        effects.answer(
+            request.ticket,
+            OrderAnswers.info(
+                request.order, state: "\(info.state)", sku: info.sku, user: owner.description,
+                quantity: info.quantity, priceFen: info.priceFen, expiresMs: info.expiresMs,
+                payment: info.payment, refundedFen: info.refundedFen,
+                restocked: info.restocked, due: books[local].duePayments(of: request.order)))
+    }
+
+    /// A user's orders of a SKU.
+    mutating func orders(
+        _ request: Request, _ payload: Payload?, _ log: inout ShardLog,
+        into effects: inout EffectBuffer
+    ) {
+        guard let (local, slot) = stockPlace(request, payload, &log, into: &effects) else { return }
+        if books[local].isArchived(slot: slot) {
+            return askArchive(request, payload, stock: slot, local, &log, into: &effects)
+        }
+        let rows = books[local].orders(slot: slot, user: request.user)
+        effects.answer(
+            request.ticket,
+            .array(
+                rows.map { row in
+                    OrderAnswers.row(row.order, "\(row.state)", row.quantity, row.expiresMs)
+                }))
+    }
+
+    mutating func expireOrders(
+        _ local: Int, _ log: inout ShardLog, into effects: inout EffectBuffer
+    ) {
+        for _ in 0..<Self.expiriesPerStep {
+            guard let order = books[local].nextExpired(nowMs: log.now.wallMs) else { return }
+            apply(.orderExpired(order), local, &log, into: &effects)
+            if has(.expiryReturnsTwice) { conjureUnits(of: order, local) }
+            log.counters.expiredOrders &+= 1
+            sealIfDone(local, order, &log, into: &effects)
+            freed(order, local, &log, into: &effects)
+        }
+    }
+
+    /// An order has given units back: those who wait for some take them.
+    private mutating func freed(
+        _ order: OrderID, _ local: Int, _ log: inout ShardLog, into effects: inout EffectBuffer
+    ) {
+        guard let slot = books[local].slot(of: order) else { return }
+        freed(local, slot, &log, into: &effects)
+    }
+
+    package mutating func apply(
+        _ entry: Entry, _ local: Int, _ log: inout ShardLog, into effects: inout EffectBuffer
+    ) {
+        let header = log.append(entry, to: log.shards[local].id, into: &effects)
+        let applied = books[local].apply(entry, header)
+        holdsChanged = true
+        precondition(applied, "an entry that was just decided does not apply")
+    }
+
+    /// A closing slice whose last reservation ended gives back what it holds.
+    private mutating func sealIfDone(
+        _ local: Int, _ order: OrderID, _ log: inout ShardLog, into effects: inout EffectBuffer
+    ) {
+        guard let slot = books[local].slot(of: order), books[local].canSeal(slot: slot) else {
+            return
+        }
+        sealStock(local, slot, &log, into: &effects)
+    }
+
+    mutating func answer(
+        _ request: Request, _ outcome: Outcome, _ log: inout ShardLog,
+        into effects: inout EffectBuffer
+    ) {
+        log.counters.orders[Int(outcome.rawValue)] &+= 1
+        effects.replies.append(
+            Reply(ticket: request.ticket, shape: .outcome, outcome: outcome))
+    }
+
+    mutating func fail(
+        _ request: Request, _ code: ErrorCode, _ log: inout ShardLog,
+        into effects: inout EffectBuffer
+    ) {
+        log.counters.errors &+= 1
+        let detail: String
+        switch code {
+        case .noRain: detail = "no such rain"
+        case .noStock: detail = "no such SKU"
+        case .noOrder: detail = "no such order"
+        case .exists: detail = "it exists with other values"
+        case .badArgument: detail = Self.badArgument(request.operation)
+        case .mismatch: detail = "the same request id came with other values before"
+        case .noPermission: detail = "not permitted"
+        case .tryAgain: detail = "nothing was applied; retry the same"
+        case .unknown: detail = "perhaps applied; retry with the same request id"
+        case .throttled: detail = "too many requests"
+        case .full: detail = "a limit was reached; nothing was applied"
+        }
+        effects.fail(request.ticket, code, detail)
+    }
+
+    private static func badArgument(_ operation: Operation) -> String {
+        switch operation {
+        case .reserve: "qty must be 1 to \(Limits.unitsPerOrder)"
+        default: "bad argument"
+        }
+    }
+}

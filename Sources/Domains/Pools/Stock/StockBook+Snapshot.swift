@@ -1,0 +1,185 @@
+import EdgeMachine
+import EdgeMemory
+import EdgeTypes
+
+/// Why a snapshot was not loaded.
+public enum StockSnapshotError: Error, Equatable {
+    case truncated
+    /// No snapshot of a stock book.
+    case foreign
+    /// Written by a later version of this program.
+    case unsupportedVersion(UInt32)
+    case damaged
+    /// Well-formed, but what it says cannot be: the words name what.
+    case inconsistent(String)
+}
+
+/// A book as bytes: what entries made, and nothing that can be derived from it. Little-endian:
+///
+///     magic version shard time  slices orders ledger (counts)
+///     version 3: the next order's number, and the floor of what the store must have
+///     slice:   definition, number, control, credited held returned quarantined retired,
+///              quarantines, credit and return numbers, last return, flags
+///              version 3: the last entry about it and its time; and, of an archived one, what its
+///              orders would say: sold, fen paid, refunded and ordered
+///     order:   user expires request slot quantity restocked state          (33 bytes)
+///              version 3: its number                                       (41 bytes)
+///              version 4: then, if the state has `userTextFlag`, the length and text of its user
+///     ledger:  kind order fen restocked length id                          (16 bytes and the id)
+///              version 5: a settlement ends with the length and id of its payment
+///     hash of all bytes before
+///
+/// Version 5 is version 4 with settlements of refused payments, and is written only if there are some.
+/// Version 4 is version 3 with orders of text users, and is written only if there are some.
+/// Version 3 is for nodes that all know it. Archived orders are in neither; an order in the ledger
+/// is its place among those that are.
+enum StockSnapshot {
+    static let magic: UInt32 = 0x4253_5044  // "DPSB"
+    static let version: UInt32 = 3
+    static let textUsersVersion: UInt32 = 4
+    static let settlementsVersion: UInt32 = 5
+    static let userTextFlag: UInt8 = 0x80
+    /// Without archived slices, times and numbers.
+    static let plainVersion: UInt32 = 2
+    static let salt: UInt64 = 0x7374_6f63_6b73
+    static let sealedFlag: UInt8 = 1
+    static let quarantinedFlag: UInt8 = 2
+    static let finalReturnFlag: UInt8 = 4
+    static let archivedFlag: UInt8 = 8
+    /// Without the id.
+    static let ledgerBytes = 16
+
+    static func orderBytes(isPlain: Bool) -> Int { isPlain ? 33 : 41 }
+}
+
+extension StockBook {
+    /// Whether orders have left it: who does not know of that cannot read its snapshot.
+    public var hasArchived: Bool { archivedCount > 0 || base > 0 || snapshotFloor > 0 }
+
+    /// Appends all that comes before the orders. O(slices).
+    func writeHead(isPlain: Bool, forgetsArchive: Bool, into sink: inout ByteSink) {
+        sink.append(integer: StockSnapshot.magic)
+        var version = hasTextUsers ? StockSnapshot.textUsersVersion : StockSnapshot.version
+        if hasSettlements { version = StockSnapshot.settlementsVersion }
+        sink.append(integer: isPlain ? StockSnapshot.plainVersion : version)
+        sink.append(integer: shard)
+        sink.append(integer: timeMs)
+        sink.append(integer: UInt32(slices.count))
+        sink.append(integer: UInt32(orders.count - archivedCount))
+        sink.append(integer: UInt32(ledger.count - archivedLedger))
+        if !isPlain {
+            sink.append(integer: nextNumber)
+            sink.append(integer: snapshotFloor)
+        }
+        for slot in 0..<slices.count {
+            write(slice: slot, isPlain: isPlain, forgetsArchive, into: &sink)
+        }
+    }
+
+    private func write(
+        slice slot: Int, isPlain: Bool, _ forgetsArchive: Bool, into sink: inout ByteSink
+    ) {
+        let slice = slices[slot]
+        Self.write(definition(slot: slot), into: &sink)
+        sink.append(integer: slice.slice)
+        sink.append(integer: slice.version)
+        sink.append(integer: slice.opensMs)
+        sink.append(integer: slice.closesMs)
+        sink.append(integer: slice.limit)
+        sink.append(integer: UInt8(slice.isPaused ? 1 : 0))
+        sink.append(integer: UInt8(slice.isClosing ? 1 : 0))
+        sink.append(integer: slice.credited)
+        sink.append(integer: slice.held)
+        sink.append(integer: slice.returned)
+        sink.append(integer: slice.quarantined)
+        sink.append(integer: slice.retired)
+        sink.append(integer: slice.quarantines)
+        sink.append(integer: slice.creditNumber)
+        sink.append(integer: slice.returnNumber)
+        sink.append(integer: slice.lastReturnUnits)
+        var flags: UInt8 = 0
+        if slice.isSealed { flags |= StockSnapshot.sealedFlag }
+        if slice.isQuarantined { flags |= StockSnapshot.quarantinedFlag }
+        if slice.lastReturnWasFinal { flags |= StockSnapshot.finalReturnFlag }
+        if slice.isArchived, !forgetsArchive { flags |= StockSnapshot.archivedFlag }
+        sink.append(integer: flags)
+        if isPlain { return }
+        sink.append(integer: slice.touchedAt)
+        sink.append(integer: slice.touchedMs)
+        guard flags & StockSnapshot.archivedFlag != 0 else { return }
+        sink.append(integer: slice.sold)
+        sink.append(integer: slice.paidFen)
+        sink.append(integer: slice.refundedFen)
+        sink.append(integer: slice.orderedFen)
+    }
+
+    private static func write(_ definition: PoolDefinition, into sink: inout ByteSink) {
+        write(definition.name, into: &sink)
+        sink.append(integer: definition.units)
+        sink.append(integer: definition.amountFen)
+        sink.append(integer: definition.minFen)
+        sink.append(integer: definition.maxFen)
+        sink.append(integer: definition.holdMs)
+        sink.append(integer: definition.slices)
+        sink.append(integer: RegionsByte(definition).rawValue)
+        for region in definition.regions {
+            write(region.name, into: &sink)
+            sink.append(integer: region.weight)
+        }
+        for region in definition.sliceRegions { sink.append(integer: region) }
+        write(definition.seed, into: &sink)
+        sink.append(integer: UInt8(definition.seedWasGiven ? 1 : 0))
+        write(definition.commitment, into: &sink)
+        sink.append(integer: definition.durability.rawValue)
+        sink.append(integer: definition.initial.opensMs)
+        sink.append(integer: definition.initial.closesMs)
+        sink.append(integer: definition.initial.limit)
+    }
+
+    private static func write(_ bits: Bits256, into sink: inout ByteSink) {
+        sink.append(integer: bits.words.0)
+        sink.append(integer: bits.words.1)
+        sink.append(integer: bits.words.2)
+        sink.append(integer: bits.words.3)
+    }
+
+    private static func write(_ text: Text64, into sink: inout ByteSink) {
+        sink.append(integer: text.count)
+        for index in 0..<Int(text.count) { sink.append(integer: text.byte(index)) }
+    }
+
+    func write(order position: Int, _ status: OrderStatus, isPlain: Bool, into sink: inout ByteSink)
+    {
+        let record = orders[position]
+        let region = sink.extend(by: StockSnapshot.orderBytes(isPlain: isPlain))
+        region.storeBytes(of: record.user.littleEndian, toByteOffset: 0, as: UInt64.self)
+        region.storeBytes(of: record.expiresMs.littleEndian, toByteOffset: 8, as: Int64.self)
+        region.storeBytes(of: record.requestHash.littleEndian, toByteOffset: 16, as: UInt64.self)
+        region.storeBytes(of: record.slot.littleEndian, toByteOffset: 24, as: UInt32.self)
+        region.storeBytes(of: record.quantity.littleEndian, toByteOffset: 28, as: UInt16.self)
+        region.storeBytes(of: status.restocked.littleEndian, toByteOffset: 30, as: UInt16.self)
+        let state = status.state.rawValue | (record.hasUserText ? StockSnapshot.userTextFlag : 0)
+        region.storeBytes(of: state, toByteOffset: 32, as: UInt8.self)
+        if isPlain { return }
+        region.storeBytes(of: number(position).littleEndian, toByteOffset: 33, as: UInt64.self)
+        guard let text = userText(position) else { return }
+        sink.append(integer: UInt8(text.count))
+        text.withBytes { sink.append($0) }
+    }
+
+    func write(_ record: LedgerRecord, ofOrder place: UInt32, into sink: inout ByteSink) {
+        let restocked = record.kind == .refund ? record.restocked : 0
+        let region = sink.extend(by: StockSnapshot.ledgerBytes + Int(record.textCount))
+        region.storeBytes(of: record.kind.rawValue, toByteOffset: 0, as: UInt8.self)
+        region.storeBytes(of: place.littleEndian, toByteOffset: 1, as: UInt32.self)
+        region.storeBytes(of: record.amountFen.littleEndian, toByteOffset: 5, as: Int64.self)
+        region.storeBytes(of: restocked.littleEndian, toByteOffset: 13, as: UInt16.self)
+        region.storeBytes(of: record.textCount, toByteOffset: 15, as: UInt8.self)
+        for index in 0..<Int(record.textCount) {
+            let word = texts[Int(record.text) + (index >> 3)]
+            region[StockSnapshot.ledgerBytes + index] =
+                UInt8(truncatingIfNeeded: word >> (UInt64(index & 7) * 8))
+        }
+        if record.kind == .settlement { Self.write(text(ledger[Int(record.link)]), into: &sink) }
+    }
+}

@@ -1,0 +1,135 @@
+import EdgeCluster
+import EdgeMemory
+import EdgeTypes
+
+/// A treasury as bytes, little-endian. The definition, the control and the seat travel beside it.
+extension Treasury {
+    public func write(into sink: inout ByteSink) {
+        sink.append(integer: createdMs)
+        sink.append(integer: funded)
+        sink.append(integer: returned)
+        sink.append(integer: UInt8(isClosed ? 1 : 0))
+        for part in parts {
+            sink.append(integer: part.soldOut.epoch)
+            sink.append(integer: part.soldOut.generation)
+            sink.append(integer: part.soldOut.written)
+            Self.write(Array(part.unallotted.all), into: &sink)
+        }
+        sink.append(integer: UInt32(operatorRequests.count))
+        for request in operatorRequests {
+            sink.append(integer: request.hash)
+            sink.append(integer: request.value)
+        }
+        for link in links {
+            sink.append(integer: link.allotmentNumber)
+            sink.append(integer: link.returnNumber)
+            sink.append(integer: link.leased)
+            sink.append(integer: UInt8(link.isFinal ? 1 : 0))
+            sink.append(integer: UInt32(link.inFlight.count))
+            for transfer in link.inFlight {
+                sink.append(integer: transfer.number)
+                Self.write(transfer.ranges, into: &sink)
+            }
+        }
+        guard isBranch else { return }
+        sink.append(integer: uplink.creditNumber)
+        sink.append(integer: uplink.returnNumber)
+        Self.write(uplink.lastReturn?.ranges ?? [], into: &sink)
+    }
+
+    /// - Throws: where the bytes end early or hold more than a treasury may.
+    public init(
+        reading reader: inout SnapshotReader, _ definition: PoolDefinition, pool: PoolKey,
+        seat: UInt32, control: PoolControl
+    ) throws(SnapshotReader.Truncated) {
+        self.init(definition, pool: pool, seat: seat, createdMs: try reader.integer())
+        restore(control)
+        let funded: Int64 = try reader.integer()
+        let returned: Int64 = try reader.integer()
+        let closed: UInt8 = try reader.integer()
+        guard funded >= self.funded, funded <= Limits.unitsPerPool, returned >= 0,
+            returned <= funded
+        else { throw SnapshotReader.Truncated() }
+        restore(funded: funded, returned: returned, isClosed: closed != 0)
+        for part in parts.indices {
+            let soldOut = SoldOut(
+                part: UInt16(part), epoch: try reader.integer(), generation: try reader.integer(),
+                written: try reader.integer())
+            guard soldOut.left >= -1, soldOut.generation < .max else {
+                throw SnapshotReader.Truncated()
+            }
+            restore(soldOut, try Self.ranges(&reader), part: part)
+        }
+        guard unallotted <= funded else { throw SnapshotReader.Truncated() }
+        let requests = try reader.count(limit: Limits.operatorRequestsPerPool, itemBytes: 16)
+        for _ in 0..<requests {
+            let hash: UInt64 = try reader.integer()
+            restore(OperatorRequest(hash: hash, value: try reader.integer()))
+        }
+        var links: [Link] = []
+        for slice in 0..<definition.slices {
+            let holder = has(slice) ? slice : Holder.branch(beside: slice)
+            var link = Link()
+            link.allotmentNumber = try reader.integer()
+            link.returnNumber = try reader.integer()
+            link.leased = try reader.integer()
+            guard link.leased >= 0, link.leased <= funded, link.allotmentNumber < .max,
+                link.returnNumber < .max
+            else { throw SnapshotReader.Truncated() }
+            let final: UInt8 = try reader.integer()
+            link.isFinal = final != 0
+            let count = try reader.count(limit: 1 << 20, itemBytes: 8)
+            for _ in 0..<count {
+                let number: UInt32 = try reader.integer()
+                link.inFlight.append(
+                    UnitTransfer(
+                        pool: pool, slice: holder, number: number, final: false,
+                        ranges: try Self.ranges(&reader)))
+            }
+            guard has(holder) || (!link.isFinal && count == 0) else {
+                throw SnapshotReader.Truncated()
+            }
+            links.append(link)
+        }
+        restore(links)
+        if isBranch { try restoreUplink(&reader) }
+    }
+
+    private mutating func restoreUplink(
+        _ reader: inout SnapshotReader
+    ) throws(SnapshotReader.Truncated) {
+        uplink.creditNumber = try reader.integer()
+        let last = UnitTransfer(
+            pool: pool, slice: seat, number: try reader.integer(), final: isClosed,
+            ranges: try Self.ranges(&reader))
+        guard uplink.creditNumber < .max, last.number < .max,
+            unallotted == parts[ownPart].unallotted.count, !parts.contains(where: \.soldOut.stands),
+            !isClosed || holders.allSatisfy({ self[$0].isFinal })
+        else { throw SnapshotReader.Truncated() }
+        if last.number > 0 { uplink.lastReturn = last }
+    }
+
+    private static func write(_ ranges: [UnitRange], into sink: inout ByteSink) {
+        sink.append(integer: UInt32(ranges.count))
+        for range in ranges {
+            sink.append(integer: range.start)
+            sink.append(integer: range.count)
+        }
+    }
+
+    private static func ranges(
+        _ reader: inout SnapshotReader
+    ) throws(SnapshotReader.Truncated) -> [UnitRange] {
+        let count = try reader.count(limit: 1 << 20, itemBytes: 16)
+        var ranges: [UnitRange] = []
+        for _ in 0..<count {
+            let start: Int64 = try reader.integer()
+            let units: Int64 = try reader.integer()
+            guard start >= 0, start <= Limits.unitsPerPool, units >= 0,
+                units <= Limits.unitsPerPool
+            else { throw SnapshotReader.Truncated() }
+            ranges.append(UnitRange(start: start, count: units))
+        }
+        return ranges
+    }
+}

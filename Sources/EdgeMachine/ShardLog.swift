@@ -1,0 +1,140 @@
+public import EdgeCluster
+public import EdgeMemory
+public import EdgeTypes
+import EdgeWire
+
+/// The logs of one core's shards: their sequences, epochs, owners and leases.
+///
+/// It knows no business rule. A state machine asks it whether a shard is served here, appends its
+/// entries to it, and learns from it what a reply must wait for. `EdgeNode` changes the roles.
+public struct ShardLog: ~Copyable {
+    // What every grab reads comes first.
+    public let placement: Placement
+    /// This core's shards. An index into it is called `local` everywhere.
+    public var shards: PlainList<ShardState>
+    /// The time of the current step.
+    public var now = Instant(wallMs: 0)
+    public var counters = NodeCounters()
+
+    /// This core's number in its node, and the node's number in the cluster.
+    public let core: Int
+    public let node: Int
+    /// The number of nodes in the cluster.
+    public var nodes: Int
+    public let isReplicated: Bool
+    /// The newest cluster protocol that every node speaks. Nothing newer may be written.
+    public var spoken: UInt16
+    /// The regions of the nodes; nil if the topology has none.
+    public var regions: ClusterRegions?
+    /// True while the journal has no room for new grants.
+    public var isStorageFull = false
+    /// By shard of the cluster: the number of the node that serves it, or `ShardLog.nobody`.
+    public var owners: PlainList<UInt16>
+    /// By shard of the cluster: the epoch at which its owner was learned. Empty without replicas.
+    public private(set) var epochs: [UInt32]
+    /// The local shards that have new entries in this step. Empty without replicas.
+    public var touched: [Int] = []
+    /// True while some shard's `givenFlag` is set.
+    public private(set) var awaitsDurability = false
+    /// Requests for shards that no node serves at the moment, oldest first.
+    public internal(set) var moving: [MovingRequest] = []
+
+    /// The owner of a shard that no node serves, as far as this node knows.
+    public static let nobody = UInt16.max
+
+    /// - Parameter isReplicated: if so, no shard is served until its replica says so.
+    public init(placement: Placement, core: Int, node: Int, nodes: Int, isReplicated: Bool) {
+        self.placement = placement
+        self.core = core
+        self.node = node
+        self.nodes = nodes
+        self.isReplicated = isReplicated
+        spoken = nodes == 1 && !isReplicated ? ProtocolVersion.newest : ProtocolVersion.oldest
+        epochs = Array(repeating: 0, count: isReplicated ? placement.shards : 0)
+        let count = placement.shardCount(ofCore: core)
+        shards = PlainList(capacity: max(1, count))
+        owners = PlainList(capacity: placement.shards)
+        for local in 0..<count {
+            let id = ShardID(local * placement.cores + core)
+            shards.append(ShardState(id: id, isReplicated: isReplicated))
+        }
+        for _ in 0..<placement.shards { owners.append(isReplicated ? Self.nobody : UInt16(node)) }
+    }
+
+    // MARK: Appending
+
+    /// Gives an entry of a local shard the next sequence, and puts it into the step's journal.
+    @discardableResult
+    public mutating func append(
+        _ entry: Entry, to shard: ShardID, into effects: inout EffectBuffer
+    ) -> EntryHeader {
+        let local = placement.localIndex(of: shard)
+        if !shards[local].isTouched { touch(local) }
+        counters.entries &+= 1
+        let header = shards[local].following(now.wallMs)
+        shards[local].advance(header)
+        JournalCodec.encode(entry, header: header, into: &effects.journal)
+        return header
+    }
+
+    /// Notes that a shard gets entries in this step. Call it before the first of them.
+    @inline(never)
+    public mutating func touch(_ local: Int) {
+        shards[local].isTouched = true
+        if isReplicated { touched.append(local) }
+    }
+
+    /// Makes every reply about the shard wait for the disk, until its present entries are there.
+    public mutating func awaitDurability(_ local: Int, into effects: inout EffectBuffer) {
+        shards[local].givenFlag = CommitStream.andDisk
+        awaitsDurability = true
+        effects.asksForDurability = true
+    }
+
+    /// Ends the wait that `awaitDurability` began.
+    public mutating func didBecomeDurable() {
+        awaitsDurability = false
+        for local in 0..<shards.count { shards[local].givenFlag = 0 }
+    }
+
+    // MARK: Owners and leases
+
+    /// The index of a shard in `shards`; nil if it belongs to another core.
+    public func local(_ shard: ShardID) -> Int? {
+        guard Int(shard) < placement.shards, placement.core(of: shard) == core else { return nil }
+        return placement.localIndex(of: shard)
+    }
+
+    /// True if this core serves the shard.
+    @inlinable
+    public func isLocal(_ shard: ShardID) -> Bool {
+        owners[Int(shard)] == UInt16(node) && placement.core(of: shard) == core
+    }
+
+    /// True if no other process can have taken over a shard that this core serves.
+    @inlinable
+    public func isLeased(_ shard: ShardID) -> Bool {
+        now.monotonicNs < shards[placement.localIndex(of: shard)].leaseUntilNs
+    }
+
+    /// Rejects a request for a shard whose lease has run out.
+    public mutating func refuseUnleased(_ ticket: Ticket, into effects: inout EffectBuffer) {
+        counters.errors &+= 1
+        effects.fail(ticket, .tryAgain, "the shard's other replicas are silent", waits: false)
+    }
+
+    /// Sends a shard's requests to the primary of a configuration, unless a later one is known.
+    public mutating func learnOwner(_ configuration: ShardConfiguration) {
+        let shard = Int(configuration.shard)
+        guard shard < placement.shards, configuration.epoch >= epochs[shard] else { return }
+        epochs[shard] = configuration.epoch
+        let owner = UInt16(truncatingIfNeeded: configuration.primary.node)
+        // Not compared with `nodes`: other nodes may learn of a new node before this one does.
+        guard Int(owner) < Limits.nodes else { return }
+        if Int(owner) == node, let local = local(configuration.shard) {
+            owners[shard] = shards[local].isServing ? owner : Self.nobody
+        } else {
+            owners[shard] = owner
+        }
+    }
+}

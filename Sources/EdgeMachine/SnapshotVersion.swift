@@ -1,0 +1,30 @@
+public import EdgeTypes
+
+/// The formats of a shard's snapshot. The oldest one that can hold a shard is written, so that an
+/// earlier release can read it for as long as possible.
+public enum SnapshotVersion {
+    public static let plain: UInt32 = 5
+    /// Says which orders are archived, and since when slices have been closed.
+    public static let archivedOrders: UInt32 = 6
+    /// Adds a rain's `userSecret` and the orders of text users.
+    public static let textUsers: UInt32 = 7
+    /// Adds the filter of retired rains after the header, and settled payments.
+    public static let retiredRains: UInt32 = 8
+    public static let newest = retiredRains
+}
+
+/// A snapshot's bytes do not hold a shard.
+public struct SnapshotError: Error, Sendable, CustomStringConvertible {
+    public let shard: ShardID
+    public let reason: String
+    /// True if it is not damaged, but was written by another release.
+    public let isOfOtherRelease: Bool
+
+    public init(shard: ShardID, reason: String, isOfOtherRelease: Bool = false) {
+        self.shard = shard
+        self.reason = reason
+        self.isOfOtherRelease = isOfOtherRelease
+    }
+
+    public var description: String { "the snapshot of shard \(shard): \(reason)" }
+}

@@ -1,0 +1,76 @@
+import EdgeCluster
+import EdgeMemory
+import EdgeTypes
+import Pools
+import Testing
+
+@Suite struct TreasuryTests {
+    @Test("a home that leads again asks slices anew: who answered another is not waited for")
+    func roundsEndWithTheirHome() {
+        let definition = PoolDefinition(
+            name: "s", kind: .stock, units: 0, amountFen: 1, minFen: 1, maxFen: 1, holdMs: 1_000,
+            slices: 4, regions: [], seed: .zero, seedWasGiven: false, commitment: .zero,
+            durability: .journal, initial: PoolTerms())
+        let pool = PoolKey.of(.stock, "s")
+        let asked = UnitsAsked(pool: pool, slice: 0, after: 0, wanted: 1, least: 1)
+        var treasury = Treasury(definition, pool: pool, createdMs: 1)
+        #expect(treasury.note(asked) == nil)
+        #expect(treasury.roundDueNs(0) == 0)
+        _ = treasury.beginRound(0, id: 1, nowNs: 5)
+        #expect(treasury.roundDueNs(0) == nil)
+        treasury.rest()
+        #expect(treasury.note(asked) == nil)
+        #expect(treasury.roundDueNs(0) != nil)
+    }
+
+    @Test("what is for another region than the home's is with its slices from the beginning")
+    func otherRegionsHaveTheirShare() {
+        var definition = PoolDefinition(
+            name: "s", kind: .stock, units: 1_000, amountFen: 1, minFen: 1, maxFen: 1,
+            holdMs: 1_000, slices: 6,
+            regions: [
+                RegionShare(name: "north", weight: 1), RegionShare(name: "south", weight: 3),
+            ], seed: .zero, seedWasGiven: false, commitment: .zero, durability: .journal,
+            initial: PoolTerms())
+        let pool = PoolKey.of(.stock, "s")
+        // Where shards know no regions, all slices are as near to the home.
+        for (sliceRegions, isKept) in [
+            ([0, 1, 1, 0, 1, 0], [true, false]), ([1, 1, 0, 0, 1, 0], [false, true]),
+            ([], [true, true]),
+        ] as [([UInt8], [Bool])] {
+            definition.sliceRegions = sliceRegions
+            var treasury = Treasury(definition, pool: pool, createdMs: 1)
+            for lease in treasury.firstAllotments() { treasury.applyAllotment(lease) }
+            #expect(treasury.parts.map { $0.unallotted.count > 0 } == isKept)
+            #expect(
+                treasury.holders.reduce(treasury.unallotted) { $0 + treasury[$1].leased } == 1_000)
+        }
+    }
+
+    @Test(
+        "a branch denies a certificate each time it has units again: the first time may have got lost"
+    )
+    func deniesAgain() {
+        let definition = PoolDefinition(
+            name: "s", kind: .stock, units: 2, amountFen: 1, minFen: 1, maxFen: 1, holdMs: 1_000,
+            slices: 2, regions: ["north", "south"].map { RegionShare(name: $0, weight: 1) },
+            seed: .zero, seedWasGiven: false, commitment: .zero, durability: .journal,
+            initial: PoolTerms(), sliceRegions: [0, 1], hasBranches: true)
+        let pool = PoolKey.of(.stock, "s")
+        var branch = Treasury(definition, pool: pool, seat: Holder.branch(beside: 1), createdMs: 1)
+        func unit(_ holder: UInt32) -> UnitTransfer {
+            UnitTransfer(
+                pool: pool, slice: holder, number: 1, final: false,
+                ranges: [UnitRange(start: 0, count: 1)])
+        }
+        let soldOut = SoldOut(part: 1, epoch: 1, generation: 1, left: 0)
+        var denials: [Bool] = []
+        for entry in [.credited(unit(branch.seat)), .leased(unit(1)), .tookBack(unit(1))]
+            as [BranchEntry]
+        {
+            branch.apply(entry)
+            denials += [branch.deny(soldOut), branch.deny(soldOut)]
+        }
+        #expect(denials == [true, false, false, false, true, false])
+    }
+}

@@ -1,0 +1,123 @@
+import EdgeMachine
+import EdgeMemory
+import EdgeTypes
+import Pools
+
+/// The wrong decisions. Each function returns nil where the bug does not apply to the request.
+extension FaultyPools {
+    func grab(
+        _ request: Request, _ slot: Int, _ pools: inout PoolMachine, _ log: inout ShardLog,
+        into effects: inout EffectBuffer
+    ) -> Reply? {
+        let nowMs = log.shards[pools.slices[slot].localShard].following(log.now.wallMs).timeMs
+        var reply = Reply(ticket: request.ticket, shape: .grab)
+        switch wrongDecision(request, slot, nowMs: nowMs, &pools) {
+        case .grant(let packet):
+            (reply.packet, reply.fen, reply.timeMs) = (packet, pools.nextAmount(slot), nowMs)
+            let claim = Claim(
+                pool: request.pool, slice: pools.slices[slot].slice, user: request.user,
+                packet: packet, amountFen: reply.fen, requestHash: request.requestHash)
+            if mutant != .claimNotJournaled {
+                log.append(.claim(claim), to: pools.slices[slot].shard, into: &effects)
+            }
+            let hash = pools.slices[slot].hash(request.user)
+            _ = pools.slices[slot].apply(
+                request.user, hash: hash,
+                requestHash: mutant == .requestForgottenAtLimitOne ? 0 : request.requestHash,
+                packet: packet, amountFen: reply.fen, timeMs: nowMs)
+        case .repeat(let position):
+            reply.outcome = .repeat
+            reply.packet = pools.slices[slot].packet(of: position)
+            reply.fen = pools.amount(ofRain: slot, packet: reply.packet)
+            reply.timeMs = pools.slices[slot].timeMs(of: position)
+        case .refuse(let outcome, let timeMs): (reply.outcome, reply.timeMs) = (outcome, timeMs)
+        case .full, .needsRequest, nil: return nil
+        }
+        return reply
+    }
+
+    private func wrongDecision(
+        _ request: Request, _ slot: Int, nowMs: UnixMs, _ pools: inout PoolMachine
+    ) -> GrabDecision? {
+        let (user, requestHash) = (request.user, request.requestHash)
+        let hash = pools.slices[slot].hash(user)
+        let right = pools.slices[slot].decide(
+            user, hash: hash, requestHash: requestHash, nowMs: nowMs)
+        let terms = pools.slices[slot].control.terms
+        let claims = pools.slices[slot].isArchived ? [] : pools.slices[slot].claims(of: user)
+        switch (mutant, right) {
+        case (.claimNotJournaled, .grant(let packet)) where packet % 7 == 6: return right
+        case (.requestForgottenAtLimitOne, .grant) where terms.limit <= 1: return right
+        case (.soldOutEarly, .grant) where pools.slices[slot].books.held == 1:
+            return .refuse(.soldOut, timeMs: 0)
+        case (.limitEarly, .grant) where terms.limit > 1 && claims.count + 1 == Int(terms.limit):
+            return .refuse(.limit, timeMs: 0)
+        case (.earlyTooLong, .grant) where terms.opensMs != 0 && nowMs < terms.opensMs + 500:
+            return .refuse(.early, timeMs: terms.opensMs)
+        case (.closedTooSoon, .grant) where terms.closesMs != 0 && nowMs >= terms.closesMs - 500:
+            return .refuse(.closed, timeMs: terms.closesMs)
+        case (.latestAfterLimitOne, .repeat)
+        where terms.limit > 1 && pools.definition(ofRain: slot).initial.limit == 1:
+            return claims.last.map { .repeat(position: $0) }
+        default: break
+        }
+        guard pools.slices[slot].holdsPackets else { return nil }
+        let grant = GrabDecision.grant(packet: pools.slices[slot].headPacket)
+        switch (mutant, right) {
+        case (.dedupOff, .repeat) where requestHash == 0: return grant
+        case (.requestForgotten, .repeat) where requestHash != 0: return grant
+        case (.repeatOfAnother, .repeat(let position)):
+            return .repeat(position: max(0, position - 1))
+        case (.limitIgnored, .refuse(.limit, _)), (.grantsAfterClose, .refuse(.closed, _)),
+            (.grantsBeforeOpening, .refuse(.early, _)), (.grantsWhilePaused, .refuse(.paused, _)),
+            (.grantsQuarantined, .refuse(.lost, _)):
+            return grant
+        default: return nil
+        }
+    }
+
+    func reserve(
+        _ request: Request, _ local: Int, _ slot: Int, _ pools: inout PoolMachine,
+        _ log: inout ShardLog, into effects: inout EffectBuffer
+    ) -> Reply? {
+        let nowMs = log.shards[local].following(log.now.wallMs).timeMs
+        func decide(_ requestHash: UInt64, atMs: UnixMs) -> ReserveDecision {
+            pools.books[local].decideReserve(
+                slot: slot, user: request.user, quantity: request.quantity,
+                requestHash: requestHash, nowMs: atMs)
+        }
+        var entry: OrderReserved
+        switch (mutant, decide(request.requestHash, atMs: nowMs)) {
+        case (.reserveForgotten, .answer(.repeat, _, _)):
+            let other = Hash64.mix(request.requestHash, log.shards[local].sequence)
+            guard case .reserve(let again) = decide(other, atMs: nowMs) else { return nil }
+            entry = again
+        case (.stockClosesLate, .answer(.closed, _, _))
+        where !pools.books[local].control(slot: slot).closing:
+            let lastMs = pools.books[local].control(slot: slot).terms.closesMs - 1
+            guard case .reserve(let late) = decide(request.requestHash, atMs: lastMs) else {
+                return nil
+            }
+            entry = late
+            entry.expiresMs += nowMs - lastMs
+        case (.soldOutEarly, .reserve)
+        where pools.books[local].totals(slot: slot).held == request.quantity:
+            return Reply(ticket: request.ticket, shape: .reserve, outcome: .soldOut)
+        case (.reserveLimitIgnored, .answer(.limit, _, _)), (.oversell, .answer(.soldOut, _, _)):
+            entry = pools.books[local].reserveAnyway(
+                slot: slot, user: request.user, quantity: request.quantity,
+                requestHash: request.requestHash, nowMs: nowMs)
+        case (.holdHalved, .reserve(let right)), (.holdCutShort, .reserve(let right)):
+            entry = right
+        default: return nil
+        }
+        let halfMs = (entry.expiresMs - nowMs) / 2
+        if mutant == .holdHalved { entry.expiresMs -= halfMs }
+        let toldMs = entry.expiresMs
+        if mutant == .holdCutShort { entry.expiresMs -= halfMs }
+        pools.apply(.orderReserved(entry), local, &log, into: &effects)
+        return Reply(
+            ticket: request.ticket, shape: .reserve, outcome: .reserved, timeMs: toldMs,
+            order: entry.order)
+    }
+}
