@@ -27,6 +27,13 @@ let exampleFiles = [
 ]
 let embeddedFiles = pageFiles.map { "Demo/Page/" + $0 } + exampleFiles.map { "Init/Examples/" + $0 }
 
+func domain(_ name: String, uses libraries: [Target.Dependency] = []) -> Target {
+    .target(
+        name: name,
+        dependencies: ["EdgeMachine", "EdgeWire", "EdgeMemory", "EdgeTypes"] + libraries,
+        path: "Sources/Domains/\(name)", swiftSettings: strict)
+}
+
 // The core. Imports point one way, and no domain imports another.
 var targets: [Target] = [
     .target(name: "CPrefetch"),
@@ -47,9 +54,14 @@ var targets: [Target] = [
     .target(
         name: "EdgeCore",
         dependencies: [
-            "Pools", "EdgeMachine", "EdgeCluster", "EdgeWire", "EdgeMemory", "EdgeTypes",
+            "Pools", "Locks", "Timers", "RateLimits", "EdgeMachine", "EdgeCluster", "EdgeWire",
+            "EdgeMemory", "EdgeTypes",
         ],
         swiftSettings: strict),
+    domain("Locks"),
+    domain("Timers", uses: ["Quantities", "ViewerProtocol"]),
+    domain("RateLimits"),
+    .testTarget(name: "TimersTests", dependencies: ["Timers"], swiftSettings: strict),
     .target(
         name: "Pools",
         dependencies: [
@@ -77,13 +89,17 @@ var targets: [Target] = [
     // From journal to store, apart from threads and stores.
     .target(
         name: "EdgeReconciler",
-        dependencies: ["EdgeJournal", "EdgeLedger", "EdgeWire", "EdgeMemory", "EdgeTypes"],
+        dependencies: [
+            "Timers", "EdgeMachine", "EdgeJournal", "EdgeLedger", "EdgeWire", "EdgeMemory",
+            "EdgeTypes",
+        ],
         swiftSettings: strict),
     // How a node comes back, in the server and in the simulator.
     .target(
         name: "EdgeRecovery",
         dependencies: [
-            "EdgeCore", "EdgeJournal", "EdgeWire", "EdgeCluster", "EdgeMemory", "EdgeTypes",
+            "EdgeCore", "Pools", "EdgeMachine", "EdgeJournal", "EdgeWire", "EdgeCluster",
+            "EdgeMemory", "EdgeTypes",
         ],
         swiftSettings: strict),
 
@@ -93,7 +109,7 @@ var targets: [Target] = [
         dependencies: [
             "EdgeRecovery", "EdgeCore", "EdgeReconciler", "EdgeJournal", "EdgeLedger", "EdgeWire",
             "Pools", "EdgeCluster", "EdgeMemory", "EdgeTypes", "Rooms", "ViewerProtocol",
-            "EdgeMachine",
+            "EdgeMachine", "Locks", "Timers", "RateLimits",
         ],
         path: "simulator/Simulator", exclude: ["Domains/Rooms/README.md"], swiftSettings: strict),
     .executableTarget(
@@ -156,7 +172,7 @@ var targets: [Target] = [
     .testTarget(
         name: "EdgeCoreTests",
         dependencies: [
-            "EdgeCore", "Pools", "EdgeCluster", "EdgeWire", "EdgeMemory",
+            "EdgeCore", "Pools", "Timers", "EdgeMachine", "EdgeCluster", "EdgeWire", "EdgeMemory",
             "EdgeTypes",
         ],
         swiftSettings: strict),
@@ -200,7 +216,7 @@ if !coreOnly {
             name: "EdgeStores",
             dependencies: [
                 "EdgeReconciler", "EdgeJournal", "EdgeLedger", "EdgeWire", "Pools",
-                "EdgeMemory", "EdgeTypes", "CMariaDB", "CHiredis", "COpenSSL",
+                "EdgeMachine", "EdgeMemory", "EdgeTypes", "CMariaDB", "CHiredis", "COpenSSL",
                 .product(name: "GRDB", package: "GRDB.swift"),
                 .product(name: "GRDBSQLite", package: "GRDB.swift"),
             ],
@@ -226,7 +242,7 @@ if !coreOnly {
                 "EdgeRecovery", "EdgeCore", "EdgeJournal", "EdgeReconciler", "EdgeStores",
                 "EdgeLedger", "EdgeWire", "Pools", "EdgeCluster", "EdgeMemory", "EdgeTypes",
                 "Rooms", "EdgeMachine", "ViewerProtocol", "WordFilter", "EdgeWebSocket", "COpenSSL",
-                "Quantities",
+                "Quantities", "Timers",
                 .product(name: "NIOConcurrencyHelpers", package: "swift-nio"),
                 .product(name: "NIOCore", package: "swift-nio"),
                 .product(name: "NIOPosix", package: "swift-nio"),
@@ -244,7 +260,7 @@ if !coreOnly {
                 "EdgeServer", "EdgeCore", "EdgeCluster", "EdgeStores", "EdgeReconciler",
                 "EdgeJournal", "EdgeLedger", "EdgeWire", "Pools", "EdgeMemory", "EdgeTypes",
                 "COpenSSL", "ScenarioFiles", "CapacitySimulator", "Simulator", "TopologyFiles",
-                "StrictYAML", "Rooms", "EdgeMachine", "Quantities",
+                "StrictYAML", "Rooms", "EdgeMachine", "Quantities", "Timers", "ViewerProtocol",
                 .product(name: "ArgumentParser", package: "swift-argument-parser"),
                 .product(name: "NIOCore", package: "swift-nio"),
                 .product(name: "NIOPosix", package: "swift-nio"),

@@ -13,7 +13,11 @@ extension EdgeNode {
 
     /// Applies an entry from the journal, the store or the shard's primary.
     public mutating func replay(_ entry: Entry, _ header: EntryHeader) throws(ReplayError) {
-        try pools.replay(entry, header, &log)
+        if case .record(let record) = entry {
+            try domains.replay(record, header, &log)
+        } else {
+            try pools.replay(entry, header, &log)
+        }
     }
 
     /// Ends a restart: the state machines resume the work that the journal does not record.
@@ -27,5 +31,9 @@ extension EdgeNode {
         guard !log.isReplicated else { return }
         log.now = now
         pools.finishRecovery(cleanStop: cleanStop, &log, into: &effects)
+        for local in 0..<log.shards.count where log.isLocal(log.shards[local].id) {
+            domains.startServing(local, cleanStop ? .nothing : .memory, &log, into: &effects)
+        }
+        if domains.isInUse { domains.tick(&log, into: &effects) }
     }
 }

@@ -70,6 +70,7 @@ extension EdgeNode {
         _ local: Int, _ lost: LostEntries, into effects: inout EffectBuffer
     ) {
         pools.startServing(local, lost, &log, into: &effects)
+        domains.startServing(local, lost, &log, into: &effects)
         log.shards[local].hasLostEntries = false
     }
 
@@ -89,6 +90,7 @@ extension EdgeNode {
         log.owners[Int(shard)] = Self.nobody
         if let told = replicas?.shards[local].configuration { log.learnOwner(told) }
         pools.stopServing(local, &log, into: &effects)
+        domains.stopServing(local, &log, into: &effects)
     }
 
     /// A member is to lead.
@@ -176,6 +178,7 @@ extension EdgeNode {
         let shard = log.shards[local].id
         if log.shards[local].isServing { rest(local, into: &effects) }
         pools.discard(local, &log, into: &effects)
+        domains.discard(local)
         log.shards[local].incarnation &+= 1
         log.shards[local].sequence = 0
         log.shards[local].stepStart = 0

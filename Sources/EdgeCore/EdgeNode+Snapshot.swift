@@ -40,9 +40,11 @@ extension EdgeNode {
     ///
     /// Complexity: O(pools and slices of the shard). `continueSnapshot` copies the rest.
     public mutating func beginSnapshot(of shard: ShardID) -> ShardSnapshot {
-        ShardSnapshot(
-            header: standing(of: shard), shards: placement.shards,
-            pools: pools.beginSnapshot(of: shard, oldest: SnapshotVersion.plain, log))
+        let sections = domains.beginSnapshot(placement.localIndex(of: shard))
+        let oldest = sections.isEmpty ? SnapshotVersion.plain : SnapshotVersion.domains
+        return ShardSnapshot(
+            header: standing(of: shard), shards: placement.shards, domains: sections,
+            pools: pools.beginSnapshot(of: shard, oldest: oldest, log))
     }
 
     /// Copies about `bytes` more of a snapshot. Entries applied since it began are not in it.
@@ -83,6 +85,7 @@ extension EdgeNode {
             log.isLocal(header.shard) || log.isReplicated
         else { throw SnapshotError(shard: header.shard, reason: "not an empty shard of this core") }
         try pools.adopt(&image.pools, header, log)
+        domains.adopt(&image.domains, local)
         log.shards[local].epoch = header.epoch
         log.shards[local].sequence = header.sequence
         log.shards[local].stepStart = header.sequence

@@ -13,6 +13,8 @@ public struct EdgeNode: ~Copyable {
     var log: ShardLog
     let wrapper: (any PoolWrapper)?
     public internal(set) var pools: PoolMachine
+    /// The machines of all other domains.
+    var domains: DomainHost
     /// Nil unless the cluster has replicas.
     var replicas: Replicas?
     public internal(set) var configuration: NodeConfiguration
@@ -24,6 +26,7 @@ public struct EdgeNode: ~Copyable {
     public static let hotBytes = MemoryLayout<ShardLog>.stride + 128
 
     public var counters: NodeCounters { log.counters }
+    public var domainCounters: [DomainCounters] { domains.counters }
     /// The newest cluster protocol that every node speaks.
     public var spoken: UInt16 { log.spoken }
     var placement: Placement { log.placement }
@@ -36,6 +39,7 @@ public struct EdgeNode: ~Copyable {
         self.configuration = configuration
         wrapper = configuration.poolWrapper
         pools = PoolMachine(configuration.poolSettings, log)
+        domains = DomainHost(configuration.domains, shards: log.shards.count)
         self.log = log
         if let me = configuration.replica {
             replicas = Replicas(configuration, me, shards: shardIDs)
@@ -60,8 +64,12 @@ public struct EdgeNode: ~Copyable {
         if !batch.replicas.isEmpty { takeReplicaInputs(batch, now: now, into: &effects) }
         for node in batch.linked { pools.greet(Int(node), &log, into: &effects) }
         for message in batch.frames {
-            pools.receive(message, &log, into: &effects)
-            pools.settle(&log, into: &effects)
+            if case .outbox(let records) = message {
+                domains.receive(records, &log, into: &effects)
+            } else {
+                pools.receive(message, &log, into: &effects)
+                pools.settle(&log, into: &effects)
+            }
         }
         if !log.moving.isEmpty {
             let movable = log.takeMovable(into: &effects)
@@ -70,6 +78,7 @@ public struct EdgeNode: ~Copyable {
         log.counters.requests &+= UInt64(batch.requests.count)
         execute(batch, into: &effects)
         pools.tick(&log, into: &effects)
+        if domains.isInUse { domains.tick(&log, into: &effects) }
         if log.isReplicated { replicate(batch, now: now, into: &effects) }
     }
 
@@ -79,7 +88,11 @@ public struct EdgeNode: ~Copyable {
     {
         var index = 0
         while index < batch.requests.count {
-            if let wrapper {
+            if batch.requests[index].operation == .domain {
+                let request = batch.requests[index]
+                domains.execute(request, batch.payload(of: request), &log, into: &effects)
+                index += 1
+            } else if let wrapper {
                 index = wrapper.execute(batch, from: index, on: &pools, &log, into: &effects)
             } else {
                 index = pools.execute(batch, from: index, &log, into: &effects)
@@ -87,7 +100,7 @@ public struct EdgeNode: ~Copyable {
         }
     }
 
-    /// The requests that were taken and have no reply yet. Allocates.
+    /// The requests that wait in the pools, or for a shard's owner. Allocates.
     public var waiting: [Ticket] { pools.waiting + log.moving.map(\.request.ticket) }
 
     /// The primary of a shard; nil if no node serves it.

@@ -1,3 +1,4 @@
+import EdgeMachine
 public import EdgeTypes
 import Pools
 
@@ -35,6 +36,8 @@ public struct NodeConfiguration: Sendable {
     /// Bytes of entries that are kept for followers whose connection broke. Whoever misses more is sent
     /// a copy.
     public var recentBytes = 4 << 20
+    /// The state machines beside the pools. A shell that has time zone rules passes them in here.
+    public var domains = Domain.all()
     /// A built-in bug; only simulators set one.
     public var mutant: Mutant
     /// A faulty wrapper around the pools; only simulators set one.

@@ -4,31 +4,32 @@ import EdgeTypes
 /// What a core of a replicated cluster knows about the replicas of its shards.
 struct Replicas: Sendable {
     let me: ReplicaID
-    /// By local shard.
+    /// The replication state of each local shard.
     var shards: [ShardReplica]
-    /// By local shard: whether it came here with all that was acknowledged, of `memory` pools too. A
-    /// process that was started again knows that of none: the one before may have ended in good order,
-    /// and not have served it yet.
+    /// For each local shard, true if it arrived with every acknowledged write, including those of
+    /// `memory` pools. A restarted process cannot know this of any shard: its predecessor may have
+    /// shut down cleanly before it served the shard.
     var isWhole: [Bool]
-    /// By local shard: the epoch at which its log began here. What the journal holds of earlier ones
-    /// is of logs that were dropped.
+    /// For each local shard, the epoch at which its log began on this node. Journal entries of
+    /// earlier epochs belong to discarded logs.
     var born: [UInt32]
-    /// Other processes that follow shards here or are followed: their numbers are bits of
-    /// `ShardState.followers`. One that is gone gives its number to the next.
+    /// The peers with which this core replicates shards, in either direction. A peer's index is its
+    /// bit in `ShardState.followers`, and is reused once the peer is gone.
     var partners: [Partner] = []
-    /// By node: the lease that its last life has given.
+    /// For each node, the lease that its latest process has granted.
     var leases: [Lease] = []
     var streams = CommitStreams()
     var recent: RecentEntries
-    /// Entries of shards without other members that the disk does not hold yet, oldest first.
+    /// Entries of shards without other replicas that are not on disk yet, oldest first.
     var unflushed: [Unflushed] = []
-    /// Shards that wait for the disk with what they hold at the end of this step.
+    /// Shards that must wait for the disk to hold their entries up to the end of this step.
     var flushing: [Int] = []
-    /// What followers miss, to be sent at the end of the step.
+    /// The log suffixes that followers lack. They are sent at the end of the step.
     var tails: [(to: ReplicaID, local: Int, after: UInt64)] = []
-    /// Reused.
+    /// A scratch buffer, kept to avoid allocations.
     var effects: [ReplicaEffect] = []
-    /// By local shard: the number of its run in the message that is taken; -1: none yet. Reused.
+    /// Scratch space: for each local shard, the index of its run of entries in the message being
+    /// received; −1 if it has none yet.
     var runs: [Int]
 
     struct Partner: Sendable {

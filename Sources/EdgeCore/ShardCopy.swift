@@ -1,18 +1,19 @@
 import EdgeMemory
 import EdgeTypes
 
-/// A shard's snapshot on its way to a file or to another node, while its core serves.
+/// A shard's snapshot that is copied to a file or another node while the core keeps serving.
 public final class ShardCopy: ShardContent, @unchecked Sendable {
-    // SAFETY: only its core's thread changes it, until it is whole and somebody else's.
+    // SAFETY: only the core's thread mutates the copy, until it is complete and handed over.
     public var snapshot: ShardSnapshot
-    /// The lane's position that the journal must hold before the copy counts.
+    /// The position in the core's journal lane that must be persisted before the copy is valid.
     public let position: UInt64
-    /// Of what the core holds of the shard: see `EdgeNode.incarnation`.
+    /// The shard's incarnation on this core when the copy began. See `EdgeNode.incarnation(of:)`.
     let incarnation: UInt32
 
     public var shard: ShardID { snapshot.header.shard }
 
-    /// Gives its bytes back to the system, 0.1 ms a megabyte. On any thread, once nobody needs them.
+    /// Returns the copy's memory to the system, which takes 0.1 ms per megabyte. Any thread may
+    /// call this once the bytes are no longer in use.
     public func release() {
         snapshot.content.bytes.discardPages()
         snapshot.content = ByteSink(capacity: 1)

@@ -10,6 +10,7 @@ import Pools
 public final class ShardImage: ShardContent, @unchecked Sendable {
     // SAFETY: one thread has it at a time: first the reader, then the core that empties it.
     let header: EntryHeader
+    var domains = DomainImage()
     var pools: PoolImage
 
     /// Reads a snapshot. Complexity: O(bytes).
@@ -47,6 +48,11 @@ public final class ShardImage: ShardContent, @unchecked Sendable {
             throw SnapshotError(shard: shard, reason: "an impossible time or sequence")
         }
         self.header = header
+        if version >= SnapshotVersion.domains {
+            domains = try DomainImage(
+                reading: &reader, of: shard, shards: configuration.shards,
+                domains: configuration.domains)
+        }
         pools = try PoolImage(
             reading: &reader, version: version, header, touchedOrders: configuration.touchedOrders)
     }

@@ -1,3 +1,4 @@
+import EdgeMachine
 import EdgeMemory
 import EdgeTypes
 import Pools
@@ -10,13 +11,14 @@ public struct ShardSnapshot: ~Copyable, Sendable {
     public internal(set) var content: ByteSink
     public let totalBytes: Int
     var pools: PoolSnapshot
+    private var domains: DomainSnapshot
     /// The encoded header.
     private let head: ByteSink
 
     /// True if state left memory before it was copied. The snapshot is useless then.
     public var isBroken: Bool { pools.isBroken }
 
-    init(header: EntryHeader, shards: Int, pools: consuming PoolSnapshot) {
+    init(header: EntryHeader, shards: Int, domains: DomainSnapshot, pools: consuming PoolSnapshot) {
         var head = ByteSink(capacity: 32)
         head.append(integer: pools.version)
         head.append(integer: UInt32(shards))
@@ -24,9 +26,10 @@ public struct ShardSnapshot: ~Copyable, Sendable {
         head.append(integer: header.sequence)
         head.append(integer: header.timeMs)
         self.header = header
-        totalBytes = head.count + pools.totalBytes
+        totalBytes = head.count + domains.totalBytes + pools.totalBytes
         content = ByteSink(capacity: totalBytes)
         self.head = head
+        self.domains = domains
         self.pools = pools
     }
 
@@ -35,9 +38,10 @@ public struct ShardSnapshot: ~Copyable, Sendable {
     /// - Returns: how many of the bytes are left for the pools.
     mutating func copyHead(bytes: Int) -> Int {
         let done = content.count
-        guard done < head.count else { return bytes }
-        let count = min(bytes, head.count - done)
-        content.append(UnsafeRawBufferPointer(rebasing: head.bytes[done..<done + count]))
-        return bytes - count
+        let count = min(bytes, max(0, head.count - done))
+        if count > 0 {
+            content.append(UnsafeRawBufferPointer(rebasing: head.bytes[done..<done + count]))
+        }
+        return domains.copy(bytes: bytes - count, into: &content)
     }
 }

@@ -268,6 +268,7 @@ public struct EntryBatch: Sendable {
         // A store may index all of its claims: one at a time.
         case .sliceArchived: 65_536
         case .retirement: 8
+        case .record(let record): 1 + record.bytes.count / 256
         }
     }
 }

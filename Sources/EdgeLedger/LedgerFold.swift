@@ -118,7 +118,8 @@ public struct LedgerFold: Sendable {
         case .sliceQuarantined, .sliceResolved: try applySlice(header, entry)
         case .claim, .orderNumbersSkipped, .poolCreated, .poolControlled, .poolFunded, .poolLeased,
             .poolTookBack, .poolClosed, .poolSoldOut, .poolMoved, .poolResolved, .sliceOpened,
-            .sliceControlled, .sliceCredited, .sliceReturned, .sliceArchived, .retirement, .branch:
+            .sliceControlled, .sliceCredited, .sliceReturned, .sliceArchived, .retirement, .record,
+            .branch:
             break
         }
     }
@@ -169,7 +170,7 @@ public struct LedgerFold: Sendable {
         case .orderReserved, .orderPaid, .orderCancelled, .orderExpired, .orderWithdrawn,
             .orderRefunded, .paymentRefused:
             try applyOrder(header, entry)
-        case .retirement: break
+        case .retirement, .record: break
         case .orderNumbersSkipped: break
         case .poolCreated, .poolControlled, .poolFunded, .poolLeased, .poolTookBack, .poolClosed,
             .poolSoldOut, .poolResolved, .poolMoved:
@@ -216,7 +217,8 @@ public struct LedgerFold: Sendable {
         case .claim, .orderReserved, .orderPaid, .orderCancelled, .orderExpired, .orderRefunded,
             .paymentRefused, .orderWithdrawn, .orderNumbersSkipped, .sliceOpened, .sliceControlled,
             .sliceCredited,
-            .sliceReturned, .sliceQuarantined, .sliceResolved, .sliceArchived, .retirement, .branch:
+            .sliceReturned, .sliceQuarantined, .sliceResolved, .sliceArchived, .retirement, .record,
+            .branch:
             preconditionFailure("not an entry of a pool's home")
         }
     }
@@ -279,7 +281,7 @@ public struct LedgerFold: Sendable {
             .paymentRefused, .orderWithdrawn, .orderNumbersSkipped, .poolCreated, .poolControlled,
             .poolFunded,
             .poolLeased, .poolTookBack, .poolClosed, .poolSoldOut, .poolResolved, .poolMoved,
-            .retirement, .branch:
+            .retirement, .record, .branch:
             preconditionFailure("not an entry of a slice")
         }
     }
@@ -325,7 +327,7 @@ public struct LedgerFold: Sendable {
         case .claim, .orderNumbersSkipped, .poolCreated, .poolControlled, .poolFunded, .poolLeased,
             .poolTookBack, .poolClosed, .poolSoldOut, .sliceOpened, .sliceControlled,
             .sliceCredited, .sliceReturned, .sliceQuarantined, .sliceResolved, .sliceArchived,
-            .poolResolved, .poolMoved, .retirement, .branch:
+            .poolResolved, .poolMoved, .retirement, .record, .branch:
             preconditionFailure("not an entry of an order")
         }
     }

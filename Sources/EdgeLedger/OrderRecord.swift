@@ -188,6 +188,7 @@ public struct HistoryFault: Error, Hashable, Sendable {
         case nameTaken(String)
         /// A claim on stock, or an order of a rain.
         case otherFamily(PoolKey)
+        case unreadableRecord(DomainID)
     }
 
     public var shard: ShardID
@@ -215,6 +216,7 @@ extension HistoryFault: CustomStringConvertible {
             case .restockAboveSold: "more units restocked than sold"
             case .nameTaken(let name): "two pools share the key or the name of \(name)"
             case .otherFamily(let key): "pool \(key.rawValue) is of the other family"
+            case .unreadableRecord(let domain): "a record of domain \(domain.rawValue) is malformed"
             }
         return "shard \(shard), sequence \(sequence): \(what)"
     }

@@ -1,3 +1,4 @@
+import EdgeTypes
 public import EdgeWire
 
 /// The one declaration of a command for back ends and operators.
@@ -10,6 +11,8 @@ public struct CommandSpec: Sendable {
         public enum Kind: Sendable, Hashable {
             /// 1 to 64 of `A-Z a-z 0-9 . _ : -`.
             case id
+            /// 1 to 64 printable ASCII characters.
+            case label
             /// A user id. The domain checks it.
             case user
             /// A request id of 1 to 255 printable bytes, or `-` for none.
@@ -59,7 +62,7 @@ public struct CommandSpec: Sendable {
             self.init(name, kind, isOption ? .option : .positional, value: nil, help: help)
         }
 
-        init(
+        public init(
             _ name: String, _ kind: Kind, _ form: Form = .positional, value: String? = nil,
             default defaultValue: String? = nil, help: String = ""
         ) {
@@ -87,6 +90,8 @@ public struct CommandSpec: Sendable {
         case control
         /// Sends a message. Those for one room or user take one path, which keeps their order.
         case message
+        /// A command of a domain for one key. Those for one key take one path, which keeps their order.
+        case keyed
         /// Any other change. It runs alone.
         case exclusive
     }
@@ -133,6 +138,10 @@ public struct CommandSpec: Sendable {
     /// As Redis counts it: with the name, and negative if more words may follow.
     public var arity: Int
     public var subcommands: [CommandSpec] = []
+    /// The cluster protocol that every node must speak before a domain runs the command.
+    public var protocolVersion = ProtocolVersion.envelopes
+    /// True if the command has no routing key, and the listener asks one shard after the other.
+    public private(set) var isListing = false
 
     /// - Parameter effect: by default, a GET route reads and any other command runs alone.
     public init(
@@ -152,6 +161,22 @@ public struct CommandSpec: Sendable {
         let words =
             name.split(separator: "|").count + required.count + required.count(where: \.hasKeyword)
         arity = arguments.allSatisfy { $0.form == .positional } ? words : -words
+    }
+
+    /// A command that lists names from all shards. A machine replies with `NamedTable.names`.
+    public init(listing name: String, role: RESPRole, route: Route, help: String) {
+        let arguments: [Argument] = [
+            .init(
+                "cursor", .number(0 ... .max), .option,
+                help: "The cursor of the last page; 0 begins and ends."),
+            .init("count", .number(1...1_000), .option, help: "The size of the page (100)."),
+        ]
+        self.init(
+            name, arguments, role: role, reply: .array(["cursor", "names"]), route: route,
+            help: help,
+            replyHelp: "`[cursor, names]`. Cursor `0` starts and ends the listing. "
+                + "`COUNT` is 100 by default and 1,000 at most.")
+        isListing = true
     }
 
     public var verb: String { String(name.dropFirst(group.count + 1)) }

@@ -10,7 +10,9 @@ public enum SnapshotVersion {
     public static let textUsers: UInt32 = 7
     /// Adds the filter of retired rains after the header, and settled payments.
     public static let retiredRains: UInt32 = 8
-    public static let newest = retiredRains
+    /// Adds the sections of domains (`DomainSnapshot`) between the header and the pools.
+    public static let domains: UInt32 = 9
+    public static let newest = domains
 }
 
 /// A snapshot's bytes do not hold a shard.

@@ -1,4 +1,5 @@
 public import EdgeLedger
+import EdgeMachine
 import EdgeMemory
 public import EdgeTypes
 
@@ -44,6 +45,9 @@ public final class BatchBooks {
     public private(set) var refunds: [RefundRow] = []
     public private(set) var movements: [StockMovement] = []
     public private(set) var events: [EventRow] = []
+    /// The changes of the projections' tables, in the order of their records.
+    public private(set) var projected: [(table: String, key: Text64, cells: [Projection.Cell]?)] =
+        []
 
     private var poolIndex: [PoolKey: Int] = [:]
     private var sliceIndex: [SliceKey: Int] = [:]
@@ -71,6 +75,7 @@ public final class BatchBooks {
         refunds.removeAll(keepingCapacity: true)
         movements.removeAll(keepingCapacity: true)
         events.removeAll(keepingCapacity: true)
+        projected.removeAll(keepingCapacity: true)
         poolIndex.removeAll(keepingCapacity: true)
         sliceIndex.removeAll(keepingCapacity: true)
         orderIndex.removeAll(keepingCapacity: true)
@@ -236,6 +241,10 @@ public final class BatchBooks {
             slices[try sliceAt(header, key, slice)].row.books.quarantine()
         case .sliceResolved(let key, let slice, let resolution, _):
             slices[try sliceAt(header, key, slice)].row.books.resolve(resolution)
+        case .record(let record):
+            guard let output = try Projection.output(of: record, header) else { break }
+            projected += output.rows
+            if let event = EventRow(output, header) { events.append(event) }
         case .retirement, .sliceArchived, .orderNumbersSkipped, .branch: break
         }
     }

@@ -49,7 +49,7 @@ extension EntryBatch {
             case .claim, .orderNumbersSkipped, .poolCreated, .poolControlled, .poolFunded,
                 .poolLeased, .poolTookBack, .poolClosed, .poolSoldOut, .poolMoved, .poolResolved,
                 .sliceOpened, .sliceControlled, .sliceCredited, .sliceReturned, .sliceQuarantined,
-                .sliceResolved, .sliceArchived, .retirement, .branch:
+                .sliceResolved, .sliceArchived, .retirement, .record, .branch:
                 break
             }
         }
@@ -76,7 +76,7 @@ extension EntryBatch {
         }
         for other in others {
             switch other.entry {
-            case .claim, .retirement: break
+            case .claim, .retirement, .record: break
             case .orderReserved(let reserved):
                 needs.slices.append(SliceKey(pool: reserved.pool, slice: reserved.slice))
                 if isUnknown(reserved.pool) { needs.names.append(reserved.pool) }
@@ -116,7 +116,7 @@ extension Entry {
             true
         case .claim, .orderReserved, .orderPaid, .orderCancelled, .orderExpired, .orderRefunded,
             .paymentRefused, .orderWithdrawn, .orderNumbersSkipped, .sliceCredited, .sliceReturned,
-            .sliceQuarantined, .sliceResolved, .sliceArchived, .retirement, .branch:
+            .sliceQuarantined, .sliceResolved, .sliceArchived, .retirement, .record, .branch:
             false
         }
     }

@@ -1,6 +1,7 @@
 public import EdgeCluster
 public import EdgeCore
 public import EdgeJournal
+import EdgeMachine
 public import EdgeMemory
 public import EdgeTypes
 public import EdgeWire

@@ -74,6 +74,9 @@ public enum Entry: Hashable, Sendable {
     /// The treasury of a region, by its number as a `Holder`.
     case branch(PoolKey, UInt32, BranchEntry)
 
+    /// A change of any domain but the pools.
+    case record(DomainRecord)
+
     // A pool's slices.
     case sliceOpened(PoolDefinition, slice: UInt32, PoolControl)
     case sliceControlled(PoolKey, slice: UInt32, PoolControl)

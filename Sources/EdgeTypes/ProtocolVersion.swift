@@ -1,7 +1,7 @@
 /// Versions of what nodes say to each other and write for each other: gossip, messages on the bus and
 /// journal entries. Snapshots, and so copies of shards, have a format of their own: 5, or 6 from
 /// `archiveOrders` on where orders may leave memory, or 7 where they hold what `textUsers` added, or 8
-/// where they hold what protocol 13 added.
+/// where they hold what protocol 13 added, or 9 where a domain has state on the shard.
 ///
 /// A node reads all versions that it knows. It writes what came with a version only once every node of
 /// its cluster has said that it knows that version: until then any of them may go back to the
@@ -51,7 +51,10 @@ public enum ProtocolVersion {
     public static let formerCopies: UInt16 = 13
     /// A creation or alteration may carry a `RelativeTime` to the pool's home.
     public static let relativeTimes: UInt16 = 13
-    public static let newest: UInt16 = 13
+    /// The envelopes of domains (`DomainCommand`, `DomainRecord`, `OutboxBatch` and snapshot 9), and
+    /// with them locks, timers and rate limits.
+    public static let envelopes: UInt16 = 14
+    public static let newest: UInt16 = 14
 }
 
 /// The protocol versions that a member speaks, both ends included.

@@ -19,6 +19,9 @@ public enum Operation: UInt8, BitwiseCopyable, Sendable, CaseIterable {
     case poolList
     /// `quantity`: the raw value of a `Resolution`.
     case poolResolve
+    /// A `Payload.command`. `pool` is the hash of its routing key, unless `user` is a shard's number
+    /// plus 1: then `requestHash` and `quantity` are the position and the size of that shard's page.
+    case domain
 }
 
 /// One request, decoded: plain values, nothing allocated. What is longer (definitions, payment
@@ -92,6 +95,8 @@ public enum Payload: Sendable {
     case listing(after: Text64, state: PoolState?)
     /// The request of a text user, and the trace of a `reserve` if it has one.
     case user(UserText, TraceContext?)
+    /// `domain`.
+    case command(DomainCommand)
 
     /// The text user that the payload names, if any.
     public var userText: UserText? {
@@ -115,7 +120,7 @@ extension Operation {
             true
         case (.reserve, .trace), (.orderPay, .text), (.orderRefund, .text), (.orderPay, .recalled),
             (.orderRefund, .recalled), (.orderRefund, .namedRefund), (.poolCreate, .definition),
-            (.poolAlter, .alteration), (.poolList, .listing):
+            (.poolAlter, .alteration), (.poolList, .listing), (.domain, .command):
             true
         case (.reserve, .user), (.grab, .user(_, nil)), (.claims, .user(_, nil)),
             (.orders, .user(_, nil)), (.orderCancel, .user(_, nil)), (.orderInfo, .user(_, nil)):

@@ -1,9 +1,12 @@
-/// What a pool's home and its slices say to each other. A frame leaves only after the entry that
-/// it tells of is committed, and is sent again until it is answered.
+/// A message from one shard to another. It leaves only after the entry that it reports is committed,
+/// and is sent again until it is answered.
 ///
-/// Where a region has a branch (`Holder`), that stands between them in all that opens, controls, moves units or
-/// calls them back: it is the home to its slices, and a slice to the home.
+/// All but `outbox` are between a pool's home and its slices. If a region has a branch (`Holder`), the
+/// branch stands between them: it is the home to its slices, and a slice to the home.
 public enum ShardMessage: Sendable {
+    /// The records of domains: see `ShardOutbox`.
+    case outbox(OutboxBatch)
+
     // Home → slice.
     case open(PoolDefinition, slice: UInt32, PoolControl)
     /// One that closes is sent once all leases are confirmed: the slice takes no more then.
@@ -50,7 +53,7 @@ public enum ShardMessage: Sendable {
         switch self {
         case .open, .control, .allotment, .returnTaken, .opened, .controlled, .allotmentTaken,
             .returned,
-            .ask, .resolve, .resolved, .announce:
+            .ask, .resolve, .resolved, .announce, .outbox:
             true
         case .recall, .recallBranch, .inquire, .swept, .freed, .report, .soldOut, .askWinners,
             .winners, .renew:
@@ -73,7 +76,7 @@ public enum ShardMessage: Sendable {
         case .allotment(let transfer): Holder.isBranch(transfer.slice) ? transfer.slice : nil
         case .recall, .resolve, .askWinners, .winners, .renew, .opened, .controlled,
             .allotmentTaken,
-            .returned, .ask, .swept, .freed, .report, .resolved, .announce, .soldOut:
+            .returned, .ask, .swept, .freed, .report, .resolved, .announce, .soldOut, .outbox:
             nil
         }
     }
@@ -84,7 +87,7 @@ public enum ShardMessage: Sendable {
         case .announce, .recall, .soldOut: true
         case .open, .control, .allotment, .returnTaken, .inquire, .resolve, .opened, .controlled,
             .allotmentTaken, .returned, .ask, .swept, .freed, .report, .resolved, .askWinners,
-            .winners, .renew, .recallBranch:
+            .winners, .renew, .recallBranch, .outbox:
             false
         }
     }

@@ -37,6 +37,9 @@ extension BusCodec {
         case .user(let text, let trace):
             sink.integer(UInt8(7))
             JournalCodec.write(text, trace, to: &sink)
+        case .command(let command):
+            sink.integer(UInt8(13))
+            EnvelopeCodec.write(command, to: &sink)
         case .namedRefund(let refund):
             sink.integer(UInt8(12))
             sink.text(refund.request)
@@ -70,6 +73,7 @@ extension BusCodec {
             return readRecalled(&reader).map { .recalled(text, $0) }
         case 6: return .trace(JournalCodec.readTrace(&reader))
         case 7: return JournalCodec.readUser(&reader).map { .user($0.text, $0.trace) }
+        case 13: return .command(EnvelopeCodec.readCommand(&reader))
         case 12:
             var refund = NamedRefund(request: reader.text(), payment: reader.text())
             refund.dueFen = optional(Fen.self, &reader)
@@ -156,11 +160,13 @@ extension BusCodec {
         case .resolve: 19
         case .resolved: 20
         case .recallBranch: 22
+        case .outbox: 23
         }
     }
 
     static func write(_ frame: ShardMessage, to sink: inout some JournalFieldSink) {
         switch frame {
+        case .outbox(let batch): EnvelopeCodec.write(batch, to: &sink)
         case .open(let definition, let slice, let control):
             JournalCodec.write(definition, to: &sink)
             sink.integer(slice)
@@ -231,6 +237,7 @@ extension BusCodec {
             return .announce(
                 JournalCodec.readDefinition(&reader), JournalCodec.readControl(&reader),
                 closed: reader.flag())
+        case 23: return .outbox(EnvelopeCodec.readBatch(&reader))
         case 4: return .recall(readRecall(&reader))
         case 22:
             return .recallBranch(readRecall(&reader), reader.integer(), wanted: reader.integer())

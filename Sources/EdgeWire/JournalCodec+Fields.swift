@@ -64,6 +64,7 @@ extension JournalCodec {
             sink.integer(requestHash)
             sink.text(actor)
         case .poolMoved(let move): write(move, to: &sink)
+        case .record(let record): EnvelopeCodec.write(record, to: &sink)
         case .retirement(let pool, let step):
             sink.integer(pool.rawValue)
             write(step, to: &sink)
@@ -135,6 +136,7 @@ extension JournalCodec {
         case .poolMoved: .poolMoved(readMove(&reader))
         case .rainRecorded: .retirement(readPool(&reader), .recorded(readRetiredRain(&reader)))
         case .rainDropped: .retirement(readPool(&reader), .dropped(recordedAt: reader.integer()))
+        case .record: .record(EnvelopeCodec.readRecord(&reader))
         case .branch: readBranch(&reader)
         case .sliceOpened:
             .sliceOpened(

@@ -109,6 +109,7 @@ public enum JournalCodec {
         case .retirement(_, .recorded): .rainRecorded
         case .retirement(_, .dropped): .rainDropped
         case .branch: .branch
+        case .record: .record
         case .sliceOpened: .sliceOpened
         case .sliceControlled: .sliceControlled
         case .sliceCredited: .sliceCredited

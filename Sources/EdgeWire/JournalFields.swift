@@ -4,6 +4,8 @@ import EdgeTypes
 protocol JournalFieldSink {
     mutating func integer(_ value: some FixedWidthInteger)
     mutating func text(_ text: Text64)
+    /// A length of two bytes, then up to `DomainRecord.byteLimit` bytes.
+    mutating func blob(_ bytes: [UInt8])
 }
 
 /// Counts bytes.
@@ -13,6 +15,8 @@ struct JournalSizer: JournalFieldSink {
     mutating func integer(_ value: some FixedWidthInteger) { count += value.bitWidth / 8 }
 
     mutating func text(_ text: Text64) { count += 1 + Int(text.count) }
+
+    mutating func blob(_ bytes: [UInt8]) { count += 2 + bytes.count }
 }
 
 /// Writes bytes into a region that was measured before.
@@ -45,6 +49,13 @@ struct JournalFiller: JournalFieldSink {
             left -= 8
             index += 1
         }
+    }
+
+    mutating func blob(_ bytes: [UInt8]) {
+        integer(UInt16(bytes.count))
+        let target = UnsafeMutableRawBufferPointer(rebasing: region[offset..<offset + bytes.count])
+        bytes.withUnsafeBytes { target.copyMemory(from: $0) }
+        offset += bytes.count
     }
 
     /// Zeroes what is left: less than eight bytes.
@@ -98,6 +109,16 @@ struct JournalFieldReader {
         }
         offset += count
         return text
+    }
+
+    mutating func blob() -> [UInt8] {
+        let count = Int(integer(UInt16.self))
+        guard !failed, count <= DomainRecord.byteLimit, count <= bytes.count - offset else {
+            failed = true
+            return []
+        }
+        offset += count
+        return Array(UnsafeRawBufferPointer(rebasing: bytes[(offset - count)..<offset]))
     }
 
     mutating func userText() -> UserText? {

@@ -48,6 +48,9 @@ public enum JournalKind: UInt8, Sendable, CaseIterable {
     case refundSettled = 44
     case archivedSettled = 45
 
+    /// A `DomainRecord`.
+    case record = 46
+
     case branch = 48
 }
 

@@ -13,7 +13,9 @@ struct Downpour: AsyncParsableCommand {
             RainCommand.self,
             StockCommand.self,
             OrderCommand.self,
-            PoolCommand.self, RoomGroup.self, UserGroup.self, AuditCommand.self, StoreCommand.self,
+            PoolCommand.self,
+        ] + DeclaredCommands.subcommands + [
+            AuditCommand.self, StoreCommand.self,
             OutboxCommand.self,
             DemoCommand.self, LoadCommand.self, SimulateCommand.self,
             TopologyCommand.self, ClusterCommand.self, LossCommand.self, LoadWorker.self,

@@ -2,7 +2,6 @@ import ArgumentParser
 import EdgeMachine
 import EdgeWire
 import Foundation
-import Rooms
 
 /// Writes the tables of Commands.md from the `CommandSpec` table.
 struct ManualCommands: ParsableCommand {
@@ -16,7 +15,8 @@ struct ManualCommands: ParsableCommand {
     private static let end = "<!-- end of generated table -->"
     /// The page's tables, each with the groups of commands that it lists.
     private static let tables = [
-        ["rain"], ["stock"], ["order"], ["room", "user"], ["cluster"], ["transactions"],
+        ["rain"], ["stock"], ["order"], ["room", "user"], ["lock", "timer", "rate"], ["cluster"],
+        ["transactions"],
         ["connection", "server"],
     ]
 
@@ -42,7 +42,7 @@ struct ManualCommands: ParsableCommand {
     }
 
     private static func block(_ groups: [String]) -> String {
-        let all = RESPCommand.allCases.map(\.spec) + RoomCommand.allCases.map(\.spec)
+        let all = RESPCommand.allCases.map(\.spec) + DeclaredCommands.specs
         let specs = groups.flatMap { group in all.filter { $0.group == group } }
             .flatMap { ($0.replyHelp.isEmpty ? [] : [$0]) + $0.subcommands }
         var lines = [

@@ -21,7 +21,13 @@ struct ImportTests {
             "EdgeTypes", "EdgeMemory", "EdgeWire", "EdgeMachine", "ViewerProtocol", "WordFilter",
         ],
         "EdgeCore": [
-            "EdgeTypes", "EdgeMemory", "EdgeCluster", "EdgeWire", "EdgeMachine", "Pools",
+            "EdgeTypes", "EdgeMemory", "EdgeCluster", "EdgeWire", "EdgeMachine", "Pools", "Locks",
+            "Timers", "RateLimits",
+        ],
+        "Domains/Locks": ["EdgeTypes", "EdgeMemory", "EdgeWire", "EdgeMachine"],
+        "Domains/RateLimits": ["EdgeTypes", "EdgeMemory", "EdgeWire", "EdgeMachine"],
+        "Domains/Timers": [
+            "EdgeTypes", "EdgeMemory", "EdgeWire", "EdgeMachine", "Quantities", "ViewerProtocol",
         ],
     ]
 

@@ -109,6 +109,7 @@ extension ServerTests {
                 #expect(try await eventually { a.owner.log.failures.count >= 3 })
                 let again = try await listen(first, group, port: port)
                 #expect(try await eventually { a.owner.log.ups.count == 1 })
+                #expect(try await eventually { first.owner.log.ups.count == 1 })
                 // The other process ends, and another takes its place.
                 try await again.close()
                 for connection in first.owner.log.connections { connection.closeSoon() }

@@ -153,7 +153,9 @@ extension ServerTests {
                 #expect(try client.command("CLIENT ID") != "0")
                 #expect(try client.command("CLIENT SETNAME me") == "+OK")
                 #expect(try client.command("CLIENT GETNAME") == "me")
-                let commands = RESPCommand.allCases.count + RoomCommand.allCases.count
+                let commands =
+                    RESPCommand.allCases.count + RoomCommand.allCases.count
+                    + DomainCommands.all.count
                 #expect(try client.command("COMMAND COUNT") == "\(commands)")
                 #expect(try client.command("COMMAND DOCS PING").hasPrefix("[ping [summary"))
                 #expect(try client.command("NODES").hasPrefix("[[name n1"))

@@ -14,8 +14,8 @@ struct BusSamples {
 
     /// How many kinds `sample(_:)` tells apart.
     static let kinds = 14 + payloads + frames + replicas
-    private static let payloads = 9
-    private static let frames = 22
+    private static let payloads = 10
+    private static let frames = 23
     private static let replicas = 7
 
     mutating func below(_ bound: Int) -> Int { Int(random.next() % UInt64(bound)) }
@@ -118,6 +118,11 @@ struct BusSamples {
                     request: random.text(), payment: random.text(),
                     recalled: random.flag() ? recalled() : nil,
                     dueFen: random.flag() ? random.any() : nil))
+        case 9:
+            .command(
+                DomainCommand(
+                    domain: DomainID(rawValue: random.any()), verb: random.any(),
+                    arguments: bytes(below(40))))
         case 5: .trace(random.trace())
         case 6: .user(random.userText(), random.flag() ? random.trace() : nil)
         default:
@@ -207,6 +212,11 @@ struct BusSamples {
                 Resolve(
                     inquiry: random.any(), quarantines: random.any(),
                     resolution: random.flag() ? .release : .retire, actor: random.text()))
+        case 22:
+            return .outbox(
+                OutboxBatch(
+                    from: random.any(), to: random.any(), acknowledged: random.any(),
+                    records: (0..<below(4)).map { _ in random.record() }))
         case 20: return .resolved(pool, slice: slice, inquiry: random.any())
         default:
             return .announce(random.definition(), random.control(), closed: random.flag())

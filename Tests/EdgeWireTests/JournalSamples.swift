@@ -107,7 +107,7 @@ struct SampleRandom: RandomNumberGenerator {
         return order
     }
 
-    static let kinds = 36
+    static let kinds = 37
 
     /// One entry of each kind for `kind` in `0 ..< kinds`.
     mutating func entry(_ kind: Int) -> Entry {
@@ -177,9 +177,16 @@ struct SampleRandom: RandomNumberGenerator {
                     archived: kind == 32 ? nil : ArchivedSlice(pool: pool(), slice: any()),
                     settles: DuePayment(payment: text(), dueFen: any())))
         case 34: .retirement(pool(), .recorded(retiredRain()))
+        case 36: .record(record())
         case 35: .retirement(pool(), .dropped(recordedAt: any()))
         default: .branch(pool(), any(), branchEntry())
         }
+    }
+
+    mutating func record() -> DomainRecord {
+        DomainRecord(
+            domain: DomainID(rawValue: any()), type: any(), bytes: text().bytes,
+            origin: flag() ? DomainRecord.Origin(shard: any(), number: any()) : nil)
     }
 
     private mutating func retiredRain() -> RetiredRain {

@@ -1,5 +1,6 @@
 import EdgeCore
 import EdgeMemory
+import Pools
 import Simulator
 
 /// Memory that is asked for before it is read.

@@ -27,6 +27,7 @@ public import StrictYAML
 ///     retire: true      # small rains are packed, and retire when they are archived
 ///     upgrade: true     # nodes begin with the oldest protocol; each restart upgrades its node
 ///     rooms: {count: 3, viewers: 24} # live rooms beside the pools; needs a cluster
+///     domains: [locks, timers, rates] # their clients run beside the pools; needs a cluster
 ///     faults: {from: 500ms, until: 20s, most: 3, only: [crash], without: [bitRot]}
 ///     links: {users: mobile, back-ends: crossZone, mobile: {log-normal: {median: 30ms, sigma: 1}}}
 ///
@@ -189,6 +190,10 @@ public enum FaultScenarioFile {
             scenario.mostFaultsPerKind = UInt64(try map.required("most").count(in: 1...100))
             scenario.faults = try kinds(map.optional("only"))
             scenario.without = try kinds(map.optional("without"))
+        }
+        if let domains = map.optional("domains") {
+            scenario.domains = try domains.words()
+            if let problem = DomainWorkloads.problem(scenario) { throw domains.error(problem) }
         }
         if let links = map.optional("links") { scenario.links = try Self.links(links) }
         return scenario

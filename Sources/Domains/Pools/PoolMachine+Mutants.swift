@@ -3,8 +3,8 @@ import EdgeMachine
 import EdgeMemory
 import EdgeTypes
 
-/// The built-in bugs of the core. Off but where a simulator says otherwise: each place that asks
-/// costs a compare of a byte that is in the cache.
+/// Deliberate bugs (mutants) that only a simulator turns on. Each check for one costs a comparison
+/// of a cached byte.
 extension PoolMachine {
     @inline(__always)
     func has(_ mutant: Mutant) -> Bool { configuration.mutant == mutant }
@@ -24,7 +24,7 @@ extension PoolMachine {
         }
     }
 
-    /// A repeated refund under another id.
+    /// Mutant: applies a repeated refund again under another id.
     @inline(never)
     func mutated(
         _ decision: RefundDecision, _ request: Request, _ local: Int, _ log: borrowing ShardLog
@@ -35,7 +35,7 @@ extension PoolMachine {
             amountFen: request.amountFen, restock: request.quantity)
     }
 
-    /// What a rain's slice makes of a change, whatever the journal says of it.
+    /// Mutant: a rain's slice ignores part of a control change, although the journal records it.
     @inline(never)
     func mutated(_ control: PoolControl, _ known: PoolControl) -> PoolControl {
         var control = control
@@ -48,7 +48,7 @@ extension PoolMachine {
         return control
     }
 
-    /// The units of an order, once more.
+    /// Mutant: adds an order's units to its slice a second time.
     @inline(never)
     mutating func conjureUnits(of order: OrderID, _ local: Int) {
         guard let info = books[local].info(order), let slot = books[local].slot(of: order) else {
@@ -57,7 +57,7 @@ extension PoolMachine {
         books[local].conjure(Int64(info.quantity), slot: slot)
     }
 
-    /// Whether something is held here of another definition of the name.
+    /// Mutant: true if this core holds a treasury or slice of another definition of the name.
     @inline(never)
     func clashes(_ definition: PoolDefinition, _ key: PoolKey) -> Bool {
         guard has(.definitionsClash), let known = pools.find(key) else { return false }

@@ -5,7 +5,7 @@ import EdgeTypes
 
 /// Finds the shard of a treasury, a message or a user.
 extension PoolMachine {
-    /// Whether a treasury is there, and this core serves its shard.
+    /// True if this core serves the treasury's shard and still holds the treasury.
     func isServedHere(_ treasury: Int, _ log: borrowing ShardLog) -> Bool {
         let shard = shard(ofTreasury: treasury)
         return log.isLocal(shard) && lies(treasury, on: shard)
@@ -15,12 +15,13 @@ extension PoolMachine {
         placement.shard(of: treasuries[treasury].pool, slice: treasuries[treasury].seat)
     }
 
-    /// Beside whom the treasury lies that leases to a holder, as far as this core knows the pool.
+    /// The seat of the treasury that allots units to a holder (a slice or a branch); 0 if this core
+    /// does not know the pool. A seat is the slice whose shard holds the treasury.
     func seat(_ key: PoolKey, for holder: UInt32) -> UInt32 {
         pools.find(key).map { pools[$0].seat(for: holder) } ?? 0
     }
 
-    /// The shard of the treasury that leases to a holder.
+    /// The shard of the treasury that allots units to a holder.
     func treasuryShard(_ key: PoolKey, _ holder: UInt32) -> ShardID {
         placement.shard(of: key, slice: seat(key, for: holder))
     }
@@ -34,6 +35,7 @@ extension PoolMachine {
             .freed(let key, _, _), .report(let key, _, _, _, _), .soldOut(let key, _),
             .renew(let key, _), .resolve(let key, _, _), .resolved(let key, _, _):
             return key
+        case .outbox: preconditionFailure("`EdgeNode` gives these to the domains")
         case .askWinners(let asked): return asked.pool
         case .winners(let winners): return winners.pool
         case .ask(let asked): return asked.pool
@@ -43,8 +45,10 @@ extension PoolMachine {
         }
     }
 
-    /// The shard that a frame comes from, but for a branch's to its slices; of what is for everyone: the
-    /// pool's home; nil: several.
+    /// The shard that sends a message; nil if several shards can send it.
+    ///
+    /// Broadcasts count as sent by the pool's home. So do a branch's messages to its slices,
+    /// although they come from the branch's shard.
     func source(of frame: ShardMessage) -> ShardID? {
         switch frame {
         case .open(let definition, _, _), .announce(let definition, _, _):
@@ -54,6 +58,7 @@ extension PoolMachine {
             return placement.home(of: key)
         case .recall(let recall), .recallBranch(let recall, _, _):
             return placement.home(of: recall.pool)
+        case .outbox(let batch): return batch.from
         case .swept, .askWinners, .renew: return nil
         case .winners(let winners):
             return placement.shard(of: winners.pool, slice: winners.slice)
@@ -68,19 +73,19 @@ extension PoolMachine {
         }
     }
 
-    /// Where a user's claims or orders of a pool are, as far as this core knows the pool.
+    /// Finds the shard of a user's claims or orders, from this core's definition of the pool.
     public func shard(of user: UserID, in pool: PoolKey, region: UInt32) -> UserShard {
         guard let index = pools.find(pool) else { return .noPool }
         guard let slice = pools[index].map.slice(of: user, region: region) else { return .noRegion }
         return .at(placement.shard(of: pool, slice: slice))
     }
 
-    /// Whether another core or node knows best whether there is such a pool.
+    /// True if another core or node serves the pool's home, which decides whether the pool exists.
     func isElsewhere(homeOf pool: PoolKey, _ log: borrowing ShardLog) -> Bool {
         !log.isLocal(placement.home(of: pool))
     }
 
-    /// The shard that a frame is for; nil: for everyone.
+    /// The shard that a message is addressed to; nil for a broadcast.
     func shard(of frame: ShardMessage) -> ShardID? {
         switch frame {
         case .open(let definition, let slice, _):
@@ -104,6 +109,7 @@ extension PoolMachine {
         case .renew(let key, _): return placement.home(of: key)
         case .askWinners(let asked):
             return placement.shard(of: asked.pool, slice: asked.slice)
+        case .outbox(let batch): return batch.to
         case .announce, .recall, .soldOut, .winners: return nil
         }
     }

@@ -5,14 +5,14 @@ import EdgeTypes
 
 /// The entry points of a step.
 extension PoolMachine {
-    /// Call it first in every step.
+    /// Starts a step. The caller must call this before any other entry point.
     package mutating func beginStep(_ log: borrowing ShardLog) {
         if told.startedNs == 0 { told.startedNs = max(1, log.now.monotonicNs) }
     }
 
-    /// Executes the batch's requests from `start` on, in order, and grabs in runs.
+    /// Executes the batch's requests in order from `start` on. Consecutive grabs run as a group.
     ///
-    /// - Returns: the index of the first request that it has not executed.
+    /// - Returns: the index of the first request that is for another domain, or the batch's count.
     package mutating func execute(
         _ batch: borrowing RequestBatch, from start: Int, _ log: inout ShardLog,
         into effects: inout EffectBuffer
@@ -23,6 +23,8 @@ extension PoolMachine {
             if batch.requests[index].operation == .grab {
                 let end = min(index + Self.prefetchWindow, count)
                 index = grab(batch, from: index, to: end, &log, into: &effects)
+            } else if batch.requests[index].operation == .domain {
+                break
             } else {
                 dispatch(batch.requests[index], batch, &log, into: &effects)
                 settle(&log, into: &effects)
@@ -49,6 +51,7 @@ extension PoolMachine {
         defer { if configuration.isReplicated { mark(first, request, &effects, log) } }
         switch request.operation {
         case .grab: preconditionFailure("grabs go in runs")
+        case .domain: preconditionFailure("`EdgeNode` gives these to the domains")
         case .claims: claims(request, payload, &log, into: &effects)
         case .reserve:
             reserve(request, payload, isFull: batch.storageIsFull, &log, into: &effects)
@@ -62,13 +65,13 @@ extension PoolMachine {
         }
     }
 
-    /// Does what is due by now, and sets the time of the next step in `effects`.
+    /// Runs the timed work that is due, and sets the next deadline in `effects`.
     package mutating func tick(_ log: inout ShardLog, into effects: inout EffectBuffer) {
         if log.now.wallMs >= deadlineMs { expire(&log, into: &effects) }
         effects.nextDeadlineMs = .max
         if tailDueNs != .max { passTails(&log, into: &effects) }
         if told.isMaking { makeFilters(&log, into: &effects) }
-        // Requests that waited may have reserved something.
+        // Requests from the wait queues may have made reservations.
         if holdsChanged { deadlineMs = earliestDeadlineMs(log) }
         effects.nextDeadlineMs = min(effects.nextDeadlineMs, deadlineMs)
         if archive.dueNs != .max { tendArchive(isFull: log.isStorageFull, &log, into: &effects) }
@@ -77,7 +80,7 @@ extension PoolMachine {
         if log.now.monotonicNs >= small.sweepNs { sweepSome() }
     }
 
-    /// Everything that the passing of time alone brings about.
+    /// Expires the holds and closes the pools that are due.
     private mutating func expire(_ log: inout ShardLog, into effects: inout EffectBuffer) {
         holdsChanged = true
         for local in 0..<books.count
@@ -93,14 +96,15 @@ extension PoolMachine {
         settle(&log, into: &effects)
     }
 
-    /// When time alone brings something about next. 0: at once. `UnixMs.max`: never.
+    /// The next time at which a hold expires or a pool closes. 0 means now; `UnixMs.max`, never.
     mutating func earliestDeadlineMs(_ log: borrowing ShardLog) -> UnixMs {
         holdsChanged = false
         var deadline = closings.first?.timeMs ?? .max
         for local in 0..<books.count where log.shards[local].isServing {
             deadline = min(deadline, books[local].nextDeadlineMs)
         }
-        // A wheel in the middle of its turn says `.min`, from which no clock can be taken off.
+        // A timing wheel in mid-turn returns `.min`, which would overflow when the caller subtracts
+        // the current time.
         return max(0, deadline)
     }
 }

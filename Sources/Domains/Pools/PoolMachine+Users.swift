@@ -3,8 +3,8 @@ import EdgeMachine
 import EdgeMemory
 import EdgeTypes
 
-/// Text users. A pool knows one by the keyed hash of the text (`UserKey`). A request carries the
-/// text wherever it goes, and each core that knows the pool computes the hash for itself.
+/// Users whose id is text. A pool identifies such a user by a keyed hash of the text (`UserKey`). A
+/// forwarded request carries the text, and each core that knows the pool computes the hash.
 extension PoolMachine {
     /// True once every node can read the messages and entries of text users.
     func acceptsTextUsers(_ log: borrowing ShardLog) -> Bool {

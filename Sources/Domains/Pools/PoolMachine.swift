@@ -12,9 +12,9 @@ import EdgeTypes
 /// A grab is in `Rains/PoolMachine+Grab.swift`, a reservation in `Stock/PoolMachine+Orders.swift`,
 /// and operators' commands are in `Operators/`.
 public struct PoolMachine: ~Copyable {
-    // What every grab reads comes first.
+    // The fields that every grab reads come first.
     let placement: Placement
-    /// The pool that was looked up last: a crowd asks for the same one.
+    /// The pool that was looked up last. Under load, most requests are for the same pool.
     var lastPool = PoolKey(rawValue: 0)
     var lastPoolIndex = -1
     var plans = PlainList<GrabPlan>(capacity: Self.prefetchWindow)
@@ -29,7 +29,7 @@ public struct PoolMachine: ~Copyable {
     var isUnconfirmed = false
     let configuration: PoolSettings
 
-    /// By local shard: its SKU slices and their orders.
+    /// The SKU slices and orders of each local shard.
     package var books = SlotArray<StockBook>(capacity: 64)
     /// The treasuries of pools whose home is here, and those of regions (branches).
     var treasuries: [Treasury] = []
@@ -52,21 +52,22 @@ public struct PoolMachine: ~Copyable {
     var tails: [Tail] = []
     var tailIndex: [SliceName: Int] = [:]
     var freeTails: [Int] = []
-    /// The queues that hold a request, or whose slice contradicts a sold-out certificate.
+    /// The wait queues that hold a request, or whose slice contradicts a sold-out certificate.
     var activeTails: [Int] = []
     var waiterCount = 0
     var dryParts: [DryPart] = []
     var roundCount: UInt64 = 0
-    /// The queues' next deadline, by the monotonic clock.
+    /// The wait queues' next deadline, by the monotonic clock.
     var tailDueNs: UInt64 = .max
     /// When the request being retried was first queued.
     var waitingSinceNs: UInt64?
     /// True while queued requests are being retried.
     var isServing = false
 
-    /// Filters of the winners of slices elsewhere: see `PoolMachine+LocalRejection.swift`.
+    /// Filters for local rejection, built from the winners of remote slices. See
+    /// `PoolMachine+LocalRejection.swift`.
     var doors = Doors()
-    /// Filters of the winners of slices here: see `PoolMachine+Winners.swift`.
+    /// Filters of the winners of local slices. See `PoolMachine+Winners.swift`.
     var told = ToldWinners()
     var archive: Archive
     var small: SmallRains
@@ -89,7 +90,7 @@ public struct PoolMachine: ~Copyable {
         }
     }
 
-    /// The requests that were taken and have no reply yet. Allocates.
+    /// The accepted requests that have no reply yet. Allocates.
     package var waiting: [Ticket] {
         settling.map(\.ticket) + inquiries.map(\.ticket) + decisions.map(\.ticket)
             + tails.flatMap(\.tickets)

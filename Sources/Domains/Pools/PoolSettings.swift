@@ -22,7 +22,7 @@ package struct PoolSettings: Sendable {
 
 /// How a core treats small rains, and rains that leave memory.
 public struct SmallRainSettings: Sendable {
-    /// The protocol that the cluster is known to have spoken when the node starts.
+    /// The cluster's protocol version, as far as it is known when the node starts.
     public var protocolAtStart: UInt16
     /// How many small rains a core keeps unpacked.
     public var unpacked = 1_024

@@ -2,16 +2,16 @@ import EdgeCluster
 import EdgeMemory
 import EdgeTypes
 
-/// A pool as every core knows it.
+/// The state that a core keeps for each pool it knows.
 struct KnownPool: ~Copyable {
-    // What every grab reads comes first, in one cache line: see `hotBytes`.
+    // The fields that every grab reads come first, in one cache line. See `hotBytes`.
     let map: SliceMap
-    /// Slice → its number in this core's tables; `absent` where it is not here (yet), `hidden`
-    /// where it is followed here and served by another node.
+    /// Each slice's slot in this core's tables. The value is `absent` if the slice is not here, and
+    /// `-2 - slot` if this core holds a replica that another node serves (see `hide`).
     var slots: PlainList<Int32>
-    /// Where replies about it need not wait for the journal.
+    /// True if the pool's replies need not wait for the journal.
     let isMemory: Bool
-    /// Where they wait for the disk even if their shard has other replicas.
+    /// Commit stream flags that make replies wait for the disk even if the shard has backups.
     let streamFlags: UInt8
     var isReplicated: Bool { definition.durability == .replicated }
     fileprivate(set) var isClosed = false
@@ -20,39 +20,42 @@ struct KnownPool: ~Copyable {
     /// Hashes the ids of text users.
     let userKey: UserKey
     var control: PoolControl
-    /// The number of its treasury, where its home is here; −1 elsewhere.
+    /// The index of the pool's treasury if its home is on this core; otherwise −1.
     var treasury = -1
-    /// By part: beside whom its treasury lies (`SliceMap.seats`), and its number where that is a branch here.
+    /// For each part: the seat of its treasury (`SliceMap.seats`), and the treasury's index if it
+    /// is a branch on this core.
     let seats: [UInt32]
     var branches: [Int]
     /// Of stock: nothing.
     let amounts: PacketAmounts
     let definition: PoolDefinition
-    /// The slices of each part, and what its home last certified of it.
+    /// The slices of each part, and the part's latest sold-out certificate from the home.
     let parts: [PartSlices]
     var soldOut: [SoldOut]
-    /// When that was heard last, by the monotonic clock.
+    /// When each certificate was last received, by the monotonic clock.
     var soldOutNs: [UInt64]
-    /// By part: when its home was asked to repeat that, likewise.
+    /// When the home was last asked to resend each certificate, by the monotonic clock.
     var renewedNs: [UInt64]
-    /// Slice → what this core knows of its winners: see `PoolMachine+LocalRejection.swift`. Empty until a
-    /// request for a slice elsewhere meets a certificate.
+    /// The index of each slice's filter for local rejection (`PoolMachine+LocalRejection.swift`).
+    /// Empty until a request for a remote slice arrives while there is a certificate.
     var doors: [Int32] = []
     /// The slices that this core has opened.
     private(set) var localSlices: [UInt32] = []
-    /// Whether its home has told of it: all replicas of the home have had it, and a disk.
+    /// True once the home has announced the pool. By then the creation has reached all replicas of
+    /// the home shard and a disk.
     var isAnnounced = false
-    /// The entry in which this core, as the primary, gave the store the rain's record; 0: none.
+    /// The sequence of the entry in which this core, as primary, recorded the rain for the store; 0
+    /// if there is none.
     var recordedAt: UInt64 = 0
-    /// Of a small rain: its `soldout` replies, and when it was last announced because of them.
+    /// A small rain's count of `soldout` replies, and when they last caused an announcement.
     var refusals: UInt32 = 0
     var announcedNs: UInt64 = 0
     /// True once the pool is removed, until its number is used again.
     fileprivate(set) var isFree = false
-    /// Another definition of the name, of which something is held, too; −1: none. See `PoolTable`.
+    /// The next definition with the same name; −1 if there is none. See `PoolTable`.
     fileprivate var next = -1
 
-    /// Up to `isMemory`.
+    /// The size of the fields up to `isMemory`.
     static let hotBytes = 64
 
     init(_ definition: PoolDefinition, key: PoolKey, control: PoolControl) {
@@ -78,25 +81,25 @@ struct KnownPool: ~Copyable {
 
     static let absent: Int32 = -1
 
-    /// A slice is served here, under a number of this core's tables.
+    /// Records that this core serves the slice from `slot`.
     mutating func open(_ slice: UInt32, _ slot: Int) {
         if slots[Int(slice)] < 0 { localSlices.append(slice) }
         slots[Int(slice)] = Int32(slot)
     }
 
-    /// A slice is followed here, and served by another node.
+    /// Records that this core holds a replica of the slice in `slot`, and another node serves it.
     mutating func hide(_ slice: UInt32, _ slot: Int) {
         localSlices.removeAll { $0 == slice }
         slots[Int(slice)] = -2 - Int32(slot)
     }
 
-    /// A slice is not here any more.
+    /// Records that this core no longer holds the slice.
     mutating func close(_ slice: UInt32) {
         localSlices.removeAll { $0 == slice }
         slots[Int(slice)] = Self.absent
     }
 
-    /// The slice's number in this core's tables, served or followed; nil: it is not here.
+    /// The slice's slot, whether this core serves it or only replicates it; nil if it is not here.
     func held(_ slice: UInt32) -> Int? {
         guard Int(slice) < slots.count else { return nil }
         let slot = slots[Int(slice)]
@@ -104,7 +107,7 @@ struct KnownPool: ~Copyable {
         return slot >= 0 ? Int(slot) : Int(-2 - slot)
     }
 
-    /// The number of the treasury of a seat; −1: it is not here.
+    /// The index of the treasury at a seat; −1 if this core does not hold it.
     subscript(seat seat: UInt32) -> Int {
         get { seat == 0 ? treasury : seats.firstIndex(of: seat).map { branches[$0] } ?? -1 }
         set {
@@ -116,24 +119,24 @@ struct KnownPool: ~Copyable {
         }
     }
 
-    /// Beside whom the treasury lies that leases to a holder.
+    /// The seat of the treasury that allots units to a holder.
     func seat(for holder: UInt32) -> UInt32 {
         definition.hasBranches && holder < definition.slices ? seats[part(of: holder)] : 0
     }
 
-    /// The treasuries that are here.
+    /// The indices of the pool's treasuries on this core.
     var treasuries: [Int] { ([treasury] + branches).filter { $0 >= 0 } }
 
-    /// Whether another definition may take its place.
+    /// True if another definition may replace this one.
     var isUnused: Bool { treasuries.isEmpty && !isAnnounced && !hasSlices }
 
-    /// O(slices).
+    /// True if this core holds any slice of the pool. O(slices).
     var hasSlices: Bool {
         for slice in 0..<slots.count where slots[slice] != Self.absent { return true }
         return false
     }
 
-    /// The number of a slice's part. O(regions), and O(1) where slices lie with their region.
+    /// The index of a slice's part. O(regions), or O(1) if the definition lists slice regions.
     func part(of slice: UInt32) -> Int {
         if !definition.sliceRegions.isEmpty { return Int(definition.sliceRegions[Int(slice)]) }
         guard let part = parts.firstIndex(where: { $0.contains(slice) }) else {
@@ -143,12 +146,12 @@ struct KnownPool: ~Copyable {
     }
 }
 
-/// All pools a core knows, by key and, for listings, by name.
+/// All pools that a core knows, indexed by key and, for listings, by name.
 ///
-/// A name may have several definitions, each with what is held of it: the log of a shard is good
-/// whatever others say. A home that dies may leave a creation that was never committed, on its disk
-/// or with a replica that is none any more, and the pool that was made after that is another.
-/// Requests see the first of them.
+/// A name may have several definitions, each with its own slices and treasuries, because a shard's
+/// log must stay valid whatever other shards hold. A failed home may leave an uncommitted creation
+/// on its disk or on a former replica, and a pool created later under that name is a different
+/// pool. Requests see the first definition in the chain.
 struct PoolTable: ~Copyable {
     private(set) var pools = SlotArray<KnownPool>(capacity: 8)
     private var byKey = KeyTable()
@@ -159,7 +162,7 @@ struct PoolTable: ~Copyable {
     private(set) var closedCount = 0
 
     var count: Int { pools.count - free.count }
-    /// Pool numbers are below this; some of them are free.
+    /// The upper bound of pool numbers. Some numbers below it are free.
     var places: Int { pools.count }
 
     /// The pool's number, if the name has only one definition.
@@ -195,7 +198,7 @@ struct PoolTable: ~Copyable {
 
     func find(_ key: PoolKey) -> Int? { byKey.find(key.rawValue) }
 
-    /// The definition whose slice is here, served or followed, and the slice's number.
+    /// The definition whose slice this core serves or replicates, and the slice's slot.
     func find(_ key: PoolKey, slice: UInt32) -> (pool: Int, slot: Int)? {
         var pool = find(key) ?? -1
         while pool >= 0 {
@@ -205,7 +208,7 @@ struct PoolTable: ~Copyable {
         return nil
     }
 
-    /// Whether a pool of that name was made, as far as this core knows.
+    /// True if this core knows that a pool with this name was created.
     func isMade(_ key: PoolKey) -> Bool {
         var pool = find(key) ?? -1
         while pool >= 0 {
@@ -215,7 +218,7 @@ struct PoolTable: ~Copyable {
         return false
     }
 
-    /// The definition that its home has told of; nil: it has not, or requests see it.
+    /// The announced definition that another one hides from requests; nil if there is none.
     func unseen(_ key: PoolKey) -> Int? {
         guard let first = find(key), !pools[first].isAnnounced else { return nil }
         var pool = pools[first].next
@@ -226,7 +229,7 @@ struct PoolTable: ~Copyable {
     /// The definition whose treasury is here.
     func home(_ key: PoolKey) -> Int? { treasury(key, seat: 0)?.pool }
 
-    /// The definition that has a treasury of that seat here, and its number.
+    /// The definition that has a treasury at the seat on this core, and that treasury's index.
     func treasury(_ key: PoolKey, seat: UInt32) -> (pool: Int, treasury: Int)? {
         var pool = find(key) ?? -1
         while pool >= 0, pools[pool][seat: seat] < 0 { pool = pools[pool].next }
@@ -240,11 +243,11 @@ struct PoolTable: ~Copyable {
         _modify { yield &pools[index] }
     }
 
-    /// Asks for what a grab reads of a pool, for whoever reads it soon.
+    /// Prefetches the fields of a pool that a grab reads.
     func prefetch(_ index: Int) { pools.prefetch(index, bytes: KnownPool.hotBytes) }
 
-    /// The number of the pool; added where it was not known, in the place of a definition of which
-    /// nothing is held.
+    /// Returns the pool's number, adding the definition if it is new. A new definition replaces an
+    /// unused one of the same name.
     mutating func add(_ definition: PoolDefinition, key: PoolKey, control: PoolControl) -> Int {
         var unused = -1
         var last = -1
@@ -280,7 +283,7 @@ struct PoolTable: ~Copyable {
         return index
     }
 
-    /// Puts a definition where requests see it.
+    /// Moves a definition to the front of its name's chain, so that requests see it.
     mutating func show(_ pool: Int) {
         let key = pools[pool].key
         guard let first = find(key), first != pool else { return }
@@ -294,7 +297,7 @@ struct PoolTable: ~Copyable {
         sorted[Int(family.rawValue)][place] = Int32(pool)
     }
 
-    /// How many names of the family are not above `name`. O(log pools).
+    /// The number of names in the family that sort at or before `name`. O(log pools).
     func position(after name: Text64, family: PoolFamily) -> Int {
         let list = sorted[Int(family.rawValue)]
         var low = 0
@@ -310,7 +313,7 @@ struct PoolTable: ~Copyable {
         return low
     }
 
-    /// Byte order.
+    /// Compares names in byte order.
     private static func isBelow(_ a: Text64, _ b: Text64) -> Bool {
         for index in 0..<8 where a.word(index) != b.word(index) {
             return a.word(index).byteSwapped < b.word(index).byteSwapped

@@ -3,17 +3,17 @@ import EdgeMachine
 import EdgeMemory
 import EdgeTypes
 
-/// Stands between a core and its `PoolMachine`. The simulator uses one to add a bug, and so proves
-/// that its oracles can fail. Servers have none.
+/// Intercepts the calls from a core to its `PoolMachine`. The simulator uses a wrapper to inject a
+/// bug, which proves that its oracles can fail. Servers use none.
 package protocol PoolWrapper: Sendable {
-    /// As `PoolMachine.execute`.
+    /// Replaces `PoolMachine.execute`, with the same contract.
     func execute(
         _ batch: borrowing RequestBatch, from start: Int, on pools: inout PoolMachine,
         _ log: inout ShardLog, into effects: inout EffectBuffer
     ) -> Int
 }
 
-/// What a wrapper may look up.
+/// Look-ups for wrappers.
 extension PoolMachine {
     /// The slice that a numeric user's request is for; nil unless this core serves it.
     package func servedSlice(of request: Request) -> (slot: Int, shard: ShardID)? {

@@ -10,18 +10,26 @@ import ViewerProtocol
 enum AdminCommands {
     static func add(to router: RouterGroup<BasicRequestContext>, _ runner: NodeRunner) {
         for command in RoomCommand.allCases {
-            let spec = command.spec
-            router.on(RouterPath(spec.route.path), method: spec.isReadOnly ? .get : .post) {
-                request, context in
-                let given = try await arguments(of: spec, request, context)
-                let call: RoomCall
-                do throws(ArgumentError) {
-                    call = try command.call(
-                        CommandArguments(spec, named: given), settings: runner.options.rooms)
-                } catch {
-                    throw AdminProblem.badRequest(error.description)
-                }
-                return try response(await runner.ask(call), spec.reply)
+            add(command.spec, to: router) {
+                try await runner.ask(command.call($0, settings: runner.options.rooms))
+            }
+        }
+        for command in DomainCommands.all {
+            add(command.spec, to: router) { await runner.loops[0].ask(command, $0) }
+        }
+    }
+
+    private static func add(
+        _ spec: CommandSpec, to router: RouterGroup<BasicRequestContext>,
+        run: @escaping @Sendable (CommandArguments) async throws -> CoreAnswer
+    ) {
+        router.on(RouterPath(spec.route.path), method: spec.isReadOnly ? .get : .post) {
+            request, context in
+            let given = try await arguments(of: spec, request, context)
+            do {
+                return try response(await run(CommandArguments(spec, named: given)), spec.reply)
+            } catch let error as ArgumentError {
+                throw AdminProblem.badRequest(error.description)
             }
         }
     }
@@ -71,7 +79,8 @@ enum AdminCommands {
             } else if let text = value.text?.bytes {
                 given[name] = text
             } else if !value.isNull {
-                throw .badRequest("\(name) must be a string")
+                let isNumber = if case .number = argument.kind { true } else { false }
+                throw .badRequest("\(name) must be \(isNumber ? "a whole number" : "a string")")
             }
         }
         return given
@@ -91,7 +100,9 @@ enum AdminCommands {
     // MARK: OpenAPI
 
     /// The entries under `paths`.
-    static var contract: String { RoomCommand.allCases.map { path(of: $0.spec) }.joined() }
+    static var contract: String {
+        (RoomCommand.allCases.map(\.spec) + DomainCommands.all.map(\.spec)).map(path).joined()
+    }
 
     private static func path(of spec: CommandSpec) -> String {
         var lines = [
@@ -124,7 +135,7 @@ enum AdminCommands {
     private static func schema(_ argument: CommandSpec.Argument) -> String {
         let type =
             switch argument.kind {
-            case .id, .user, .request, .text: "type: string, "
+            case .id, .label, .user, .request, .text: "type: string, "
             case .json: ""
             case .choice(let words): "enum: [\(words.joined(separator: ", "))], "
             case .number(let range): "type: integer, minimum: \(range.lowerBound), "

@@ -119,6 +119,7 @@ enum MetricsText {
             let counters = try await loop.readCounters().get()
             let loopNumbers = try await loop.readStatistics().get()
             let label = "core=\"\(core)\""
+            addDomains(try await loop.readDomainCounters().get(), core: label, &text)
             for outcome in Outcome.allCases {
                 let grabs = counters.grabs[Int(outcome.rawValue)]
                 let orders = counters.orders[Int(outcome.rawValue)]

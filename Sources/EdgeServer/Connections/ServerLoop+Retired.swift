@@ -49,7 +49,7 @@ extension ServerLoop {
     }
 
     /// Delivers a body or an error that waits for nothing.
-    private final func finish(_ ticket: Ticket, _ answer: CoreAnswer) {
+    final func finish(_ ticket: Ticket, _ answer: CoreAnswer) {
         if case .body(let value) = answer {
             deliver(Reply(ticket: ticket, shape: .body), body: value, needs: .now)
         } else {

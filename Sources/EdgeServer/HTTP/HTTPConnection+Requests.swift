@@ -214,7 +214,7 @@ extension HTTPConnection {
         return hash
     }
 
-    /// What `Request.order` carries in a grab or a reservation: see `EdgeNode+VerbatimKeys.swift`.
+    /// What `Request.order` carries in a grab or a reservation: see `PoolMachine+VerbatimKeys.swift`.
     private var verbatimKeyHash: OrderID {
         guard var key = fields.verbatimKey else { return OrderID(rawValue: 0) }
         return OrderID(rawValue: key.withUTF8 { RequestID.hash(UnsafeRawBufferPointer($0)) } ?? 0)

@@ -1,5 +1,6 @@
 public import EdgeCore
 import EdgeJournal
+import EdgeMachine
 import EdgeMemory
 import EdgeTypes
 public import NIOCore
@@ -22,6 +23,10 @@ extension CoreLoop where Core == EdgeNode {
 
     public func readCounters() -> EventLoopFuture<NodeCounters> {
         eventLoop.submit { [unowned self] in core.counters }
+    }
+
+    package func readDomainCounters() -> EventLoopFuture<[DomainCounters]> {
+        eventLoop.submit { [unowned self] in core.domainCounters }
     }
 
     /// The shards that have entries above `saved`.

@@ -8,7 +8,9 @@ import Rooms
 struct CommandDescription {
     var isRESP3: Bool
 
-    static let all = RESPCommand.allCases.map(\.spec) + RoomCommand.allCases.map(\.spec)
+    static let all =
+        RESPCommand.allCases.map(\.spec) + RoomCommand.allCases.map(\.spec)
+        + DomainCommands.all.map(\.spec)
     private static let byName = Dictionary(
         uniqueKeysWithValues: (all + all.flatMap(\.subcommands)).map { ($0.name, $0) })
 
@@ -19,7 +21,7 @@ struct CommandDescription {
         let flags: [String] =
             switch spec.effect {
             case .local, .handshake, .read: ["readonly", "fast"]
-            case .take, .release, .control, .message, .exclusive: ["write", "fast"]
+            case .take, .release, .control, .message, .keyed, .exclusive: ["write", "fast"]
             }
         return .array([
             .text(spec.name), .integer(Int64(spec.arity)), .array(flags.map { .text($0) }),

@@ -25,7 +25,7 @@ struct CommandOrder {
         }
         guard effect == running else { return false }
         switch effect {
-        case .local, .read, .take, .release, .message: return true
+        case .local, .read, .take, .release, .message, .keyed: return true
         case .handshake, .exclusive: return isIdle
         case .control: return pools.count < Self.poolLimit && pools.insert(pool).inserted
         }
@@ -46,7 +46,7 @@ extension RESPConnection {
             return false
         }
         updateFastPath()
-        if effect != .local { noteSubject(bytes, rain: RequestSubjects.noRain) }
+        if effect != .local, effect != .keyed { noteSubject(bytes, rain: RequestSubjects.noRain) }
         return true
     }
 }

@@ -258,11 +258,21 @@ final class RESPConnection: ClientConnection, ChannelInboundHandler {
 
     /// A command of the `CommandSpec` table, or an unknown one.
     private func declaredCommand(_ bytes: RawSpan) -> Bool {
-        guard let command = RoomCommand.byName[bytes, loop.arguments.range(0)] else {
-            refuseUnknown(bytes)
-            return true
+        if let command = DomainCommands.byName[bytes, loop.arguments.range(0)] {
+            return admit(command.spec, bytes) { submit(command, $0) }
         }
-        let spec = command.declared
+        if let command = RoomCommand.byName[bytes, loop.arguments.range(0)] {
+            return admit(command.declared, bytes) { submit(command, $0) }
+        }
+        refuseUnknown(bytes)
+        return true
+    }
+
+    /// Checks the role, the order and the rate of a declared command, and then submits it.
+    ///
+    /// - Returns: false if it has to wait for the replies to earlier commands.
+    @inline(__always)
+    private func admit(_ spec: CommandSpec, _ bytes: RawSpan, submit: (RawSpan) -> Void) -> Bool {
         guard isPermitted(spec.role, spec.name) else { return true }
         guard mayStart(spec.effect, bytes) else { return false }
         let waitMs = isRated ? bucket.take(loop.limits.respRate, nowMs: loop.nowMs) : 0
@@ -270,7 +280,7 @@ final class RESPConnection: ClientConnection, ChannelInboundHandler {
             loop.statistics.throttled &+= 1
             refuse(RESPRefusal("THROTTLED", String(waitMs)))
         } else {
-            submit(command, bytes)
+            submit(bytes)
         }
         return true
     }

@@ -54,7 +54,9 @@ extension RESPConnection {
     /// - Returns: false if the caller must handle it: it is never queued, or the caller rejects it.
     func queue(_ bytes: RawSpan) -> Bool {
         let command = RESPRequests.command(bytes, loop.arguments)
-        let spec = command?.spec ?? RoomCommand.byName[bytes, loop.arguments.range(0)]?.declared
+        let spec =
+            command?.spec ?? RoomCommand.byName[bytes, loop.arguments.range(0)]?.declared
+            ?? DomainCommands.byName[bytes, loop.arguments.range(0)]?.spec
         guard let spec, role >= spec.role, isWellFormed(spec, bytes) else {
             transaction.fail()
             return false

@@ -1,6 +1,7 @@
 import EdgeCore
 import EdgeJournal
 import EdgeLedger
+import EdgeMachine
 import EdgeReconciler
 import EdgeRecovery
 import EdgeStores
@@ -92,7 +93,8 @@ struct CheckedRecovery {
                     smallRains: SmallRainSettings(
                         protocolAtStart: min(
                             options.newestProtocol, cluster == nil ? .max : directory.spoken)),
-                    orderSalt: PoolSeed.random().words.0)
+                    orderSalt: PoolSeed.random().words.0,
+                    configure: { $0.domains = Domain.all(timeZones: SystemTimeZones()) })
                 do {
                     return (recovery, try recovery.run(directory))
                 } catch {

@@ -387,7 +387,7 @@ final class AuditPass {
             .orderNumbersSkipped,
             .poolCreated, .poolControlled, .poolFunded, .poolLeased, .poolTookBack, .poolClosed,
             .poolSoldOut, .poolMoved, .branch, .sliceOpened, .sliceControlled, .sliceCredited,
-            .sliceReturned, .sliceQuarantined, .sliceResolved, .sliceArchived, .retirement,
+            .sliceReturned, .sliceQuarantined, .sliceResolved, .sliceArchived, .retirement, .record,
             .poolResolved:
             break
         }
@@ -428,7 +428,7 @@ final class AuditPass {
             .poolTookBack, .poolClosed, .poolSoldOut, .poolMoved, .branch, .sliceOpened,
             .sliceControlled,
             .sliceCredited, .sliceReturned, .sliceQuarantined, .sliceResolved, .sliceArchived,
-            .retirement,
+            .retirement, .record,
             .poolResolved:
             return nil
         }

@@ -80,7 +80,7 @@ struct MySQLSchema: Sendable {
             MySQLMigration(
                 number: 9, name: "log entries", isAdditive: true,
                 statements: [MySQLTables.logEntries.sql]),
-        ])
+        ] + ProjectedTables.mysqlMigrations)
 
     /// Longest wait for another node that brings the schema up, seconds.
     private static let lockWaitSeconds = 30

@@ -38,6 +38,7 @@ final class LedgerWriter {
         try writeOrders()
         try writePools()
         try writeSlices()
+        try ProjectedTables.write(books, to: engine)
         try StoredLog.write(batch, to: engine)
         try move(batch)
         return books.changes(of: batch)

@@ -25,7 +25,9 @@ public enum SQLiteSchema {
     /// Marks the file as ours (`PRAGMA application_id`): "Dwnp".
     static let applicationID: Int32 = 0x4477_6e70
 
-    public static let migrations = [
+    public static let migrations = ownMigrations + ProjectedTables.sqliteMigrations
+
+    private static let ownMigrations = [
         SchemaMigration(number: 1, name: "tables", sql: pools + history + progress),
         SchemaMigration(number: 2, name: "views", sql: views),
         SchemaMigration(number: 3, name: "archive", isAdditive: true, sql: archive),

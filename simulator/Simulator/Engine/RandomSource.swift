@@ -36,6 +36,8 @@ public enum RandomStream: UInt64, Sendable {
     case gossip
     /// What viewers and back ends of rooms do.
     case rooms
+    /// What the clients of locks, timers and other domains do.
+    case domains
 }
 
 /// Random numbers without state: `hash(seed, stream, entity, counter)`.

@@ -297,6 +297,9 @@ extension SimulatedNode {
     }
 
     func answer(_ reply: Reply, _ body: Value?) {
+        if reply.ticket.connection == DomainDriver.slot {
+            return world.domains?.reply(reply, body) ?? ()
+        }
         if reply.ticket.connection == Self.busSlot { return answerNode(reply, body) }
         let slot = Int(reply.ticket.connection)
         guard slot < connections.count, let connection = connections[slot],

@@ -202,7 +202,11 @@ final class SimulatedNode {
             // Few, so that orders change while their book is compacted.
             compactedRecords: 1,
             recentBytes: world.scenario.recentBytes,
-            mutant: world.mutant, configure: { $0.poolWrapper = FaultyPools(world.mutant) })
+            mutant: world.mutant,
+            configure: {
+                $0.poolWrapper = FaultyPools(world.mutant)
+                $0.domains = DomainWorkloads.domains(faulty: world.faultyDomain)
+            })
     }
 
     private func recover() throws {

@@ -19,7 +19,7 @@ final class DoorsOracle: Oracle {
             .poolTookBack, .poolClosed, .poolSoldOut, .poolMoved, .branch, .poolResolved,
             .sliceResolved,
             .sliceOpened, .sliceControlled, .sliceCredited, .sliceReturned, .sliceQuarantined,
-            .sliceArchived, .retirement:
+            .sliceArchived, .retirement, .record:
             break
         }
     }

@@ -55,7 +55,8 @@ final class StrandedOracle: Oracle {
         case .orderCancelled, .orderExpired, .orderRefunded, .paymentRefused, .orderWithdrawn,
             .orderNumbersSkipped,
             .poolControlled, .poolLeased, .poolTookBack, .poolClosed, .poolSoldOut, .sliceOpened,
-            .sliceControlled, .sliceArchived, .retirement, .poolResolved, .poolMoved, .branch:
+            .sliceControlled, .sliceArchived, .retirement, .record, .poolResolved, .poolMoved,
+            .branch:
             break
         }
     }

@@ -102,6 +102,7 @@ public struct RunBundle: Sendable, Codable {
         else { return "times are out of order or out of range" }
         if let problem = scenario.links?.problem { return "links: \(problem)" }
         if let problem = scenario.topology?.problem(scenario) { return "topology: \(problem)" }
+        if let problem = DomainWorkloads.problem(scenario) { return problem }
         if let problem = scenario.rooms?.problem(scenario) { return problem }
         guard users.allSatisfy({ $0 >= 0 && $0 < 1 << 32 }) else { return "a user is no number" }
         for fault in plan.faults {

@@ -1,4 +1,5 @@
 public import EdgeLedger
+import EdgeMachine
 import EdgeMemory
 public import EdgeReconciler
 public import EdgeTypes
@@ -37,6 +38,8 @@ public final class StoreModel: LedgerStore {
     public private(set) var fault: HistoryFault?
     /// Payments that are to be given back, and payments that bought, as (order, payment).
     public private(set) var payments: [Payment] = []
+    /// The events of the domains' projections. Backups of the store do not cover them.
+    private(set) var domainEvents: [EventRow] = []
     /// What followers read; nil: nobody follows this store.
     var rows: RowsModel?
     /// All its entries; nil unless the scenario rebuilds logs from them.
@@ -289,6 +292,11 @@ public final class StoreModel: LedgerStore {
             switch other.entry {
             case .retirement(let pool, .recorded(let rain)): retiredRains[pool] = rain
             case .retirement(_, .dropped): break
+            case .record(let record):
+                let output = try Projection.output(of: record, other.header)
+                if let event = output.flatMap({ EventRow($0, other.header) }) {
+                    domainEvents.append(event)
+                }
             case .orderPaid(let paid):
                 payments.append(Payment(order: paid.order, payment: paid.payment, bought: true))
             case .paymentRefused(let refused):

@@ -59,6 +59,8 @@ enum Happening {
     /// Consumers of events, and operators, come to a Redis.
     case consume(server: Int)
     case rooms(RoomStep)
+    /// A step of a domain's client.
+    case domains(() -> Void)
 
     /// A core in one life of its process.
     struct Place {
@@ -112,6 +114,7 @@ enum Happening {
         case .hears(let node, let boot, let other): return pack(32, node, boot, other)
         case .leaves(let node, let boot): return pack(33, node, boot)
         case .rooms(let step): return pack(34, step.subject, step.name.utf8CodeUnitCount)
+        case .domains: return pack(36, 0)
         case .wrongDisk(let fault, let step): return pack(35, fault, step.rawValue)
         case .resend(let place): return pack(20, place.node, place.boot, place.core)
         }
@@ -153,6 +156,7 @@ enum Happening {
         case .wrongDisk(let fault, let step): "fault \(fault): \(step)"
         case .restart(let node, _): "restart of \(node)"
         case .rooms(let step): "\(step.name) (\(step.subject))"
+        case .domains: "a step of a domain's client"
         case .progress: "progress?"
         case .decideMove: "another topology is applied"
         case .follow(let node, _): "follower of \(node)"

@@ -155,7 +155,7 @@ struct NodeBooks {
         case .orderReserved, .orderPaid, .orderCancelled, .orderExpired, .orderWithdrawn,
             .orderRefunded, .paymentRefused:
             applyOrder(entry, ns: ns)
-        case .orderNumbersSkipped: break
+        case .orderNumbersSkipped, .record: break
         case .poolCreated, .poolControlled, .poolFunded, .poolLeased, .poolTookBack, .poolClosed,
             .poolSoldOut, .poolResolved, .poolMoved:
             applyHome(entry)

@@ -22,7 +22,8 @@ extension World {
         switch phase {
         case .crowd:
             guard nowNs > scenario.crowdEndNs, nowNs > scenario.faultsEndNs else { return }
-            if rooms?.isFinished == false || !wrongDisks.isEmpty { return }
+            if rooms?.isFinished == false || domains?.isFinished == false { return }
+            guard wrongDisks.isEmpty else { return }
             enter(.answers)
         case .answers:
             guard clients.isIdle, misplaced == nil else { return }
@@ -104,6 +105,7 @@ extension World {
         digestStorage()
         probe(.allSettled)
         for oracle in oracles where failure == nil { oracle.ended(self) }
+        for workload in domains?.workloads ?? [] { workload.ended() }
     }
 
     /// Everybody asks for what only the store knows, and operators look.
@@ -189,6 +191,7 @@ extension World {
                 + "\(arbiter.rows[shard].map { "\($0)" } ?? "nowhere")"
         }
         if phase == .archiving, let unarchived { return "\(unarchived) stays in memory" }
+        if domains?.isFinished == false { return "the clients of a domain wait for replies" }
         if rooms?.isFinished == false { return "rooms wait for stable leaders and links" }
         return "nothing moves in phase \(phase)"
     }

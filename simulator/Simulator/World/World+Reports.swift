@@ -28,6 +28,7 @@ extension World {
         isSealed: Bool
     ) {
         note("node \(node.index) serves shard \(shard) at epoch \(epoch) from \(last)")
+        if isNew { domains?.takeovers += 1 }
         if epoch > 1 { probe(.tookOver) }
         if scenario.checksLogs {
             shortLogs.serves(self, node, shard, epoch: epoch, last: last, isNew: isNew)

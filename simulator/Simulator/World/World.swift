@@ -21,6 +21,9 @@ public final class World {
     var pools: [PoolPlan] = []
     var clients: Clients!
     var rooms: RoomSimulation?
+    var domains: DomainDriver?
+    /// The name of a domain whose machines get a bug. Set it before `run`.
+    public var faultyDomain: String?
     /// A bug to wrap around every room core. Set it before `run`.
     public var roomDefect: RoomDefect?
     /// Nil if the scenario has no rooms.
@@ -175,6 +178,7 @@ public final class World {
         }
         clients.start()
         rooms?.start()
+        domains = scenario.domains.map { DomainDriver(self, $0) }
         for consumer in consumers { consumer.start() }
         if let wanted = scenario.topology?.move { schedule(wanted.atNs, .decideMove) }
         schedule(scenario.crowdEndNs, .progress)
@@ -285,6 +289,7 @@ public final class World {
         case .redisCommand(let server, let number):
             nodes[server].redis?.executeLate(number)
         case .consume(let server): consumers(of: server)?.turn()
+        case .domains(let action): action()
         case .rooms(let step): if rooms?.isFinished == false { step.action() }
         }
     }

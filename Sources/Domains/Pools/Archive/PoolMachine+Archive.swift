@@ -4,25 +4,25 @@ import EdgeMachine
 import EdgeMemory
 import EdgeTypes
 
-/// What a core knows of the store, and what it gives back to the system.
+/// A core's archiving state: the store's progress, and the memory that waits to be freed.
 struct Archive: ~Copyable {
-    /// By local shard: how far the store has it, as was told last. It may go back: a store may be
-    /// restored from a backup.
+    /// For each local shard, the last reported sequence that the store has. It can decrease if the
+    /// store is restored from a backup.
     var stored: [UInt64]
-    /// The next slice to be looked at, and when all of them are looked at again.
+    /// The next rain slice to examine.
     var cursor = 0
-    /// Likewise of the SKUs: a book, and a slice of it.
+    /// The next stock book and slice to examine. `lookNs` is when the next scan is due.
     var book = 0
     var bookSlot = 0
     var lookNs: UInt64 = 0
-    /// Tables of archived slices that are not given back yet.
+    /// The tables of archived slices that are not freed yet.
     var remains = SlotArray<ClaimTables>(capacity: 4)
-    /// Likewise the books of shards that were dropped, and what compactions leave.
+    /// The books of dropped shards and the old tables of compactions that are not freed yet.
     var dropped = SlotArray<StockBook>(capacity: 1)
-    /// Local shards whose books need a compaction: one after the other.
+    /// The local shards whose books need a compaction. They are compacted one at a time.
     var sparse: [Int] = []
-    /// When there is something to do, by the monotonic clock; `UInt64.max`: never. And when the
-    /// shell is asked to come for it, by the other.
+    /// When work is next due by the monotonic clock (`UInt64.max` for never), and the same deadline
+    /// by the wall clock, for the shell's timer.
     var dueNs: UInt64
     var dueMs: UnixMs = 0
 
@@ -31,18 +31,18 @@ struct Archive: ~Copyable {
         dueNs = isOn ? 0 : .max
     }
 
-    /// All slices are looked at so often, these many in one step, of which so many are archived.
+    /// The interval between scans, and the most slices that one step examines and archives.
     static let lookEveryNs: UInt64 = 1_000_000_000
     static let looksPerStep = 4_096
     static let slicesPerStep = 8
-    /// So much memory is given back in one step, and of so many slices bit by bit.
+    /// The bytes that one step frees, and the most tables that may wait to be freed gradually.
     static let bytesPerStep = 512 << 10
     static let mostRemains = 64
 
-    /// Whether memory waits to be given back.
+    /// True while memory waits to be freed.
     var hasRemains: Bool { remains.count + dropped.count + sparse.count > 0 }
 
-    /// Gives a step's worth of what nobody uses back.
+    /// Frees one step's share of the unused memory.
     mutating func releaseSome() {
         if remains.count > 0 {
             guard remains[remains.count - 1].release(bytes: Self.bytesPerStep) else { return }
@@ -53,33 +53,34 @@ struct Archive: ~Copyable {
         }
     }
 
-    /// There is something to do now.
+    /// Makes the archive's work due now.
     mutating func isDue(_ now: Instant) {
         dueNs = min(dueNs, now.monotonicNs)
         dueMs = min(dueMs, now.wallMs)
     }
 }
 
-/// The archive: a rain's slice that is closed for good lets its claims go once the store has them.
+/// Archiving rains: a sealed slice drops its claims once the store has them.
 ///
-/// A slice archives itself; its pool's home and what the two say to each other stay as they are.
-/// The shard's primary journals `sliceArchived` where the slice is sealed, its home has taken all
-/// it gave back, nothing of it is quarantined, the store has the shard up to the slice's last
-/// return, and `archiveAfterMs` have gone by since that. Whoever applies the entry keeps totals,
-/// numbers and terms, and nothing else: INFO, inquiries and what operators resolve go on as before.
+/// Each slice is archived on its own, which changes neither the pool's home nor the messages
+/// between them. The shard's primary journals `sliceArchived` once the slice is sealed, the home
+/// has acknowledged its returns, it has no quarantined units, the store has the shard up to its
+/// last return, and `archiveAfterMs` have passed since that return. Every replica then keeps only
+/// the totals, transfer numbers and terms, so INFO, inquiries and RESOLVE work as before.
 ///
-/// What needs the claims (a grab, a user's claims) is answered with the question to be put to the
-/// store and how far the store must have come (`ArchivedQuestion`), by the shell at the client's
-/// node. A slice that is sealed stays so, and what the store has is committed: such an answer waits
-/// for nothing here.
+/// For a request that needs the claims (a grab, or a user's claims), the core replies with an
+/// `ArchivedQuestion`: a query, and the entry that the store must have reached. The shell at the
+/// client's node runs the query. That reply does not wait for the journal, because a sealed slice
+/// stays sealed and the store holds only committed entries.
 extension PoolMachine {
-    /// The store has a shard so far.
-    package mutating func noteStored(_ shard: ShardID, _ sequence: UInt64, _ log: inout ShardLog) {
+    /// Records that the store has a shard's entries up to `sequence`.
+    package mutating func noteStored(
+        _ shard: ShardID, _ sequence: UInt64, _ log: borrowing ShardLog
+    ) {
         if let local = log.local(shard) { archive.stored[local] = sequence }
     }
 
-    /// Looks for slices that may go, and gives back what those took that went. Bounded: see
-    /// `Archive`.
+    /// Archives the slices that are due and frees memory, within the per-step limits of `Archive`.
     @inline(never)
     mutating func tendArchive(isFull: Bool, _ log: inout ShardLog, into effects: inout EffectBuffer)
     {
@@ -88,7 +89,7 @@ extension PoolMachine {
             archive.releaseSome()
             compactSome(&log)
             if nowNs >= archive.lookNs, configuration.isArchiving {
-                // What other nodes could not read is not written.
+                // An entry is not written while some node could not read it.
                 let isHeld = isFull || (log.spoken < ProtocolVersion.archive && !has(.writesUnread))
                 let isHeldOfOrders =
                     isFull || (log.spoken < ProtocolVersion.archiveOrders && !has(.writesUnread))
@@ -102,7 +103,7 @@ extension PoolMachine {
             let waitNs = max(nextNs, nowNs + 1_000_000) - nowNs
             let isOver = nextNs == .max
             archive.dueNs = isOver ? .max : nowNs &+ waitNs
-            // Said once, so that the shell need not set its timer anew at every step.
+            // The deadline is computed once, so that the shell need not reset its timer every step.
             archive.dueMs = isOver ? .max : log.now.wallMs + Int64(waitNs / 1_000_000) + 1
         } else if log.now.wallMs >= archive.dueMs {
             // The wall clock has stepped.
@@ -112,7 +113,7 @@ extension PoolMachine {
         effects.nextDeadlineMs = min(effects.nextDeadlineMs, archive.dueMs)
     }
 
-    /// - Returns: whether all slices were looked at.
+    /// - Returns: true if the scan of all slices is complete.
     private mutating func archiveSome(_ log: inout ShardLog, into effects: inout EffectBuffer)
         -> Bool
     {
@@ -157,20 +158,20 @@ extension PoolMachine {
         return sinceMs >= configuration.archiveAfterMs
     }
 
-    /// Lets a slice's claims go: what its entry says.
+    /// Applies `sliceArchived` by dropping the slice's claims.
     mutating func archiveSlice(_ slot: Int, _ log: inout ShardLog) {
         log.counters.archivedSlices &+= 1
         log.counters.archivedClaims &+= UInt64(slices[slot].claimCount)
-        // The home has taken what it gave back, whoever has heard that.
+        // The home has acknowledged the slice's returns, even if this replica did not see that.
         unconfirmed.returnTaken(
             slices[slot].pool, slices[slot].slice, slices[slot].returnedNumber)
         unconfirmed.isStale = true
         giveBack(slices[slot].archive(), log)
     }
 
-    /// Gives tables back to the system bit by bit: 32 MB at once hold a core up for milliseconds.
+    /// Frees tables gradually, since freeing 32 MB at once stalls a core for milliseconds.
     mutating func giveBack(_ tables: consuming ClaimTables, _ log: borrowing ShardLog) {
-        // At a restart thousands may come at once: then nobody waits.
+        // A restart may drop thousands of tables. No client waits then, so they are freed at once.
         guard archive.remains.count < Archive.mostRemains else { return }
         archive.remains.append(tables)
         archive.isDue(log.now)
@@ -182,10 +183,10 @@ extension PoolMachine {
         archive.isDue(log.now)
     }
 
-    /// Answers with what the store is to be asked.
+    /// Replies with the query that the shell must send to the store.
     ///
     /// - Parameters:
-    ///   - outcome: what a grab hears whose user has nothing, with its time.
+    ///   - outcome: the outcome of a grab whose user has no claim. `timeMs` is its time.
     @inline(never)
     mutating func askArchive(
         _ request: Request, _ payload: Payload?, _ slot: Int, _ outcome: Outcome, _ timeMs: UnixMs,
@@ -217,8 +218,8 @@ extension PoolMachine {
 
     // MARK: For simulators
 
-    /// Claims that this core holds of a rain's slice, and whether they have left it; nil: the slice
-    /// is not here.
+    /// The number of claims that this core holds for a rain's slice, and whether the slice is
+    /// archived; nil if the slice is not here.
     public func claims(
         ofSlice slice: UInt32, _ key: PoolKey
     ) -> (held: Int, isArchived: Bool)? {

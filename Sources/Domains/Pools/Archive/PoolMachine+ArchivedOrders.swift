@@ -4,22 +4,22 @@ import EdgeMachine
 import EdgeMemory
 import EdgeTypes
 
-/// The archive of closed SKUs: as of rains, see `PoolMachine+Archive.swift`.
+/// Archiving closed SKUs, which works like that of rains (`PoolMachine+Archive.swift`).
 ///
-/// A slice of a SKU archives itself where it is sealed, its home has taken its last return, nothing
-/// of it is quarantined, the store has the shard up to the last entry about it, and
-/// `archiveOrdersAfterMs` have gone by since that. What a request about its orders needs is asked of
-/// the store by the shell at the client's node. A payment or a refund comes back from there with
-/// what the store says (`RecalledOrder`), and is decided here if nothing has happened to the order
-/// since: see `StockBook+Archive.swift`.
+/// A SKU's slice is archived once it is sealed, the home has acknowledged its last return, it has
+/// no quarantined units, the store has the shard up to its last entry, and `archiveOrdersAfterMs`
+/// have passed since that entry. For a request about its orders, the shell at the client's node
+/// queries the store. A payment or refund then returns to the shard with the store's record
+/// (`RecalledOrder`), and is decided there if the order has not changed since. See
+/// `StockBook+Archive.swift`.
 extension PoolMachine {
     var archivesOrders: Bool { configuration.archiveOrdersAfterMs != .max }
 
-    // MARK: Leaving
+    // MARK: Archiving slices
 
-    /// Bounded as `archiveSome`.
+    /// Archives the SKU slices that are due, within the same limits as `archiveSome`.
     ///
-    /// - Returns: whether all slices were looked at.
+    /// - Returns: true if the scan of all slices is complete.
     mutating func archiveSomeOrders(_ log: inout ShardLog, into effects: inout EffectBuffer) -> Bool
     {
         guard archivesOrders else { return true }
@@ -77,11 +77,11 @@ extension PoolMachine {
         archivedOrders(local, slot, held, &log)
     }
 
-    /// A slice's orders have left its book.
+    /// Counts a slice's archived orders, and schedules a compaction if the book needs one.
     mutating func archivedOrders(_ local: Int, _ slot: Int, _ held: Int, _ log: inout ShardLog) {
         log.counters.archivedSlices &+= 1
         log.counters.archivedOrders &+= UInt64(held)
-        // The home has taken what it gave back, whoever has heard that.
+        // The home has acknowledged the slice's returns, even if this replica did not see that.
         unconfirmed.returnTaken(
             books[local].poolKey(slot: slot), books[local].sliceNumber(slot: slot),
             books[local].returnNumber(slot: slot))
@@ -91,7 +91,7 @@ extension PoolMachine {
         archive.isDue(log.now)
     }
 
-    /// Does a step of the compaction whose turn it is.
+    /// Runs one step of the first queued compaction.
     mutating func compactSome(_ log: inout ShardLog) {
         guard let local = archive.sparse.first else { return }
         guard books[local].needsCompaction else {
@@ -104,15 +104,15 @@ extension PoolMachine {
         }
         if has(.numbersReused) { books[local].reuseNumbers() }
         giveBack(former, log)
-        // Filters are made of orders by their position.
+        // Winner filters are built by order position, and the compaction has changed the positions.
         told.drop { $0.isStock && $0.local == local }
         holdsChanged = true
         log.counters.compactions &+= 1
     }
 
-    // MARK: Asking the store
+    // MARK: Querying the store
 
-    /// A request for an archived slice of a SKU: its orders, or a reservation.
+    /// Handles a reservation, or a request for a user's orders, on an archived slice.
     @inline(never)
     mutating func askArchive(
         _ request: Request, _ payload: Payload?, stock slot: Int, _ local: Int,
@@ -132,7 +132,7 @@ extension PoolMachine {
             request.ticket, &log, into: &effects)
     }
 
-    /// A request about an order that has left memory.
+    /// Handles a request about an archived order.
     @inline(never)
     mutating func archivedOrder(
         _ request: Request, _ payload: Payload?, _ local: Int, _ log: inout ShardLog,
@@ -152,11 +152,12 @@ extension PoolMachine {
                 return decide(request, text, named, recalled, local, &log, into: &effects)
             }
             if books[local].touchedAt(order: request.order) <= recalled.asOf {
-                // It is not older: memory and store contradict each other.
+                // The record is not stale, so memory and the store contradict each other.
                 return effects.fail(
                     request.ticket, .tryAgain, "the store and memory differ about the order")
             }
-            // Whoever asks again now is told of the entry that came in between, once the store has it.
+            // The order changed after the store was read. A retry sees the change once the store
+            // has it.
             log.counters.recalledStale &+= 1
             return effects.fail(request.ticket, .tryAgain, "the order has just changed")
         }
@@ -228,8 +229,8 @@ extension PoolMachine {
 
     // MARK: For simulators
 
-    /// Orders that this core holds of a SKU's slice, and whether they have left it; nil: the slice
-    /// is not here.
+    /// The number of orders that this core holds for a SKU's slice, and whether the slice is
+    /// archived; nil if the slice is not here.
     public func orders(ofSlice slice: UInt32, _ key: PoolKey) -> (held: Int, isArchived: Bool)? {
         guard let (pool, slot) = pools.find(key, slice: slice),
             pools[pool].definition.kind == .stock
@@ -240,8 +241,8 @@ extension PoolMachine {
         return (books[local].orders(slot: slot), books[local].isArchived(slot: slot))
     }
 
-    /// Orders in the memory of a shard's book, archived or not; the bytes of its tables; and whether
-    /// it is about to be compacted.
+    /// The number of orders in a shard's book, including archived ones that are still in memory;
+    /// the bytes of its tables; and whether a compaction is queued.
     public func bookSize(of shard: ShardID) -> (orders: Int, bytes: Int, isSparse: Bool) {
         let local = placement.localIndex(of: shard)
         return (

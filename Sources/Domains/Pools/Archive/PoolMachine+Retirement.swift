@@ -4,10 +4,11 @@ import EdgeMachine
 import EdgeMemory
 import EdgeTypes
 
-/// All that a shard keeps of its retired rains.
+/// A filter of the keys of a shard's retired rains. The shard keeps nothing else about them.
 struct RetiredNames: Sendable {
     private var filter = CuckooFilter()
-    /// A store that has the shard up to this entry has the records of all of them; 0: none retired.
+    /// The sequence that the store must reach to have every retired rain's record; 0 if none has
+    /// retired.
     private(set) var recordedAt: UInt64 = 0
 
     init() {}
@@ -36,9 +37,9 @@ struct RetiredNames: Sendable {
     }
 }
 
-/// A core's retired rains, and how far the search for more has come.
+/// A core's retired rains, and the progress of the scan for more.
 struct Retired: Sendable {
-    /// By local shard.
+    /// The retired rains of each local shard.
     var shards: [RetiredNames]
     /// The next slice to look at; past the slices come the packed rains.
     var cursor = 0
@@ -47,14 +48,15 @@ struct Retired: Sendable {
     static let entriesPerStep = 64
 }
 
-/// Retirement: a closed rain of one slice leaves memory and snapshots, but for its key in a filter.
+/// Retirement removes a closed rain of one slice from memory and snapshots, and keeps only its key
+/// in a filter.
 ///
-/// When the rain is due for the archive, the primary journals its final state (`recorded`). Once the
-/// store has that entry, it journals `dropped`, and every replica forgets the rain. A primary that
-/// takes over in between records it again. A request that hits the filter is passed to the store as
-/// a `RetiredQuestion`.
+/// When the rain is due for the archive, the primary journals its final state (`recorded`). Once
+/// the store has that entry, the primary journals `dropped`, and every replica forgets the rain. A
+/// primary that takes over in between records the rain again. A request that hits the filter is
+/// passed to the store as a `RetiredQuestion`.
 ///
-/// Rains of several slices and SKUs do not retire. A late frame could reopen a slice that was
+/// Rains of several slices and SKUs do not retire. A late message could reopen a slice that was
 /// forgotten on another shard, and an order can be refunded at any time.
 extension PoolMachine {
     /// Retires some of the rains that are due.
@@ -215,7 +217,7 @@ extension PoolMachine {
         let local = placement.localIndex(of: home)
         let recordedAt = retired.shards[local].recordedAt
         guard retired.shards[local].mayContain(request.pool) else { return false }
-        // A creation comes back with the sequence up to which the store had no such rain.
+        // A retried creation carries the sequence up to which the store had no such rain.
         if request.operation == .poolCreate, request.quantity >= Int64(recordedAt) { return false }
         log.counters.archivedQuestions &+= 1
         let question = RetiredQuestion(

@@ -11,7 +11,7 @@ public struct RetiredQuestion: Sendable {
     /// What the shell does once the store has replied.
     public enum Answer: Sendable {
         case reply(Reply, Value?)
-        /// The hit was false and the name is free: the creation goes to the home shard again.
+        /// The filter hit was a false positive, so the creation is sent to the home shard again.
         case create(Request, Payload)
     }
 
@@ -44,7 +44,7 @@ public struct RetiredQuestion: Sendable {
         }
     }
 
-    /// The form in which it travels with a reply.
+    /// The query, encoded as the body of a reply.
     var value: Value {
         .array([
             .text("retired"), .integer(Int64(bitPattern: pool.rawValue)), .integer(last),
@@ -54,7 +54,7 @@ public struct RetiredQuestion: Sendable {
         ])
     }
 
-    /// nil if the value is no such question.
+    /// Decodes a query; nil if the value is not one.
     public init?(_ value: Value) {
         guard case .array(let items) = value, items.count == 8, items[0] == .text("retired"),
             case .integer(let key) = items[1], case .integer(let last) = items[2], last >= 0,

@@ -3,13 +3,13 @@ import EdgeMachine
 import EdgeMemory
 import EdgeTypes
 
-/// What an entry or a snapshot may say at all, before it is compared with the state it meets.
+/// Validates the contents of an entry or a snapshot, before they are compared with the state.
 ///
-/// Their checksums were good, so whatever fails here was written by a defective program or
-/// altered by hand: a restart ends with a reason instead of a trap, or of books that do not
-/// balance.
+/// The checksums have already passed, so data that fails here was written by a defective program or
+/// edited by hand. These checks make a restart fail with a reason, instead of trapping or producing
+/// books that do not balance.
 enum EntryRules {
-    /// Why the pool cannot be; nil where it can.
+    /// Returns the reason why the pool is invalid, or nil if it is valid.
     static func problem(
         _ definition: PoolDefinition, _ control: PoolControl
     ) -> String? {
@@ -28,7 +28,8 @@ enum EntryRules {
         return PoolRules.problem(control.terms, kind)
     }
 
-    /// Whether every range lies in a pool of so many units; stock has no places, only amounts.
+    /// True if every range, and their total, fits in the pool. Stock ranges are only amounts, so
+    /// their bound is `Limits.unitsPerPool`.
     static func isSound(_ ranges: [UnitRange], _ definition: PoolDefinition) -> Bool {
         let most = definition.kind == .stock ? Limits.unitsPerPool : definition.units
         var sum: Int64 = 0
@@ -44,7 +45,7 @@ enum EntryRules {
 }
 
 extension PoolMachine {
-    /// Why a slice cannot be opened with an entry of `shard`; nil where it can.
+    /// Returns the reason why an entry of `shard` cannot open the slice, or nil if it can.
     func openingProblem(
         _ definition: PoolDefinition, _ key: PoolKey, _ slice: UInt32, _ control: PoolControl,
         _ shard: ShardID
@@ -64,7 +65,7 @@ extension PoolMachine {
         return nil
     }
 
-    /// Why a treasury cannot be of `shard`; nil where it can.
+    /// Returns the reason why the treasury cannot be created on `shard`, or nil if it can.
     func treasuryProblem(
         _ definition: PoolDefinition, _ key: PoolKey, _ control: PoolControl, seat: UInt32 = 0,
         _ shard: ShardID

@@ -4,11 +4,11 @@ import EdgeMemory
 import EdgeTypes
 import EdgeWire
 
-/// The pools' part of a snapshot: read and checked, but not part of a node yet.
+/// The pools' part of a snapshot, decoded and validated but not yet installed in a node.
 package struct PoolImage: ~Copyable {
     let retired: RetiredNames
     let treasuries: [Treasury]
-    /// Slices of rains, and their definitions.
+    /// The rain slices. `definitions` holds their definitions in the same order.
     var rains: SlotArray<RainSlice>
     let definitions: [PoolDefinition]
     var book: StockBook
@@ -58,7 +58,8 @@ package struct PoolImage: ~Copyable {
         self.book = book
     }
 
-    /// A pool's definition and control as the journal writes them, and which slice of it follows.
+    /// Reads a pool's definition and control in the journal's encoding, and the number of the slice
+    /// or branch whose data follows.
     private static func pool(
         _ reader: inout SnapshotReader, _ shard: ShardID
     ) throws -> (PoolDefinition, PoolControl, UInt32) {

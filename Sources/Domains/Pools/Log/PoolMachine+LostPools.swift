@@ -4,11 +4,12 @@ import EdgeMemory
 import EdgeTypes
 import EdgeWire
 
-/// Pools that were created so shortly before a disk was lost that a shard's log lacks them altogether,
-/// while their other shards have them. The missing parts are made anew so that the pool can be closed,
-/// and so that its name is not used again.
+/// Recovers pools that were created so shortly before a disk was lost that one shard's log lacks
+/// them entirely, while their other shards have them. The missing parts are recreated so that the
+/// pool can be closed and its name is not reused.
 extension PoolMachine {
-    /// Tells a node that has lost a shard which pools have their home there. O(pools of the core).
+    /// Announces to a node that has lost a shard the pools whose home is that shard. O(pools of the
+    /// core).
     package mutating func announcePools(
         of home: ShardID, to node: Int, _ log: inout ShardLog, into effects: inout EffectBuffer
     ) {
@@ -20,9 +21,10 @@ extension PoolMachine {
         }
     }
 
-    /// Opens the slices that the shard lacks, empty and quarantined, and creates the treasuries that it
-    /// lacks. Call it after the quarantine, and close the returned pools before any request is taken:
-    /// a new treasury does not know what the lost one had leased after the first leases.
+    /// Opens the slices that the shard lacks, empty and quarantined, and creates the treasuries
+    /// that it lacks. Call it after the quarantine, and close the returned pools before accepting
+    /// any request: a new treasury does not know what the lost one allotted after the initial
+    /// allotments.
     mutating func remakeLostParts(
         _ local: Int, _ log: inout ShardLog, into effects: inout EffectBuffer
     ) -> [PoolDefinition] {
@@ -52,7 +54,7 @@ extension PoolMachine {
         return remade
     }
 
-    /// The announced pools of several slices that are not closed.
+    /// The announced pools that have several slices and are not closed.
     private func sharedOpenPools() -> [Int] {
         (0..<pools.places).filter { pool in
             !pools[pool].isFree && pools[pool].isAnnounced && !pools[pool].isClosed
@@ -60,7 +62,7 @@ extension PoolMachine {
         }
     }
 
-    /// Applies an entry as a replica would, and journals it if it follows.
+    /// Applies an entry as a backup would, and journals it only if it is valid.
     private mutating func append(
         _ entry: Entry, _ shard: ShardID, _ log: inout ShardLog, into effects: inout EffectBuffer
     ) {

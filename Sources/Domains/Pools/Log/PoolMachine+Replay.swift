@@ -3,9 +3,10 @@ import EdgeMachine
 import EdgeMemory
 import EdgeTypes
 
-/// Restart: entries in the order of their shard's sequence, then `finishRecovery` once.
+/// Replays journal entries. A restart applies them in each shard's sequence order, and then calls
+/// `finishRecovery` once.
 extension PoolMachine {
-    /// Asks for the memory that `replay` of this claim will read.
+    /// Prefetches the memory that `replay` will read for this claim.
     package func prefetch(_ claim: Claim) {
         guard let (pool, slot) = pools.find(claim.pool, slice: claim.slice),
             pools[pool].definition.kind != .stock
@@ -13,7 +14,7 @@ extension PoolMachine {
         slices[slot].prefetch(slices[slot].hash(claim.user))
     }
 
-    /// Applies a journaled claim. The fast path of a restart.
+    /// Applies a journaled claim. This is the fast path of a restart.
     package mutating func replay(_ claim: Claim, _ header: EntryHeader, _ log: inout ShardLog)
         throws(ReplayError)
     {
@@ -49,6 +50,7 @@ extension PoolMachine {
         switch entry {
         case .retirement(let key, let step): try replay(step, key, header, &log)
         case .claim: preconditionFailure("handled above")
+        case .record: preconditionFailure("`EdgeNode` gives these to the domains")
         case .orderReserved, .orderPaid, .orderCancelled, .orderExpired, .orderRefunded,
             .paymentRefused, .orderWithdrawn, .orderNumbersSkipped:
             guard apply(entry, header, ofBook: local, log) else {
@@ -159,7 +161,8 @@ extension PoolMachine {
         }
     }
 
-    /// Applies another primary's entry to a stock book, and notes a slice that was empty before.
+    /// Applies another primary's entry to a stock book, and records the time if it gives units to
+    /// an empty slice.
     private mutating func apply(
         _ entry: Entry, _ header: EntryHeader, ofBook local: Int, _ log: borrowing ShardLog
     ) -> Bool {
@@ -170,7 +173,7 @@ extension PoolMachine {
         return true
     }
 
-    /// The slice that an entry may bring units.
+    /// The slot of the slice to which the entry may add units, or nil if there is none.
     private func slot(givenUnitsBy entry: Entry, _ local: Int) -> Int? {
         switch entry {
         case .orderCancelled(let order), .orderExpired(let order): books[local].slot(of: order)
@@ -235,7 +238,7 @@ extension PoolMachine {
         }
     }
 
-    /// Gives a rain's slice what its treasury leased it.
+    /// Credits a rain slice with an allotment from its treasury.
     mutating func credit(_ slot: Int, _ transfer: UnitTransfer) {
         let amountFen =
             slices[slot].isQuarantined ? sumFen(transfer.ranges, slices[slot].poolIndex) : 0
@@ -248,7 +251,7 @@ extension PoolMachine {
         }
     }
 
-    /// Puts what a slice holds out of play. O(packets held): their amounts are summed.
+    /// Quarantines the packets that a slice holds. O(packets held), since their amounts are summed.
     mutating func quarantine(_ slot: Int) {
         let pool = slices[slot].poolIndex
         let amountFen = sumFen(slices[slot].heldRanges, pool)

@@ -5,7 +5,7 @@ import EdgeTypes
 
 /// The end of a restart, after the journal has been replayed.
 extension PoolMachine {
-    /// What the other cores of this node must know of the pools whose home is here.
+    /// The announcements that this node's other cores need of the pools whose home is on this core.
     package func announcements(_ log: borrowing ShardLog) -> [ShardMessage] {
         treasuries.indices.filter {
             isServedHere($0, log) && !treasuries[$0].isBranch && isShared($0)
@@ -16,19 +16,19 @@ extension PoolMachine {
         }
     }
 
-    /// Takes another core's announcement before anything is served.
+    /// Applies another core's announcement before any request is served.
     package mutating func adopt(_ announcement: ShardMessage, _ log: inout ShardLog) {
         guard case .announce = announcement else { preconditionFailure("an announcement") }
         var effects = EffectBuffer(capacity: 1)
         receive(announcement, &log, into: &effects)
     }
 
-    /// Ends a restart: what was in memory only is taken up again, and what the crash may have
-    /// taken along is put out of play.
+    /// Completes a restart: rebuilds the state that is not journaled, and quarantines the units
+    /// whose grants the crash may have erased.
     ///
-    /// - Parameter cleanStop: whether the journal proves that it is complete. Otherwise `memory`
-    ///   slices are quarantined: claims that were acknowledged may be missing from the journal,
-    ///   so none of their packets is ever granted again.
+    /// - Parameter cleanStop: true if the journal proves that it is complete. Otherwise `memory`
+    ///   slices are quarantined: acknowledged claims may be missing from the journal, so none of
+    ///   their packets may be granted again.
     package mutating func finishRecovery(
         cleanStop: Bool, _ log: inout ShardLog, into effects: inout EffectBuffer
     ) {
@@ -51,14 +51,14 @@ extension PoolMachine {
             certifyAnew(treasury, &log, into: &effects)
             if !treasuries[treasury].isClosed { sendUnconfirmed(treasury, log, into: &effects) }
         }
-        // Answers to what an earlier process asked are none to what this one asks.
+        // Replies to an earlier process's queries must not match the ids that this process uses.
         nextInquiry = UInt64(clamping: log.now.wallMs) << 20 | 1
         for local in 0..<log.shards.count where !log.shards[local].isFenced {
             sealWhatCloses(local, &log, into: &effects)
         }
         settle(&log, into: &effects)
         if isUnconfirmed { resend(&log, into: &effects) }
-        // Nobody may come to ask before the first of them.
+        // Set the timer now, because no request may arrive before the first deadline.
         deadlineMs = earliestDeadlineMs(log)
         effects.nextDeadlineMs = has(.restartSleeps) ? .max : deadlineMs
         if archive.hasRemains {
@@ -66,8 +66,8 @@ extension PoolMachine {
         }
     }
 
-    /// Slices that were closing when the node stopped: what is missing of that is done, and what
-    /// they returned is sent again. Whether the home has taken it is not journaled.
+    /// Finishes sealing the slices that were closing when the node stopped, and resends returns.
+    /// The journal does not record whether the treasury has acknowledged a return.
     mutating func sealWhatCloses(
         _ local: Int, _ log: inout ShardLog, into effects: inout EffectBuffer
     ) {
@@ -87,7 +87,7 @@ extension PoolMachine {
         }
     }
 
-    /// Puts what a `memory` slice holds out of play, where it ever held anything.
+    /// Quarantines a rain slice, unless it is sealed, already quarantined or has never held units.
     mutating func quarantineRain(
         _ slot: Int, _ log: inout ShardLog, into effects: inout EffectBuffer
     ) {
@@ -100,7 +100,7 @@ extension PoolMachine {
         quarantine(slot)
     }
 
-    /// Leases what a crash left in a treasury between its funding and its leases.
+    /// Allots the units that a crash between a funding and its allotments left in a treasury.
     mutating func allotWhatIsLeft(
         _ treasury: Int, _ log: inout ShardLog, into effects: inout EffectBuffer
     ) {

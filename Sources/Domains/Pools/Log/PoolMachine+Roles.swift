@@ -3,12 +3,12 @@ import EdgeMachine
 import EdgeMemory
 import EdgeTypes
 
-/// The pools of a shard whose role on this core changes.
+/// Updates the pools of a shard when this core's role for the shard changes.
 ///
 /// A backup keeps its slices in the same tables as a primary, but hides them from requests
-/// (`KnownPool.slots` below −1). A grab therefore needs no check of the role.
+/// (`KnownPool.slots` below −1). A grab therefore does not need to check the role.
 extension PoolMachine {
-    /// This core is the shard's primary from now on.
+    /// Starts serving a shard for which this core has become the primary.
     package mutating func startServing(
         _ local: Int, _ lost: LostEntries, _ log: inout ShardLog, into effects: inout EffectBuffer
     ) {
@@ -17,7 +17,7 @@ extension PoolMachine {
         takeUp(local, lost, &log, into: &effects)
     }
 
-    /// This core is no longer the shard's primary. Waiting requests are forwarded or rejected.
+    /// Stops serving a shard as its primary. Waiting requests are forwarded or rejected.
     package mutating func stopServing(
         _ local: Int, _ log: inout ShardLog, into effects: inout EffectBuffer
     ) {
@@ -39,7 +39,7 @@ extension PoolMachine {
         dryParts.removeAll { dropped.contains($0.treasury) }
     }
 
-    /// Drops everything that is held of a shard that is not served.
+    /// Drops all pool state of a shard. This core must not be serving the shard.
     package mutating func discard(
         _ local: Int, _ log: inout ShardLog, into effects: inout EffectBuffer
     ) {
@@ -76,7 +76,7 @@ extension PoolMachine {
             }
     }
 
-    /// Takes up what the shard's memory says and its journal does not: see `finishRecovery`.
+    /// Rebuilds the shard's state that is not journaled, as `finishRecovery` does after a restart.
     private mutating func takeUp(
         _ local: Int, _ missing: LostEntries, _ log: inout ShardLog,
         into effects: inout EffectBuffer
@@ -84,7 +84,7 @@ extension PoolMachine {
         let shard = log.shards[local].id
         quarantine(local, missing, &log, into: &effects)
         let remade = missing == .everything ? remakeLostParts(local, &log, into: &effects) : []
-        // What the tail credited is applied here and may not be committed.
+        // Credits at the end of the log have been applied here but may not be committed yet.
         if log.shards[local].sequence > 0 { awaitDurability(local, &log, into: &effects) }
         for treasury in treasuries.indices where lies(treasury, on: shard) {
             if treasuries[treasury].isBranch {
@@ -113,7 +113,7 @@ extension PoolMachine {
         holdsChanged = true
     }
 
-    /// A shard is served here from now on: what its slices hold, certificates may not know of.
+    /// Denies the certificates that the slices of a newly served shard contradict by holding units.
     private mutating func denyWhatStands(
         _ local: Int, _ log: borrowing ShardLog, into effects: inout EffectBuffer
     ) {
@@ -122,14 +122,15 @@ extension PoolMachine {
         for (pool, slice) in taken { deny(pool, slice, log, into: &effects) }
     }
 
-    /// Puts out of play what slices hold whose grants may be missing: others were told of them.
+    /// Quarantines the slices whose grants may have been acknowledged to users and then lost.
     private mutating func quarantine(
         _ local: Int, _ missing: LostEntries, _ log: inout ShardLog,
         into effects: inout EffectBuffer
     ) {
         if missing == .nothing || has(.takeoverKeepsMemory) { return }
         if missing == .replicated, has(.sealedGrants) { return }
-        // First of all: stores may have entries where the others would be.
+        // This must come first: stores may hold lost entries under the sequence numbers that the
+        // quarantine entries would otherwise get.
         if missing != .memory { leaveOutNumbers(local, &log, into: &effects) }
         let atRisk: [Durability] = missing == .memory ? [.memory] : [.memory, .replicated]
         unpackOpen(local, missing == .everything ? Durability.allCases : atRisk, log)
@@ -153,11 +154,12 @@ extension PoolMachine {
         }
     }
 
-    /// Neither orders nor entries that are lost have anything in common with those that follow.
+    /// Skips order numbers and sequence numbers, so that those of lost entries are never reused.
     private mutating func leaveOutNumbers(
         _ local: Int, _ log: inout ShardLog, into effects: inout EffectBuffer
     ) {
-        // A node on an empty directory may not know what the others speak. Every release does this.
+        // A node that starts on an empty directory may not know the cluster version. Every release
+        // supports this skip.
         let version = log.shards[local].hasLostEntries ? ProtocolVersion.lostSequences : log.spoken
         guard version >= ProtocolVersion.lostOrders, !has(.lostNumbersReused),
             let entry = books[local].afterLoss
@@ -171,14 +173,14 @@ extension PoolMachine {
         apply(entry, local, &log, into: &effects)
     }
 
-    /// Whether the treasury is there, and on the shard.
+    /// True if the treasury is still in use and belongs to the shard.
     func lies(_ treasury: Int, on shard: ShardID) -> Bool {
         let (key, seat) = (treasuries[treasury].pool, treasuries[treasury].seat)
         return self.shard(ofTreasury: treasury) == shard
             && pools.treasury(key, seat: seat)?.treasury == treasury
     }
 
-    /// Operators who wait for a treasury that is not here any more.
+    /// Fails the operators' commands that wait for a treasury that this core no longer serves.
     private mutating func dropWaiting(_ treasury: Int, into effects: inout EffectBuffer) {
         for reply in settling where reply.treasury == treasury {
             effects.fail(reply.ticket, .unknown, "the pool's home is on the move", waits: false)

@@ -3,9 +3,10 @@ import EdgeMachine
 import EdgeMemory
 import EdgeTypes
 
-/// What pools contribute when a shard's log is extended from the store, or a loss is reported.
+/// The pools' part in extending a shard's log from the store, and in reporting a loss.
 extension PoolMachine {
-    /// Fills in what a claim's row does not hold. Its slice is the one whose next packet it got.
+    /// Fills in the fields that a claim's row in the store lacks. The claim belongs to the slice
+    /// whose next packet it names. Returns nil if there is no such slice.
     package mutating func completed(_ entry: Entry, on shard: ShardID, _ log: borrowing ShardLog)
         -> Entry?
     {
@@ -24,8 +25,8 @@ extension PoolMachine {
         return nil
     }
 
-    /// The names of the pools that have a slice on a local shard, sorted. Closed rains are left out;
-    /// the orders of a closed SKU may still change. O(slices of the core).
+    /// The sorted names of the pools that have a slice on a local shard. Closed rains are left out.
+    /// Closed SKUs are included, because their orders may still change. O(slices of the core).
     package func poolNames(on shard: ShardID, _ log: borrowing ShardLog) -> [String] {
         guard let local = log.local(shard) else { return [] }
         var names: [String] = []

@@ -4,18 +4,19 @@ import EdgeMemory
 import EdgeTypes
 import EdgeWire
 
-/// A shard as bytes: its treasuries, its rain slices and its stock book.
+/// Writes and restores a shard's snapshot: its treasuries, rain slices and stock book.
 ///
-/// Definitions and controls are written as the journal writes them; the rest is flat arrays.
+/// Definitions and controls use the journal's encoding; the rest is flat arrays.
 extension PoolMachine {
-    /// Whether a snapshot of a shard has to say which orders are archived, or since when slices have
-    /// been closed. An earlier release cannot read such a one: none is in the cluster then.
+    /// True if the shard's snapshot fits the plain format, which omits archived orders and slices'
+    /// closing times, among other things. Earlier releases can read only that format; no such
+    /// release is in the cluster by the time the other formats are needed.
     private func isPlain(_ local: Int, _ log: borrowing ShardLog) -> Bool {
         !books[local].hasArchived && !books[local].hasTextUsers && !books[local].hasSettlements
             && (!archivesOrders || log.spoken < ProtocolVersion.archiveOrders)
     }
 
-    /// The oldest format that can hold a shard. O(pools and slices of the core).
+    /// The oldest snapshot format that can represent the shard. O(pools and slices of the core).
     private func version(of shard: ShardID, homes: [Int], isPlain: Bool) -> UInt32 {
         let local = placement.localIndex(of: shard)
         if retired.shards[local].recordedAt > 0 || books[local].hasSettlements {
@@ -31,7 +32,7 @@ extension PoolMachine {
         return isPlain ? SnapshotVersion.plain : SnapshotVersion.archivedOrders
     }
 
-    /// About how many bytes the pools of all served shards take in snapshots.
+    /// The approximate size in bytes of the pools of all served shards in snapshots.
     ///
     /// Complexity: O(shards and slices of the core).
     package func servedBytes(_ log: borrowing ShardLog) -> Int {
@@ -83,7 +84,8 @@ extension PoolMachine {
             let pool = slices[slot].poolIndex
             Self.write(
                 pools[pool].definition, slices[slot].control, slices[slot].slice, into: &sink)
-            // A small rain may be packed or retired before its turn would come.
+            // Copy a small rain now: it may be packed or retired before an incremental copy reaches
+            // it.
             if configuration.smallRains != nil, pools[pool].definition.isSmallRain {
                 slices[slot].writeWhole(into: &sink)
                 continue
@@ -103,11 +105,10 @@ extension PoolMachine {
         return PoolSnapshot(local: local, version: version, fixed: sink, parts: parts, book: book)
     }
 
-    /// Copies some more of a snapshot. Entries may have been applied since it began: none of
-    /// them is in it.
+    /// Copies the next piece of a snapshot. Entries applied since it began are not included.
     ///
-    /// - Parameter bytes: about how many to copy at most.
-    /// - Returns: whether all is copied, or it broke (`PoolSnapshot.isBroken`).
+    /// - Parameter bytes: the approximate maximum number of bytes to copy.
+    /// - Returns: true if the snapshot is complete or has failed (`PoolSnapshot.isBroken`).
     package func continueSnapshot(
         _ snapshot: inout PoolSnapshot, bytes: Int, into content: inout ByteSink
     ) -> Bool {
@@ -146,7 +147,8 @@ extension PoolMachine {
         return snapshot.part == snapshot.parts.count || snapshot.isBroken
     }
 
-    /// Takes over what was read of a shard that it has nothing of. The image is empty then.
+    /// Installs a decoded snapshot of a shard for which this core holds no state. This consumes the
+    /// contents of the image.
     ///
     /// Complexity: O(pools and slices of the shard), however many claims and orders it holds.
     package mutating func adopt(
@@ -195,7 +197,7 @@ extension PoolMachine {
         pools[index].soldOut = treasury.parts.map(\.soldOut)
     }
 
-    /// The pool table learns of the slices that a loaded stock book holds.
+    /// Registers the slices of a loaded stock book in the pool table.
     private mutating func adoptBook(_ local: Int, _ log: borrowing ShardLog) throws(SnapshotError) {
         for slot in 0..<books[local].sliceCount {
             let definition = books[local].definition(slot: slot)
@@ -206,7 +208,7 @@ extension PoolMachine {
             let pool = pools.add(
                 definition, key: key, control: books[local].control(slot: slot))
             place(slot, pool, books[local].sliceNumber(slot: slot), local, log)
-            // When it was empty last is not in a snapshot.
+            // A snapshot does not record when the slice was last empty, so assume it was just now.
             noteWoken(local, slot, log)
         }
     }

@@ -3,19 +3,19 @@ import EdgeMachine
 import EdgeMemory
 import EdgeTypes
 
-/// Which commit stream a reply waits on.
+/// Selects the commit stream that a reply waits on.
 extension PoolMachine {
-    /// On whom answers to operators wait: rare, and what they tell comes from many shards. On the
-    /// disk as well, whatever the pool's users are promised: a pool that was made is there when all
-    /// members have lost their power.
+    /// The stream for replies to operators. They wait for all streams, because they are rare and
+    /// report on many shards. They also wait for the disk, whatever the pool promises its users, so
+    /// that a created pool survives a power loss on all members.
     var operatorStream: UInt8 {
         guard configuration.isReplicated else { return CommitStream.disk }
         return has(.operatorsBeforeDisk)
             ? CommitStream.all : CommitStream.all | CommitStream.andDisk
     }
 
-    /// Says on whom the answers to a request wait, from the first that it got on. Others' that it has
-    /// let go meanwhile wait on theirs.
+    /// Sets the commit stream of a request's replies, from index `first` on. Replies to other
+    /// requests that it has released from a wait queue keep their own streams.
     mutating func mark(
         _ first: Int, _ request: Request, _ effects: inout EffectBuffer, _ log: borrowing ShardLog
     ) {
@@ -43,7 +43,7 @@ extension PoolMachine {
             guard Int(shard) < placement.shards, placement.core(of: shard) == configuration.core
             else { return CommitStream.disk }
             let local = placement.localIndex(of: shard)
-            // Of an order that has left memory, the request says which SKU it is.
+            // If the order is no longer in memory, the request names its SKU.
             let isJournaled =
                 books[local].slot(of: request.order).map {
                     books[local].durability(slot: $0) == .journal
@@ -53,7 +53,7 @@ extension PoolMachine {
             return log.shards[local].stream | log.shards[local].givenFlag
                 | (isJournaled ? CommitStream.andDisk : 0)
         case .poolCreate, .poolInfo, .poolWarm, .poolAlter, .poolPause, .poolResume, .poolClose,
-            .poolRefill, .poolResolve, .poolList:
+            .poolRefill, .poolResolve, .poolList, .domain:
             return operatorStream
         }
     }

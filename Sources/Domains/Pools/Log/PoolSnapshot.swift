@@ -1,20 +1,21 @@
 import EdgeMemory
 import EdgeTypes
 
-/// The pools' part of a shard's snapshot. Treasuries and totals are copied when it begins; claims and
-/// orders follow piece by piece.
+/// The pools' part of a shard's snapshot. Treasuries and totals are copied when it begins; claims
+/// and orders follow piece by piece.
 package struct PoolSnapshot: ~Copyable, Sendable {
     let local: Int
-    /// The oldest `SnapshotVersion` that can hold it.
+    /// The oldest `SnapshotVersion` that can represent this snapshot.
     package let version: UInt32
     package let totalBytes: Int
     let parts: [Part]
     private let fixed: ByteSink
     private var book: StockCopy
-    /// The part being copied, and how far.
+    /// The index of the part being copied. `offset` is the progress within it.
     var part = 0
     var offset = 0
-    /// Claims were archived, or orders compacted, before they were copied: the snapshot is of no use.
+    /// True if claims were archived, or orders compacted, before they were copied. The snapshot is
+    /// then unusable.
     package internal(set) var isBroken = false
     private(set) var fixedDone = 0
 
@@ -44,7 +45,7 @@ package struct PoolSnapshot: ~Copyable, Sendable {
         self.book = book
     }
 
-    /// - Parameter isLate: only for a built-in bug (see `Mutant`).
+    /// - Parameter isLate: true only for an injected bug (see `Mutant`).
     mutating func copyBook(
         _ source: borrowing StockBook, bytes: Int, isLate: Bool, into content: inout ByteSink
     ) {

@@ -2,7 +2,7 @@ import EdgeCluster
 import EdgeMemory
 import EdgeTypes
 
-/// What makes a pool sound, whatever its kind.
+/// Validates the definition and terms of a pool of any kind.
 enum PoolRules {
     static func problem(_ definition: PoolDefinition, hasReplicas: Bool) -> String? {
         guard definition.slices >= 1 && definition.slices <= UInt32(Limits.slices) else {
@@ -55,7 +55,7 @@ enum PoolRules {
     }
 }
 
-/// The map that INFO answers with.
+/// Builds the reply to INFO.
 enum PoolInfo {
     /// What INFO shows of a pool's treasury.
     struct Home {
@@ -86,13 +86,13 @@ enum PoolInfo {
         let definition = treasury.definition
         let state = treasury.state
         let terms = treasury.terms
-        // The total is exact, so what came back is what is neither granted nor quarantined. Before
-        // the end that is what operators have taken out.
+        // The rain's total is exact, so once it is closed, all money that is neither granted nor
+        // quarantined has been returned. Before that, only the money that operators retired has.
         let returnedFen =
             state == .closed
             ? definition.amountFen - totals.grantedFen - totals.quarantinedFen
             : totals.retiredFen
-        // What a closed pool never leased came back as well.
+        // Units that a closed pool never allotted count as returned.
         let unallotted = treasury.unallotted
         let inTreasury = state == .closed ? 0 : unallotted + inBranches.held
         let returned =

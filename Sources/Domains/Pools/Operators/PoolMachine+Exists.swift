@@ -4,7 +4,8 @@ import EdgeMemory
 import EdgeTypes
 
 extension PoolMachine {
-    /// Rejects the creation of a pool that exists with other values, and names the first of them.
+    /// Rejects the creation of a pool that exists with other values. The error names the first
+    /// value that differs.
     mutating func rejectCreation(
         _ request: Request, of wanted: PoolDefinition, _ existing: PoolDefinition,
         _ log: inout ShardLog, into effects: inout EffectBuffer

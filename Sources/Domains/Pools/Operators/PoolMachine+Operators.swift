@@ -4,7 +4,7 @@ import EdgeMemory
 import EdgeTypes
 import EdgeWire
 
-/// A reply that waits until every slice has confirmed a pool's latest control and leases, or,
+/// A reply that waits until every slice has confirmed a pool's latest control and allotments, or,
 /// for CLOSE, until the pool stops granting everywhere.
 struct SettlingReply: Sendable {
     var ticket: Ticket
@@ -12,27 +12,27 @@ struct SettlingReply: Sendable {
     var sinceNs: UInt64
 }
 
-/// A question put to every slice of a pool.
+/// A query for the totals of every slice of a pool.
 struct Inquiry: Sendable {
     var id: UInt64
     var ticket: Ticket
     var treasury: Int
     var sinceNs: UInt64
-    /// What was told first was not final.
+    /// True if this query repeats one whose results were not final.
     var isAgain = false
     private(set) var missing: Int
     private var hasTold: [Bool]
     private(set) var totals = SliceTotals()
-    /// Branches that have not told, and what the others have.
+    /// The branches that have not reported yet, and the totals of those that have.
     private(set) var branches: [UInt32]
     private var ofBranches: [(branch: UInt32, totals: SliceTotals)] = []
-    /// Slices that are out of play.
+    /// The quarantined slices.
     private(set) var lost: [QuarantinedSlice] = []
     /// Slices whose claims or orders have left memory.
     private(set) var archived = 0
-    /// Slices with units that are.
+    /// The slices that hold quarantined units.
     private var holding: [QuarantinedSlice] = []
-    /// Asked for the sake of it.
+    /// The operator's decision that needs this query; nil for INFO.
     var decision: Decision?
 
     init(
@@ -51,7 +51,7 @@ struct Inquiry: Sendable {
 
     func has(_ slice: UInt32) -> Bool { hasTold[Int(slice)] }
 
-    /// Takes what a slice has told; what it tells twice counts once.
+    /// Records the report of a slice or branch. A duplicate report counts once.
     mutating func note(
         _ slice: UInt32, _ told: SliceTotals, _ standing: SliceStanding, countsTwice: Bool
     ) {
@@ -73,8 +73,8 @@ struct Inquiry: Sendable {
         if told.quarantined > 0 { holding.append(named) }
     }
 
-    /// What branches could lease (`held`) and what has come back to them for good (`returned`), but for those
-    /// that have given it all to the home since.
+    /// The units that branches can still allot (`held`) and those returned to them permanently
+    /// (`returned`). Branches that have made their final return to the home are left out.
     func inBranches(of home: Treasury) -> SliceTotals {
         ofBranches.filter { !home[$0.branch].isFinal }.reduce(into: SliceTotals()) {
             $0.add($1.totals)
@@ -90,9 +90,9 @@ struct Inquiry: Sendable {
     }
 }
 
-/// Operators' commands, at a pool's home.
+/// Operators' commands, which run on a pool's home shard.
 extension PoolMachine {
-    /// Most replies that wait for slices at once.
+    /// The most replies that may wait for slices at once.
     public static let settlingLimit = 65_536
 
     mutating func pool(
@@ -186,14 +186,14 @@ extension PoolMachine {
         awaitSettled(request, treasury, log)
     }
 
-    /// Why a pool cannot be as its creator wants it; nil: it can.
+    /// The reason why a definition is invalid; nil if it is valid.
     private func problem(_ definition: PoolDefinition, _ log: borrowing ShardLog) -> String? {
         PoolRules.problem(definition, hasReplicas: configuration.isReplicated)
             ?? unknownRegion(definition, log)
     }
 
-    /// By size, at most four a node, at least one a region. What is small has one: first come,
-    /// first served, to the last unit.
+    /// Chooses a slice count by the pool's size: at most four per node, and at least one per
+    /// region. A small pool gets one slice, so it is first come, first served to the last unit.
     private func automaticSlices(_ definition: PoolDefinition, _ log: borrowing ShardLog) -> UInt32
     {
         let most = min(4 * log.nodes, Limits.slices)
@@ -201,10 +201,10 @@ extension PoolMachine {
         return UInt32(max(1, definition.regions.count, Int(min(Int64(most), bySize))))
     }
 
-    /// Units below which a pool is not cut further.
+    /// The units that a pool needs for each automatically chosen slice.
     static let unitsPerSlice: Int64 = 10_000
 
-    /// Makes a treasury known here; its closing time is watched from now on.
+    /// Adds a treasury to this core and watches its closing time.
     mutating func addTreasury(
         _ definition: PoolDefinition, key: PoolKey, seat: UInt32 = 0, createdMs: UnixMs,
         _ log: borrowing ShardLog
@@ -222,8 +222,8 @@ extension PoolMachine {
         lastPoolIndex = -1
     }
 
-    /// Whether something is served here of what requests see under a name, and that is another
-    /// definition.
+    /// True if requests see another definition under this name, and this core serves one of that
+    /// definition's slices or treasuries.
     func isTaken(_ key: PoolKey, from definition: PoolDefinition, _ log: borrowing ShardLog) -> Bool
     {
         guard let first = pools.find(key), pools[first].definition != definition else {
@@ -233,7 +233,7 @@ extension PoolMachine {
             || pools[first].treasuries.contains { isServedHere($0, log) }
     }
 
-    /// Puts a treasury where its pool finds it.
+    /// Stores a treasury and links it to its pool.
     mutating func place(
         _ treasury: Treasury, _ pool: Int, watchesClosing: Bool = true, _ log: borrowing ShardLog
     ) {
@@ -251,7 +251,7 @@ extension PoolMachine {
 
     mutating func watchClosing(_ treasury: Int, _ log: borrowing ShardLog) {
         let closesMs = treasuries[treasury].control.terms.closesMs
-        // Whoever follows a shard watches nothing.
+        // Only the shard's primary watches closing times.
         guard closesMs != 0, !treasuries[treasury].control.closing, isServedHere(treasury, log)
         else {
             return
@@ -322,7 +322,7 @@ extension PoolMachine {
             return effects.fail(
                 request.ticket, .badArgument, PoolTexts.closed(name(of: treasury)))
         }
-        // What carries no request id leaves nothing behind: a pool can always be closed.
+        // A command without a request id stores nothing, so a pool can always be closed.
         guard
             request.requestHash == 0
                 || treasuries[treasury].operatorRequests.count < Limits.operatorRequestsPerPool
@@ -367,7 +367,7 @@ extension PoolMachine {
         sendUnconfirmed(treasury, log, into: &effects)
     }
 
-    /// The closing time of a pool has come.
+    /// Closes a pool whose closing time has come.
     mutating func closeByItself(
         _ key: PoolKey, at timeMs: UnixMs, _ log: inout ShardLog, into effects: inout EffectBuffer
     ) {
@@ -444,8 +444,8 @@ extension PoolMachine {
                 ticket: request.ticket, treasury: treasury, sinceNs: log.now.monotonicNs))
     }
 
-    /// Takes the frames this step left for its own core, until there are none, and answers those
-    /// who waited for that.
+    /// Delivers the messages that this core sent to itself until none are left, then replies to the
+    /// commands whose pools have settled.
     package mutating func settle(_ log: inout ShardLog, into effects: inout EffectBuffer) {
         while !localFrames.isEmpty {
             let frames = localFrames
@@ -462,7 +462,7 @@ extension PoolMachine {
         }
     }
 
-    // MARK: Questions
+    // MARK: Queries
 
     mutating func inquire(
         _ ticket: Ticket, _ treasury: Int, isAgain: Bool = false, for decision: Decision? = nil,
@@ -480,7 +480,7 @@ extension PoolMachine {
         ask(inquiries[inquiries.count - 1], &log, into: &effects)
     }
 
-    /// Asks the slices that have not told.
+    /// Queries the slices and branches that have not reported yet.
     mutating func ask(_ inquiry: Inquiry, _ log: inout ShardLog, into effects: inout EffectBuffer) {
         let key = treasuries[inquiry.treasury].pool
         let slices = 0..<treasuries[inquiry.treasury].definition.slices
@@ -498,9 +498,9 @@ extension PoolMachine {
             return decide(inquiry, decision, &log, into: &effects)
         }
         let treasury = treasuries[inquiry.treasury]
-        // The pool has closed while its slices told, one after the other: what some of them held
-        // then, others have granted, or the treasury has it now. What they tell next is final: books
-        // that do not balance are told as they are.
+        // The pool may have closed while its slices reported one by one, so units may have moved
+        // between reports. The reports of a second query are final, and are shown even if they do
+        // not balance.
         let ended =
             inquiry.totals.granted + inquiry.totals.quarantined + inquiry.totals.retired
         let isWhole =
@@ -522,7 +522,7 @@ extension PoolMachine {
             stream: operatorStream)
     }
 
-    /// Names after a cursor, in byte order.
+    /// Replies with the pool names after a cursor, in byte order.
     mutating func list(
         _ request: Request, _ payload: Payload?, _ log: inout ShardLog,
         into effects: inout EffectBuffer

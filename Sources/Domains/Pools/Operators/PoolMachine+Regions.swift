@@ -3,19 +3,20 @@ import EdgeMachine
 import EdgeMemory
 import EdgeTypes
 
-/// Where a new pool's slices are, and whom they serve: users of a region those on its shards. So a
-/// region that is cut off takes no other one's users with it.
+/// Assigns a new pool's slices to regions. A region's users are served by the slices on that
+/// region's shards, so a region that is cut off does not affect the users of other regions.
 ///
-/// Slices are spread over all shards. Of a pool that is for some of the cluster's regions, those in
-/// the others serve nobody. What is decided here is frozen: the shards may change regions later.
+/// Slices are spread over all shards. If a pool covers only some of the cluster's regions, its
+/// slices in the other regions serve no users. The assignment is fixed at creation, although shards
+/// may change regions later.
 extension PoolMachine {
-    /// Why a pool cannot be made just now.
+    /// The error for a pool that cannot be created now, because a shard has no known region.
     struct RegionUnserved: Error {
         var text: String
     }
 
-    /// A pool's regions are the cluster's, or all of them names of its creator's own. One that stands beside
-    /// the cluster's and is none of those is misspelt: the users meant would be nobody's.
+    /// Returns an error text if a pool mixes the cluster's region names with others. The other name
+    /// is probably misspelt, and no slice would serve the intended users.
     func unknownRegion(_ definition: PoolDefinition, _ log: borrowing ShardLog) -> String? {
         guard let regions = log.regions,
             let unknown = definition.regions.first(where: { !regions.names.contains($0.name) }),
@@ -25,17 +26,17 @@ extension PoolMachine {
             + regions.names.map { "\($0)" }.joined(separator: ", ")
     }
 
-    /// Gives a pool of several regions the cluster's, where its creator named none, and each of them
-    /// the slices on its shards: as many more as it takes for all to have some.
+    /// Assigns each of a pool's regions the slices on its shards, and adds slices until every
+    /// region has one. A pool that names no regions gets the cluster's.
     func shareAmongRegions(
         _ wanted: PoolDefinition, _ pool: PoolKey, _ log: inout ShardLog
     ) throws(RegionUnserved) -> PoolDefinition {
         guard let regions = log.regions, log.spoken >= ProtocolVersion.sliceRegions else {
             return wanted
         }
-        // What is small has one counter: first come, first served.
+        // A pool of one slice stays that way, so that it is first come, first served.
         if wanted.regions.isEmpty, wanted.slices == 1 || regions.names.count == 1 { return wanted }
-        // Names of the creator's own: no shard knows them.
+        // Region names that the creator made up match no shard.
         guard wanted.regions.allSatisfy({ regions.names.contains($0.name) }) else { return wanted }
         let shares = try shares(of: regions, &log)
         var definition = wanted
@@ -47,9 +48,9 @@ extension PoolMachine {
             definition.hasDefaultRegions = true
         }
         let served = Set(shares.map(\.name))
-        // Regions without shards.
+        // A region without shards could never get a slice.
         guard definition.regions.allSatisfy({ served.contains($0.name) }) else { return wanted }
-        // By the cluster's region: its number among the pool's.
+        // Maps each of the cluster's regions to its index among the pool's regions.
         let numbers = regions.names.map { name in
             UInt8(definition.regions.firstIndex { $0.name == name } ?? definition.regions.count)
         }
@@ -67,13 +68,13 @@ extension PoolMachine {
         return definition
     }
 
-    /// The regions that have shards, by how many.
+    /// The regions that have shards, weighted by their number of shards.
     private func shares(of regions: ClusterRegions, _ log: inout ShardLog) throws(RegionUnserved)
         -> [RegionShare]
     {
         var counts = [UInt32](repeating: 0, count: regions.names.count)
         for shard in 0..<placement.shards {
-            // What is frozen now would be wrong for good.
+            // The assignment is permanent, so it must not be made while an owner is unknown.
             guard Int(log.owners[shard]) < regions.ofNode.count else {
                 throw RegionUnserved(text: "not every shard of the cluster is served now")
             }
@@ -83,7 +84,7 @@ extension PoolMachine {
             .map { RegionShare(name: $0.0, weight: $0.1) }
     }
 
-    /// Whether a pool gets the slices that there are if its creator asks for `wanted`.
+    /// True if asking for `wanted` slices would give the slices that `made` has.
     static func isSame(_ made: PoolDefinition, slices wanted: UInt32, shards: Int) -> Bool {
         if made.sliceRegions.isEmpty { return wanted == made.slices }
         var coverage = coverage(made.regions, wanted: wanted, shards: shards)
@@ -97,19 +98,19 @@ extension PoolMachine {
     private static func coverage(_ regions: [RegionShare], wanted: UInt32, shards: Int)
         -> SliceCoverage
     {
-        // A second one on a shard serves nobody better: only who asks for so many has them.
+        // A second slice on a shard has no benefit, so it is added only if the creator asks for it.
         let most = min(max(Int(wanted), shards), Self.mostRegionSlices)
         return SliceCoverage(wanted: Int(wanted), most: most, regions: regions.count)
     }
 
-    /// Each slice is told the regions of all.
+    /// The count is limited because every slice receives the regions of all slices.
     private static let mostRegionSlices = 4_096
 }
 
-/// Whether a pool has as many slices as its creator wants, and every region one.
+/// Tracks whether a pool has as many slices as its creator wants, and one in every region.
 private struct SliceCoverage {
     private var missing: Int
-    /// How many more there may be, once every region has one.
+    /// How many more slices may be added once every region has one.
     private var room: Int
     private var isCovered: [Bool]
     private var uncovered: Int

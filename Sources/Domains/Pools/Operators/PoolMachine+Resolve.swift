@@ -3,27 +3,27 @@ import EdgeMachine
 import EdgeMemory
 import EdgeTypes
 
-/// What an operator wants to become of a pool's quarantined units.
+/// An operator's decision about a pool's quarantined units.
 struct Decision: Sendable {
     var resolution: Resolution
     var requestHash: UInt64
     var actor: Text64
 
-    /// What the pool remembers under the request's id: whether every slice has done it is its
-    /// lowest bit.
+    /// The value that the pool stores under the request id. Its lowest bit is set once every slice
+    /// has applied the decision.
     func value(isDone: Bool) -> Int64 {
         let hash = Hash64.mix(0x7265_736f_6c76_6521, UInt64(resolution.rawValue))
         return Int64(bitPattern: hash & ~1 | (isDone ? 1 : 0))
     }
 }
 
-/// A slice whose units are quarantined, as it has told.
+/// A slice that reported a quarantine, with the number of quarantines that it has had.
 struct QuarantinedSlice: Sendable {
     var slice: UInt32
     var quarantines: UInt32
 }
 
-/// A decision on its way: the slices that have not done it.
+/// A decision in progress, with the slices that have not applied it yet.
 struct PendingDecision: Sendable {
     var id: UInt64
     var ticket: Ticket
@@ -33,16 +33,17 @@ struct PendingDecision: Sendable {
     var slices: [QuarantinedSlice]
 }
 
-/// Quarantined units: what a crash may have granted without a trace stays out of play until an
-/// operator decides. At a pool's home the slices are asked first, so that a decision is about the
-/// crashes that have happened: one that comes later is not meant, however late a frame arrives.
+/// Resolves quarantined units, which a crashed node may have granted without a surviving record.
+/// The home queries the slices first, so that a decision covers only the quarantines that exist by
+/// then. A delayed message cannot resolve a later quarantine.
 ///
-/// `release` puts a slice back in play with all it had: its users are served again, and hear of
-/// claims that survived. Where somebody was told of a claim that did not, the packet may be granted
-/// to somebody else, and that user may be granted another. `retire` takes the units out of the pool
-/// for good, for whoever funded it; the slice stays out of play, and what comes to it later is
-/// quarantined anew. A pool that closes leaves what is quarantined where it is; from then on it can
-/// only be retired.
+/// `release` lets a slice grant again with all its units, and its users can see the claims that
+/// survived. If an acknowledged claim was lost, its packet may be granted to another user, and its
+/// user may be granted another packet.
+///
+/// `retire` removes the units from the pool permanently, for return to the funder. The slice stays
+/// quarantined, and so are any units that it receives later. Closing a pool leaves its quarantined
+/// units in place, and from then on they can only be retired.
 extension PoolMachine {
     mutating func decide(
         _ request: Request, _ payload: Payload?, _ treasury: Int, _ log: inout ShardLog,
@@ -75,8 +76,8 @@ extension PoolMachine {
                 return effects.replies.append(
                     Reply(ticket: request.ticket, shape: .ok, stream: operatorStream))
             }
-            // One whose home was gone before every slice had done it is decided once more: about
-            // what is quarantined by now.
+            // The home failed before every slice had applied this decision. It is decided again,
+            // for the units that are quarantined now.
             guard seen.value == decision.value(isDone: false) else {
                 return fail(request, .mismatch, &log, into: &effects)
             }
@@ -102,7 +103,7 @@ extension PoolMachine {
             + "returned; use RETURN"
     }
 
-    /// All slices have told: those that the decision is about are told of it.
+    /// Sends a decision to the affected slices, once all slices have reported.
     mutating func decide(
         _ inquiry: Inquiry, _ decision: Decision, _ log: inout ShardLog,
         into effects: inout EffectBuffer
@@ -119,7 +120,7 @@ extension PoolMachine {
                 inquiry.ticket, .badArgument,
                 PoolTexts.nothingQuarantined(name(of: inquiry.treasury)))
         }
-        // It may have begun to close meanwhile.
+        // The pool may have begun to close during the query.
         if let problem = problem(decision, inquiry.treasury) {
             return effects.fail(inquiry.ticket, .badArgument, problem)
         }
@@ -142,7 +143,7 @@ extension PoolMachine {
             decision.requestHash, value: decision.value(isDone: isDone))
     }
 
-    /// Tells the slices that have not done it.
+    /// Sends a decision to the slices that have not applied it yet.
     mutating func tell(
         _ pending: PendingDecision, _ log: borrowing ShardLog, into effects: inout EffectBuffer
     ) {
@@ -157,7 +158,7 @@ extension PoolMachine {
         }
     }
 
-    /// A slice has done it.
+    /// Records that a slice has applied a decision.
     mutating func resolved(
         _ key: PoolKey, _ slice: UInt32, _ id: UInt64, _ log: inout ShardLog,
         into effects: inout EffectBuffer
@@ -180,7 +181,7 @@ extension PoolMachine {
 
     // MARK: At a slice
 
-    /// Does what was decided, where it is about this quarantine and not done.
+    /// Applies a decision if it is for the slice's current quarantine and was not applied before.
     mutating func resolve(
         _ key: PoolKey, _ slice: UInt32, _ told: Resolve, _ log: inout ShardLog,
         into effects: inout EffectBuffer
@@ -202,7 +203,7 @@ extension PoolMachine {
                     has(.retiredGranted) && !slices[place.slot].isSealed
                         ? .release : told.resolution)
             }
-            // Or a crash would forget that it may grant, and the packet be granted again.
+            // Otherwise a crash could lose the release, and a packet could be granted twice.
             awaitDurability(place.local, &log, into: &effects)
             if has(.resolvedTwice), told.resolution == .release { conjure(place) }
             cameBack(
@@ -232,7 +233,7 @@ extension PoolMachine {
             : slices[place.slot].canResolve(told.resolution)
     }
 
-    /// What a slice holds, once more: only a built-in bug does (see `Mutant`).
+    /// Doubles a slice's held units. Only a deliberate bug calls this (see `Mutant`).
     private mutating func conjure(_ place: Place) {
         if place.isStock {
             let held = books[place.local].holdings(slot: place.slot)

@@ -4,18 +4,19 @@ import EdgeMachine
 import EdgeMemory
 import EdgeTypes
 
-/// A listing of rains while no core knows them all.
+/// A listing of rains for a cluster in which no core knows them all.
 ///
-/// A core sends it as a reply of shape `archived`. The shell at the client's node asks the primary
-/// of every shard for its names, then the store for closed rains, and merges them. In that order a
-/// rain that retires meanwhile is not missed.
+/// A core sends it as a reply of shape `archived`. The shell at the client's node queries the
+/// primary of every shard for its names, then the store for closed rains, and merges the results.
+/// That order ensures that a rain which retires meanwhile is not missed.
 public struct RainListing: Sendable {
     /// The names that one shard, or the store, has after the cursor, in byte order.
     public struct Part: Sendable {
         public var names: [String]
         /// True if more names follow.
         public var hasMore: Bool
-        /// An `EntryID` that the store needs to know the shard's retired rains; nil: none retired.
+        /// The `EntryID` that the store must reach to know the shard's retired rains; nil if no
+        /// rain has retired.
         public var recorded: Int64?
 
         /// - Parameter names: up to `count + 1` names; the last only shows that there are more.
@@ -30,7 +31,7 @@ public struct RainListing: Sendable {
             ])
         }
 
-        /// Reads a shard's reply; nil if the value is none.
+        /// Decodes a shard's reply; nil if the value is malformed.
         public init?(_ value: Value) {
             guard case .array(let items) = value, items.count == 3,
                 case .array(let texts) = items[0], case .integer(let id) = items[2]
@@ -43,7 +44,7 @@ public struct RainListing: Sendable {
 
     public let after: Text64
     public let state: PoolState?
-    /// The most names of the page.
+    /// The most names in one page.
     public let count: Int
 
     static let mostNames = 10_000
@@ -54,7 +55,7 @@ public struct RainListing: Sendable {
         self.count = count
     }
 
-    /// The form in which it travels with a reply.
+    /// The listing, encoded as the body of a reply.
     var value: Value {
         .array([
             .text("listing"), .array(after.bytes.map { .integer(Int64($0)) }),
@@ -62,7 +63,7 @@ public struct RainListing: Sendable {
         ])
     }
 
-    /// nil if the value is no listing.
+    /// Decodes a listing; nil if the value is not one.
     public init?(_ value: Value) {
         guard case .array(let items) = value, items.count == 4, items[0] == .text("listing"),
             case .array(let numbers) = items[1], case .integer(let raw) = items[2],
@@ -76,7 +77,7 @@ public struct RainListing: Sendable {
             after: after, state: UInt8(exactly: raw).flatMap(PoolState.init), count: Int(count))
     }
 
-    /// How many names to ask of each shard, round after round. Names are spread by a hash, so the
+    /// How many names to request from each shard in each round. Names are spread by a hash, so the
     /// first round nearly always fills the page.
     public func shares(shards: Int) -> [Int] {
         let share = 2 * count / shards + 12
@@ -103,15 +104,15 @@ public struct RainListing: Sendable {
 
     /// - Parameter last: the name after which the listing goes on; nil at its end.
     static func reply(_ names: [Value], last: String?) -> Value {
-        // "0" ends a listing. A pool of that name is told by a sign that names do not have, and
-        // that comes before all they do have.
+        // The cursor "0" ends a listing, so a pool named "0" gets the cursor "0+". Names cannot
+        // contain "+", and it sorts before every character that they can contain.
         .array([.text(last == "0" ? "0+" : last ?? "0"), .array(names)])
     }
 }
 
 extension PoolMachine {
-    /// True if this core may lack some rains. A node that has not heard from all others assumes the
-    /// oldest protocol, while they may keep their small rains at home.
+    /// True if this core may not know every rain. A node assumes the oldest protocol until it has
+    /// the versions of all peers, but those may already keep small rains on their home shards.
     func listsByShard(_ log: borrowing ShardLog) -> Bool {
         small.isOn || (configuration.smallRains != nil && log.spoken == ProtocolVersion.oldest)
     }

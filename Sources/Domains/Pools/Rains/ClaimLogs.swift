@@ -1,7 +1,7 @@
 import EdgeMemory
 import EdgeTypes
 
-/// When claims were granted: one mark for all claims of the same millisecond.
+/// The times at which claims were granted, with one mark for all claims of the same millisecond.
 ///
 /// Complexity: append O(1); look-up O(log marks). Memory: 12 bytes a mark.
 @usableFromInline
@@ -34,15 +34,16 @@ struct TimeMarks: ~Copyable {
     var heldBytes: Int { firstClaims.heldBytes + timesMs.heldBytes }
 }
 
-/// What a claim needs to know where a user may have several: the claim before, how many there
-/// are, and the request id. Begins at the first claim that was granted under a limit above 1.
+/// For each claim: the user's previous claim, the user's claim count, and the request id. The log
+/// begins at the first claim that has a request id or was granted under a limit above 1.
 ///
-/// Complexity: append O(1), a look-up by request O(claims of the user). 16 bytes a claim.
+/// Complexity: append O(1); look-up by request id O(claims of the user). Memory: 16 bytes a claim.
 @usableFromInline
 struct RepeatLog: ~Copyable {
-    /// The claim it begins at.
+    /// The position of the first claim in this log.
     @usableFromInline private(set) var base = Int.max
-    /// Low half: position of the user's claim before, + 1 (0: none). High half: claims so far.
+    /// The low half is the position of the user's previous claim plus 1, or 0 if there is none. The
+    /// high half is the user's claim count so far.
     @usableFromInline var links = ChunkedLog<UInt64>()
     @usableFromInline var requests = ChunkedLog<UInt64>()
 

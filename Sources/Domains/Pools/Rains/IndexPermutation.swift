@@ -1,18 +1,19 @@
 import EdgeMemory
 import EdgeTypes
 
-/// A value for each of eight consecutive packets, which are worked out together.
+/// One value for each of eight consecutive packets, which are computed together.
 public typealias PacketRun = InlineArray<8, Int64>
 
 /// A secret permutation of `0 ..< count` that is computed, not stored.
 ///
-/// A generalised Feistel network over ℤa × ℤb with a = ⌈√count⌉ and b = ⌈count / a⌉, walked along
-/// its cycle until it lands inside (Black & Rogaway, "Ciphers with arbitrary finite domains",
-/// 2002, sections 4 and 5; six rounds after Patarin). a · b exceeds `count` by less than a, so a
-/// walk has a second step once in √count numbers, whatever the count: a network over whole bits
-/// walks up to four times, and its unforeseeable branch costs more than the rounds do. The round
-/// function is a pseudo-random function of fewer than 2^15 values, so each round is a table made
-/// once from the key: 6 · a entries of 2 bytes, 38 KiB for 10 million.
+/// It is a generalised Feistel network over ℤa × ℤb with a = ⌈√count⌉ and b = ⌈count / a⌉, with
+/// cycle walking until the result is below `count` (Black & Rogaway, "Ciphers with arbitrary finite
+/// domains", 2002, sections 4 and 5; six rounds after Patarin). a · b exceeds `count` by less than
+/// a, so only one number in √count needs a second step. A network over whole bits walks up to four
+/// times, and its unpredictable branch costs more than the rounds do.
+///
+/// The round function is a pseudo-random function of fewer than 2^15 values, so each round is a
+/// table built once from the key: 6 · a entries of 2 bytes, or 38 KiB for a count of 10 million.
 ///
 /// Complexity: O(1). Init: O(√count).
 public struct IndexPermutation: Sendable {
@@ -45,7 +46,7 @@ public struct IndexPermutation: Sendable {
         rounds = tables
     }
 
-    /// Where `index` goes.
+    /// Returns the image of `index`.
     ///
     /// - Precondition: `0 <= index < count`.
     @inlinable @inline(__always)
@@ -56,9 +57,10 @@ public struct IndexPermutation: Sendable {
         return Int64(value)
     }
 
-    /// Where `first` and the numbers after it go; those not below `count` go to 0.
+    /// Returns the images of eight numbers from `first` on. Numbers from `count` on map to 0.
     ///
-    /// One number's rounds wait for one another; eight side by side keep the loads busy.
+    /// Each round of a number depends on the one before. Interleaving eight numbers lets their
+    /// table loads overlap.
     @inlinable
     public func run(from first: Int64) -> PacketRun {
         precondition(first >= 0 && first < Int64(count))
@@ -85,8 +87,8 @@ public struct IndexPermutation: Sendable {
             }
         }
         var places = PacketRun(repeating: 0)
-        // A walk comes back inside only if it began there: numbers outside may have cycles of
-        // their own.
+        // A cycle walk is only sure to end if it starts below `count`: larger numbers may form
+        // cycles of their own.
         let inside = min(8, Int(Int64(count) &- first))
         for lane in 0..<inside {
             var value = highParts[lane] &* lows &+ lowParts[lane]
@@ -114,7 +116,7 @@ public struct IndexPermutation: Sendable {
         UInt32(rounds[Int(round &* highs &+ part)])
     }
 
-    /// Sum of two numbers below `bound`, modulo `bound`; without a branch.
+    /// Adds two numbers below `bound`, modulo `bound`, without a branch.
     @inlinable @inline(__always)
     static func add(_ a: UInt32, _ b: UInt32, below bound: UInt32) -> UInt32 {
         let sum = a &+ b

@@ -11,7 +11,7 @@ import EdgeTypes
 public struct LuckAmounts: Sendable {
     public let amounts: [Fen]
 
-    /// - Precondition: `AmountRules.check` passed for these values.
+    /// - Precondition: `AmountRules.problem` returned nil for these values.
     public init(count: Int64, totalFen: Fen, minFen: Fen, maxFen: Fen, seed: Bits256) {
         var list = Self.draw(
             count: count, totalFen: totalFen, minFen: minFen, maxFen: maxFen, key: seed.key(3))
@@ -34,7 +34,7 @@ public struct LuckAmounts: Sendable {
         list.reserveCapacity(Int(count))
         for index in 0..<count {
             let left = count - index
-            // Whatever is drawn, the packets after it must be able to take the rest.
+            // The bounds ensure that the later packets can hold exactly the remaining amount.
             let (mostAfter, overflow) = most.multipliedReportingOverflow(by: left - 1)
             let low = max(minFen, overflow ? minFen : rest - mostAfter)
             let high = min(most, rest - minFen * (left - 1), max(low, (2 * (rest / left)) - minFen))

@@ -3,9 +3,9 @@ import EdgeMemory
 import EdgeTypes
 import EdgeWire
 
-/// An idle small rain as one block of bytes, with the few facts that are read without unpacking it.
+/// An idle small rain as one block of bytes, with the few fields that are read without unpacking.
 ///
-/// The block holds the name, then the definition, the treasury and the slice as a snapshot has them.
+/// The block holds the name, then the definition, the treasury and the slice in snapshot format.
 struct PackedRain: Sendable {
     let key: PoolKey
     /// Empty while this place of the table is free.
@@ -14,7 +14,7 @@ struct PackedRain: Sendable {
     private let sliceAt: Int32
     let sealedAt: UInt64
     let sealedMs: UnixMs
-    /// As `KnownPool.recordedAt`.
+    /// See `KnownPool.recordedAt`.
     var recordedAt: UInt64 = 0
     let control: PoolControl
     let durability: Durability
@@ -81,7 +81,7 @@ struct PackedRain: Sendable {
         return treasury
     }
 
-    /// Fills a slice that was just made. O(claims).
+    /// Restores the packed state into a newly created slice. O(claims).
     func restore(_ slice: inout RainSlice, units: Int64) {
         let isRead = bytes[Int(sliceAt)...].withUnsafeBytes { bytes in
             var reader = SnapshotReader(bytes)
@@ -93,7 +93,7 @@ struct PackedRain: Sendable {
 }
 
 extension Treasury {
-    /// Notes that the only slice has taken all that it was sent.
+    /// Records that the only slice has confirmed every message sent to it.
     mutating func confirmOnlySlice() {
         confirmOpened(0)
         confirm(0, version: control.version)
@@ -115,10 +115,10 @@ struct PackedRains: ~Copyable {
     private(set) var items: [PackedRain] = []
     private var free: [Int32] = []
     private var byKey = KeyTable()
-    /// By local shard: places in `items`, in order of names.
+    /// For each local shard, its indices in `items`, sorted by name.
     private(set) var sorted: [[Int32]]
     private(set) var closedCount = 0
-    /// By local shard: the bytes of its blocks.
+    /// For each local shard, the total size of its blocks.
     private(set) var sizeBytes: [Int]
 
     init(shards: Int) {
@@ -163,7 +163,7 @@ struct PackedRains: ~Copyable {
         items[index].recordedAt = sequence
     }
 
-    /// How many of the shard's names are not above `name`. O(log rains).
+    /// The number of the shard's names that sort at or before `name`. O(log rains).
     func position(after name: ArraySlice<UInt8>, _ local: Int) -> Int {
         var (low, high) = (0, sorted[local].count)
         while low < high {

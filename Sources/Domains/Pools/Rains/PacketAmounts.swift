@@ -4,12 +4,12 @@ import EdgeTypes
 public enum PacketAmounts: Sendable {
     case spread(SpreadAmounts)
     case luck(LuckAmounts)
-    /// Every packet the mean; fen that do not divide go to the first packets, one each.
+    /// Every packet holds the mean, and the first `remainder` packets hold one fen more.
     case equal(mean: Fen, remainder: Int64)
 
-    /// Units of stock hold nothing.
+    /// Creates a pool's amounts. Units of stock have the amount 0.
     ///
-    /// - Precondition: `definition` passed `AmountRules.check`.
+    /// - Precondition: for a rain, `AmountRules.problem` returned nil for `definition`.
     public init(_ definition: PoolDefinition) {
         let count = definition.units
         let total = definition.amountFen
@@ -31,7 +31,7 @@ public enum PacketAmounts: Sendable {
         }
     }
 
-    /// What packet `index` holds, in fen. O(1).
+    /// The amount of packet `index`, in fen. O(1).
     @inlinable
     public func amount(_ index: Int64) -> Fen {
         switch self {
@@ -41,7 +41,7 @@ public enum PacketAmounts: Sendable {
         }
     }
 
-    /// What eight packets from `first` on hold; past the last packet, anything.
+    /// The amounts of eight packets from `first` on. Values past the last packet are unspecified.
     @inlinable
     public func run(from first: Int64) -> PacketRun {
         switch self {
@@ -60,7 +60,7 @@ public enum PacketAmounts: Sendable {
 }
 
 extension PacketAmounts {
-    /// What the packets of a range hold together. O(packets).
+    /// The total amount of a range of packets. O(packets).
     public func sum(_ packets: Range<Int64>) -> Fen {
         var sum: Fen = 0
         var first = packets.lowerBound
@@ -73,9 +73,9 @@ extension PacketAmounts {
     }
 }
 
-/// Which totals, counts and bounds make a rain.
+/// Validates a rain's total amount, packet count and bounds.
 public enum AmountRules {
-    /// - Returns: what is wrong, for the operator; nil where nothing is.
+    /// - Returns: an error text for the operator; nil if the definition is valid.
     public static func problem(_ definition: PoolDefinition) -> String? {
         let count = definition.units
         let total = definition.amountFen

@@ -4,11 +4,11 @@ import EdgeMemory
 import EdgeTypes
 import EdgeWire
 
-/// Where one grab of a run goes, found before any of the run is applied.
+/// The destination of one grab. All grabs of a run are planned before any is applied.
 struct GrabPlan {
-    /// The slice's number here; below 0: see `Miss`.
+    /// The slice's slot on this core, or a negative `Miss` value.
     var slot: Int32
-    /// The user's; of one that is elsewhere: the shard.
+    /// The user's hash; the slice's shard if this core does not serve the slice.
     var hash: UInt64
     /// The user's number in the pool, once the pool is known.
     var user: UserID = 0
@@ -17,18 +17,18 @@ struct GrabPlan {
         static let unknownPool: Int32 = -1
         static let notOpened: Int32 = -2
         static let unknownRegion: Int32 = -3
-        /// A text user, and some node runs an earlier protocol.
+        /// The user's id is text, and some node runs a protocol without text users.
         static let textTooEarly: Int32 = -4
-        /// Another core's or node's.
+        /// Another core or node serves the slice.
         static let elsewhere: Int32 = -16
     }
 }
 
 extension PoolMachine {
-    /// Takes the run of grabs that begins at `start`: first every table line that will be read is
-    /// asked for, then the grabs are applied one by one.
+    /// Executes the run of grabs that begins at `start`. It first prefetches the cache lines that
+    /// the grabs will read, then applies the grabs one by one.
     ///
-    /// - Returns: where the run ended, at `limit` at the latest.
+    /// - Returns: the index after the run's last grab, at most `limit`.
     mutating func grab(
         _ batch: borrowing RequestBatch, from start: Int, to limit: Int, _ log: inout ShardLog,
         into effects: inout EffectBuffer
@@ -98,15 +98,15 @@ extension PoolMachine {
         }
         let hash = slices[Int(slot)].hash(user)
         slices[Int(slot)].prefetch(hash)
-        // While the table's line is on its way.
+        // Computing the next amounts overlaps with the prefetch.
         if slices[Int(slot)].wantsLookAhead { lookAhead(Int(slot)) }
         return GrabPlan(slot: slot, hash: hash, user: user)
     }
 
-    /// One grab, from request to reply: decide, journal, apply.
+    /// Executes one grab: decides, journals, applies and replies.
     ///
-    /// The entry of a grant is drafted first, while the table's line is still on its way from
-    /// memory (150 ns, most of what a lone grab takes); where nothing is granted it is dropped.
+    /// The grant's entry is encoded first, while the index's cache line is still loading (150 ns,
+    /// most of the cost of a single grab). The entry is dropped if nothing is granted.
     @inline(__always)
     private mutating func grab(
         _ batch: borrowing RequestBatch, _ index: Int, _ plan: GrabPlan, _ log: inout ShardLog,
@@ -199,7 +199,7 @@ extension PoolMachine {
         }
     }
 
-    /// Takes a grab that has waited.
+    /// Retries a grab from a wait queue.
     @inline(never)
     mutating func grabAgain(
         _ batch: borrowing RequestBatch, _ index: Int, _ log: inout ShardLog,
@@ -212,7 +212,7 @@ extension PoolMachine {
         grab(batch, index, plan, &log, into: &effects)
     }
 
-    /// What a slice's next packet holds.
+    /// The amount of the slice's next packet.
     @inline(__always)
     package mutating func nextAmount(_ slot: Int) -> Fen {
         if let known = slices[slot].nextAmount { return known }
@@ -263,7 +263,8 @@ extension PoolMachine {
             log.counters.errors &+= 1
             effects.fail(request.ticket, .badArgument, "no such region", waits: false)
         case GrabPlan.Miss.notOpened:
-            // This core may have missed the end of a rain whose shard it has since taken over.
+            // This core may have missed the retirement of a rain whose shard it has since taken
+            // over.
             if let pool = pools.find(request.pool), isOnlyKnown(pool),
                 askIfRetired(request, payload, &log, into: &effects)
             {
@@ -287,7 +288,7 @@ extension PoolMachine {
             stream: stream)
     }
 
-    /// A user's claims on a rain, oldest first.
+    /// Replies with a user's claims on a rain, oldest first.
     mutating func claims(
         _ request: Request, _ payload: Payload?, _ log: inout ShardLog,
         into effects: inout EffectBuffer

@@ -11,7 +11,7 @@ struct SmallRains: ~Copyable {
     private var queue: [PoolKey] = []
     private var first = 0
     private let mostUnpacked: Int
-    /// When to look for pools that need not be known here, by the monotonic clock, and where.
+    /// When the next sweep for unneeded pools is due, by the monotonic clock, and where it resumes.
     var sweepNs = UInt64.max
     var sweepCursor = 0
     var packed: PackedRains
@@ -39,11 +39,11 @@ struct SmallRains: ~Copyable {
     }
 }
 
-/// Packing: a small rain that is not in use is one block of bytes, a quarter of its working size.
+/// Packing stores an idle small rain as one block of bytes, a quarter of its working size.
 ///
 /// Packing is local to a core and is not journaled. A rain is packed only at rest: its treasury and
-/// its slice agree, and no request waits for it. A takeover therefore has nothing to finish for it
-/// but a quarantine and its closing time. Any request, frame or entry that names the rain unpacks
+/// its slice agree, and no request waits for it. A new primary therefore only has to quarantine it
+/// if needed and watch its closing time. Any request, message or entry that names the rain unpacks
 /// it first, in a few microseconds.
 extension PoolMachine {
     /// The most rains that one step packs.
@@ -67,7 +67,8 @@ extension PoolMachine {
         return pools.find(key)
     }
 
-    /// Unpacks the rain that an entry changes. A restart has no steps, so this also packs others.
+    /// Unpacks the rain that an entry changes. Replay at restart runs no steps, so this also packs
+    /// idle rains.
     @inline(never)
     mutating func unpack(forReplayOf entry: Entry, _ log: borrowing ShardLog) {
         if small.excess > 0 { packIdle(atMost: Self.packsPerStep) }
@@ -105,13 +106,13 @@ extension PoolMachine {
         rain.restore(&slices[slot], units: treasury.definition.units)
     }
 
-    /// Packs the rains that were unpacked longest ago. The caller holds no number of a pool, a
-    /// slice or a treasury.
+    /// Packs the rains that were unpacked longest ago. The caller must not hold the index of a
+    /// pool, a slice or a treasury across this call.
     @inline(never)
     mutating func packIdle(atMost most: Int) {
         for _ in 0..<max(0, min(most, small.excess)) {
             let key = small.pop()
-            // A rain with a certificate is hot: other nodes ask about it.
+            // A rain with a sold-out certificate stays unpacked, because other nodes query it.
             guard let pool = pools.only(key), let slot = pools[pool].held(0),
                 pools[pool].definition.isSmallRain, pools[pool].treasury >= 0,
                 treasuries[pools[pool].treasury].parts[0].soldOut.generation == 0
@@ -151,9 +152,9 @@ extension PoolMachine {
             || decisions.contains { $0.treasury == treasury }
     }
 
-    /// Takes a rain of one slice out of all tables, and frees its numbers for other pools.
+    /// Removes a rain of one slice from all tables, and frees its indices for other pools.
     ///
-    /// - Precondition: no request waits for it.
+    /// - Precondition: no request waits for the rain.
     mutating func removeRain(_ pool: Int) {
         precondition(pools[pool].definition.canRetire)
         let key = pools[pool].key
@@ -201,7 +202,7 @@ extension PoolMachine {
         small.packed.sorted[local].contains { small.packed.items[Int($0)].durability == .memory }
     }
 
-    /// Watches the closing times of the packed rains of a shard that is served here from now on.
+    /// Watches the closing times of a shard's packed rains when this core starts to serve it.
     mutating func watchPackedClosings(_ local: Int) {
         let before = closings.count
         for index in small.packed.sorted[local] {

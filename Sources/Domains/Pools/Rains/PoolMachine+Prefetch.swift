@@ -3,7 +3,7 @@ import EdgeMemory
 import EdgeTypes
 
 extension PoolMachine {
-    /// A link of the chain of memory that a grab reads: each says where the next one is.
+    /// One link in the chain of memory reads of a grab. Each link holds the address of the next.
     public enum PrefetchLink: Sendable {
         case pool
         case slot
@@ -11,13 +11,14 @@ extension PoolMachine {
         case claim
     }
 
-    /// Asks for one link of what a grab will read; changes nothing but caches.
+    /// Prefetches one link of the memory that a grab will read. Changes nothing but CPU caches.
     ///
-    /// For a caller who steps many nodes in turn and knows what comes: a step overlaps the waiting
-    /// for memory of its own batch, and a batch of one has nothing to overlap it with. Call it for
-    /// each link in order, some other work apart.
+    /// This is for a caller that steps many nodes in turn and knows the coming requests. A step
+    /// overlaps the memory stalls within its batch, which does not help a batch of one. Call this
+    /// for each link in order, with other work between the calls.
     ///
-    /// `mutating` only in form: Swift 6.3 copies a borrowed slice, and borrows a mutable one.
+    /// The method is `mutating` only because Swift 6.3 copies a borrowed slice but not a mutable
+    /// one.
     public mutating func prefetch(_ pool: PoolKey, _ user: UserID, _ link: PrefetchLink) {
         guard pool == lastPool, lastPoolIndex >= 0 else { return }
         if link == .pool { return pools.prefetch(lastPoolIndex) }

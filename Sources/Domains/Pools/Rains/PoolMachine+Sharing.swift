@@ -3,12 +3,12 @@ import EdgeMachine
 import EdgeMemory
 import EdgeTypes
 
-/// Which nodes know a rain of one slice.
+/// Decides which nodes know a rain of one slice.
 ///
 /// A small rain is not announced. A core that does not know it forwards requests to the home shard,
-/// where the slice is. Only when many users find it sold out is it announced, so that other nodes
-/// can reject non-winners locally. Cores that do not hold a rain of one slice forget it when it
-/// closes.
+/// which holds the slice. The rain is announced only after many `soldout` replies, so that other
+/// nodes can reject non-winners locally. Cores that do not hold a rain of one slice forget it when
+/// it closes.
 extension PoolMachine {
     private static let sweepDelayNs: UInt64 = 1_000_000_000
     private static let announceAgainNs: UInt64 = 250_000_000
@@ -16,7 +16,7 @@ extension PoolMachine {
     /// True while a core that does not know a rain must ask its home shard whether it exists.
     public var keepsSmallRainsAtHome: Bool { small.isOn }
 
-    /// True if every node is to know the pool.
+    /// True if the pool is announced to every node.
     func isShared(_ treasury: Int) -> Bool {
         !small.isOn || !treasuries[treasury].definition.isSmallRain
             || treasuries[treasury].parts[0].soldOut.generation > 0
@@ -39,7 +39,7 @@ extension PoolMachine {
 
     /// Counts a `soldout` reply of a small rain.
     ///
-    /// - Returns: true if the rain is hot enough for a certificate.
+    /// - Returns: true if the rain has had enough such replies to get a sold-out certificate.
     mutating func noteRefusal(_ pool: Int, _ log: inout ShardLog, into effects: inout EffectBuffer)
         -> Bool
     {
@@ -50,7 +50,7 @@ extension PoolMachine {
             pools[pool].refusals += 1
             return false
         }
-        // The certificate may have overtaken the announcement, and then nobody kept it.
+        // Nodes drop a certificate that overtakes the announcement, so both are sent again.
         if pools[pool].soldOut[0].stands, pools[pool].treasury >= 0,
             log.now.monotonicNs &- pools[pool].announcedNs >= Self.announceAgainNs
         {
@@ -61,7 +61,8 @@ extension PoolMachine {
         return true
     }
 
-    /// Forgets an announced rain that has closed. A small one stays only if a certificate follows.
+    /// Forgets an announced rain if it is closed. An open small rain is kept only if a certificate
+    /// follows.
     mutating func noteAnnounced(_ pool: Int, _ log: borrowing ShardLog) {
         guard small.isOn, isOnlyKnown(pool) else { return }
         if pools[pool].isClosed { return removeRain(pool) }

@@ -1,20 +1,21 @@
 import EdgeMemory
 import EdgeTypes
 
-/// The end of a closed slice: its claims leave memory once the store has them, and its totals,
-/// its numbers and its terms stay. Who has won what is asked of the store from then on.
+/// Archiving a closed slice: its claims leave memory once the store has them, while its totals,
+/// transfer numbers and terms stay. From then on, queries for claims go to the store.
 extension RainSlice {
-    /// Whether it is closed for good and nothing of it is open: its claims may leave. O(1).
+    /// True if the slice is sealed, not yet archived, and has no held or quarantined units. O(1).
     ///
-    /// Whether its home has taken the final return, and the store has it all, the caller knows.
+    /// The caller must also check that the home has acknowledged the final return, and that the
+    /// store has all claims.
     public var canArchive: Bool {
         isSealed && !isArchived && totals.held == 0 && totals.quarantined == 0
     }
 
-    /// Whether an archived slice holds nothing that it should not.
+    /// True if the slice has no units and no runs of claims, as an archived slice must.
     var isEmptied: Bool { totals.held == 0 && totals.quarantined == 0 && runs.isEmpty }
 
-    /// Lets its claims go. O(1): what they take is given back by whoever has the tables then.
+    /// Detaches the slice's claims. O(1): the caller frees the returned tables.
     public mutating func archive() -> ClaimTables {
         isArchived = true
         forgetReturn()
@@ -33,7 +34,7 @@ extension RainSlice {
     }
 }
 
-/// The tables of a slice that nobody reads any more.
+/// The claim tables that were detached from a slice and wait to be freed.
 public struct ClaimTables: ~Copyable {
     var users = ChunkedLog<UInt64>()
     var index = ClaimIndex()
@@ -42,9 +43,9 @@ public struct ClaimTables: ~Copyable {
 
     init() {}
 
-    /// Gives about so many bytes back to the system; the rest with the next calls. O(bytes).
+    /// Returns about `bytes` bytes to the system; later calls free the rest. O(bytes).
     ///
-    /// - Returns: whether nothing is left.
+    /// - Returns: true if all memory is freed.
     public mutating func release(bytes: Int) -> Bool {
         index.release(bytes: bytes) && users.release(bytes: bytes)
             && times.firstClaims.release(bytes: bytes) && times.timesMs.release(bytes: bytes)

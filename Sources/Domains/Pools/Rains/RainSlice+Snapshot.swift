@@ -1,14 +1,14 @@
 import EdgeMemory
 import EdgeTypes
 
-/// A rain slice as bytes, little-endian: its books, what it holds, and its logs as they lie in
-/// memory. The index is made anew from the users. Definition and control travel beside it.
+/// A rain slice's snapshot, little-endian: its totals, its held packets, and its logs in their
+/// memory layout. The index is rebuilt from the users. The definition and control are stored
+/// separately.
 ///
-/// The logs only ever grow at their end, and a claim never changes: a snapshot's *extents*, taken
-/// when it begins, say how much of each log belongs to it, and the logs can be copied piece by
-/// piece afterwards while claims go on.
+/// The logs are append-only and a claim never changes. A snapshot therefore records each log's
+/// length (its *extent*) when it begins, and can then copy the logs in pieces while grabs go on.
 extension RainSlice {
-    /// One of its logs.
+    /// One of the slice's append-only logs.
     public enum Log: Int, CaseIterable, Sendable {
         case users = 0
         case markClaims
@@ -40,9 +40,9 @@ extension RainSlice {
         }
     }
 
-    /// What comes before its logs: all that changes.
+    /// Appends the slice's mutable state, which precedes its logs in a snapshot.
     ///
-    /// - Parameter forgetsArchive: only a built-in bug does (see `Mutant`).
+    /// - Parameter forgetsArchive: true only for a deliberate bug (see `Mutant`).
     public func writeHead(into sink: inout ByteSink, forgetsArchive: Bool = false) {
         let marksArchived = isArchived && !forgetsArchive
         sink.append(integer: creditedNumber)
@@ -72,12 +72,11 @@ extension RainSlice {
         sink.append(integer: UInt64(repeats.links.count))
     }
 
-    /// Restores a slice that was just made.
+    /// Restores a snapshot into a newly created slice.
     ///
     /// Complexity: O(claims).
-    /// - Parameter units: the packets of the whole rain.
-    /// - Throws: where the bytes end early or contradict each other; the slice is not to be used
-    ///   then.
+    /// - Parameter units: the number of packets in the whole rain.
+    /// - Throws: if the bytes are truncated or inconsistent. The slice must not be used then.
     public mutating func restore(
         from reader: inout SnapshotReader, units: Int64
     ) throws(SnapshotReader.Truncated) {
@@ -101,7 +100,7 @@ extension RainSlice {
         books.retired = try reader.integer()
         books.retiredFen = try reader.integer()
         let quarantines: UInt32 = try reader.integer()
-        // Bounded, so that no sum of them overflows.
+        // The totals are bounded so that no sum of them overflows.
         guard
             [
                 books.held, books.granted, books.quarantined, books.retired,
@@ -153,9 +152,10 @@ extension RainSlice {
         if isArchived { index = ClaimIndex() } else { try rebuildIndex() }
     }
 
-    /// Later claims of a user replace earlier ones, as they did when they were granted.
+    /// Rebuilds the index. A user's later claims replace earlier ones, as when they were granted.
     private mutating func rebuildIndex() throws(SnapshotReader.Truncated) {
-        // Not the room for a herd to come: a few thousand claims would touch all of its pages at once.
+        // Size the index for the existing claims only. In an index sized for the expected load, a
+        // few thousand claims would touch every page at once.
         if users.count > 0 { index = ClaimIndex(filling: users.count) }
         let window = 32
         var start = 0

@@ -1,12 +1,12 @@
 import EdgeMemory
 import EdgeTypes
 
-/// One slice of a rain: its packets, its claims, who has what.
+/// One slice of a rain, with the packets that it holds and the claims that it has granted.
 ///
-/// Claims are a dense log in grant order: a user is 8 bytes, the index 4 bytes a slot; the time
-/// is kept once for all claims of the same millisecond, and the packet follows from the runs of
-/// packets that were granted. Once the limit is above 1 or a request has an id, a second log
-/// chains a user's claims and keeps their request ids.
+/// Claims are a dense log in grant order. A user takes 8 bytes, and an index slot 4 bytes. The time
+/// is stored once for all claims of the same millisecond, and the packet number is derived from the
+/// runs of granted packets. Once the limit is above 1 or a request has an id, a second log chains
+/// each user's claims and keeps their request ids.
 public struct RainSlice: ~Copyable {
     public let pool: PoolKey
     public let slice: UInt32
@@ -16,54 +16,55 @@ public struct RainSlice: ~Copyable {
     /// The shard's number among those of its core.
     public private(set) var localShard: Int
     public private(set) var control: PoolControl
-    /// A crash took this slice's tail along: nothing is granted until an operator releases it.
+    /// True if a crash may have lost the slice's latest claims. The slice grants nothing until an
+    /// operator releases it.
     public private(set) var isQuarantined = false
-    /// How often that has happened.
+    /// How many times the slice has been quarantined.
     public private(set) var quarantines: UInt32 = 0
 
-    /// Keys the hash of users, so that nobody can aim for one bucket.
+    /// Keys the hash of users, so that an attacker cannot aim many ids at one bucket.
     @usableFromInline let salt: UInt64
     @usableFromInline var users = ChunkedLog<UInt64>()
     @usableFromInline var index = ClaimIndex()
     @usableFromInline var times = TimeMarks()
     @usableFromInline var repeats = RepeatLog()
 
-    /// Packets it may grant, in order; the first is being granted. While it is quarantined: those
-    /// that are out of play.
+    /// The packets that the slice may grant, in order. While the slice is quarantined, these are
+    /// the quarantined packets.
     @usableFromInline var held: [UnitRange] = []
     @usableFromInline var headIndex = 0
     @usableFromInline var nextPacket: Int64 = 0
     @usableFromInline var headLeft: Int64 = 0
-    /// Which claim began which run of packets.
+    /// The first claim and first packet of each run of consecutive granted packets.
     @usableFromInline var runs: [GrantRun] = []
     /// The packet that continues the last run.
     @usableFromInline var runEnd: Int64 = -1
     @usableFromInline var totals = SliceTotals()
-    /// Amounts of the packets from `aheadFirst` on, worked out together: one after the other the
-    /// draws are a chain of dependent look-ups, side by side they overlap.
+    /// The amounts of eight packets from `aheadFirst` on. Each draw is a chain of dependent
+    /// look-ups, and computing eight together lets the chains overlap.
     @usableFromInline var ahead = PacketRun(repeating: 0)
     @usableFromInline var aheadFirst: Int64 = -8
 
     public private(set) var creditedNumber: UInt32 = 0
     public private(set) var returnedNumber: UInt32 = 0
-    /// Packets that the last lease brought.
+    /// The number of packets in the last allotment.
     private var lastCredit: Int64 = 0
     public private(set) var isSealed = false
-    /// The last return, and whether its home is known to have taken it.
+    /// The last return of packets, and whether the home has acknowledged it.
     private(set) var lastReturn: UnitTransfer?
     private var isReturnTaken = true
-    /// The last recall that it answered, and whether anything has come to it since the one before
-    /// or since: not part of what entries make.
+    /// The last recall round that the slice replied to, whether it was empty from the previous
+    /// round to that one, and whether it has stayed empty since. These fields are not journaled.
     private var sweptRound: UInt64 = 0
     private var wasQuiet = false
     private var isUntouched = false
 
-    /// Entries of its shard between which all its claims are: what opened it, and its final return
-    /// (0: it is not sealed), with the time of that.
+    /// The sequences of the entries that opened and sealed the slice, and the time of sealing. All
+    /// its claims lie between the two. `sealedAt` is 0 until the final return.
     public private(set) var openedAt: UInt64
     public private(set) var sealedAt: UInt64 = 0
     public private(set) var sealedMs: UnixMs = 0
-    /// Its claims are in the store only: see `RainSlice+Archive.swift`.
+    /// True once the slice's claims are only in the store. See `RainSlice+Archive.swift`.
     public internal(set) var isArchived = false
 
     @usableFromInline
@@ -89,13 +90,13 @@ public struct RainSlice: ~Copyable {
         self.control = control
         self.openedAt = openedAt
         salt = definition.seed.key(5)(0)
-        // Room for half of a fair share before the herd comes. The last doubling is left to
-        // growth: a pool that ends half full does not hold twice the memory it needs.
+        // Reserve half of the slice's fair share before the load arrives. The last doubling happens
+        // on demand, so a pool that ends half full does not hold twice the memory it needs.
         let share = Int(definition.units) / Int(max(1, definition.slices)) + 1
         index.reserve(min(share / 2, Limits.claimsPerSlice))
     }
 
-    /// Becomes what another slice of the same pool is, at its own place in its node.
+    /// Swaps state with another copy of the same slice. Each keeps its pool and shard indices.
     public mutating func become(_ other: inout RainSlice) {
         precondition(other.pool == pool && other.slice == slice)
         swap(&self, &other)
@@ -103,8 +104,7 @@ public struct RainSlice: ~Copyable {
         swap(&localShard, &other.localShard)
     }
 
-    /// It belongs to no shard from now on. O(1): what its claims take is given back by whoever has the
-    /// tables then.
+    /// Detaches the slice from its shard. O(1): the caller frees the returned tables.
     public mutating func free() -> ClaimTables {
         localShard = -1
         held = []
@@ -114,12 +114,12 @@ public struct RainSlice: ~Copyable {
 
 // MARK: The hot path
 
-/// What a grab comes to, before it is journaled.
+/// The decision on a grab, before it is journaled.
 @frozen
 public enum GrabDecision: Sendable {
-    /// Grant this packet: the claim is to be journaled and applied.
+    /// The packet is granted. The caller journals and applies the claim.
     case grant(packet: Int64)
-    /// This is the user's claim already.
+    /// The user already has this claim.
     case `repeat`(position: Int)
     case refuse(Outcome, timeMs: UnixMs)
     /// The slice's table is at its limit.
@@ -135,11 +135,11 @@ extension RainSlice {
     @inlinable @inline(__always)
     public func prefetch(_ hash: UInt64) { index.prefetch(hash) }
 
-    /// Decides a grab; changes nothing. Retries come first: they get their first result whatever
-    /// became of the pool since.
+    /// Decides a grab and changes nothing. Retries are checked first, so they get their first
+    /// result whatever has happened to the pool since.
     ///
-    /// `mutating` only in form: Swift 6.3 passes a borrowed slice by value, a copy of 664 bytes
-    /// a grab; a mutable one it passes by address.
+    /// The method is `mutating` only because Swift 6.3 passes a borrowed slice by value, which
+    /// copies 664 bytes per grab, and a mutable one by address.
     @inlinable
     public mutating func decide(
         _ user: UserID, hash: UInt64, requestHash: UInt64, nowMs: UnixMs
@@ -170,26 +170,26 @@ extension RainSlice {
         return .grant(packet: nextPacket)
     }
 
-    /// What the next packet holds, where `lookAhead` has worked it out.
+    /// The next packet's amount; nil if `lookAhead` has not computed it.
     @inlinable @inline(__always)
     public var nextAmount: Fen? {
         let lane = nextPacket &- aheadFirst
         return lane >= 0 && lane < 8 ? ahead[Int(lane)] : nil
     }
 
-    /// The packet that is granted next, where it holds any.
+    /// The packet that is granted next. Valid only if `holdsPackets` is true.
     @inlinable @inline(__always)
     public var headPacket: Int64 { nextPacket }
 
-    /// Whether it has a packet to grant.
+    /// True if the slice has a packet to grant.
     @inlinable @inline(__always)
     public var holdsPackets: Bool { headLeft > 0 }
 
-    /// Whether the next packet's amount is not worked out yet.
+    /// True if there is a next packet and its amount is not computed yet.
     @inlinable @inline(__always)
     public var wantsLookAhead: Bool { headLeft > 0 && nextAmount == nil }
 
-    /// Works out what the next packet and those after it hold.
+    /// Computes the amounts of the next eight packets.
     ///
     /// - Precondition: a packet is left.
     public mutating func lookAhead(_ amounts: borrowing PacketAmounts) {
@@ -201,7 +201,7 @@ extension RainSlice {
     /// Applies a claim that `decide` granted or the journal holds.
     ///
     /// - Precondition: `packet` is the next one.
-    /// - Returns: whether a range of packets has ended: the slice may be running low.
+    /// - Returns: true if a range of packets has ended, so the slice may be running low.
     @discardableResult
     @inlinable @inline(__always)
     public mutating func apply(
@@ -212,7 +212,7 @@ extension RainSlice {
         let position = users.count
         if packet != runEnd { runs.append(GrantRun(firstClaim: position, firstPacket: packet)) }
         runEnd = packet &+ 1
-        // A request id is remembered whatever the limit: it may be raised before the retry.
+        // A request id is stored under any limit, because the limit may be raised before the retry.
         if !repeats.isActive && requestHash == 0 && control.terms.limit <= 1 {
             index.insert(hash, position: position)
         } else {
@@ -299,24 +299,24 @@ extension RainSlice {
         return found.reversed()
     }
 
-    /// The request id's hash that the claim at `position` came with; 0: none.
+    /// The hash of the request id of the claim at `position`; 0 if the claim had none.
     public func requestHash(of position: Int) -> UInt64 { repeats.requestHash(of: position) }
 }
 
 // MARK: Control and transfers
 
 extension RainSlice {
-    /// Takes a newer control; an older or equal version changes nothing.
+    /// Applies a newer control. An older or equal version changes nothing.
     public mutating func apply(_ control: PoolControl) {
         guard control.version > self.control.version else { return }
         self.control = control
     }
 
-    /// Takes packets from the treasury. A number that came before changes nothing.
+    /// Adds an allotment from the treasury. A duplicate transfer changes nothing.
     ///
-    /// What a quarantined slice is given is out of play at once: a crash may come between a
-    /// slice's opening and its first lease.
-    /// - Parameter amountFen: what the packets amount to; used only where it is quarantined.
+    /// Packets allotted to a quarantined slice are quarantined at once. That can happen if a crash
+    /// comes between the slice's opening and its first allotment.
+    /// - Parameter amountFen: the packets' total amount; used only if the slice is quarantined.
     public mutating func credit(_ transfer: UnitTransfer, amountFen: Fen) {
         guard transfer.number == creditedNumber + 1 else {
             precondition(transfer.number <= creditedNumber, "a lease is missing")
@@ -343,8 +343,8 @@ extension RainSlice {
         if headLeft == 0 { takeNextRange() }
     }
 
-    /// Lets a range end where little of a lease is left: there the slice asks for more, and the
-    /// hot path has nothing to compare.
+    /// Splits the held ranges at the allotment's low mark. The slice asks for more when a range
+    /// ends, so the hot path needs no extra comparison.
     private mutating func cutLowMark(_ units: Int64) {
         var left = Self.lowMark(units)
         guard left >= Self.leastMark else { return }
@@ -362,25 +362,26 @@ extension RainSlice {
         }
     }
 
-    /// Of what is left of a lease when more is asked for: what is granted in a few milliseconds.
+    /// How many packets of an allotment are left when the slice asks for more. They last for a few
+    /// milliseconds of grabs.
     static func lowMark(_ units: Int64) -> Int64 { units / 32 }
 
-    /// Of smaller leases nothing is asked ahead: those who come last wait for theirs.
+    /// Below this low mark the slice does not ask ahead, and later grabs wait for more packets.
     private static let leastMark: Int64 = 8
 
-    /// Whether so few packets are left of what it was given that it should have more.
+    /// True if the slice has reached the low mark of its last allotment and should ask for more.
     public var isLow: Bool {
         let mark = Self.lowMark(lastCredit)
         return mark >= Self.leastMark && totals.held <= mark
     }
 
-    /// Takes packets that it was given before: only a built-in bug does (see `Mutant`).
+    /// Applies an allotment a second time. Only a deliberate bug calls this (see `Mutant`).
     public mutating func creditAgain(_ transfer: UnitTransfer) {
         creditedNumber -= 1
         credit(transfer, amountFen: 0)
     }
 
-    /// What it holds, or, while it is quarantined, what is out of play, as ranges in order.
+    /// The held packets, or the quarantined packets of a quarantined slice, as ranges in order.
     public var heldRanges: [UnitRange] {
         var ranges: [UnitRange] = []
         if headLeft > 0 { ranges.append(UnitRange(start: nextPacket, count: headLeft)) }
@@ -394,16 +395,16 @@ extension RainSlice {
         return ranges
     }
 
-    /// The transfer that gives everything back and ends this slice's granting.
+    /// The transfer that returns all held packets and seals the slice.
     ///
-    /// - Precondition: no earlier return is on its way.
+    /// - Precondition: no earlier return is unacknowledged.
     public var finalReturn: UnitTransfer {
         precondition(isReturnTaken)
         return giving(isQuarantined ? [] : heldRanges, final: true)
     }
 
-    /// The transfer that gives back all it holds; nil: there is nothing, or an earlier return is
-    /// on its way.
+    /// The transfer that returns all held packets without sealing the slice; nil if there is
+    /// nothing to return or an earlier return is unacknowledged.
     public var partialReturn: UnitTransfer? {
         guard totals.held > 0, isReturnTaken, !isSealed, !isQuarantined else { return nil }
         return giving(heldRanges, final: false)
@@ -414,16 +415,16 @@ extension RainSlice {
             pool: pool, slice: slice, number: returnedNumber + 1, final: final, ranges: ranges)
     }
 
-    /// Whether an entry's return follows from what is here.
+    /// True if a journaled return is consistent with the slice's state.
     public func follows(_ transfer: UnitTransfer) -> Bool {
         !isSealed && transfer.number == returnedNumber + 1 && returnedNumber < .max
             && transfer.ranges == (isQuarantined ? [] : heldRanges)
             && (transfer.final || totals.held > 0)
     }
 
-    /// Gives packets back: all there are. A number that came before changes nothing.
+    /// Applies a return of all held packets. A duplicate transfer changes nothing.
     ///
-    /// - Parameter header: of the return's entry.
+    /// - Parameter header: the header of the return's entry.
     public mutating func giveBack(_ transfer: UnitTransfer, _ header: EntryHeader) {
         guard transfer.number == returnedNumber + 1 else {
             precondition(transfer.number <= returnedNumber, "a return is missing")
@@ -446,27 +447,28 @@ extension RainSlice {
         headIndex = 0
     }
 
-    /// Whether it may give back the last it holds: no earlier return is on its way.
+    /// True if the slice may make its final return: it is unsealed and no return is unacknowledged.
     public var canSeal: Bool { !isSealed && isReturnTaken }
 
-    /// The return that the home has not taken, as far as is known here: it is sent again.
+    /// The return to resend because the home has not acknowledged it; nil if there is none.
     public var unacknowledgedReturn: UnitTransfer? { isReturnTaken ? nil : lastReturn }
 
-    /// The home has taken a return. Not journaled: after a restart it is asked again.
+    /// Records the home's acknowledgement of a return. This is not journaled, so the return is
+    /// resent after a restart.
     public mutating func acknowledgeReturn(_ number: UInt32) {
         if number == returnedNumber { isReturnTaken = true }
     }
 
-    /// The home has taken the last return for good.
+    /// Forgets the last return, which will never need to be resent.
     mutating func forgetReturn() {
         lastReturn = nil
         isReturnTaken = true
     }
 
-    /// Answers a recall, once what it held is given back.
+    /// Records a recall round. The caller has already returned the slice's packets.
     ///
-    /// - Returns: whether it holds nothing, and nothing has come to it since it answered the
-    ///   round `after`.
+    /// - Returns: true if the slice is empty and has received nothing since it replied to the round
+    ///   `after`.
     public mutating func sweep(_ round: UInt64, after: UInt64) -> Bool {
         let isEmpty = totals.held == 0 && isUntouched
         if sweptRound == round {
@@ -479,14 +481,15 @@ extension RainSlice {
         return wasQuiet
     }
 
-    /// Whether a claim on `packet` is what can come next.
+    /// True if `packet` is the packet that the slice would grant next.
     public func accepts(packet: Int64) -> Bool {
         headLeft > 0 && packet == nextPacket && !isSealed && !isQuarantined
     }
 
-    /// Ends granting until an operator releases it: what the crash took along cannot be known.
+    /// Stops granting until an operator releases the slice, since the claims lost in a crash are
+    /// unknown.
     ///
-    /// - Parameter amountFen: what `heldRanges` amount to.
+    /// - Parameter amountFen: the total amount of `heldRanges`.
     public mutating func quarantine(amountFen: Fen) {
         guard !isQuarantined else { return }
         isQuarantined = true
@@ -496,8 +499,7 @@ extension RainSlice {
         totals.held = 0
     }
 
-    /// Whether an operator's decision changes anything. Where it may not: a slice that has
-    /// returned for the last time stays out of play.
+    /// True if an operator's decision applies to the slice. A sealed slice cannot be released.
     public func canResolve(_ resolution: Resolution) -> Bool {
         switch resolution {
         case .release: isQuarantined && !isSealed
@@ -505,7 +507,7 @@ extension RainSlice {
         }
     }
 
-    /// Brings what is out of play back, or takes it out of the pool. O(1).
+    /// Releases the quarantined packets for granting, or retires them from the pool. O(1).
     ///
     /// - Precondition: `canResolve`.
     public mutating func resolve(_ resolution: Resolution) {
@@ -559,7 +561,7 @@ extension RainSlice {
         takeNextRange()
     }
 
-    /// Whether every unit that came in is accounted for.
+    /// True if every credited packet is accounted for.
     public var isBalanced: Bool {
         totals.credited
             == totals.held + totals.granted + totals.returned + totals.quarantined
@@ -567,7 +569,7 @@ extension RainSlice {
             && (isArchived ? users.count == 0 : totals.granted == Int64(users.count))
     }
 
-    /// Bytes its tables have allocated.
+    /// The bytes that the slice's tables have allocated.
     public var heldBytes: Int {
         users.heldBytes + index.heldBytes + times.heldBytes
             + repeats.heldBytes

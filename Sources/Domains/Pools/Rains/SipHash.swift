@@ -1,7 +1,7 @@
 import EdgeTypes
 
-/// SipHash-2-4 (Aumasson & Bernstein, 2012) of one 64-bit word under a 128-bit key: the keyed
-/// pseudo-random function behind every draw. Amounts that were seen tell nothing of the rest.
+/// SipHash-2-4 (Aumasson & Bernstein, 2012) of one 64-bit word under a 128-bit key. It is the
+/// pseudo-random function behind every draw, so known amounts reveal nothing about the others.
 @frozen
 public struct SipHash: Sendable {
     @usableFromInline let k0: UInt64
@@ -59,7 +59,7 @@ public struct SipHash: Sendable {
 }
 
 extension Bits256 {
-    /// A key for one use of the seed: uses never share a key.
+    /// Derives an independent key from the seed for each `use`.
     func key(_ use: UInt64) -> SipHash {
         let low = SipHash(k0: words.0, k1: words.1)
         let high = SipHash(k0: words.2, k1: words.3)

@@ -5,7 +5,7 @@ import EdgeTypes
 ///
 /// A secret permutation sends packet k to place p. Places 2j and 2j + 1 are partners: one holds
 /// mean + d, the other mean − d, with d uniform in −D ... D and drawn from the seed. Hence
-/// - the total is exact to the fen (fen that do not divide go to the first places, one each),
+/// - the total is exact to the fen (the remainder goes to the first places, one fen each),
 /// - every amount lies in `minFen ... maxFen`,
 /// - every packet has the same mean and variance whatever its number, and
 /// - nothing is stored: any node computes any packet, on 1 slice or 16,384.
@@ -21,7 +21,7 @@ public struct SpreadAmounts: Sendable {
     /// D: how far an amount may lie from the mean.
     @usableFromInline let reach: Fen
 
-    /// - Precondition: `AmountRules.check` passed for these values.
+    /// - Precondition: `AmountRules.problem` returned nil for these values.
     public init(count: Int64, totalFen: Fen, minFen: Fen, maxFen: Fen, seed: Bits256) {
         precondition(count >= 1 && totalFen >= 0)
         self.count = count
@@ -35,13 +35,13 @@ public struct SpreadAmounts: Sendable {
         offsets = seed.key(2)
     }
 
-    /// What packet `index` holds, in fen.
+    /// The amount of packet `index`, in fen.
     ///
     /// - Precondition: `0 <= index < count`.
     @inlinable
     public func amount(_ index: Int64) -> Fen { amount(at: permutation(index)) }
 
-    /// What the packets `first ..< first + 8` hold; past the last packet, anything.
+    /// The amounts of eight packets from `first` on. Values past the last packet are unspecified.
     @inlinable
     public func run(from first: Int64) -> PacketRun {
         var run = permutation.run(from: first)
@@ -57,7 +57,7 @@ public struct SpreadAmounts: Sendable {
         let draw = offsets(UInt64(bitPattern: place &>> 1))
         let width = UInt64(bitPattern: reach) &* 2 &+ 1
         let offset = Int64(bitPattern: draw.multipliedFullWidth(by: width).high) &- reach
-        // Even places get the offset, odd ones its negation: which is which, no branch foresees.
+        // Even places add the offset and odd places subtract it. A branch would be unpredictable.
         return base + offset &* (1 &- 2 &* (place & 1))
     }
 }

@@ -3,69 +3,72 @@ import EdgeMachine
 import EdgeMemory
 import EdgeTypes
 
-/// What a core that passes requests on knows of a slice elsewhere.
+/// A forwarding core's filter for the local rejection of requests to one remote slice.
 struct Door: Sendable {
     let name: SliceName
     let pool: Int
-    /// The question under way: its number, and the certificate that it goes by; 0: none is.
+    /// The number of the outstanding query, or 0 if there is none. `epoch` and `generation`
+    /// identify the certificate that the query refers to.
     var number: UInt32 = 0
     var epoch: UInt32 = 0
     var generation: UInt32 = 0
-    /// When it was asked first and last, and when this was used last, by the monotonic clock.
+    /// When the query was first sent, when it was last sent, and when this entry was last used, all
+    /// by the monotonic clock.
     var askedNs: UInt64 = 0
     var sentNs: UInt64 = 0
     var usedNs: UInt64
-    /// The last answer, without its filter.
+    /// The last reply, without its filter.
     var told: Winners?
     var filter: BlockedBloom?
-    /// Until when nobody wins who is not in the filter.
+    /// Until this time, no user outside the filter can win on the slice.
     var validUntilNs: UInt64 = 0
 }
 
-/// All that a core knows of slices elsewhere.
+/// All of a core's filters for local rejection.
 struct Doors: Sendable {
     var list: [Door?] = []
     var free: [Int] = []
-    /// Bytes of filters.
+    /// The total size of the filters.
     var sizeBytes = 0
     var lastNumber: UInt32 = 0
-    /// When those that nobody uses were dropped last.
+    /// When idle filters were last evicted.
     var tidiedNs: UInt64 = 0
 
     static let most = 65_536
 }
 
-/// Refusal at the door: whoever comes for a slice elsewhere of what is sold out hears so from the
-/// core that he reaches, without a hop, unless he may have won something.
+/// Local rejection: once a pool is sold out, the core that receives a request for a remote slice
+/// replies `soldout` itself, without forwarding, unless the user may have won something.
 ///
-/// A refusal is what the slice would have answered, at a moment between question and answer:
-/// - a certificate says that nothing is left anywhere, and it is believed (`beliefNs`). Halfway to
-///   the end of that the home is asked to tell everybody again: one question of whoever is first,
-///   so that a crowd never finds all doors open at once;
-/// - a filter of the slice's winners does not hold the user. The slice's owner made it under that
-///   very certificate, of all claims there were, while it held nothing and its lease ran. In a rain
-///   nobody can win any more then: what a rain has given never comes back, and one of which something
-///   is out of play, which an operator may release, has no doors (`SoldOut.isFinal`). In a SKU units
-///   do come back; there a filter is good for `doorNs` from when it was asked for, and its slice lets
-///   nobody in whom it may not hold before that time is over (`PoolMachine+Winners.swift`). A lease as
-///   of Gray and Cheriton, "Leases: An Efficient Fault-Tolerant Mechanism for Distributed File
-///   Cache Consistency", 1989;
-/// - the slice's shard is led as it was then, and the pool goes by the terms that the slice went by,
-///   under which it is open by this core's clock.
+/// A rejection equals the reply that the slice would have given at some moment between the request
+/// and the reply, because all of these conditions hold:
+/// - A certificate says that no units are left anywhere, and it is still trusted (`beliefNs`). From
+///   halfway through that time, the first core to notice asks the home to broadcast it again, so
+///   that the certificate does not expire on all cores at once under load.
+/// - The user is not in the Bloom filter of the slice's winners. The slice's owner built the filter
+///   from all claims under the same certificate, while the slice held no units and the shard's
+///   lease was valid. In a rain, no user can win after that: granted packets never come back, and a
+///   rain with quarantined packets, which an operator may release, is not rejected locally
+///   (`SoldOut.isFinal`). A SKU's units do come back, so its filter is valid only for `doorNs` from
+///   the time of the query, and until then the slice accepts no user who may be missing from the
+///   filter (`PoolMachine+Winners.swift`). This is a lease as in Gray and Cheriton, "Leases: An
+///   Efficient Fault-Tolerant Mechanism for Distributed File Cache Consistency", 1989.
+/// - The slice's shard has the same epoch as when the filter was built, the pool has the same terms
+///   as the slice had, and under those terms the pool is open by this core's clock.
 ///
-/// In all other cases the request is passed on: what is lost, late, too large or in doubt costs a
-/// hop and never an answer. O(1) for a request.
+/// In all other cases the request is forwarded. A filter that is lost, late, too large or in doubt
+/// costs one hop and never causes a wrong reply. O(1) per request.
 extension PoolMachine {
-    /// For so long a filter of a SKU is good.
+    /// How long a SKU's filter is valid.
     static let doorNs: UInt64 = 400_000_000
-    /// A question that was not answered is asked again after so long.
+    /// The time after which a query without a reply is resent.
     private static let askAgainNs: UInt64 = 100_000_000
-    /// What nobody has used for so long may go where room is wanted.
+    /// A filter that has been unused for this long may be evicted to make room.
     private static let idleNs: UInt64 = 10_000_000_000
 
-    /// Refuses a request for a slice elsewhere where it is sold out and its user is no winner.
+    /// Rejects a request for a remote slice if the pool is sold out and the user is not a winner.
     ///
-    /// - Returns: false where it is to be passed on.
+    /// - Returns: false if the request must be forwarded.
     @inline(never)
     mutating func isRefusedAtDoor(
         _ request: Request, _ log: inout ShardLog, into effects: inout EffectBuffer
@@ -100,11 +103,11 @@ extension PoolMachine {
         return true
     }
 
-    /// Whether requests reach other cores than those of their slices.
+    /// True if a request can arrive at a core other than the one that serves its slice.
     func hasDoors(_ log: borrowing ShardLog) -> Bool { configuration.cores > 1 || log.nodes > 1 }
 
-    /// Whether this core would tell a user of a slice elsewhere that all is gone, whatever he asks
-    /// for. For simulators: nobody may ever win of whom a core says so. O(1).
+    /// True if this core would locally reject the user's requests for a remote slice. Simulators
+    /// use it to check that such a user never wins. O(1).
     package func refusesAtDoor(
         _ user: UserID, _ key: PoolKey, slice: UInt32, now: Instant, _ log: borrowing ShardLog
     ) -> Bool {
@@ -122,8 +125,8 @@ extension PoolMachine {
         return doors.list[door]?.filter?.contains(Self.key(user, key)) == false
     }
 
-    /// Whether a certificate lets others than a slice's owner refuse: nothing is left, and what may
-    /// come back waits for doors.
+    /// True if the certificate allows local rejection: no units are left, and any units that can
+    /// come back are held until the filters expire.
     func closesDoors(_ pool: Int, _ soldOut: SoldOut) -> Bool {
         soldOut.stands && soldOut.left == 0
             && (soldOut.isFinal || pools[pool].definition.kind == .stock
@@ -134,13 +137,13 @@ extension PoolMachine {
         key(request.user, request.pool)
     }
 
-    /// What stands for a user in a filter.
+    /// The key that represents a user in a filter.
     static func key(_ user: UserID, _ pool: PoolKey) -> UInt64 {
         Hash64.keyed(user, salt: pool.rawValue)
     }
 
-    /// Whether a user who has won nothing is told `soldout` of what is sold out, by the terms as
-    /// they are known here.
+    /// True if the sold-out slice would reply `soldout` to this request from a user who has won
+    /// nothing, under the terms that this core knows.
     private func isPlain(_ request: Request, _ pool: Int, _ log: borrowing ShardLog) -> Bool {
         let control = pools[pool].control
         guard !pools[pool].isClosed, control.state(nowMs: log.now.wallMs) == .open else {
@@ -156,13 +159,14 @@ extension PoolMachine {
 
     // MARK: The certificate
 
-    /// A certificate of that age is told once more. Cores do not wake all at once.
+    /// The age at which this core asks for a certificate to be renewed. It differs between cores,
+    /// so that they do not all ask at once.
     private var renewalNs: UInt64 {
         let place = UInt64(configuration.node) << 32 | UInt64(configuration.core)
         return Self.beliefNs / 2 + Hash64.reduce(Hash64.mix(place, 1), below: Self.beliefNs / 4)
     }
 
-    /// Asks the home to tell everybody again, once until it does.
+    /// Asks the home to broadcast the certificate again, at most once every `askAgainNs`.
     private mutating func renew(
         _ pool: Int, _ part: Int, _ log: inout ShardLog, into effects: inout EffectBuffer
     ) {
@@ -182,7 +186,7 @@ extension PoolMachine {
 
     // MARK: Filters
 
-    /// The number of what is known of a slice; nil: there is no room for more.
+    /// Returns the index of a slice's `Door`, creating it if needed, or nil if there is no room.
     private mutating func door(_ pool: Int, _ slice: UInt32, _ log: borrowing ShardLog) -> Int? {
         if pools[pool].doors.isEmpty {
             pools[pool].doors = Array(
@@ -210,7 +214,7 @@ extension PoolMachine {
         return place
     }
 
-    /// Whether nobody has won in a slice who is not in its filter, or will before the answer.
+    /// True if the filter contains every user who has won on the slice or can win before the reply.
     private func isGood(
         _ index: Int, _ soldOut: SoldOut, _ nowNs: UInt64, _ log: borrowing ShardLog
     ) -> Bool {
@@ -224,13 +228,13 @@ extension PoolMachine {
             && pools[door.pool].control.version == told.version
     }
 
-    /// Whether a filter that is good should be asked for again.
+    /// True if a valid filter will expire soon and should be refreshed.
     private func isAging(_ index: Int, _ log: borrowing ShardLog) -> Bool {
         guard let door = doors.list[index], door.validUntilNs != .max else { return false }
         return door.validUntilNs < log.now.monotonicNs &+ Self.doorNs / 2
     }
 
-    /// Asks a slice's owner who has won there, once until it answers.
+    /// Queries a slice's owner for its winners. A query is resent at most once every `askAgainNs`.
     private mutating func ask(
         _ index: Int, _ soldOut: SoldOut, _ log: inout ShardLog, into effects: inout EffectBuffer
     ) {
@@ -242,8 +246,8 @@ extension PoolMachine {
         if isOpen, nowNs &- door.sentNs < Self.askAgainNs { return }
         let shard = placement.shard(of: door.name.pool, slice: door.name.slice)
         guard let route = log.route(to: shard) else { return }
-        // An answer may be to the first time that it was asked; where that is too long ago for it
-        // to be good, it is another question.
+        // A reply may belong to the first transmission, so validity counts from then. If such a
+        // reply would already have expired, start a new query.
         let isStock = pools[door.pool].definition.kind == .stock
         if !isOpen || isStock && nowNs &- door.askedNs >= Self.doorNs {
             doors.lastNumber = max(1, doors.lastNumber &+ 1)
@@ -263,8 +267,8 @@ extension PoolMachine {
             OutboundFrame(to: route, shard: shard, frame: .askWinners(asked)))
     }
 
-    /// A slice's owner has told who has won there. What does not answer the question under way
-    /// changes nothing.
+    /// Stores the filter of winners that a slice's owner has sent. A reply that does not match the
+    /// outstanding query is ignored.
     mutating func learn(_ winners: Winners, _ log: inout ShardLog) {
         guard let pool = pools.find(winners.pool), Int(winners.slice) < pools[pool].doors.count
         else { return }
@@ -294,7 +298,7 @@ extension PoolMachine {
         doors.list[index] = door
     }
 
-    /// Drops what nobody has used for a while, at most once a second. O(doors).
+    /// Evicts filters that have been unused for `idleNs`, at most once a second. O(filters).
     private mutating func tidyDoors(_ log: borrowing ShardLog) {
         let nowNs = log.now.monotonicNs
         guard doors.tidiedNs == 0 || nowNs &- doors.tidiedNs >= 1_000_000_000 else { return }

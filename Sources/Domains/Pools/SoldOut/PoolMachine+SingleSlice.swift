@@ -5,8 +5,8 @@ import EdgeTypes
 
 /// Pools that have a single slice.
 extension PoolMachine {
-    /// The only slice of a pool knows that nothing is left. So that all others know it too,
-    /// its home is asked to say so: once in a while, and until it does.
+    /// Asks the home for a certificate when a pool's only slice is empty, so that other cores can
+    /// reject requests locally. The ask is repeated at a limited rate until a certificate stands.
     @inline(never)
     mutating func seekCertificate(
         rain slot: Int, _ log: inout ShardLog, into effects: inout EffectBuffer

@@ -3,49 +3,50 @@ import EdgeMachine
 import EdgeMemory
 import EdgeTypes
 
-/// A filter of those who have won in a slice that is served here.
+/// A Bloom filter of the winners of a slice that this core serves.
 struct WinnersFilter: Sendable {
     let pool: Int
     let slice: UInt32
     let local: Int
     let slot: Int
     let isStock: Bool
-    /// The certificate under which it is made, and the epoch of the slice's shard.
+    /// The certificate under which the filter is built. `shardEpoch` is the shard's epoch then.
     let soldOut: SoldOut
     let shardEpoch: UInt32
     let mark: UInt64
-    /// Claims of the slice, or orders of the shard, when it was begun, and those looked at.
+    /// The number of the slice's claims, or of the shard's orders, when the build began. `next`
+    /// counts those that have been scanned.
     let count: Int
     var next = 0
-    /// A SKU's: whose orders they are, and how many of them are in the filter.
+    /// For a SKU, the users who have orders. `inserted` counts those already in the filter.
     var users: [UserID] = []
     var inserted = 0
-    /// nil: not begun, or there are too many winners.
+    /// The filter, or nil if it has not been started or there are too many winners.
     var filter: BlockedBloom?
     var isDone = false
-    /// Those who wait for it.
+    /// The queries that wait for the filter to be complete.
     var questions: [WinnersAsked] = []
     var usedNs: UInt64
 }
 
-/// The filters that a core has made of its slices' winners.
+/// The filters that a core has built of its slices' winners.
 struct ToldWinners: Sendable {
     fileprivate var filters: [WinnersFilter] = []
     fileprivate var sizeBytes = 0
-    /// Some are begun and not done.
+    /// True while some filter is still being built.
     fileprivate(set) var isMaking = false
     fileprivate var count: UInt64 = 0
     fileprivate var tidiedNs: UInt64 = 0
-    /// When this process began, by the monotonic clock; 0: it was not told yet.
+    /// When this process started, by the monotonic clock, or 0 if that has not been set yet.
     var startedNs: UInt64 = 0
-    /// Until when some SKU's slice may wait for others' doors.
+    /// The latest time until which any SKU's slice must wait for other cores' filters to expire.
     fileprivate var doorsUntilNs: UInt64 = 0
-    /// When slices of SKUs were empty last and came to hold something, as entries of other primaries
-    /// said: a filter that one of them told just before may still be believed. By local shard and
-    /// slot.
+    /// When each SKU's slice last went from empty to holding units through another primary's entry,
+    /// keyed by local shard and slot. A filter that this primary sent just before then may still be
+    /// trusted.
     fileprivate var woken: [UInt64: UInt64] = [:]
 
-    /// Drops a slice's filter: somebody wins there.
+    /// Drops the filter of a SKU's slice, because a user is about to win there.
     @inline(__always)
     mutating func forget(_ local: Int, _ slot: Int) {
         if !filters.isEmpty { drop { $0.local == local && $0.slot == slot && $0.isStock } }
@@ -61,33 +62,36 @@ struct ToldWinners: Sendable {
     }
 }
 
-/// Telling other cores and nodes who has won in a slice, so that they need not pass on whoever has
-/// not: see `PoolMachine+LocalRejection.swift`.
+/// Sends other cores and nodes a filter of a slice's winners, so that they need not forward the
+/// requests of other users: see `PoolMachine+LocalRejection.swift`.
 ///
-/// A filter is made of all claims (of a SKU: of all orders, in any state) that a slice has while a
-/// certificate says that nothing is left, the slice holds nothing, and the shard's lease runs: so no
-/// other process has claims of it that are not here. It leaves once those claims are committed, as
-/// every frame does. It is dropped with the certificate, with the shard, and when a claim is added.
+/// A filter is built from all of a slice's claims (for a SKU, all of its orders in any state) while
+/// a certificate says that no units are left, the slice holds none, and the shard's lease is valid.
+/// No other process can therefore have claims that are missing here. Like every message, the filter
+/// is sent only after those claims are committed. It is dropped when the certificate changes, when
+/// this core stops serving the shard, or when a claim is added.
 ///
-/// A SKU's slice that has told one lets nobody in whom it may not hold until the time is over for
-/// which it is believed: who wants what came back waits so long. What an earlier primary has told
-/// is not known here; it told nothing after it held anything, so a slice that was found empty, or was
-/// so within that time as its entries came, waits as well.
+/// A SKU's slice that has sent a filter accepts no user who may be missing from it until the filter
+/// expires, so requests for units that came back wait until then. A new primary does not know which
+/// filters its predecessor sent, only that it sent none while the slice held units. A slice
+/// therefore also waits if it is empty at the takeover, or if replicated entries show that it was
+/// empty within a filter's lifetime.
 extension PoolMachine {
-    /// Claims or orders looked at in one step for one filter.
+    /// The most claims or orders that one step scans for one filter.
     private static let filterStep = 16_384
-    /// Most orders of a shard that are looked at for a SKU's filter.
+    /// A SKU's filter is built only if its shard has at most this many orders.
     private static let mostOrders = 1 << 21
     private static let mostWinners =
         Limits.winnersBytes / (BlockedBloom.blockWords * 8) * BlockedBloom.keysPerBlock
-    /// Most questions that wait for one filter: the others are asked again.
+    /// The most queries that can wait for one filter. Further ones are dropped and later resent.
     private static let mostQuestions = 4_096
-    /// How much faster than another's a clock may run: a sixteenth.
+    /// A filter's lifetime plus one sixteenth, since one clock may run that much faster than
+    /// another.
     private static let doorGateNs = doorNs + doorNs / 16
 
-    // MARK: Telling
+    // MARK: Replying to queries
 
-    /// Somebody passes requests on for a slice here, and wants to know whom he need not.
+    /// Handles a forwarding core's query for the winners of a slice that this core serves.
     mutating func tellWinners(
         _ asked: WinnersAsked, _ log: inout ShardLog, into effects: inout EffectBuffer
     ) {
@@ -107,7 +111,8 @@ extension PoolMachine {
         make(index, &log, into: &effects)
     }
 
-    /// The filter of a slice, begun where there is none; nil: there can be none now.
+    /// Returns the index of a slice's filter, starting to build it if there is none. Returns nil if
+    /// no filter can be built now.
     private mutating func filter(
         _ pool: Int, _ slice: UInt32, _ soldOut: SoldOut, _ log: borrowing ShardLog
     ) -> Int? {
@@ -141,7 +146,8 @@ extension PoolMachine {
         return told.filters.count - 1
     }
 
-    /// Makes room among what nobody has asked for lately, at most once a second.
+    /// Reserves memory for a filter, and returns false if there is not enough. To make room, it
+    /// evicts filters that have not been queried recently, at most once a second.
     private mutating func hasRoom(for bytes: Int, _ log: borrowing ShardLog) -> Bool {
         let nowNs = log.now.monotonicNs
         if told.sizeBytes + bytes > Limits.winnersBytesPerCore,
@@ -155,7 +161,7 @@ extension PoolMachine {
         return true
     }
 
-    /// Whether all who have won in a slice are those that a filter is made of.
+    /// True if the filter's inputs still cover every winner of the slice.
     private func isExact(_ filter: WinnersFilter, _ log: borrowing ShardLog) -> Bool {
         let pool = filter.pool
         guard pools[pool].soldOut[Int(filter.soldOut.part)] == filter.soldOut,
@@ -201,9 +207,9 @@ extension PoolMachine {
                 to: route, shard: asked.back, frame: frame, stream: stream(of: shard, frame, log)))
     }
 
-    // MARK: Making
+    // MARK: Building filters
 
-    /// Goes on with the filters that are begun.
+    /// Continues to build the filters that are incomplete.
     mutating func makeFilters(_ log: inout ShardLog, into effects: inout EffectBuffer) {
         var index = 0
         while index < told.filters.count {
@@ -213,9 +219,10 @@ extension PoolMachine {
         if told.isMaking { effects.nextDeadlineMs = min(effects.nextDeadlineMs, log.now.wallMs) }
     }
 
-    /// Looks at some more claims, and answers those who wait once all are in.
+    /// Scans more claims or orders, and replies to the waiting queries once the filter is complete.
     ///
-    /// - Returns: whether it was dropped: somebody has won since, or it is sold out no more.
+    /// - Returns: true if the filter was dropped, because a user has won since the build began or
+    ///   the slice is no longer sold out.
     @discardableResult
     private mutating func make(
         _ index: Int, _ log: inout ShardLog, into effects: inout EffectBuffer
@@ -225,7 +232,10 @@ extension PoolMachine {
             told.drop { $0.mark == gone }
             return true
         }
+        let mark = told.filters[index].mark
         if told.filters[index].isStock { collect(index, log) } else { insertClaims(index) }
+        // Making room for the filter may have evicted others, and so moved this one.
+        guard let index = told.filters.firstIndex(where: { $0.mark == mark }) else { return true }
         guard told.filters[index].isDone else { return false }
         let questions = told.filters[index].questions
         told.filters[index].questions = []
@@ -247,10 +257,10 @@ extension PoolMachine {
         told.filters[index].isDone = end == told.filters[index].count
     }
 
-    /// A SKU's: first whose orders there are, then a filter of them.
+    /// Advances a SKU's filter: first collects the users who have orders, then inserts them.
     private mutating func collect(_ index: Int, _ log: borrowing ShardLog) {
         var made = told.filters[index]
-        // Nobody else holds them while they grow.
+        // Drop the other references, so that the arrays grow in place without being copied.
         told.filters[index].users = []
         told.filters[index].filter = nil
         let end = min(made.count, made.next + Self.filterStep)
@@ -281,15 +291,15 @@ extension PoolMachine {
                 made.filter = filter
             }
         }
-        // Making room may have moved it.
+        // Evictions in `hasRoom` may have changed the filter's index.
         if let place = told.filters.firstIndex(where: { $0.mark == made.mark }) {
             told.filters[place] = made
         }
     }
 
-    // MARK: Waiting for doors
+    // MARK: Waiting for filters to expire
 
-    /// A filter is told: until nobody believes it, nobody gets a first order on the slice.
+    /// Blocks first orders on a slice until the filter that is being sent has expired everywhere.
     private mutating func holdDoors(_ filter: WinnersFilter, _ log: borrowing ShardLog) {
         holdDoors(filter.local, filter.slot, untilNs: log.now.monotonicNs &+ Self.doorGateNs, log)
     }
@@ -304,8 +314,8 @@ extension PoolMachine {
         told.doorsUntilNs = max(told.doorsUntilNs, untilNs)
     }
 
-    /// Whether what a slice holds must wait: a filter may be believed that does not hold who would
-    /// get it.
+    /// True if the slice must not grant its units yet, because another core may still trust a
+    /// filter that lacks the user who would get them.
     @inline(__always)
     mutating func awaitsDoors(_ local: Int, _ slot: Int, _ log: borrowing ShardLog) -> Bool {
         log.now.monotonicNs < told.doorsUntilNs && awaitsDoorsNow(local, slot, log)
@@ -322,7 +332,7 @@ extension PoolMachine {
         return true
     }
 
-    /// Notes units that came to an empty slice of a SKU by an entry of another primary.
+    /// Records that another primary's entry has given units to an empty slice of a SKU.
     mutating func noteWoken(_ local: Int, _ slot: Int, _ log: borrowing ShardLog) {
         told.woken[Self.place(local, slot)] = log.now.monotonicNs
     }
@@ -331,8 +341,8 @@ extension PoolMachine {
         UInt64(local) << 32 | UInt64(slot)
     }
 
-    /// A shard is served here from now on: what its earlier primary told of slices may still be
-    /// believed.
+    /// Makes the SKU slices of a newly served shard wait until any filters that its previous
+    /// primary sent have expired.
     mutating func awaitEarlierDoors(_ local: Int, _ log: borrowing ShardLog) {
         guard hasDoors(log) else { return }
         let nowNs = log.now.monotonicNs

@@ -16,7 +16,7 @@ struct OrderErrors {
         "a refund with PAYMENT needs protocol \(ProtocolVersion.namedRefunds) on every node; "
         + "finish the upgrade"
 
-    /// nil if there is no such order.
+    /// Returns nil if there is no such order.
     init?(_ request: Request, _ info: OrderInfo?) {
         guard let info else { return nil }
         self.request = request
@@ -36,15 +36,15 @@ struct OrderErrors {
 
     private var order: String { "order \(request.order.text)" }
 
-    /// - Returns: nil if the error's usual text says it all.
+    /// - Returns: nil if the error's default text is enough.
     func ofPayment(_ code: ErrorCode) -> String? {
         guard code == .mismatch else { return nil }
         return "payment of \(request.amountFen) fen does not match the \(totalFen) fen due on "
             + order
     }
 
-    /// - Parameter named: the refund, if it names another payment than the one that bought the order.
-    /// - Returns: nil if the error's usual text says it all.
+    /// - Parameter named: the refund, if it names a payment that did not buy the order.
+    /// - Returns: nil if the error's default text is enough.
     func ofRefund(_ code: ErrorCode, _ id: Text64, _ named: NamedRefund?) -> String? {
         if code == .mismatch {
             return "refund '\(id)' of \(order) was made with another amount, RESTOCK or PAYMENT; "
@@ -88,7 +88,7 @@ struct OrderErrors {
 }
 
 extension PoolMachine {
-    /// Replies with an error; with its usual text if `detail` is nil.
+    /// Replies with an error, using its default text if `detail` is nil.
     mutating func fail(
         _ request: Request, _ code: ErrorCode, _ detail: String?, _ log: inout ShardLog,
         into effects: inout EffectBuffer

@@ -6,12 +6,12 @@ import EdgeTypes
 import EdgeWire
 
 extension PoolMachine {
-    /// One reservation, from request to reply: decide, journal, apply.
+    /// Executes one reservation: decides, journals, applies and replies.
     mutating func reserve(
         _ request: Request, _ payload: Payload?, isFull: Bool,
         _ log: inout ShardLog, into effects: inout EffectBuffer
     ) {
-        // Older nodes know of no traces.
+        // Older nodes cannot read traces.
         let payload = log.spoken >= ProtocolVersion.traces ? payload : nil
         guard let place = stockPlace(request, payload, &log, into: &effects) else { return }
         let (local, slot) = place
@@ -54,7 +54,8 @@ extension PoolMachine {
         }
     }
 
-    /// The id of a shard's first order; nil if orders count from 0. Replicas learn it from the entry.
+    /// The id of a shard's first order; nil if orders count from 0. Replicas learn it from the
+    /// entry.
     private func firstOrder(_ local: Int, nowMs: UnixMs, _ log: borrowing ShardLog) -> OrderID? {
         guard let salt = configuration.orderSalt, log.spoken >= ProtocolVersion.randomOrderNumbers
         else { return nil }
@@ -63,7 +64,8 @@ extension PoolMachine {
         return books[local].firstOrder(random: random)
     }
 
-    /// Where a request's SKU slice is; answers or forwards the request where it is not here.
+    /// Finds a request's SKU slice. If this core cannot serve the slice, this replies to the
+    /// request or forwards it, and returns nil.
     private mutating func stockPlace(
         _ request: Request, _ payload: Payload?,
         _ log: inout ShardLog, into effects: inout EffectBuffer
@@ -100,7 +102,7 @@ extension PoolMachine {
         return (placement.localIndex(of: shard), slot)
     }
 
-    /// Payments, cancellations, refunds and look-ups of one order.
+    /// Executes a payment, cancellation, refund or look-up of one order.
     mutating func order(
         _ request: Request, _ payload: Payload?, _ log: inout ShardLog,
         into effects: inout EffectBuffer
@@ -175,7 +177,7 @@ extension PoolMachine {
         }
     }
 
-    /// Whether units may be found for an order that has lost its own.
+    /// True if the order has expired and its slice may still get units for a late payment.
     private func mayGetMore(of order: OrderID, _ local: Int, _ log: borrowing ShardLog) -> Bool {
         guard let info = books[local].info(order), info.state == .expired,
             let slot = books[local].slot(of: order)
@@ -261,7 +263,7 @@ extension PoolMachine {
                 restocked: info.restocked, due: books[local].duePayments(of: request.order)))
     }
 
-    /// A user's orders of a SKU.
+    /// Replies with a user's orders of a SKU.
     mutating func orders(
         _ request: Request, _ payload: Payload?, _ log: inout ShardLog,
         into effects: inout EffectBuffer
@@ -292,7 +294,7 @@ extension PoolMachine {
         }
     }
 
-    /// An order has given units back: those who wait for some take them.
+    /// Offers the units that an order has freed to the slice's wait queue.
     private mutating func freed(
         _ order: OrderID, _ local: Int, _ log: inout ShardLog, into effects: inout EffectBuffer
     ) {
@@ -309,7 +311,7 @@ extension PoolMachine {
         precondition(applied, "an entry that was just decided does not apply")
     }
 
-    /// A closing slice whose last reservation ended gives back what it holds.
+    /// Seals a closing slice once its last reservation has ended, which returns its units.
     private mutating func sealIfDone(
         _ local: Int, _ order: OrderID, _ log: inout ShardLog, into effects: inout EffectBuffer
     ) {

@@ -2,13 +2,13 @@ import EdgeMemory
 import EdgeTypes
 
 extension StockBook {
-    /// Applies an entry: the only way in which a book changes.
+    /// Applies an entry. This is the only way in which a book's journaled state changes.
     ///
-    /// Entries about slices that were applied before change nothing and are fine; orders have no
-    /// such entries, since each moves its order on.
+    /// A duplicate entry about a slice is accepted and changes nothing. An entry about an order is
+    /// never a duplicate, since each one advances the order.
     ///
-    /// - Returns: false where the entry does not follow from the book, or is none of a stock
-    ///   book's; nothing changed then. Live, that is a bug; at restart, a damaged journal.
+    /// - Returns: false if the entry is inconsistent with the book or is not a stock entry. The
+    ///   book is then unchanged. While serving, that means a bug; at restart, a damaged journal.
     @inlinable
     public mutating func apply(_ entry: Entry, _ header: EntryHeader) -> Bool {
         switch entry {
@@ -24,7 +24,7 @@ extension StockBook {
             .sliceResolved, .sliceArchived:
             applySlice(entry, header)
         case .claim, .poolCreated, .poolControlled, .poolFunded, .poolLeased, .poolTookBack,
-            .poolClosed, .poolSoldOut, .poolResolved, .poolMoved, .retirement, .branch:
+            .poolClosed, .poolSoldOut, .poolResolved, .poolMoved, .retirement, .record, .branch:
             false
         }
     }
@@ -47,7 +47,7 @@ extension StockBook {
             .paymentRefused, .orderWithdrawn, .orderNumbersSkipped, .poolCreated, .poolControlled,
             .poolFunded,
             .poolLeased, .poolTookBack, .poolClosed, .poolSoldOut, .poolResolved, .poolMoved,
-            .retirement, .branch:
+            .retirement, .record, .branch:
             return false
         }
         guard let slot = slot(of: pool, slice: slice) else { return false }

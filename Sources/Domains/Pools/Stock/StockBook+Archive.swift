@@ -1,13 +1,13 @@
 import EdgeMemory
 import EdgeTypes
 
-/// Where an order is to be looked for.
+/// Where an order is stored.
 public enum OrderPlace: Sendable, Equatable {
-    /// In this book.
+    /// The order is in this book.
     case here
-    /// In the store: its slice is archived.
+    /// The order is in the store, because its slice is archived.
     case archived
-    /// Nowhere: its number was never given or left out, or it is another shard's.
+    /// The order's number was never issued, was skipped, or belongs to another shard.
     case nowhere
 }
 
@@ -17,25 +17,28 @@ struct OrderTouch: Sendable {
     var sequence: UInt64
 }
 
-/// The end of a closed slice: its orders leave memory once the store has them.
+/// Archiving a closed slice: its orders leave memory once the store has them.
 ///
-/// The entry `sliceArchived` takes a slice's orders, payments and refunds out of reach, whoever
-/// applies it; totals and terms stay. What they took is given back by `compact`.
+/// On every replica, the entry `sliceArchived` makes the slice's orders, payments and refunds
+/// unreachable, while its totals and terms stay. `compact` frees their memory later.
 ///
-/// **Requests about archived orders** are decided from what the store says (`RecalledOrder`). The
-/// slice is sealed: nothing of it is reserved, bought or cancelled again, so that only a refused
-/// payment or a refund can happen to such an order. Their entries say which slice they are about,
-/// move its totals, and leave the order where it is: in the store, which gets the entry as any
-/// other. Until it has, the store is not believed about that order: the book remembers the last
-/// entry about each (`touches`), and about the rest one that is not below any of theirs
-/// (`touchedFloor`). What the store said before that entry is refused by `believes`; so two requests
-/// about one order never both count on the same state of it.
+/// **Requests about archived orders** are decided from the store's record (`RecalledOrder`). The
+/// slice is sealed, so such an order can only get a refused payment or a refund. Those entries name
+/// the slice and update its totals. The order stays in the store, which receives the entry like any
+/// other.
+///
+/// Until the store has that entry, its record of the order is stale. The book therefore keeps the
+/// sequence of the last entry for recently changed orders (`touches`), and an upper bound for all
+/// others (`touchedFloor`). `believes` rejects a record that was read before that sequence, so two
+/// requests never both act on the same state of an order.
 extension StockBook {
-    // MARK: Leaving
+    // MARK: Archiving a slice
 
-    /// Whether a slice is closed for good and nothing of it is open: its orders may leave. O(1).
+    /// True if the slice is sealed, not yet archived, and has no open orders and no held or
+    /// quarantined units. O(1).
     ///
-    /// Whether its home has taken the final return, and the store has it all, the caller knows.
+    /// The caller must also check that the home has acknowledged the final return, and that the
+    /// store has all orders.
     public func canArchive(slot: Int) -> Bool {
         let slice = slices[slot]
         return slice.isSealed && !slice.isArchived && slice.openOrders == 0 && slice.held == 0
@@ -44,24 +47,24 @@ extension StockBook {
 
     public func isArchived(slot: Int) -> Bool { slices[slot].isArchived }
 
-    /// The last entry about an order of a slice, or that took units of it out of play, the last
-    /// return among them: what the store must have.
+    /// The sequence that the store must reach before the slice is archived: that of the last entry
+    /// about its orders, its returns or its quarantine.
     public func touchedAt(slot: Int) -> UInt64 { slices[slot].touchedAt }
 
-    /// When that was.
+    /// The time of the entry at `touchedAt(slot:)`.
     public func touchedMs(slot: Int) -> UnixMs { slices[slot].touchedMs }
 
-    /// Orders of a slice that are in memory.
+    /// The number of the slice's orders that are not archived.
     public func orders(slot: Int) -> Int { Int(slices[slot].orders) }
 
-    /// The home has taken the slice's last return.
+    /// True if the home has acknowledged the slice's last return.
     public func isReturnTaken(slot: Int) -> Bool {
         slices[slot].returnTaken == slices[slot].returnNumber
     }
 
-    /// Takes a slice's orders out of reach.
+    /// Makes a slice's orders unreachable.
     ///
-    /// - Returns: false where `canArchive` does not hold.
+    /// - Returns: false if `canArchive` is false.
     mutating func applyArchived(_ slot: Int, first: UInt64, _ header: EntryHeader) -> Bool {
         guard first == 0, canArchive(slot: slot) else { return false }
         archive(slot)
@@ -86,19 +89,19 @@ extension StockBook {
     /// Orders in the log that are not archived.
     var liveOrders: Int { orders.count - archivedCount }
 
-    // MARK: What is left of an order
+    // MARK: Archived orders
 
-    /// Where an order is to be looked for. O(log n) for one that was here before a compaction.
+    /// Finds where an order is stored. O(log n) for an order that predates a compaction.
     public func place(of order: OrderID) -> OrderPlace {
         guard order.isWellFormed, order.shard == shard, order.number < nextNumber else {
             return .nowhere
         }
         if position(order) != nil { return .here }
-        // Where nothing was archived, a number that is not here was left out: see `afterLoss`.
+        // If nothing was ever archived, a missing number was skipped. See `afterLoss`.
         return touchedFloor > 0 ? .archived : .nowhere
     }
 
-    /// The entry that the store must have come to before it is believed about an archived order.
+    /// The sequence that the store must reach before its record of an archived order is trusted.
     /// O(`touchLimit`).
     public func touchedAt(order: OrderID) -> UInt64 {
         var found: UInt64 = 0
@@ -108,12 +111,12 @@ extension StockBook {
         return found > 0 ? found : touchedFloor
     }
 
-    /// Whether what the store says of an archived order can be, is of a slice of this book, and no
-    /// entry about the order came after it.
+    /// True if the store's record of an archived order is plausible, belongs to a slice of this
+    /// book, and is not older than the last entry about the order.
     public func believes(_ recalled: RecalledOrder, _ order: OrderID) -> Bool {
         guard place(of: order) == .archived,
             let slot = slot(of: recalled.place.pool, slice: recalled.place.slice),
-            // It comes from other nodes: no sum of it may be more than its entry may say.
+            // The record comes from another node, so its values must be within an entry's limits.
             (1...UInt32(Limits.unitsPerOrder)).contains(recalled.quantity),
             recalled.restocked <= recalled.quantity, recalled.refundedFen >= 0,
             recalled.refundedFen <= recalled.paidFen, recalled.paidFen <= Limits.amountFen,
@@ -136,14 +139,14 @@ extension StockBook {
         nextTouch = (nextTouch + 1) % touchLimit
     }
 
-    /// As `touchedFloor` of a book that has no `touches`.
+    /// The `touchedFloor` to write in a snapshot, which does not store `touches`.
     var snapshotFloor: UInt64 { touches.reduce(touchedFloor) { max($0, $1.sequence) } }
 
     // MARK: Payments and refunds
 
     /// Decides a payment for an archived order, as `decidePay` would have. Changes nothing.
     ///
-    /// The slice is sealed: a payment that is new buys nothing.
+    /// The slice is sealed, so a new payment buys nothing.
     ///
     /// - Precondition: `believes` holds.
     public func decidePay(
@@ -175,7 +178,7 @@ extension StockBook {
         }
         let state = OrderState(rawValue: recalled.state)
         guard state == .paid || state == .refunded else { return .error(.badArgument) }
-        // Nothing at all is a refund only where the order was free.
+        // A refund of 0 fen and 0 units is valid only if the order was free.
         guard amountFen > 0 || restock > 0 || (recalled.paidFen == 0 && state == .paid),
             amountFen <= recalled.paidFen - recalled.refundedFen,
             restock <= Int64(recalled.quantity) - Int64(recalled.restocked)
@@ -186,7 +189,7 @@ extension StockBook {
                 archived: recalled.place))
     }
 
-    /// The archived slice that an entry about one of its orders says; nil: it cannot be so.
+    /// The slot of the slice that an entry names; nil unless the order and the slice are archived.
     private func archivedSlot(_ order: OrderID, _ place: ArchivedSlice) -> Int? {
         guard self.place(of: order) == .archived,
             let slot = slot(of: place.pool, slice: place.slice), slices[slot].isArchived
@@ -206,7 +209,8 @@ extension StockBook {
         return true
     }
 
-    /// Applies a refund of an archived order. What is put back is out of play: the slice is sealed.
+    /// Applies a refund of an archived order. The slice is sealed, so restocked units are
+    /// quarantined.
     @usableFromInline
     mutating func applyArchived(
         _ entry: OrderRefunded, _ place: ArchivedSlice, _ header: EntryHeader
@@ -233,7 +237,7 @@ extension StockBook {
 }
 
 extension SliceRecord {
-    /// Whether an order that was bought can be one of these that make the totals up.
+    /// True unless a bought order has more unrefunded money or sold units than the whole slice.
     fileprivate func bears(_ recalled: RecalledOrder) -> Bool {
         let state = OrderState(rawValue: recalled.state)
         guard state == .paid || state == .refunded else { return true }

@@ -2,15 +2,14 @@ import EdgeMemory
 import EdgeTypes
 
 extension StockBook {
-    /// Counts everything anew from the orders and the ledger, and compares: an audit of the memory
-    /// itself. O(book).
+    /// Audits the book by recomputing its totals from the orders and the ledger. O(book).
     ///
-    /// What must hold, per slice: credited = held + pending + sold + returned + quarantined +
-    /// retired, where pending are the units of reserved orders, and sold those of paid and
-    /// refunded ones less what was restocked; paid and refunded fen are the sums over orders and
-    /// refunds. Of an archived slice only the first can be seen.
+    /// For each slice, credited = held + pending + sold + returned + quarantined + retired. Pending
+    /// units are those of reserved orders. Sold units are those of paid and refunded orders, less
+    /// the restocked ones. Paid and refunded fen must equal the sums over orders and refunds. For
+    /// an archived slice, only the equation can be checked.
     ///
-    /// - Returns: what does not hold, or nil.
+    /// - Returns: a description of the first violation; nil if there is none.
     public func checkBooks() -> String? {
         checkSlices() ?? checkLedger() ?? checkSettlements() ?? checkUsers() ?? checkNumbers()
     }

@@ -1,19 +1,20 @@
 import EdgeMemory
 import EdgeTypes
 
-/// A book's tables being built anew, without the orders that are archived, while the book goes on.
+/// Rebuilds a book's tables without the archived orders, while the book keeps serving.
 ///
-/// Its logs only grow: they are read from their beginning until the reader has caught up. An order that
-/// changes after it was read is read again.
+/// The book's logs are append-only, so they are read from the start until the reader catches up. An
+/// order that changes after it was read is read again.
 @usableFromInline
 final class Compaction {
-    /// Only its tables are wanted. Its slices are the book's as they were before any of their orders was
-    /// read: a slice leaves whole, or with the next compaction.
+    /// The new tables. The slice records are copied before any of their orders, so a slice's orders
+    /// are either all dropped or all kept until the next compaction.
     var fresh: StockBook
-    /// By position in the book, as far as it was read: the position in `fresh`, or `OrderRecord.none`.
+    /// For each order read so far, its position in `fresh`, or `OrderRecord.none` if it is dropped.
     var places = RecordLog<UInt32>(chunkBits: 12)
     private var ledgerRead = 0
-    /// Positions of orders that were read and have changed, at most one for each entry since the last step.
+    /// The positions of orders that changed after they were read. Each entry since the last step
+    /// adds at most one.
     var changed: [UInt32] = []
     /// The book's `recordCount` at the last step.
     private var recordCount: Int
@@ -23,9 +24,9 @@ final class Compaction {
         recordCount = book.recordCount
     }
 
-    /// Reads what has changed or come since the last step, and so many records more.
+    /// Copies the records that changed or were added since the last step, and `records` more.
     ///
-    /// - Returns: whether `fresh` has all that stays.
+    /// - Returns: true once `fresh` is complete.
     func step(_ book: borrowing StockBook, records: Int) -> Bool {
         fresh.timeMs = book.timeMs
         for position in changed { update(Int(position), book) }
@@ -46,7 +47,7 @@ final class Compaction {
         return false
     }
 
-    /// As `StockBook.release`.
+    /// See `StockBook.release`.
     func release(bytes: Int) -> Bool { fresh.release(bytes: bytes) && places.release(bytes: bytes) }
 
     private func readOrder(_ book: borrowing StockBook) {
@@ -86,8 +87,8 @@ final class Compaction {
         fresh.ledger[place].refundedFen = record.refundedFen
     }
 
-    /// Takes over all that an entry can change of an order: its state, its payment's sums, and what counts
-    /// against its user's limit. What is yet to be read will be as it is then.
+    /// Copies the fields of an order that an entry can change: its state, its payment's sums, and
+    /// the units that count against its user's limit. Unread records are copied later anyway.
     private func update(_ position: Int, _ book: borrowing StockBook) {
         let (old, place) = (book.orders[position], Int(places[position]))
         if fresh.orders[place].state == .reserved { fresh.endHold(UInt32(place)) }
@@ -104,25 +105,26 @@ final class Compaction {
     }
 }
 
-/// Giving back what archived orders took. That changes how a book lies in memory and nothing else: a
-/// snapshot is the same before and after, byte for byte, and replicas may do it at different times.
+/// Compaction frees the memory of archived orders. It changes only the memory layout: a snapshot is
+/// byte for byte the same before and after, and replicas may compact at different times.
 extension StockBook {
-    /// Whether a compaction is under way, or at least half of the orders, or of all records, are of archived
-    /// slices. Compacting only then costs O(1) for each order that ever was.
+    /// True if a compaction is under way, or at least half of the orders or of all records are
+    /// archived. With this threshold, compaction costs amortised O(1) per order.
     public var needsCompaction: Bool {
         let gone = archivedCount + archivedLedger
         let isSparse = archivedCount * 2 >= orders.count || gone * 2 >= orders.count + ledger.count
         return compaction != nil || (archivedCount > 0 && isSparse)
     }
 
-    /// Does a step of a compaction, the first where none is under way. Entries may be applied between steps.
+    /// Runs one step of a compaction, starting one if needed. Entries may be applied between steps.
     ///
-    /// The last step changes positions in the log: copies that are under way break.
+    /// The last step changes positions in the log, which breaks any snapshot copy in progress.
     ///
-    /// Complexity: O(records, and entries since the step before): 0.2 to 0.4 µs each (`bench/engine`).
+    /// Complexity: O(records + entries since the last step), at 0.2 to 0.4 µs each
+    /// (`bench/engine`).
     ///
-    /// - Parameter records: how many orders, payments and refunds it gets nearer to its end; at least 1.
-    /// - Returns: after the last step the former tables, which are of no use but to be released.
+    /// - Parameter records: how many orders, payments and refunds to advance by; at least 1.
+    /// - Returns: after the last step, the old tables for the caller to release; otherwise nil.
     public mutating func compact(records: Int) -> StockBook? {
         precondition(records > 0)
         let work = compaction ?? Compaction(of: self)
@@ -148,10 +150,10 @@ extension StockBook {
         return other
     }
 
-    /// Gives about so many bytes of each table that grows with orders back to the system; the rest
-    /// with the next calls. The book is of no other use from then on. O(bytes).
+    /// Returns about `bytes` bytes of each order table to the system; later calls free the rest.
+    /// The book must not be used for anything else afterwards. O(bytes).
     ///
-    /// - Returns: whether nothing is left.
+    /// - Returns: true if all memory is freed.
     public mutating func release(bytes: Int) -> Bool {
         orders.release(bytes: bytes) && ledger.release(bytes: bytes) && texts.release(bytes: bytes)
             && userTexts.release(bytes: bytes)
@@ -163,9 +165,9 @@ extension StockBook {
 
     fileprivate var recordCount: Int { slices.count + orders.count + ledger.count }
 
-    /// As `leaveGap` behind the last order, for one order a call. O(1).
+    /// An incremental `leaveGap` after the last order, which handles one order per call. O(1).
     ///
-    /// - Returns: whether `next` is the number of the next order.
+    /// - Returns: true once `next` is the number of the next order.
     fileprivate mutating func skipNumbers(to next: UInt64) -> Bool {
         if nextNumber == next { return true }
         if numbers.count < orders.count {

@@ -1,21 +1,21 @@
 import EdgeMemory
 import EdgeTypes
 
-/// All that a snapshot holds of an order and that can change.
+/// The mutable fields of an order that a snapshot stores.
 struct OrderStatus {
     var state: OrderState
     var restocked: UInt16
 }
 
-/// What orders were when a copy began, of those that have changed since: copy-on-write, by pages.
+/// The statuses that changed orders had when a copy began, kept by copy-on-write in pages.
 ///
-/// At most 4 bytes an order.
+/// Memory: at most 4 bytes an order.
 @usableFromInline
 final class BeforeImages: @unchecked Sendable {
-    // SAFETY: only the thread of the book reads and writes it; any may let it go.
+    // SAFETY: only the book's thread reads and writes this object. Any thread may release it.
     /// Positions of the orders that the copy has yet to read.
     var unread: Range<Int>
-    /// Empty where nothing has changed.
+    /// A page is empty until one of its orders changes.
     var pages: [[OrderStatus]]
 
     static let pageOrders = 128
@@ -31,50 +31,51 @@ final class BeforeImages: @unchecked Sendable {
     }
 }
 
-/// A book's hold on a copy of it. Whoever gives a copy up just lets it go.
+/// A book's weak reference to a copy in progress. The owner abandons a copy by dropping it.
 @usableFromInline
 struct OpenCopy {
     weak var before: BeforeImages?
 }
 
-/// A book's snapshot on its way out, while the book goes on changing.
+/// A snapshot of a book that is being written while the book keeps changing.
 public struct StockCopy: ~Copyable, Sendable {
     public enum Progress: Sendable {
         case partial
         case whole
-        /// The book was compacted or replaced: the copy is of no use.
+        /// The book was compacted or replaced, so the copy cannot be completed.
         case broken
     }
 
-    /// Of the whole snapshot.
+    /// The size of the complete snapshot.
     public let totalBytes: Int
     let isPlain: Bool
-    /// All that comes before the orders.
+    /// The bytes that precede the orders.
     let head: ByteSink
     let before: BeforeImages
     /// Positions of the ledger that are yet to be read.
     var unreadLedger: Range<Int>
-    /// By slot, when it began. Empty: no order of the log was archived.
+    /// For each slot, whether it was archived when the copy began. Empty if no order in the log was
+    /// archived.
     let wasArchived: [Bool]
-    /// By position: the place among the orders that are copied. Empty as `wasArchived` is.
+    /// For each log position, the order's index in the snapshot. Empty if `wasArchived` is.
     var places = RecordLog<UInt32>(chunkBits: 12)
     var nextPlace: UInt32 = 0
     var writtenBytes = 0
     var hash: Hash64.Running
 }
 
-/// Snapshots in pieces. Orders and the ledger are logs that only grow, but for `OrderStatus`: a copy
-/// reads as far as they went when it began, and the book keeps for it what a status was.
+/// Incremental snapshots. The orders and the ledger are append-only, except for `OrderStatus`. A
+/// copy reads them up to their lengths when it began, and the book keeps the old statuses for it.
 extension StockBook {
-    /// Begins a snapshot of what the book holds now. The same entries give the same bytes.
+    /// Begins a snapshot of the book's current state. The same entries give the same bytes.
     ///
-    /// Complexity: O(slices), and a word for 128 orders.
+    /// Complexity: O(slices), plus one word per 128 orders.
     ///
     /// - Parameters:
-    ///   - isPlain: as the releases before orders could be archived write it: an earlier one can read
-    ///     it, and since when a slice has been closed is forgotten.
-    ///   - forgetsArchive: only a built-in bug does (see `Mutant`).
-    /// - Precondition: `isPlain` only of a book without archived orders, text users and settlements.
+    ///   - isPlain: true for the format that predates the archiving of orders. Earlier releases can
+    ///     read it, but it omits when each slice last changed.
+    ///   - forgetsArchive: true only for a deliberate bug (see `Mutant`).
+    /// - Precondition: if `isPlain`, the book has no archived orders, text users or settlements.
     public mutating func beginCopy(
         isPlain: Bool = false, forgetsArchive: Bool = false
     ) -> StockCopy {
@@ -99,12 +100,12 @@ extension StockBook {
             hash: Hash64.Running(count: bodyBytes, salt: StockSnapshot.salt))
     }
 
-    /// Appends some more of a snapshot. No entry that was applied since it began is in it.
+    /// Appends the next piece of a snapshot. Entries applied since it began are not included.
     ///
     /// - Parameters:
-    ///   - bytes: about how many to read; archived orders are read and not written.
-    ///   - sink: ends with the pieces before.
-    /// - Precondition: the copy is not whole yet.
+    ///   - bytes: about how many bytes to read. Archived orders are read but not written.
+    ///   - sink: a buffer that ends with the earlier pieces.
+    /// - Precondition: the copy is not complete yet.
     public func continueCopy(
         _ copy: inout StockCopy, bytes: Int, into sink: inout ByteSink
     ) -> StockCopy.Progress {
@@ -120,7 +121,7 @@ extension StockBook {
             write(
                 order: position, before[position] ?? status(position), isPlain: copy.isPlain,
                 into: &sink)
-            // The text of a user comes on top.
+            // A text user's id follows the fixed-size record.
             room -= sink.count - end
         }
         while room > 0, let position = copy.unreadLedger.popFirst() {
@@ -137,15 +138,15 @@ extension StockBook {
         return .whole
     }
 
-    /// Appends a whole snapshot at once. O(book).
+    /// Appends a complete snapshot at once. O(book).
     public mutating func writeSnapshot(into sink: inout ByteSink, isPlain: Bool = false) {
         var copy = beginCopy(isPlain: isPlain)
         let progress = continueCopy(&copy, bytes: .max, into: &sink)
         precondition(progress == .whole)
     }
 
-    /// To be called before an order's status changes. O(1); a page's orders where it is the first
-    /// of them to change under a copy.
+    /// Must be called before an order's status changes. O(1), except that the first change to a
+    /// page during a copy saves the whole page.
     @inlinable @inline(__always)
     mutating func willChange(_ position: Int) {
         if !copies.isEmpty || compaction != nil { noteChange(position) }
@@ -177,9 +178,9 @@ extension StockBook {
 }
 
 extension StockCopy {
-    /// Gives the next order of the log its place.
+    /// Assigns the next order of the log its index in the snapshot.
     ///
-    /// - Returns: false where it has none: its slice was archived.
+    /// - Returns: false if the order is left out because its slice was archived.
     fileprivate mutating func placeOrder(of slot: UInt32) -> Bool {
         if wasArchived.isEmpty { return true }
         let isKept = !wasArchived[Int(slot)]

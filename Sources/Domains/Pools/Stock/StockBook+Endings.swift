@@ -1,13 +1,13 @@
 import EdgeMemory
 import EdgeTypes
 
-/// How orders end without being bought, and how what was bought comes back.
+/// Cancellations, expiries and refunds.
 extension StockBook {
     /// Decides a cancellation. Changes nothing.
     ///
-    /// A reserved order is cancelled. An expired one holds nothing; where the sale goes on it is
-    /// withdrawn, so that no late payment buys what its user was told is cancelled. A paid order stays
-    /// `paid`, a refunded one `refunded`.
+    /// A reserved order is cancelled. An expired order holds no units, but it is withdrawn unless
+    /// the slice is sealed, so that a late payment cannot buy an order that was reported as
+    /// cancelled. A paid order stays `paid`, and a refunded one stays `refunded`.
     public func decideCancel(order: OrderID, nowMs: UnixMs) -> CancelDecision {
         guard let number = position(order) else { return .error(.noOrder) }
         switch orders[number].state {
@@ -19,25 +19,25 @@ extension StockBook {
         }
     }
 
-    /// An open order whose hold ended at or before `nowMs`: journal and apply `orderExpired` for
-    /// it, then ask again. Until that is applied, it is found again.
+    /// Returns an open order whose hold ended at or before `nowMs`. The caller journals and applies
+    /// `orderExpired` for it, then calls again. Until then, the same order is returned.
     ///
-    /// - Parameter nowMs: the shard's time. Orders come up at most 64 ms after their expiry, never
-    ///   before it, in no particular order.
-    /// - Returns: nil where none is due, or where this call's bounded work is used up: then
-    ///   `nextDeadlineMs` lies in the past, and the caller asks again in its next turn.
+    /// - Parameter nowMs: the shard's time. Orders are returned at most 64 ms after their expiry,
+    ///   never before it, in no particular order.
+    /// - Returns: nil if no order is due, or if this call has reached its work limit. In the second
+    ///   case `nextDeadlineMs` is in the past, and the caller calls again in its next step.
     public mutating func nextExpired(nowMs: UnixMs) -> OrderID? {
         guard let number = holds.nextExpired(nowMs: nowMs) else { return nil }
         precondition(orders[Int(number)].expiresMs <= nowMs)
         return id(number)
     }
 
-    /// No order comes up before this time. `Int64.max`: none is open; in the past: ask now.
+    /// The earliest time at which `nextExpired` can return an order; `Int64.max` if none is open.
     public var nextDeadlineMs: UnixMs { holds.nextDeadlineMs }
 
     /// Applies the end of a reservation: `cancelled` or `expired`.
     ///
-    /// - Returns: false where the order is not reserved; nothing changed then.
+    /// - Returns: false if the order is not reserved. The book is then unchanged.
     @usableFromInline
     mutating func applyEnd(_ order: OrderID, _ state: OrderState, _ header: EntryHeader) -> Bool {
         guard let number = position(order), orders[number].state == .reserved else { return false }
@@ -54,9 +54,9 @@ extension StockBook {
         return true
     }
 
-    /// Applies the cancellation of an expired order, whose units are back already.
+    /// Applies the cancellation of an expired order, whose units were already freed.
     ///
-    /// - Returns: false where the order has not expired; nothing changed then.
+    /// - Returns: false if the order has not expired. The book is then unchanged.
     @usableFromInline
     mutating func applyWithdrawn(_ order: OrderID, _ header: EntryHeader) -> Bool {
         guard let number = position(order), orders[number].state == .expired else { return false }
@@ -66,7 +66,7 @@ extension StockBook {
         return true
     }
 
-    /// Takes units off what counts against the limit of an order's user.
+    /// Subtracts units from those that count against the limit of an order's user.
     @usableFromInline
     mutating func giveBack(_ number: Int, _ units: UInt32) {
         let newest = newestOrder(Int(orders[number].slot), orders[number].user)
@@ -76,16 +76,16 @@ extension StockBook {
 
     /// Decides a refund. Changes nothing.
     ///
-    /// Units that are not restocked stay sold and go on counting against the user's limit, however
-    /// much money went back. The order is `refunded` once all money went back; after that, units
-    /// may still be restocked with 0 fen.
+    /// Units that are not restocked stay sold and count against the user's limit, however much
+    /// money was refunded. The order is `refunded` once all money is refunded. After that, units
+    /// may still be restocked with a refund of 0 fen.
     ///
     /// - Parameters:
-    ///   - request: recognises a retry: the same values are `repeat`, others `mismatch`.
-    ///   - amountFen: in total at most what was paid.
-    ///   - restock: units to put back on the shelf, in total at most the order's quantity.
-    /// - Returns: `noOrder`, `mismatch`, `badArgument` (an order that was never paid, too much, or
-    ///   nothing), or `full` (too many refunds on this shard) as errors.
+    ///   - request: identifies a retry. The same values give `repeat`, and others `mismatch`.
+    ///   - amountFen: in total at most the amount paid.
+    ///   - restock: units to put back on sale, in total at most the order's quantity.
+    /// - Returns: the decision. Its errors are `noOrder`, `mismatch`, `badArgument` (an unpaid
+    ///   order, or an excessive or empty refund) and `full` (too many refunds on this shard).
     public func decideRefund(
         order: OrderID, request: Text64, amountFen: Fen, restock: Int64
     ) -> RefundDecision {
@@ -110,7 +110,7 @@ extension StockBook {
         let record = orders[number]
         guard record.state == .paid || record.state == .refunded else { return false }
         let payment = ledger[Int(record.payment)]
-        // Nothing at all is a refund only where the order was free.
+        // A refund of 0 fen and 0 units is valid only if the order was free.
         let moves = entry.amountFen > 0 || entry.restock > 0
         guard moves || (payment.amountFen == 0 && record.state == .paid) else { return false }
         return entry.amountFen >= 0 && entry.amountFen <= payment.amountFen - payment.refundedFen
@@ -119,7 +119,7 @@ extension StockBook {
 
     /// Applies a refund.
     ///
-    /// - Returns: false where it does not follow from the book, which is then unchanged.
+    /// - Returns: false if the entry is inconsistent with the book, which is then unchanged.
     @usableFromInline
     mutating func apply(_ entry: OrderRefunded, _ header: EntryHeader) -> Bool {
         if let place = entry.archived { return applyArchived(entry, place, header) }

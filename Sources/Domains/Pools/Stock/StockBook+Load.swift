@@ -3,13 +3,13 @@ import EdgeMemory
 import EdgeTypes
 
 extension StockBook {
-    /// Replaces the book by what `writeSnapshot` wrote of one of the same shard.
+    /// Replaces the book with a snapshot that `writeSnapshot` wrote for the same shard.
     ///
-    /// Every length, range and sum is checked: whatever the bytes are, the book is either loaded
-    /// whole and its books hold, or an error is thrown and the book stays as it was. O(bytes).
+    /// Every length, range and sum is checked. For any input, either the book is loaded completely
+    /// and its totals balance, or an error is thrown and the book is unchanged. O(bytes).
     ///
-    /// - Parameter sequence: the shard's entry that it stands for: the last that can be about a slice
-    ///   of which the snapshot does not say it.
+    /// - Parameter sequence: the sequence of the last entry that the snapshot covers. It stands in
+    ///   for each slice's last entry if the snapshot's format does not store that.
     public mutating func loadSnapshot(
         _ bytes: UnsafeRawBufferPointer, sequence: UInt64
     ) throws(StockSnapshotError) {
@@ -40,7 +40,7 @@ private struct StockLoader: ~Copyable {
     var hasSettlements = false
     /// Units that each order restocked, less those of the refunds read so far.
     var restocks: [UInt16] = []
-    /// By order, where the snapshot says them.
+    /// Each order's number, if the snapshot's format stores them.
     var numbers: [UInt64] = []
 
     init(reader: SnapshotReader, book: consuming StockBook, sequence: UInt64) {
@@ -122,7 +122,8 @@ private struct StockLoader: ~Copyable {
         book.slices[slot].isSealed = (flags & StockSnapshot.sealedFlag) != 0
         book.slices[slot].isQuarantined = (flags & StockSnapshot.quarantinedFlag) != 0
         book.slices[slot].lastReturnWasFinal = (flags & StockSnapshot.finalReturnFlag) != 0
-        // Where it does not say: not before all that it holds.
+        // The plain format lacks these fields, so the snapshot's sequence and time are upper
+        // bounds.
         book.slices[slot].touchedAt = isPlain ? sequence : try integer(UInt64.self)
         book.slices[slot].touchedMs = isPlain ? book.timeMs : try integer(Int64.self)
         guard book.slices[slot].touchedAt <= sequence,
@@ -144,7 +145,7 @@ private struct StockLoader: ~Copyable {
         else { throw .inconsistent("archived slice") }
     }
 
-    /// Gives the orders their numbers: those that do not simply follow on get them one by one.
+    /// Assigns the order numbers. Those before the final consecutive run are stored individually.
     mutating func place(_ next: UInt64) throws(StockSnapshotError) {
         let count = book.orders.count
         var dense = count
@@ -321,7 +322,7 @@ private struct StockLoader: ~Copyable {
         book.slices[Int(book.orders[number].slot)].refunds += 1
     }
 
-    /// What only the whole can tell.
+    /// Checks the invariants that need the complete book.
     func check() throws(StockSnapshotError) {
         for number in 0..<book.orders.count {
             let record = book.orders[number]

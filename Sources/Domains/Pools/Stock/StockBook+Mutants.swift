@@ -1,36 +1,36 @@
 import EdgeMemory
 import EdgeTypes
 
-/// What only built-in bugs do: see `Mutant`.
+/// Operations that only deliberate bugs use. See `Mutant`.
 extension StockBook {
-    /// Units from nowhere.
+    /// Adds units that no treasury allotted.
     public mutating func conjure(_ units: Int64, slot: Int) {
         slices[slot].credited += units
         slices[slot].held += units
     }
 
-    /// Archives a slice whatever is open.
+    /// Archives a slice even if it has open orders.
     public mutating func archiveAnyway(slot: Int) { archive(slot) }
 
-    /// Forgets, of the archived orders that have changed, whose turn it is; without a trace.
+    /// Erases the next entry to be evicted from `touches`, so that it does not raise the floor.
     public mutating func forgetOldestTouch() {
         if touches.count == touchLimit { touches[nextTouch].sequence = 0 }
     }
 
-    /// A compaction forgets which orders have changed since it read them.
+    /// Makes a compaction forget which orders have changed since it read them.
     public mutating func forgetChanges() { compaction?.changed = [] }
 
-    /// Gives the numbers of orders that have left the log again.
+    /// Reissues the numbers of orders that have left the log.
     public mutating func reuseNumbers() { base = UInt64(numbers.count) }
 
-    /// Lets every hold run on for good.
+    /// Removes every hold's deadline, so that no order expires.
     public mutating func forgetHolds() {
         for number in 0..<orders.count where orders[number].state == .reserved {
             holds.remove(UInt32(number))
         }
     }
 
-    /// A reservation that asks neither limit nor stock; what is missing is conjured.
+    /// Makes a reservation without checking the limit or the stock, and invents missing units.
     public mutating func reserveAnyway(
         slot: Int, user: UserID, quantity: Int64, requestHash: UInt64, nowMs: UnixMs
     ) -> OrderReserved {
@@ -44,7 +44,7 @@ extension StockBook {
 }
 
 extension StockCopy {
-    /// Forgets what orders were when it began.
+    /// Forgets the statuses that orders had when the copy began.
     public mutating func forgetBeforeImages() {
         for page in before.pages.indices { before.pages[page] = [] }
     }

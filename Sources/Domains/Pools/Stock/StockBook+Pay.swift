@@ -11,16 +11,16 @@ extension StockBook {
     /// | any | bought it before | `repeat` |
     /// | any | was refused before | `refund` again, no entry |
     /// | reserved | is new | pay: `paid`, even past `expiresMs` until it is expired |
-    /// | expired | is new | pay: `late` where limit and units permit, else refuse: `refund` |
+    /// | expired | is new | pay: `late` if limit and units permit, else refuse: `refund` |
     /// | paid, cancelled, refunded | is new | refuse: `refund` |
     ///
     /// - Parameters:
-    ///   - amountFen: what was captured; −1: not told, taken for the price. Anything but quantity
-    ///     × price is `mismatch`, so the same payment with another amount is too.
-    ///   - treasuryIsDry: whether more units are known not to come. Otherwise a late payment
-    ///     that lacks units asks for them first.
-    /// - Returns: `noOrder`, `mismatch`, `badArgument` (an empty payment id), or `full` (too many
-    ///   refused payments and refunds on this shard) as errors.
+    ///   - amountFen: the captured amount, or −1 to assume the order's total. Any amount other than
+    ///     quantity × price is a `mismatch`, including that of a repeated payment.
+    ///   - treasuryIsDry: true if the slice cannot get more units. Otherwise a late payment that
+    ///     lacks units asks for them first.
+    /// - Returns: the decision. Its errors are `noOrder`, `mismatch`, `badArgument` (an empty
+    ///   payment id) and `full` (too many refused payments and refunds on this shard).
     @inlinable
     public func decidePay(
         order: OrderID, payment: Text64, amountFen: Fen, nowMs: UnixMs, treasuryIsDry: Bool = true
@@ -51,8 +51,8 @@ extension StockBook {
         return .refuse(PaymentRefused(order: order, payment: payment, amountFen: total))
     }
 
-    /// Whether an expired order may take units again. A closing sale still serves it; one that is
-    /// sealed holds nothing for good.
+    /// True if an expired order may take units again. A closing slice still allows that; a sealed
+    /// or quarantined one does not.
     @inlinable
     func permitsLate(_ number: Int) -> Bool {
         let record = orders[number]
@@ -64,9 +64,9 @@ extension StockBook {
         return units <= min(slices[slot].limit, Limits.perUser)
     }
 
-    /// Applies a payment that buys.
+    /// Applies a payment that buys its order.
     ///
-    /// - Returns: false where it does not follow from the book, which is then unchanged.
+    /// - Returns: false if the entry is inconsistent with the book, which is then unchanged.
     @inlinable
     public mutating func apply(_ entry: OrderPaid, _ header: EntryHeader) -> Bool {
         guard let number = position(entry.order), !entry.payment.isEmpty,
@@ -105,7 +105,7 @@ extension StockBook {
 
     /// Applies a payment that buys nothing.
     ///
-    /// - Returns: false where it does not follow from the book, which is then unchanged.
+    /// - Returns: false if the entry is inconsistent with the book, which is then unchanged.
     @inlinable
     public mutating func apply(_ entry: PaymentRefused, _ header: EntryHeader) -> Bool {
         if let place = entry.archived { return applyArchived(entry, place, header) }
@@ -127,7 +127,7 @@ extension StockBook {
 
     // MARK: The ledger of payments and refunds
 
-    /// Hash of an id of an order: the chain has one multiplication a word.
+    /// Hashes an order's payment or refund id, with one multiplication per word.
     @inlinable
     func ledgerKey(_ number: Int, _ text: Text64, isRefund: Bool) -> UInt64 {
         let salt = slices[Int(orders[number].slot)].salt
@@ -147,13 +147,13 @@ extension StockBook {
     @inlinable
     static func wordCount(_ bytes: UInt8) -> Int { (Int(bytes) + 7) >> 3 }
 
-    /// The record of a payment or a refund of an order, by its id; nil where there is none.
+    /// Finds an order's payment or refund by its id; nil if there is none.
     @inlinable
     func ledgerRecord(_ number: Int, _ text: Text64, isRefund: Bool) -> Int? {
         ledgerRecord(number, text, isRefund: isRefund, ledgerKey(number, text, isRefund: isRefund))
     }
 
-    /// As above, where the caller has the key already.
+    /// Finds an order's payment or refund by its id and precomputed `ledgerKey`.
     @inlinable
     func ledgerRecord(
         _ number: Int, _ text: Text64, isRefund: Bool, _ key: UInt64

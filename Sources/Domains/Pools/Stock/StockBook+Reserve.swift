@@ -2,19 +2,20 @@ import EdgeMemory
 import EdgeTypes
 
 extension StockBook {
-    /// Most fen that all orders of a slice may have cost together: no sum of money overflows.
+    /// The limit on the total price of a slice's orders, so that no sum of money overflows.
     @usableFromInline static let orderedFenLimit: Fen = 4_000_000_000_000_000_000
 
-    /// Decides a reservation: the hot path. Changes nothing.
+    /// Decides a reservation. This is the hot path. Changes nothing.
     ///
-    /// Of an archived slice only the store knows: `archived`. In this order otherwise: a request seen before is `repeat` (`mismatch` with another quantity), then
-    /// `closed`, `early`, `paused`, then `limit`, then `soldOut` (also where fewer units are held
-    /// than asked for), then `full`.
+    /// An archived slice gives `archived`, since only the store has its orders. Otherwise the
+    /// checks run in this order: `repeat` for a known request id (`mismatch` if the quantity
+    /// differs), `closed`, `early`, `paused`, `limit`, `soldOut` (the slice holds fewer units than
+    /// requested), `full`.
     ///
     /// - Parameters:
     ///   - slot: from `slot(of:slice:)`.
     ///   - quantity: 1 … `Limits.unitsPerOrder`, else `badArgument`.
-    ///   - requestHash: 0: no request id, nothing to recognise a retry by.
+    ///   - requestHash: 0 if there is no request id, so that a retry cannot be recognised.
     @inlinable
     public func decideReserve(
         slot: Int, user: UserID, quantity: Int64, requestHash: UInt64, nowMs: UnixMs
@@ -56,7 +57,7 @@ extension StockBook {
                 expiresMs: nowMs + slices[slot].holdMs, requestHash: requestHash))
     }
 
-    /// Why nobody may reserve from a slice now; nil where they may.
+    /// The reason why the slice rejects all reservations now; nil if it accepts them.
     @inlinable
     func refusal(_ slot: Int, _ nowMs: UnixMs) -> ReserveDecision? {
         let closesMs = slices[slot].closesMs
@@ -75,7 +76,7 @@ extension StockBook {
 
     /// Applies a reservation.
     ///
-    /// - Returns: false where it does not follow from the book, which is then unchanged.
+    /// - Returns: false if the entry is inconsistent with the book, which is then unchanged.
     @inlinable
     public mutating func apply(_ entry: OrderReserved, _ header: EntryHeader) -> Bool {
         guard let slot = slot(of: entry.pool, slice: entry.slice),
@@ -111,9 +112,11 @@ extension StockBook {
 
     // MARK: Numbers
 
-    /// What is to be journaled where orders that were acknowledged may be lost: their users know their
-    /// numbers, and a payment names nothing else, so nobody else may be given them. More are left out
-    /// than can be lost at once. nil: too few numbers are left, after 17,000 such losses or more.
+    /// The entry to journal when acknowledged orders may have been lost.
+    ///
+    /// Users still hold the lost orders' numbers, and a payment names only the number, so the
+    /// numbers must not be reissued. The entry skips more numbers than one failure can lose. It is
+    /// nil if too few numbers are left, which takes at least 17,000 such losses.
     public var afterLoss: Entry? {
         let next = nextNumber + UInt64(Limits.ordersPerShard)
         return next < Self.numberLimit / 2 ? .orderNumbersSkipped(next: next) : nil
@@ -128,15 +131,15 @@ extension StockBook {
         return true
     }
 
-    /// Whether the next order may have a number. Version 5 of the protocol left out so many at the first
-    /// order of an epoch, and had no entry for it.
+    /// True if `number` is valid for the next order. Protocol version 5 skipped `epoch << 16`
+    /// numbers at the first order of an epoch, without an entry for the gap.
     @inlinable
     func follows(_ number: UInt64, _ header: EntryHeader) -> Bool {
         number == nextNumber || number == nextNumber + (UInt64(header.epoch) << 16)
             || (nextNumber < Self.firstNumbers.lowerBound && Self.firstNumbers.contains(number))
     }
 
-    /// The numbers from which a shard draws that of its first order.
+    /// The range from which a shard draws the number of its first order.
     @inlinable static var firstNumbers: Range<UInt64> { (1 << 32)..<(1 << 38) }
 
     /// True if the next order may take `firstOrder` instead of the next number.
@@ -145,15 +148,15 @@ extension StockBook {
     }
 
     /// A random id for the shard's first order; later orders count on from it. Payment providers
-    /// reject an order id that they have seen, so two installations must not count from the same.
+    /// reject an order id that they have seen, so two installations must not start at the same one.
     public func firstOrder(random: UInt64) -> OrderID {
         let range = Self.firstNumbers
         let offset = Hash64.reduce(random, below: range.upperBound - range.lowerBound)
         return OrderID(shard: shard, number: range.lowerBound + offset)
     }
 
-    /// The order at a position has, or will have, a number that does not follow on. O(orders since
-    /// the last gap).
+    /// Records a gap in the order numbers: the order at `position`, which may not exist yet, gets
+    /// the number `next`. O(orders since the last gap).
     @inlinable @inline(never)
     mutating func leaveGap(before position: Int, next: UInt64) {
         let first = numbers.count
@@ -161,10 +164,10 @@ extension StockBook {
         base = next
     }
 
-    /// Appends an order and makes it the newest of its user.
+    /// Appends an order and makes it its user's newest.
     ///
-    /// - Parameter units: how many of its units count against the limit.
-    /// - Returns: false where its user would hold more than any limit permits.
+    /// - Parameter units: how many of the order's units count against the limit.
+    /// - Returns: false if the user would hold more than `Limits.perUser`.
     @inlinable
     mutating func addOrder(_ record: OrderRecord, units: UInt32) -> Bool {
         var record = record
@@ -183,7 +186,7 @@ extension StockBook {
             record.userUnits = before.userUnits + units
             record.userOpen = before.userOpen
             userIndex.replace(probe, with: number)
-            // The first order of a user is found without this index, until a second one comes.
+            // A user's first order is added to the request index only when a second one arrives.
             if before.previous == OrderRecord.none && before.requestHash != 0 {
                 requestIndex.insert(
                     requestKey(before.requestHash, slot, record.user), Int(newest))
@@ -196,7 +199,7 @@ extension StockBook {
         return true
     }
 
-    /// Makes the newest order of its user an open one: listed, with a deadline.
+    /// Adds a user's newest order to that user's open orders, and schedules its expiry.
     @inlinable
     mutating func openHold(_ order: Int) {
         let number = UInt32(truncatingIfNeeded: order)
@@ -209,7 +212,7 @@ extension StockBook {
         holds.insert(number, deadlineMs: orders[order].expiresMs)
     }
 
-    /// Ends an open order's hold. What becomes of its units and its state is the caller's.
+    /// Ends an open order's hold. The caller updates the order's state and moves its units.
     @inlinable
     mutating func endHold(_ number: UInt32) {
         let record = orders[Int(number)]
@@ -236,7 +239,7 @@ extension StockBook {
         if header.timeMs > timeMs { timeMs = header.timeMs }
     }
 
-    /// Notes an entry about an order of a slice, or one that takes its units out of play.
+    /// Records the latest entry about a slice's orders, returns or quarantine.
     @inlinable
     mutating func note(_ slot: Int, _ header: EntryHeader) {
         noteTime(header)

@@ -1,14 +1,14 @@
 import EdgeMemory
 import EdgeTypes
 
-/// Refunds of payments that bought nothing. A settlement changes neither the order nor the totals of
-/// its slice. It shares the order's request ids with the refunds of the payment that bought it.
+/// Refunds of payments that bought nothing. A settlement changes neither the order nor the totals
+/// of its slice. It shares the order's request ids with the refunds of the payment that bought it.
 extension StockBook {
     /// Decides a refund that names its payment. Changes nothing.
     ///
     /// Naming the payment that bought the order is the same as naming none.
     ///
-    /// - Parameter amountFen: in total at most what that payment paid.
+    /// - Parameter amountFen: in total at most the amount of that payment.
     /// - Returns: the errors of the plain `decideRefund`; `badArgument` also for a payment that the
     ///   order does not have, and for restocking with a payment that bought nothing.
     public func decideRefund(
@@ -38,7 +38,7 @@ extension StockBook {
                 settles: DuePayment(payment: payment, dueFen: dueFen(named) - amountFen)))
     }
 
-    /// Decides the same for an archived order, where the payment is not the one that bought it.
+    /// Decides the refund of a payment that bought nothing, for an archived order.
     ///
     /// - Precondition: `believes` holds.
     public func decideSettlement(
@@ -74,7 +74,7 @@ extension StockBook {
             && amounts.contains(entry.amountFen) && amounts.contains(due.dueFen)
     }
 
-    /// - Returns: false if the entry does not follow from the book, which is then unchanged.
+    /// - Returns: false if the entry is inconsistent with the book, which is then unchanged.
     mutating func applySettlement(
         _ entry: OrderRefunded, _ due: DuePayment, _ header: EntryHeader
     ) -> Bool {

@@ -1,18 +1,18 @@
 import EdgeMemory
 import EdgeTypes
 
-/// The life of a slice: opened, controlled, credited, and giving its units back.
+/// A slice's life cycle: opening, control changes, allotments and returns of units.
 extension StockBook {
-    /// Most units a slice may ever be credited with: its books never overflow.
+    /// The limit on the units ever credited to a slice, so that its totals cannot overflow.
     static let creditedLimit = Limits.unitsMoved
 
     @usableFromInline static let definitionsPerBlock = 64
 
-    // MARK: Frames from the home
+    // MARK: Messages from the home
 
-    /// Whether to take a frame that opens a slice.
+    /// Decides whether to apply a message that opens a slice.
     ///
-    /// - Returns: `badArgument` for what is no stock pool, `full` beyond `Limits.pools` slices.
+    /// - Returns: `badArgument` for an invalid SKU definition, `full` beyond `Limits.pools` slices.
     public func decideOpen(_ definition: PoolDefinition, slice: UInt32) -> FrameDecision {
         if slot(of: PoolKey.of(.stock, definition.name), slice: slice) != nil { return .known }
         guard Self.isSound(definition, slice: slice) else { return .error(.badArgument) }
@@ -27,13 +27,13 @@ extension StockBook {
             && definition.regions.count <= Limits.regions && definition.hasSoundSliceRegions
     }
 
-    /// Whether to take a frame with new terms: only a newer version changes anything.
+    /// Decides whether to apply a message with new terms. Only a newer version is applied.
     public func decideControl(slot: Int, _ control: PoolControl) -> FrameDecision {
         control.version > slices[slot].version ? .take : .known
     }
 
-    /// Whether to take a frame with units. Numbers are contiguous: the next is taken, earlier ones
-    /// are known, later ones wait.
+    /// Decides whether to apply an allotment. Transfers are numbered consecutively: the next one is
+    /// applied, earlier ones are duplicates, and later ones wait.
     public func decideCredit(slot: Int, _ transfer: UnitTransfer) -> FrameDecision {
         guard let units = Self.units(of: transfer), !transfer.final else {
             return .error(.badArgument)
@@ -43,7 +43,8 @@ extension StockBook {
         return units <= Self.creditedLimit - slices[slot].credited ? .take : .error(.badArgument)
     }
 
-    /// The units of a transfer of stock: ranges start at 0 and are not negative. nil: malformed.
+    /// The number of units in a transfer of stock; nil if it is malformed. Each range must start at
+    /// 0 and have a positive count.
     static func units(of transfer: UnitTransfer) -> Int64? {
         guard transfer.ranges.count <= Limits.rangesPerSlice else { return nil }
         var units: Int64 = 0
@@ -59,27 +60,27 @@ extension StockBook {
 
     // MARK: Returning units
 
-    /// The entry that returns up to `units` of what a slice holds; journal it as `sliceReturned`.
+    /// The transfer that returns up to `units` held units. Journal it as `sliceReturned`.
     ///
-    /// At most one return is on its way: nil until the one before is acknowledged, and where there
-    /// is nothing to return.
+    /// At most one return is in flight. The result is nil until the previous one is acknowledged,
+    /// and if there is nothing to return.
     ///
-    /// - Parameter units: nil: all it holds.
+    /// - Parameter units: nil to return all held units.
     public func returning(slot: Int, units: Int64? = nil) -> UnitTransfer? {
         let count = min(units ?? .max, slices[slot].held)
         guard count > 0, slices[slot].returnTaken == slices[slot].returnNumber else { return nil }
         return transfer(slot, count, final: false)
     }
 
-    /// Whether a closing slice may return the last it holds: no reservation is open any more, and
-    /// no earlier return is on its way.
+    /// True if a closing slice may make its final return: it has no open reservation and no
+    /// unacknowledged return.
     public func canSeal(slot: Int) -> Bool {
         slices[slot].isClosing && !slices[slot].isSealed && slices[slot].openOrders == 0
             && slices[slot].returnTaken == slices[slot].returnNumber
     }
 
-    /// The entry that seals a slice: it returns all it holds, perhaps nothing, and never reserves
-    /// again. nil where `canSeal` does not hold.
+    /// The transfer that returns all held units, if any, and seals the slice, which then never
+    /// reserves again; nil if `canSeal` is false.
     public func sealing(slot: Int) -> UnitTransfer? {
         canSeal(slot: slot) ? transfer(slot, slices[slot].held, final: true) : nil
     }
@@ -91,8 +92,8 @@ extension StockBook {
             ranges: units == 0 ? [] : [UnitRange(start: 0, count: units)])
     }
 
-    /// The return that the home has not acknowledged yet: send it again. After a restart this is
-    /// the last one ever made, until the home says once more that it took it.
+    /// The return to resend because the home has not acknowledged it. After a restart, this is the
+    /// slice's last return, until the home acknowledges it again.
     public func unacknowledgedReturn(slot: Int) -> UnitTransfer? {
         guard slices[slot].returnTaken < slices[slot].returnNumber else { return nil }
         let units = slices[slot].lastReturnUnits
@@ -102,7 +103,8 @@ extension StockBook {
             ranges: units == 0 ? [] : [UnitRange(start: 0, count: units)])
     }
 
-    /// The home took a return. Not journaled: after a restart it is asked again.
+    /// Records the home's acknowledgement of a return. This is not journaled, so the return is
+    /// resent after a restart.
     public mutating func acknowledgeReturn(slot: Int, number: UInt32) {
         guard number <= slices[slot].returnNumber else { return }
         slices[slot].returnTaken = max(slices[slot].returnTaken, number)
@@ -110,16 +112,16 @@ extension StockBook {
 
     // MARK: Running low
 
-    /// Of smaller leases nothing is asked ahead: those who come last wait for theirs.
+    /// After a smaller allotment the slice does not ask ahead, and later requests wait for units.
     private static let leastAhead: Int64 = 256
 
-    /// Whether so few units are left of what the slice was given that it should have more.
+    /// True if the slice has reached the low mark of its last allotment and should ask for more.
     public func isLow(slot: Int) -> Bool { slices[slot].held <= slices[slot].lowMark }
 
-    /// Answers a recall, once what the slice held is given back.
+    /// Records a recall round. The caller has already returned the slice's units.
     ///
-    /// - Returns: whether it holds nothing, and nothing has come to it since it answered the
-    ///   round `after`.
+    /// - Returns: true if the slice is empty and has received nothing since it replied to the round
+    ///   `after`.
     public mutating func sweep(slot: Int, _ round: UInt64, after: UInt64) -> Bool {
         let holdsNothing = slices[slot].held == 0
         if slices[slot].sweptRound == round {
@@ -135,7 +137,7 @@ extension StockBook {
         return slices[slot].wasQuiet
     }
 
-    /// The last return that a slice has made.
+    /// The number of the slice's last return.
     public func returnNumber(slot: Int) -> UInt32 { slices[slot].returnNumber }
 
     // MARK: Applying
@@ -154,7 +156,7 @@ extension StockBook {
 
     mutating func addSlice(_ definition: PoolDefinition, _ slice: UInt32) {
         let pool = PoolKey.of(.stock, definition.name)
-        // Secret where the pool's seed is: nobody can aim users or requests at one bucket.
+        // The salt is as secret as the pool's seed, so an attacker cannot aim ids at one bucket.
         let seed = definition.seed.words
         let salt = Hash64.keyed(
             Hash64.mix(seed.0 ^ seed.2, seed.1 ^ seed.3),
@@ -205,7 +207,8 @@ extension StockBook {
             guard units == slices[slot].held, slices[slot].openOrders == 0 else { return false }
             slices[slot].isSealed = true
         }
-        // The home sees returns in order, so a later one tells that it took the one before.
+        // Returns are made in order, so a new return implies that the previous one was
+        // acknowledged.
         slices[slot].returnTaken = slices[slot].returnNumber
         slices[slot].returnNumber = transfer.number
         slices[slot].lastReturnUnits = units
@@ -225,10 +228,9 @@ extension StockBook {
         return true
     }
 
-    // MARK: What operators decide
+    // MARK: Resolving a quarantine
 
-    /// Whether an operator's decision changes anything. Where it may not: a slice that has
-    /// returned for the last time stays out of play.
+    /// True if an operator's decision applies to the slice. A sealed slice cannot be released.
     public func canResolve(slot: Int, _ resolution: Resolution) -> Bool {
         switch resolution {
         case .release: slices[slot].isQuarantined && !slices[slot].isSealed
@@ -236,7 +238,7 @@ extension StockBook {
         }
     }
 
-    /// Units that a decision is about are back on the shelf, or out of the SKU.
+    /// Puts the quarantined units back on sale, or retires them from the SKU.
     mutating func applyResolved(_ slot: Int, _ resolution: Resolution) -> Bool {
         guard canResolve(slot: slot, resolution) else { return false }
         let units = slices[slot].quarantined

@@ -5,23 +5,23 @@ import EdgeTypes
 /// Why a snapshot was not loaded.
 public enum StockSnapshotError: Error, Equatable {
     case truncated
-    /// No snapshot of a stock book.
+    /// The bytes are not a snapshot of a stock book.
     case foreign
     /// Written by a later version of this program.
     case unsupportedVersion(UInt32)
     case damaged
-    /// Well-formed, but what it says cannot be: the words name what.
+    /// The snapshot is well-formed but breaks an invariant, which the text names.
     case inconsistent(String)
 }
 
-/// A book as bytes: what entries made, and nothing that can be derived from it. Little-endian:
+/// The snapshot format of a book, little-endian. It stores journaled state but no derived data.
 ///
 ///     magic version shard time  slices orders ledger (counts)
-///     version 3: the next order's number, and the floor of what the store must have
+///     version 3: the next order's number, and `touchedFloor`
 ///     slice:   definition, number, control, credited held returned quarantined retired,
 ///              quarantines, credit and return numbers, last return, flags
-///              version 3: the last entry about it and its time; and, of an archived one, what its
-///              orders would say: sold, fen paid, refunded and ordered
+///              version 3: the sequence and time of its last entry; if it is archived, also the
+///              totals of its orders: units sold, fen paid, refunded and ordered
 ///     order:   user expires request slot quantity restocked state          (33 bytes)
 ///              version 3: its number                                       (41 bytes)
 ///              version 4: then, if the state has `userTextFlag`, the length and text of its user
@@ -29,34 +29,34 @@ public enum StockSnapshotError: Error, Equatable {
 ///              version 5: a settlement ends with the length and id of its payment
 ///     hash of all bytes before
 ///
-/// Version 5 is version 4 with settlements of refused payments, and is written only if there are some.
-/// Version 4 is version 3 with orders of text users, and is written only if there are some.
-/// Version 3 is for nodes that all know it. Archived orders are in neither; an order in the ledger
-/// is its place among those that are.
+/// Version 5 adds settlements of refused payments, and version 4 adds orders of text users. Each is
+/// written only if the book has such records. Version 3 is written once all nodes can read it. No
+/// version stores archived orders, and a ledger record names its order by the index among the
+/// stored orders.
 enum StockSnapshot {
     static let magic: UInt32 = 0x4253_5044  // "DPSB"
     static let version: UInt32 = 3
     static let textUsersVersion: UInt32 = 4
     static let settlementsVersion: UInt32 = 5
     static let userTextFlag: UInt8 = 0x80
-    /// Without archived slices, times and numbers.
+    /// The format without archived slices, last-entry times and order numbers.
     static let plainVersion: UInt32 = 2
     static let salt: UInt64 = 0x7374_6f63_6b73
     static let sealedFlag: UInt8 = 1
     static let quarantinedFlag: UInt8 = 2
     static let finalReturnFlag: UInt8 = 4
     static let archivedFlag: UInt8 = 8
-    /// Without the id.
+    /// The size of a ledger record without its id.
     static let ledgerBytes = 16
 
     static func orderBytes(isPlain: Bool) -> Int { isPlain ? 33 : 41 }
 }
 
 extension StockBook {
-    /// Whether orders have left it: who does not know of that cannot read its snapshot.
+    /// True if orders were archived or numbers skipped. The plain format cannot store such a book.
     public var hasArchived: Bool { archivedCount > 0 || base > 0 || snapshotFloor > 0 }
 
-    /// Appends all that comes before the orders. O(slices).
+    /// Appends the part of the snapshot that precedes the orders. O(slices).
     func writeHead(isPlain: Bool, forgetsArchive: Bool, into sink: inout ByteSink) {
         sink.append(integer: StockSnapshot.magic)
         var version = hasTextUsers ? StockSnapshot.textUsersVersion : StockSnapshot.version

@@ -1,25 +1,25 @@
 import EdgeMemory
 import EdgeTypes
 
-/// What others may see of a book.
+/// Read-only views of a book.
 extension StockBook {
     // MARK: Orders
 
-    /// The user of an order; nil where there is no such order here.
+    /// The user of an order; nil if the order is not in this book.
     public func owner(of order: OrderID) -> UserID? { position(order).map { orders[$0].user } }
 
-    /// The SKU of an order; nil where there is no such order here.
+    /// The SKU of an order; nil if the order is not in this book.
     public func poolKey(of order: OrderID) -> PoolKey? {
         position(order).map { slices[Int(orders[$0].slot)].pool }
     }
 
-    /// The slice of an order, as a slot; nil where there is no such order here.
+    /// The slot of an order's slice; nil if the order is not in this book.
     public func slot(of order: OrderID) -> Int? { position(order).map { Int(orders[$0].slot) } }
 
-    /// Where an order is in its life; nil where there is no such order here.
+    /// The state of an order; nil if the order is not in this book.
     public func state(of order: OrderID) -> OrderState? { position(order).map { orders[$0].state } }
 
-    /// All about an order; nil where there is no such order here. O(1).
+    /// The details of an order; nil if the order is not in this book. O(1).
     public func info(_ order: OrderID) -> OrderInfo? {
         guard let number = position(order) else { return nil }
         let record = orders[number]
@@ -59,8 +59,7 @@ extension StockBook {
         return newest == OrderRecord.none ? 0 : orders[Int(newest)].userUnits
     }
 
-    /// The user of the order at a position of the log, where it is one of a slice; nil: it is
-    /// another's. O(1).
+    /// The user of the order at a log position; nil if the order belongs to another slice. O(1).
     ///
     /// - Precondition: `position` is below `loggedOrders`.
     public func user(ofOrderAt position: Int, slot: Int) -> UserID? {
@@ -102,11 +101,11 @@ extension StockBook {
             isArchived: slices[slot].isArchived)
     }
 
-    /// The last transfer of units a slice took in.
+    /// The number of the last allotment that the slice applied.
     public func creditNumber(slot: Int) -> UInt32 { slices[slot].creditNumber }
 
-    /// A slice's books. `granted` are units sold and not restocked, `grantedFen` what was paid for
-    /// orders less what was refunded of it; `returnedFen` is 0: units have no price of their own.
+    /// A slice's totals. `granted` counts units sold and not restocked, and `grantedFen` is the
+    /// amount paid less refunds. `returnedFen` is 0, because units have no amount of their own.
     public func totals(slot: Int) -> SliceTotals {
         let slice = slices[slot]
         var totals = SliceTotals()
@@ -127,13 +126,14 @@ extension StockBook {
 
     // MARK: Sizes
 
-    /// Orders in the log. It shrinks only where a slice is archived: then all of them have moved.
+    /// The number of orders in the log. It shrinks only when a compaction drops archived orders,
+    /// which may change every order's position.
     public var loggedOrders: Int { orders.count }
 
-    /// Time of the last entry applied. The shard's time is not below it.
+    /// The time of the last applied entry. The shard's time is never earlier.
     public var lastEntryMs: UnixMs { timeMs }
 
-    /// O(tables and slices): not for the hot path.
+    /// The book's sizes, for metrics. O(tables and slices), so not for the hot path.
     public var counts: StockCounts {
         var payments = 0
         for slot in 0..<slices.count { payments += Int(slices[slot].payments) }

@@ -3,25 +3,25 @@ import EdgeTypes
 
 /// Every SKU slice and every order of one shard.
 ///
-/// A `decide…` method looks, changes nothing, and returns either an entry to journal or an answer.
-/// `apply` is the only thing that changes the book, live and at restart alike: applying the
-/// entries of a shard in order gives the same book, byte for byte in its snapshot. Calls for one
-/// book come from one thread.
+/// A `decide…` method changes nothing, and returns either an entry to journal or a reply. Only
+/// `apply` changes the journaled state, both while serving and at restart. Applying a shard's
+/// entries in order always gives the same snapshot, byte for byte. All calls for one book come from
+/// one thread.
 ///
-/// An order is expired by an `orderExpired` entry and by nothing else: a payment that comes before
-/// it pays, whatever the clock says.
+/// Only an `orderExpired` entry expires an order. A payment that precedes that entry succeeds,
+/// whatever the clock says.
 ///
-/// Growth is in bounded steps, so no call takes much longer than its neighbours; reserving and
-/// paying take expected O(1) and allocate only when a table grows. The one exception follows the loss
-/// of all copies of a shard: see `leaveGap`.
+/// Tables grow in bounded steps, so no call has a latency spike. Reserving and paying take expected
+/// O(1) and allocate only when a table grows. The one exception follows the loss of all copies of a
+/// shard: see `leaveGap`.
 ///
-/// Orders are told apart by numbers, which are for good; inside the book they go by their position
-/// in the log, which is the number until orders have left it.
+/// An order's number identifies it permanently. Internally the book uses the order's position in
+/// the log, which equals the number until numbers are skipped or orders are compacted away.
 public struct StockBook: ~Copyable {
     public let shard: ShardID
     @usableFromInline let orderLimit: Int
     @usableFromInline let ledgerLimit: Int
-    /// So many archived orders are told apart by the last entry about them.
+    /// The most entries that `touches` holds.
     let touchLimit: Int
 
     @usableFromInline var slices = RecordLog<SliceRecord>(chunkBits: 4)
@@ -38,7 +38,7 @@ public struct StockBook: ~Copyable {
     @usableFromInline var slotIndex = PositionIndex()
     /// (slot, user) → the user's newest order.
     @usableFromInline var userIndex = PositionIndex()
-    /// (slot, user, request) → order; only of users with more than one order on the slice.
+    /// (slot, user, request) → order, only for users with more than one order on the slice.
     @usableFromInline var requestIndex = PositionIndex()
     /// (order, kind, id) → ledger record.
     @usableFromInline var ledgerIndex = PositionIndex()
@@ -48,7 +48,7 @@ public struct StockBook: ~Copyable {
     @usableFromInline var holds = TimingWheel()
     /// Time of the last entry applied.
     @usableFromInline var timeMs: UnixMs = 0
-    // Of orders that have not been archived.
+    // These counts exclude archived orders.
     @usableFromInline var refusedCount = 0
     @usableFromInline var refundCount = 0
 
@@ -57,27 +57,28 @@ public struct StockBook: ~Copyable {
     /// See `StockBook+Compaction.swift`.
     @usableFromInline var compaction: Compaction?
 
-    // What orders that have left the log leave behind: see `StockBook+Archive.swift`.
+    // The state kept for archived orders. See `StockBook+Archive.swift`.
     /// Orders in the log whose slice is archived.
     @usableFromInline var archivedCount = 0
-    /// Likewise of the ledger.
+    /// Ledger records whose slice is archived.
     var archivedLedger = 0
-    /// The numbers of the first orders in the log, ascending; those after them follow on from
-    /// `base`.
+    /// The numbers of the first orders in the log, ascending. Later orders are numbered
+    /// consecutively from `base`.
     @usableFromInline var numbers = RecordLog<UInt64>(chunkBits: 9)
     @usableFromInline var base: UInt64 = 0
-    /// The store must have come to this entry before it is believed about an archived order that
-    /// is not in `touches`.
+    /// The sequence that the store must reach before its record of an archived order is trusted,
+    /// unless the order is in `touches`.
     var touchedFloor: UInt64 = 0
-    /// The latest entries about archived orders, oldest first from `nextTouch` on, around the end.
+    /// A ring buffer of the latest entries about archived orders. The oldest is at `nextTouch`.
     var touches: [OrderTouch] = []
     var nextTouch = 0
 
     /// - Parameters:
-    ///   - orderLimit: most orders; beyond it reserving answers `full`. Live and replay take the same.
-    ///   - ledgerLimit: most refused payments and refunds together.
-    ///   - touchLimit: archived orders with late payments and refunds that are told apart. Beyond it
-    ///     they wait for the store longer than they need.
+    ///   - orderLimit: the most orders; further reservations get `full`. Serving and replay must
+    ///     use the same value.
+    ///   - ledgerLimit: the most refused payments and refunds together.
+    ///   - touchLimit: how many late payments and refunds of archived orders are tracked
+    ///     individually. Beyond it, requests wait for the store longer than necessary.
     public init(
         shard: ShardID, orderLimit: Int = Limits.ordersPerShard,
         ledgerLimit: Int = Limits.paymentsPerShard - Limits.ordersPerShard,
@@ -93,7 +94,7 @@ public struct StockBook: ~Copyable {
         self.touchLimit = touchLimit
     }
 
-    /// One of the same shard and limits that holds nothing.
+    /// Returns an empty book with the same shard and limits.
     func empty() -> StockBook {
         StockBook(
             shard: shard, orderLimit: orderLimit, ledgerLimit: ledgerLimit, touchLimit: touchLimit)
@@ -106,7 +107,7 @@ public struct StockBook: ~Copyable {
         Hash64.keyed(pool.rawValue, salt: UInt64(slice))
     }
 
-    /// Where a slice of a SKU is in this book; nil where it was never opened here. O(1).
+    /// The slot of a SKU's slice; nil if the slice was never opened in this book. O(1).
     @inlinable
     public func slot(of pool: PoolKey, slice: UInt32) -> Int? {
         var probe = slotIndex.probe(Self.slotHash(pool, slice))
@@ -121,8 +122,8 @@ public struct StockBook: ~Copyable {
         Hash64.keyed(user, salt: slices[slot].salt)
     }
 
-    /// The user's newest order on a slice; `OrderRecord.none` where there is none. The probe then
-    /// tells where the index holds it.
+    /// The user's newest order on a slice, or `OrderRecord.none`. If the order is found, the probe
+    /// points at its index entry.
     @inlinable @inline(__always)
     func newestOrder(_ slot: Int, _ user: UserID, _ probe: inout PositionIndex.Probe) -> UInt32 {
         while let number = userIndex.next(&probe) {
@@ -139,7 +140,7 @@ public struct StockBook: ~Copyable {
         return newestOrder(slot, user, &probe)
     }
 
-    /// The order that a request of a user made; `none` where it made none.
+    /// The order that a user's request created, or `OrderRecord.none`.
     ///
     /// - Parameter newest: the user's newest order on the slice, not `none`.
     @inlinable
@@ -164,7 +165,7 @@ public struct StockBook: ~Copyable {
         Hash64.keyed(requestHash, salt: userHash(slot, user))
     }
 
-    /// Where an order lies in the log; nil where it is not an order of this book, or archived.
+    /// An order's position in the log; nil if the order is archived or not in this book.
     @inlinable
     func position(_ order: OrderID) -> Int? {
         guard order.isWellFormed, order.shard == shard else { return nil }
@@ -179,7 +180,7 @@ public struct StockBook: ~Copyable {
         return slices[Int(orders[position].slot)].isArchived ? nil : position
     }
 
-    /// As above, for a number below `base`. O(log n).
+    /// The position of an order whose number is below `base`. O(log n).
     @inlinable @inline(never)
     func earlierPosition(_ number: UInt64) -> Int? {
         var low = 0
@@ -206,27 +207,27 @@ public struct StockBook: ~Copyable {
     /// The number of the next order.
     @inlinable var nextNumber: UInt64 { base + UInt64(orders.count - numbers.count) }
 
-    /// Whether one more order may be kept, and has a number.
+    /// True if the book has room and a number for one more order.
     @inlinable
     var hasRoom: Bool {
         orders.count - archivedCount < orderLimit && nextNumber < Self.numberLimit
     }
 
-    /// As `OrderID` has it.
+    /// The upper bound of the numbers that an `OrderID` can hold.
     @usableFromInline static let numberLimit: UInt64 = 1 << 40
 
-    /// What an order costs. Below `Limits.amountFen`: checked when it was reserved.
+    /// An order's total price. The reservation checked that it is within `Limits.amountFen`.
     @inlinable
     func totalFen(_ number: Int) -> Fen {
         Fen(orders[number].quantity) * slices[Int(orders[number].slot)].priceFen
     }
 
-    /// Asks the processor to fetch what a reservation of this user will touch first.
+    /// Prefetches the memory that a reservation by this user reads first.
     public func prefetchReserve(slot: Int, user: UserID) {
         userIndex.prefetch(userHash(slot, user))
     }
 }
 
 extension StockBook: @unchecked Sendable {
-    // SAFETY: noncopyable, and all it owns is Sendable or its alone: whoever holds it is alone with it.
+    // SAFETY: the book is noncopyable, and all its state is Sendable or exclusively owned.
 }

@@ -1,58 +1,58 @@
 import EdgeTypes
 
-/// What to do about a reservation.
+/// The decision on a reservation.
 public enum ReserveDecision: Sendable, Equatable {
-    /// Journal and apply it; the answer is `reserved` with its order and expiry.
+    /// Journal and apply the entry, then reply `reserved` with the order and its expiry.
     case reserve(OrderReserved)
-    /// Answer at once. `repeat`: the earlier order and its expiry; `limit`: the user's newest open
-    /// order on the slice (0: none) and its expiry; `early`: the opening time.
+    /// Reply without an entry. `repeat` carries the earlier order and its expiry. `limit` carries
+    /// the user's newest open order on the slice (or 0) and its expiry. `early` carries the opening
+    /// time.
     case answer(Outcome, order: OrderID, timeMs: UnixMs)
-    /// The slice's orders have left memory: the answer is `repeat` where the store has the request,
-    /// and `closed` otherwise.
+    /// The slice is archived. The reply is `repeat` if the store has the request, else `closed`.
     case archived
     case error(ErrorCode)
 }
 
-/// What to do about a payment.
+/// The decision on a payment.
 public enum PayDecision: Sendable, Equatable {
-    /// Journal and apply it; the answer is `paid`, or `late` where the entry says so.
+    /// Journal and apply the entry, then reply `paid`, or `late` if the entry is marked late.
     case pay(OrderPaid)
-    /// Journal and apply it; the answer is `refund`.
+    /// Journal and apply the entry, then reply `refund`.
     case refuse(PaymentRefused)
-    /// Answer at once: `repeat`, or `refund` for a payment refused before.
+    /// Reply without an entry: `repeat`, or `refund` for a payment that was refused before.
     case answer(Outcome)
-    /// The order expired, its user's limit permits it, but the slice lacks so many units. Ask the
-    /// treasury, then decide again; with `treasuryIsDry` where it has none.
+    /// The order has expired and its user's limit allows it, but the slice lacks this many units.
+    /// Ask the treasury and decide again, with `treasuryIsDry` if the treasury has none.
     case needsUnits(Int64)
     case error(ErrorCode)
 }
 
-/// What to do about a cancellation.
+/// The decision on a cancellation.
 public enum CancelDecision: Sendable, Equatable {
-    /// Journal and apply `orderCancelled`; the answer is `cancelled`.
+    /// Journal and apply `orderCancelled`, then reply `cancelled`.
     case cancel(OrderID)
-    /// Journal and apply `orderWithdrawn`; the answer is `cancelled`.
+    /// Journal and apply `orderWithdrawn`, then reply `cancelled`.
     case withdraw(OrderID)
     case answer(Outcome)
     case error(ErrorCode)
 }
 
-/// What to do about a refund.
+/// The decision on a refund.
 public enum RefundDecision: Sendable, Equatable {
-    /// Journal and apply it; the answer is `refunded`.
+    /// Journal and apply the entry, then reply `refunded`.
     case refund(OrderRefunded)
-    /// The same refund was made before: `repeat`.
+    /// The same refund was made before, so the reply is `repeat`.
     case answer(Outcome)
     case error(ErrorCode)
 }
 
-/// What to do about a frame that opens a slice, or brings it units or terms.
+/// The decision on a message that opens a slice, or brings it units or terms.
 public enum FrameDecision: Sendable, Equatable {
-    /// Journal and apply its entry, then acknowledge.
+    /// Journal and apply the message's entry, then acknowledge it.
     case take
-    /// Applied before: acknowledge again.
+    /// The message was applied before. Acknowledge it again.
     case known
-    /// Not next in order: no acknowledgement, it will be sent again.
+    /// The message is out of order. Do not acknowledge it, so that it is resent.
     case wait
     case error(ErrorCode)
 }
@@ -68,7 +68,7 @@ public struct OrderInfo: Sendable, Equatable {
     /// Price of one unit.
     public var priceFen: Fen
     public var expiresMs: UnixMs
-    /// Id of the payment that bought it; nil where none did.
+    /// The id of the payment that bought the order; nil if there is none.
     public var payment: Text64?
     public var refundedFen: Fen
     public var restocked: UInt32
@@ -89,8 +89,7 @@ public struct OrderRow: Sendable, Equatable {
     }
 }
 
-/// Money of a slice: what was captured for goods, and what was given back of that. Payments that
-/// bought nothing count in neither.
+/// A slice's captured and refunded money. Payments that bought nothing count in neither.
 public struct StockMoney: Sendable, Equatable {
     public var paidFen: Fen
     public var refundedFen: Fen
@@ -107,7 +106,7 @@ public struct StockCounts: Sendable, Equatable {
     public var orders: Int
     /// Orders that hold units until they are paid, cancelled or expire.
     public var openOrders: Int
-    /// Payments that bought, and payments refused.
+    /// The payments that bought an order. `refused` counts those that bought nothing.
     public var payments: Int
     public var refused: Int
     public var refunds: Int

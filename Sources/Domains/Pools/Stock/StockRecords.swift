@@ -1,15 +1,15 @@
 import EdgeTypes
 
-/// Where an order is in its life.
+/// The state of an order.
 ///
-/// `reserved → paid | cancelled | expired`, `paid → refunded`, and `expired → paid | cancelled` where a
-/// late payment found units again, or its user cancelled before one came.
+/// The transitions are `reserved → paid | cancelled | expired` and `paid → refunded`. An expired
+/// order becomes `paid` if a late payment finds units, or `cancelled` if its user cancels first.
 public enum OrderState: UInt8, Sendable, CaseIterable, BitwiseCopyable {
     case reserved = 0
     case paid = 1
     case cancelled = 2
     case expired = 3
-    /// All that was paid was given back.
+    /// The full payment was refunded.
     case refunded = 4
 }
 
@@ -18,7 +18,7 @@ public enum OrderState: UInt8, Sendable, CaseIterable, BitwiseCopyable {
 struct OrderRecord: BitwiseCopyable {
     @usableFromInline var user: UserID
     @usableFromInline var expiresMs: UnixMs
-    /// 0 where the request had no id.
+    /// 0 if the request had no id.
     @usableFromInline var requestHash: UInt64
     @usableFromInline var slot: UInt32
     /// The order that the same user made before on the same slice.
@@ -26,18 +26,18 @@ struct OrderRecord: BitwiseCopyable {
     /// The user's open orders on the slice, a doubly linked list.
     @usableFromInline var newerOpen: UInt32
     @usableFromInline var olderOpen: UInt32
-    /// Units that count against the user's limit. In the user's newest order only.
+    /// The units that count against the user's limit. Valid only in the user's newest order.
     @usableFromInline var userUnits: UInt32
-    /// The user's newest open order. In the user's newest order only.
+    /// The user's newest open order. Valid only in the user's newest order.
     @usableFromInline var userOpen: UInt32
-    /// The payment that bought it, in the ledger.
+    /// The ledger position of the payment that bought the order.
     @usableFromInline var payment: UInt32
     @usableFromInline var quantity: UInt16
     @usableFromInline var state: OrderState
     /// The user is a text user, whose id is in the book's `userTexts`.
     @usableFromInline var hasUserText = false
 
-    /// No order, no ledger record.
+    /// The position that stands for no order or no ledger record.
     @usableFromInline static let none = UInt32.max
 
     @inlinable
@@ -60,16 +60,16 @@ struct OrderRecord: BitwiseCopyable {
     }
 }
 
-/// What a ledger record tells.
+/// The kind of a ledger record.
 @usableFromInline
 enum LedgerKind: UInt8, BitwiseCopyable {
     /// The payment that bought the order.
     case payment = 0
     /// A payment that bought nothing: its refund is due.
     case refused = 1
-    /// Part of a payment given back.
+    /// A full or partial refund of the payment that bought the order.
     case refund = 2
-    /// Part of a refused payment given back.
+    /// A full or partial refund of a refused payment.
     case settlement = 3
 
     /// True if the record's id is a refund's request id; otherwise it is a payment id.
@@ -80,17 +80,18 @@ enum LedgerKind: UInt8, BitwiseCopyable {
 @usableFromInline
 struct LedgerRecord: BitwiseCopyable {
     @usableFromInline var amountFen: Fen
-    /// Payments: the sum of their refunds.
+    /// For a payment, the sum of its refunds.
     @usableFromInline var refundedFen: Fen
     @usableFromInline var order: UInt32
     /// First word of the id; the id's last word is padded with zeros.
     @usableFromInline var text: UInt32
-    /// Refunds: units put back. Payments that bought: the sum over their refunds.
+    /// For a refund, the restocked units. For a payment that bought the order, their sum over its
+    /// refunds.
     @usableFromInline var restocked: UInt16
     @usableFromInline var textCount: UInt8
     @usableFromInline var kind: LedgerKind
-    /// A position in the ledger. Refused payments: the order's previous one. Settlements: the
-    /// payment that they settle.
+    /// A position in the ledger. A refused payment links to the order's previous refused payment,
+    /// and a settlement to the payment that it settles.
     @usableFromInline var link = OrderRecord.none
 
     @inlinable
@@ -108,7 +109,7 @@ struct LedgerRecord: BitwiseCopyable {
     }
 }
 
-/// The hot part of a slice of a SKU: terms and books.
+/// The frequently used state of a SKU's slice: its terms and totals.
 ///
 /// `credited = held + pending + sold + returned + quarantined + retired` after every entry.
 @usableFromInline
@@ -126,11 +127,11 @@ struct SliceRecord: BitwiseCopyable {
     @usableFromInline var closesMs: UnixMs = 0
     @usableFromInline var isPaused = false
     @usableFromInline var isClosing = false
-    /// Returned its last units: never reserves again.
+    /// True once the slice has made its final return. It never reserves again.
     @usableFromInline var isSealed = false
-    /// What it held is out of play: reserves nothing until an operator releases it.
+    /// True while the slice is quarantined. It reserves nothing until an operator releases it.
     @usableFromInline var isQuarantined = false
-    /// How often that has happened.
+    /// How many times the slice has been quarantined.
     @usableFromInline var quarantines: UInt32 = 0
 
     @usableFromInline var credited: Int64 = 0
@@ -139,42 +140,43 @@ struct SliceRecord: BitwiseCopyable {
     @usableFromInline var sold: Int64 = 0
     @usableFromInline var returned: Int64 = 0
     @usableFromInline var quarantined: Int64 = 0
-    /// Once quarantined, and taken out of the pool by an operator.
+    /// Quarantined units that an operator has removed from the pool.
     @usableFromInline var retired: Int64 = 0
-    /// Fen of the payments that bought, and of the refunds made of them.
+    /// The sum of the payments that bought orders, and the sum of their refunds.
     @usableFromInline var paidFen: Fen = 0
     @usableFromInline var refundedFen: Fen = 0
-    /// Price of every order ever reserved: bounds all sums of money here.
+    /// The total price of all orders ever reserved. It bounds every sum of money in the slice.
     @usableFromInline var orderedFen: Fen = 0
     @usableFromInline var openOrders: UInt32 = 0
 
-    /// Its orders, payments, refused payments and refunds that are in memory.
+    /// The counts of the slice's unarchived orders, payments, refused payments and refunds.
     @usableFromInline var orders: UInt32 = 0
     @usableFromInline var payments: UInt32 = 0
     @usableFromInline var refused: UInt32 = 0
     @usableFromInline var refunds: UInt32 = 0
-    /// Some of those orders belong to text users.
+    /// True if some unarchived order belongs to a text user.
     @usableFromInline var hasTextUsers = false
-    /// Some of those refunds settle refused payments.
+    /// True if some unarchived refund settles a refused payment.
     @usableFromInline var hasSettlements = false
-    /// Snapshot bytes of the ids of those payments, refunds and text users.
+    /// The bytes that the ids of payments, refunds and text users take in a snapshot.
     @usableFromInline var idBytes = 0
-    /// The last entry about one of its orders, or that took its units out of play; and when that was.
+    /// The sequence and time of the last entry about the slice's orders, returns or quarantine.
     @usableFromInline var touchedAt: UInt64 = 0
     @usableFromInline var touchedMs: UnixMs = 0
-    /// Its orders have left memory.
+    /// True once the slice's orders are only in the store.
     @usableFromInline var isArchived = false
 
-    /// Number of the last transfer taken in, and of the last sent back.
+    /// The numbers of the last allotment received and of the last return sent.
     @usableFromInline var creditNumber: UInt32 = 0
     @usableFromInline var returnNumber: UInt32 = 0
     @usableFromInline var lastReturnUnits: Int64 = 0
     @usableFromInline var lastReturnWasFinal = false
-    /// Not part of the state that entries make: the home's answer, which is asked for again
+    /// The last return that the home acknowledged. This is not journaled, so the return is resent
     /// after a restart.
     @usableFromInline var returnTaken: UInt32 = 0
-    // Nor these: below how many units it asks for more, the last recall that it answered, and
-    // whether anything has come to it since the one before or since.
+    // These fields are not journaled either: the level at which the slice asks for more units, the
+    // last recall round that it replied to, whether it was empty from the previous round to that
+    // one, and whether it has stayed empty since.
     @usableFromInline var lowMark: Int64 = 0
     @usableFromInline var sweptRound: UInt64 = 0
     @usableFromInline var wasQuiet = false
@@ -192,15 +194,15 @@ struct SliceRecord: BitwiseCopyable {
     @inlinable var pool: PoolKey { PoolKey(rawValue: poolRaw) }
 
     @inlinable var booksHold: Bool {
-        // Wrapping: the terms are bounded where they come in, and no order of adding may trap.
+        // Each term is bounded on input. The sum wraps so that no intermediate result can trap.
         credited == held &+ pending &+ sold &+ returned &+ quarantined &+ retired && held >= 0
             && pending >= 0 && sold >= 0
     }
 
     @inlinable var isOver: Bool { isSealed || isQuarantined }
 
-    /// Where units go that an order no longer needs: back on the shelf, or, where nothing is
-    /// reserved from this slice, out of play, for an operator to resolve.
+    /// Puts an order's units back on sale. If the slice is sealed or quarantined, the units are
+    /// quarantined for an operator to resolve.
     @inlinable
     mutating func release(_ units: Int64) {
         if isOver {

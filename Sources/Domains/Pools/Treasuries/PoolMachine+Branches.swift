@@ -3,10 +3,11 @@ import EdgeMachine
 import EdgeMemory
 import EdgeTypes
 
-/// At a region's treasury: what the pool's home says to it, and what it says to the home. Towards its slices
-/// it is a treasury like the home's: see `PoolMachine+Treasury.swift`.
+/// The messages between a region's treasury (a branch) and the pool's home. Towards its slices, a
+/// branch behaves like the home's treasury: see `PoolMachine+Treasury.swift`.
 extension PoolMachine {
-    /// A branch is served here from now on: nothing is known of what others have confirmed.
+    /// Resumes a branch that this core now serves. Confirmations are not journaled, so the branch
+    /// requests them again.
     mutating func resumeBranch(
         _ treasury: Int, _ log: inout ShardLog, into effects: inout EffectBuffer
     ) {
@@ -30,7 +31,7 @@ extension PoolMachine {
             return refuseFrame(&log)
         }
         guard let (_, treasury) = pools.treasury(key, seat: branch) else { return }
-        // What a shard that may be another's by now holds is no news.
+        // Without the lease, another node may serve the shard, so the state here may be stale.
         let isLeased = log.isLeased(shard(ofTreasury: treasury))
         switch frame {
         case .open: treasuries[treasury].oweConfirmation()
@@ -41,7 +42,8 @@ extension PoolMachine {
             sendUnconfirmed(treasury, log, into: &effects)
         case .allotment(let allotment):
             credit(allotment, treasury, &log, into: &effects)
-            // Whatever its slices say: the word to close waits for this, and one of them may be dead.
+            // Confirm without waiting for the slices: the home's closing control waits for this
+            // confirmation, and one of the slices may be down.
             let taken = treasuries[treasury].uplink.creditNumber
             tellHome(.allotmentTaken(key, slice: branch, number: taken), &effects, log)
         case .returnTaken(_, _, let number):
@@ -58,13 +60,13 @@ extension PoolMachine {
             tellHome(.report(key, slice: branch, inquiry: inquiry, totals, standing), &effects, log)
         case .recall, .resolve, .askWinners, .winners, .renew, .opened, .controlled,
             .allotmentTaken,
-            .returned, .ask, .swept, .freed, .report, .resolved, .announce, .soldOut:
+            .returned, .ask, .swept, .freed, .report, .resolved, .announce, .soldOut, .outbox:
             preconditionFailure("not a frame for a branch")
         }
         tendBranch(treasury, &log, into: &effects)
     }
 
-    /// - Returns: whether that branch of that pool is here now.
+    /// - Returns: true if the branch exists on this core afterwards, with the same definition.
     private mutating func open(
         _ definition: PoolDefinition, _ key: PoolKey, _ branch: UInt32, _ log: inout ShardLog,
         into effects: inout EffectBuffer
@@ -116,7 +118,7 @@ extension PoolMachine {
         serveAsks(treasury, treasuries[treasury].ownPart, &log, into: &effects)
     }
 
-    /// A certificate stands for a part whose branch may be here.
+    /// Passes a part's sold-out certificate to its branch, if this core serves that branch.
     mutating func learn(
         _ soldOut: SoldOut, atBranchOf pool: Int, _ log: inout ShardLog,
         into effects: inout EffectBuffer
@@ -129,7 +131,7 @@ extension PoolMachine {
 
     // MARK: To the home
 
-    /// Tells the home whatever is due, after anything has happened to a branch.
+    /// Sends the home all messages that are due. Call it after any change to a branch.
     mutating func tendBranch(
         _ treasury: Int, _ log: inout ShardLog, into effects: inout EffectBuffer
     ) {
@@ -141,7 +143,7 @@ extension PoolMachine {
         }
         if treasuries[treasury].isSwept { answerRecall(treasury, &log, into: &effects) }
         let soldOut = certificate(of: treasury)
-        // Other regions' units are asked for once the own are gone.
+        // A branch asks for other regions' units only after its own are gone.
         if treasuries[treasury].parts[Int(soldOut.part)].empty != nil || soldOut.stands {
             askHome(treasury, &log, into: &effects)
         }
@@ -151,7 +153,7 @@ extension PoolMachine {
         }
     }
 
-    /// Sends what the home has not answered: a return, or that its certificate is wrong.
+    /// Sends what the home has yet to acknowledge: a return, or a denial of its certificate.
     mutating func remindHome(
         _ treasury: Int, _ log: borrowing ShardLog, into effects: inout EffectBuffer
     ) {
@@ -164,7 +166,7 @@ extension PoolMachine {
         tellHome(.freed(key, slice: branch, generation: soldOut.generation), &effects, log)
     }
 
-    /// What this core has heard last of the part that a treasury lies in.
+    /// The latest certificate that this core has received for the treasury's own part.
     func certificate(of treasury: Int) -> SoldOut {
         let (key, seat) = (treasuries[treasury].pool, treasuries[treasury].seat)
         guard let (pool, _) = pools.treasury(key, seat: seat) else {
@@ -191,7 +193,8 @@ extension PoolMachine {
         record(.returned(transfer), treasury, &log, into: &effects)
         log.counters.returns &+= 1
         watch(treasury)
-        // It was too little for those who wait here, and would come straight back.
+        // The returned units were too few for the requests that wait here. Ask for more first, or
+        // the home would send the same units straight back.
         askHome(treasury, &log, into: &effects)
         tellHome(.returned(transfer), &effects, log)
     }

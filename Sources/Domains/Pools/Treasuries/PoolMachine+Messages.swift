@@ -3,9 +3,9 @@ import EdgeMachine
 import EdgeMemory
 import EdgeTypes
 
-/// What a pool's home and its slices say to each other. Every frame may come twice.
+/// The messages between a pool's treasuries and its slices. Any message may arrive twice.
 extension PoolMachine {
-    /// From a slice to the treasury that leases to it.
+    /// Sends a message from a slice to the treasury that allots units to it.
     mutating func tellTreasury(
         _ frame: ShardMessage, _ log: borrowing ShardLog, into effects: inout EffectBuffer
     ) {
@@ -13,7 +13,7 @@ extension PoolMachine {
         send(frame, to: shard, log, into: &effects)
     }
 
-    /// From a treasury to one of its holders.
+    /// Sends a message from a treasury to one of its holders.
     mutating func tellHolder(
         _ frame: ShardMessage, _ treasury: Int, _ log: borrowing ShardLog,
         into effects: inout EffectBuffer
@@ -44,8 +44,8 @@ extension PoolMachine {
         if source == shard || (has(.framesOfOneCoreEarly) && log.isLocal(shard)) {
             localFrames.append(frame)
         } else if let route = log.route(to: shard) {
-            // Shards of one core have other replicas each: what one says to the other waits
-            // until its own have it.
+            // Shards on the same core have different backups, so even a message between them must
+            // wait until the sender's backups have its entries.
             effects.frames.append(
                 OutboundFrame(
                     to: route, shard: shard, frame: frame,
@@ -53,14 +53,18 @@ extension PoolMachine {
         }
     }
 
-    /// Pools that promise the disk wait for it with what is said of them, too. What moves units, or
-    /// says that they have come, waits for it whatever was promised: a shard all of whose members
-    /// restart goes on without what was in memory only, and nobody must have heard of that.
+    /// The commit stream that a message waits on before it is sent.
+    ///
+    /// Messages about a pool that promises durability on disk also wait for the disk. A message
+    /// that moves units or confirms their arrival waits for the disk whatever the pool promises: if
+    /// all members of a shard restart, the shard loses what was only in memory, and no other shard
+    /// may have learned of that.
     package func stream(of source: ShardID?, _ frame: ShardMessage, _ log: borrowing ShardLog)
         -> UInt8
     {
         guard let source else {
-            // Nothing of its slices is ever to come back: not by what memory alone held either.
+            // A final sweep promises that its slices never get units back. That must hold even if
+            // state that was only in memory is lost.
             return frame.isFinal ? CommitStream.all | CommitStream.andDisk : CommitStream.all
         }
         var flags = pools.find(pool(of: frame)).map { pools[$0].streamFlags } ?? 0
@@ -71,7 +75,7 @@ extension PoolMachine {
     package mutating func receive(
         _ frame: ShardMessage, _ log: inout ShardLog, into effects: inout EffectBuffer
     ) {
-        // Sent when somebody else had the shard: it is sent again.
+        // This core does not serve the message's shard. The sender will resend the message.
         if let shard = shard(of: frame), !log.isLocal(shard) { return }
         if small.packed.count > 0 { unpack(pool(of: frame), log) }
         if let branch = frame.branch {
@@ -100,7 +104,7 @@ extension PoolMachine {
         case .resolve(let key, let slice, let told):
             resolve(key, slice, told, &log, into: &effects)
         case .recall(let recall): sweep(recall, &log, into: &effects)
-        case .recallBranch: refuseFrame(&log)
+        case .recallBranch, .outbox: refuseFrame(&log)
         case .soldOut(let key, let soldOut): learn(key, soldOut, &log, into: &effects)
         case .askWinners(let asked): tellWinners(asked, &log, into: &effects)
         case .winners(let winners): learn(winners, &log)
@@ -125,7 +129,7 @@ extension PoolMachine {
         }
     }
 
-    /// What no sound node sends: nothing of it may get into the journal.
+    /// Counts and drops a message that no correct node would send. It must not reach the journal.
     mutating func refuseFrame(_ log: inout ShardLog) { log.counters.errors &+= 1 }
 
     // MARK: At a slice
@@ -147,7 +151,7 @@ extension PoolMachine {
             isStock: pools[pool].definition.kind == .stock)
     }
 
-    /// The pool of a SKU's slice.
+    /// The index of the pool that a SKU's slice belongs to.
     func pool(ofStock slot: Int, _ local: Int) -> Int? {
         pools.find(
             books[local].poolKey(slot: slot), slice: books[local].sliceNumber(slot: slot))?.pool
@@ -158,7 +162,7 @@ extension PoolMachine {
         _ log: inout ShardLog, into effects: inout EffectBuffer
     ) {
         let key = PoolKey.of(definition.kind.family, definition.name)
-        // A home that forgot its pool may have made another of that name: not here.
+        // A home that has forgotten a pool may have created another of the same name. Reject it.
         guard !isTaken(key, from: definition, log) else { return refuseFrame(&log) }
         if let held = pools.find(key, slice: slice) {
             guard pools[held.pool].definition == definition else { return refuseFrame(&log) }
@@ -205,7 +209,7 @@ extension PoolMachine {
         }
     }
 
-    /// Notes where a slice is; requests see it where its shard is served.
+    /// Records a slice's slot. Requests can see the slice only if this core serves its shard.
     mutating func place(
         _ slot: Int, _ pool: Int, _ slice: UInt32, _ local: Int, _ log: borrowing ShardLog
     ) {
@@ -227,7 +231,7 @@ extension PoolMachine {
             place.isStock
             ? books[place.local].control(slot: place.slot) : slices[place.slot].control
         var control = control
-        // A home that has lost entries repeats versions; its pool must still close.
+        // A home that has lost entries reuses control versions, but its pool must still close.
         if control.closing, !known.closing {
             control.version = max(control.version, known.version &+ 1)
         }
@@ -294,9 +298,9 @@ extension PoolMachine {
         deny(place.pool, transfer.slice, log, into: &effects)
     }
 
-    /// What a shard was given must be on the disk before anyone hears that it grants it, whatever its
-    /// pools promise. After a crash that takes it along, or takes it from all replicas, it is given the
-    /// same again, and would grant it to others.
+    /// Holds back the shard's replies until the units that it was credited are on disk, whatever
+    /// its pools promise. If a crash erased the credit here or on all replicas, the shard would
+    /// receive the same units again and grant them to other users.
     mutating func awaitDurability(
         _ local: Int, _ log: inout ShardLog, into effects: inout EffectBuffer
     ) {
@@ -304,7 +308,7 @@ extension PoolMachine {
         log.awaitDurability(local, into: &effects)
     }
 
-    /// A closing rain slice gives back what it holds, or says again that it did.
+    /// Returns the units of a closing rain slice to its treasury, or resends that return.
     mutating func sealRain(
         _ slot: Int, _ log: inout ShardLog, into effects: inout EffectBuffer
     ) {
@@ -336,7 +340,7 @@ extension PoolMachine {
         }
     }
 
-    /// Sends a return once more that the home has not taken.
+    /// Resends a slice's return that the treasury has not acknowledged.
     mutating func returnAgain(
         _ key: PoolKey, _ slice: UInt32, _ log: borrowing ShardLog, into effects: inout EffectBuffer
     ) {
@@ -353,7 +357,7 @@ extension PoolMachine {
         _ key: PoolKey, _ slice: UInt32, _ inquiry: UInt64, _ log: borrowing ShardLog,
         into effects: inout EffectBuffer
     ) {
-        // What a shard that may be another's by now holds is no news.
+        // Without the lease, another node may serve the shard, so the state here may be stale.
         guard log.isLeased(placement.shard(of: key, slice: slice)) else { return }
         guard let place = place(key, slice, log) else { return }
         let totals =
@@ -394,7 +398,7 @@ extension PoolMachine {
         case .ask(let wish): asked(wish, treasury, &log, into: &effects)
         case .swept(let sweep): swept(sweep, treasury, &log, into: &effects)
         case .open, .control, .allotment, .returnTaken, .recall, .recallBranch, .inquire, .resolve,
-            .askWinners, .winners, .renew, .freed, .report, .resolved, .announce, .soldOut:
+            .askWinners, .winners, .renew, .freed, .report, .resolved, .announce, .soldOut, .outbox:
             preconditionFailure("not a frame for a treasury")
         }
         if treasuries[treasury].isBranch {
@@ -429,7 +433,7 @@ extension PoolMachine {
             }
         case .open, .control, .allotment, .returnTaken, .recall, .recallBranch, .inquire, .resolve,
             .askWinners, .winners, .renew, .opened, .controlled, .allotmentTaken, .returned, .ask,
-            .swept, .announce, .soldOut:
+            .swept, .announce, .soldOut, .outbox:
             preconditionFailure("not a frame for a home")
         }
     }
@@ -480,7 +484,8 @@ extension PoolMachine {
         serveAsks(treasury, part, &log, into: &effects)
     }
 
-    /// Tells every other core and node of the pool; this one notes it.
+    /// Announces a pool to all other cores and nodes if it is shared, and updates this core's
+    /// table.
     mutating func announce(
         _ treasury: Int, _ log: borrowing ShardLog, into effects: inout EffectBuffer
     ) {
@@ -495,7 +500,7 @@ extension PoolMachine {
         pools.setClosed(pool, told.isClosed)
     }
 
-    /// Sends every slice what it has not confirmed.
+    /// Sends each holder the messages that it has not confirmed.
     mutating func sendUnconfirmed(
         _ treasury: Int, _ log: borrowing ShardLog, into effects: inout EffectBuffer
     ) {

@@ -3,9 +3,9 @@ import EdgeMachine
 import EdgeMemory
 import EdgeTypes
 
-/// What a core has sent to other shards and heard no confirmation of.
+/// Tracks the messages that a core has sent to other shards and that are not confirmed yet.
 ///
-/// Only names are kept: what is sent again is read from the state, as it is by then.
+/// Only identifiers are stored. A resent message is rebuilt from the state at that time.
 struct Unconfirmed: Sendable {
     struct Return: Hashable, Sendable {
         var pool: PoolKey
@@ -15,19 +15,20 @@ struct Unconfirmed: Sendable {
     /// Treasuries with slices that have not confirmed everything.
     fileprivate(set) var treasuries: [Int] = []
     fileprivate var isWatched: [Bool] = []
-    /// Returns that were sent, oldest first, and the number of each that its home has not taken.
+    /// The slices that have sent a return, oldest first. `openReturns` holds the number of each
+    /// return that the treasury has not acknowledged.
     private var returns: [Return] = []
     private var openReturns: [Return: UInt32] = [:]
-    /// When everything is sent again, by the monotonic clock; 0: not said yet.
+    /// When to resend everything, by the monotonic clock, or 0 if no resend is scheduled.
     fileprivate var dueNs: UInt64 = 0
-    /// Something was confirmed since the list was looked through.
+    /// True if something may have been confirmed since `treasuries` was last scanned.
     var isStale = false
 
     var isEmpty: Bool { treasuries.isEmpty && openReturns.isEmpty }
 
     private var cursor = 0
 
-    /// The next treasuries whose turn it is, at most so many.
+    /// Returns the next `count` treasuries at most, in round-robin order.
     mutating func next(_ count: Int) -> [Int] {
         guard treasuries.count > count else { return treasuries }
         let taken = (0..<count).map { treasuries[(cursor + $0) % treasuries.count] }
@@ -50,7 +51,7 @@ struct Unconfirmed: Sendable {
     mutating func returnTaken(_ pool: PoolKey, _ slice: UInt32, _ number: UInt32) {
         let item = Return(pool: pool, slice: slice)
         if let open = openReturns[item], open <= number { openReturns[item] = nil }
-        // Returns within a core are taken at once, so no resending ever shortens the list.
+        // Returns within one core are acknowledged at once, so no resend would ever trim the list.
         if returns.count > 2 * openReturns.count + 4_096 { _ = returning() }
     }
 
@@ -59,23 +60,23 @@ struct Unconfirmed: Sendable {
         for item in returns where isGone(item) { openReturns[item] = nil }
     }
 
-    /// The slices whose returns are not taken, oldest first.
+    /// Returns the slices with unacknowledged returns, oldest first.
     mutating func returning() -> [Return] {
         returns.removeAll { openReturns[$0] == nil }
         return returns
     }
 }
 
-/// Sending again what others have not confirmed. Links break and mailboxes overflow; frames that
-/// come twice change nothing.
+/// Resends unconfirmed messages, because links break and mailboxes overflow. A duplicate message
+/// has no effect.
 extension PoolMachine {
     static let resendNs = UInt64(EffectBuffer.resendMs) * 1_000_000
-    /// Pools that are sent again at once; the others follow by turns.
+    /// The most treasuries whose messages are resent at once. The others take turns.
     static let resentPools = 256
-    /// For so long an operator's command waits for slices that do not answer.
+    /// How long an operator's command waits for slices that do not reply.
     static let patienceNs: UInt64 = 10_000_000_000
 
-    /// Looks what is still open, and sends it again where it is time.
+    /// Checks what is still unconfirmed, and resends it if the resend interval has passed.
     mutating func resend(_ log: inout ShardLog, into effects: inout EffectBuffer) {
         if unconfirmed.isStale { dropSettled(log) }
         if unconfirmed.dueNs == 0 { unconfirmed.dueNs = log.now.monotonicNs &+ Self.resendNs }
@@ -99,7 +100,7 @@ extension PoolMachine {
         if !isUnconfirmed { unconfirmed.dueNs = 0 }
     }
 
-    /// A treasury has sent something that is to be answered.
+    /// Records that a treasury has sent a message that needs a confirmation.
     mutating func watch(_ treasury: Int) {
         unconfirmed.watch(treasury)
         unconfirmed.isStale = true
@@ -124,7 +125,7 @@ extension PoolMachine {
         unconfirmed.treasuries = left
     }
 
-    /// Answers operators whose commands wait for what does not answer.
+    /// Fails the operators' commands that have waited `patienceNs` for slices to reply.
     private mutating func giveUp(_ log: inout ShardLog, into effects: inout EffectBuffer) {
         func isOver(_ sinceNs: UInt64) -> Bool { log.now.monotonicNs &- sinceNs >= Self.patienceNs }
         for reply in settling where isOver(reply.sinceNs) {
@@ -144,7 +145,7 @@ extension PoolMachine {
         decisions.removeAll { isOver($0.sinceNs) }
     }
 
-    /// Tells a node that has just been linked of every pool whose home is here.
+    /// Announces to a newly connected node every shared pool whose home is on this core.
     package mutating func greet(
         _ node: Int, _ log: inout ShardLog, into effects: inout EffectBuffer
     ) {
@@ -166,7 +167,7 @@ extension PoolMachine {
                         stream: log.shards[placement.localIndex(of: home)].stream))
             }
         }
-        // What is open goes to it at once.
+        // Resend unconfirmed messages at once, so that the new node gets them.
         if isUnconfirmed { unconfirmed.dueNs = 1 }
     }
 }

@@ -3,14 +3,14 @@ import EdgeMachine
 import EdgeMemory
 import EdgeTypes
 
-/// A part of a treasury whose slices ask for what it does not have.
+/// A part of a treasury that needs a recall round, because more units are wanted than it has.
 struct DryPart: Hashable, Sendable {
     var treasury: Int
     var part: Int
 }
 
-/// At a treasury: leases to those who ask, and rounds that call units back. At the home's also
-/// certificates that nothing is left.
+/// The treasury's side of the protocol: allotments to holders that ask, and rounds that recall
+/// units. The home's treasury also issues sold-out certificates.
 extension PoolMachine {
     mutating func asked(
         _ asked: UnitsAsked, _ treasury: Int, _ log: inout ShardLog,
@@ -21,7 +21,7 @@ extension PoolMachine {
         }
         let part = treasuries[treasury].part(of: asked.slice)
         if asked.wanted > 0, Holder.isBranch(asked.slice) {
-            // Its region is empty: no round has to find that out.
+            // A branch asks only when its region is empty, so no round is needed to establish that.
             serveAllotments(treasury, part, &log, into: &effects)
             refuseHopeless(treasury, part, &log, into: &effects)
             if treasuries[treasury].isAsked(part) {
@@ -34,7 +34,7 @@ extension PoolMachine {
         }
     }
 
-    /// A region is running low: the others are asked for what they can spare.
+    /// Asks the other regions for spare units on behalf of a region that is running low.
     private mutating func seekSpare(
         _ treasury: Int, for part: Int, _ log: inout ShardLog, into effects: inout EffectBuffer
     ) {
@@ -47,7 +47,7 @@ extension PoolMachine {
         }
     }
 
-    /// Passes units of a part on to those that are running low, if any are.
+    /// Moves a part's spare units to the parts that are running low, if there are any.
     mutating func spare(
         _ units: Int64, of part: Int, _ treasury: Int, _ log: inout ShardLog,
         into effects: inout EffectBuffer
@@ -58,7 +58,7 @@ extension PoolMachine {
         }
     }
 
-    /// Journals a move from part to part.
+    /// Journals and applies a move between two parts.
     private mutating func record(
         _ move: UnitMove, _ treasury: Int, _ log: inout ShardLog, into effects: inout EffectBuffer
     ) {
@@ -66,7 +66,7 @@ extension PoolMachine {
         treasuries[treasury].apply(move)
     }
 
-    /// Journals a lease and sends it.
+    /// Journals an allotment, applies it and sends it to its holder.
     mutating func allotment(
         _ transfer: UnitTransfer, _ treasury: Int, _ log: inout ShardLog,
         into effects: inout EffectBuffer
@@ -83,7 +83,8 @@ extension PoolMachine {
         tellHolder(.allotment(transfer), treasury, log, into: &effects)
     }
 
-    /// What is a region's lies in that region, not at the home.
+    /// Sends each branch the units that the home holds for it: a region's units belong in that
+    /// region.
     mutating func allotToBranches(
         _ treasury: Int, _ log: inout ShardLog, into effects: inout EffectBuffer
     ) {
@@ -92,7 +93,8 @@ extension PoolMachine {
         }
     }
 
-    /// Gives what a part has to those who ask, and looks for more where that is not enough.
+    /// Allots a part's units to the holders that ask, and starts a recall round if they are too
+    /// few.
     mutating func serveAsks(
         _ treasury: Int, _ part: Int, _ log: inout ShardLog, into effects: inout EffectBuffer
     ) {
@@ -101,7 +103,7 @@ extension PoolMachine {
         seekRound(DryPart(treasury: treasury, part: part), &log, into: &effects)
     }
 
-    /// Answers with the certificate those whom it leaves nothing.
+    /// Sends the certificate to the holders that need more units than it says are left.
     private mutating func refuseHopeless(
         _ treasury: Int, _ part: Int, _ log: inout ShardLog, into effects: inout EffectBuffer
     ) {
@@ -109,7 +111,8 @@ extension PoolMachine {
         let pool = treasuries[treasury].pool
         for holder in treasuries[treasury].dropHopeless(soldOut) {
             if Holder.isBranch(holder) {
-                // Its slices hear it at first hand: one that is passed on would be older than they think.
+                // Broadcast it, so that the branch's slices receive it directly. A relayed
+                // certificate would be older than they assume.
                 repeatSoldOut(pool, part, &log, into: &effects)
             } else {
                 send(
@@ -129,7 +132,7 @@ extension PoolMachine {
         }
     }
 
-    /// What came to a part by other ways than a slice's return.
+    /// Serves the asks of all parts after units have arrived other than by a slice's return.
     mutating func serveAll(
         _ treasury: Int, _ log: inout ShardLog, into effects: inout EffectBuffer
     ) {
@@ -144,7 +147,7 @@ extension PoolMachine {
 
     // MARK: Rounds
 
-    /// Begins a round where slices ask for what is not there, or notes when one may begin.
+    /// Begins a recall round if the part needs one, or schedules it if it is not due yet.
     private mutating func seekRound(
         _ dry: DryPart, _ log: inout ShardLog, into effects: inout EffectBuffer
     ) {
@@ -167,7 +170,8 @@ extension PoolMachine {
         send(recall, dry.treasury, log, into: &effects)
     }
 
-    /// One frame to each node that has slices of the part, and to each such core of this one.
+    /// Sends a recall to the part's branch if it has one. Otherwise sends one message to each other
+    /// node, and to each core of this node, that has slices of the part.
     private mutating func send(
         _ recall: Recall, _ treasury: Int, _ log: borrowing ShardLog,
         into effects: inout EffectBuffer
@@ -218,14 +222,14 @@ extension PoolMachine {
             }
         case .soldOut: break
         }
-        // What a branch could spare has come before its answer.
+        // A branch's spare units arrive before its reply, so they have already been passed on.
         let isOwn = part == treasuries[treasury].ownPart
         spare(
             isOwn ? treasuries[treasury].surplus : 0, of: part, treasury, &log, into: &effects)
         if treasuries[treasury].parts[part].empty != nil {
             relieve(treasury, part, &log, into: &effects)
         }
-        // Whoever waits in other regions may have what came here.
+        // Requests that wait in other regions may use the units that this round returned.
         for other in treasuries[treasury].starving where other != part {
             relieve(treasury, other, &log, into: &effects)
             serveAsks(treasury, other, &log, into: &effects)
@@ -233,8 +237,8 @@ extension PoolMachine {
         serveAsks(treasury, part, &log, into: &effects)
     }
 
-    /// Looks for units in other regions where a part was found empty: the pool is sold out only
-    /// where no part has anything.
+    /// Looks for units in other regions for a part that was found empty. The pool is sold out only
+    /// if no part has units.
     private mutating func relieve(
         _ treasury: Int, _ part: Int, _ log: inout ShardLog, into effects: inout EffectBuffer
     ) {
@@ -266,7 +270,7 @@ extension PoolMachine {
         }
     }
 
-    /// Rounds that are due, and those that were not answered.
+    /// Starts the rounds that are due, and resends the recalls that still lack replies.
     mutating func passRounds(_ log: inout ShardLog, into effects: inout EffectBuffer) {
         let parts = dryParts
         dryParts.removeAll { dry in
@@ -303,8 +307,8 @@ extension PoolMachine {
         issue(soldOut, treasury, &log, into: &effects)
     }
 
-    /// Whoever is handed a home repeats what is left: slices that hold units all the same deny it, and
-    /// may not have heard of it.
+    /// Broadcasts the standing certificates again after a leadership transfer of the home. A slice
+    /// that holds units may have missed them, and must see them in order to deny them.
     mutating func repeatCertificates(
         _ treasury: Int, _ log: inout ShardLog, into effects: inout EffectBuffer
     ) {
@@ -315,9 +319,11 @@ extension PoolMachine {
         }
     }
 
-    /// Whoever takes a home up after a crash certifies anew what is left: one of this epoch is news to
-    /// everybody, whatever they were told that did not reach this home: a withdrawal waits for no
-    /// disk. Where the units say that one is missing, it is made up for.
+    /// Reissues the certificates when a home is taken over after a crash.
+    ///
+    /// A withdrawal does not wait for the disk, so other nodes may have seen one that this home has
+    /// lost. A certificate of the current epoch supersedes whatever they have seen. If the
+    /// treasury's state shows that a withdrawal is missing, the certificates are withdrawn instead.
     mutating func certifyAnew(
         _ treasury: Int, _ log: inout ShardLog, into effects: inout EffectBuffer
     ) {
@@ -350,7 +356,7 @@ extension PoolMachine {
         tellSoldOut(treasury, Int(soldOut.part), &log, into: &effects)
     }
 
-    /// Tells everybody what is left of a part, or that more has come back.
+    /// Broadcasts a part's certificate, or its withdrawal, and applies it on this core.
     private mutating func tellSoldOut(
         _ treasury: Int, _ part: Int, _ log: inout ShardLog, into effects: inout EffectBuffer
     ) {
@@ -361,13 +367,13 @@ extension PoolMachine {
         learn(pool, soldOut, &log, into: &effects)
     }
 
-    /// Units have come back: the certificate no longer holds.
+    /// Withdraws the pool's certificates because units have come back.
     mutating func withdraw(
         _ treasury: Int, _ log: inout ShardLog, into effects: inout EffectBuffer
     ) {
         guard !has(.soldOutForGood) else { return }
         treasuries[treasury].forgetEmpty()
-        // Whoever waits in another region may have them.
+        // Withdraw them for all parts: requests that wait in another region may use the units.
         for part in treasuries[treasury].parts.indices
         where treasuries[treasury].parts[part].soldOut.stands {
             certify(treasury, part, left: -1, &log, into: &effects)
@@ -384,11 +390,11 @@ extension PoolMachine {
         if soldOut.stands, soldOut.generation == generation {
             withdraw(treasury, &log, into: &effects)
         } else if !soldOut.stands, soldOut.epoch < epoch(ofHome: treasury, log) {
-            // All copies of the home may have lost what is denied: whoever heard of it believes
-            // nothing older.
+            // All replicas of the home may have lost the denied certificate. Cores that received it
+            // ignore anything older, so the withdrawal needs the current epoch.
             certify(treasury, part, left: -1, &log, into: &effects)
         } else {
-            // It has not heard what is so now.
+            // The slice has missed the current certificate or withdrawal.
             let pool = treasuries[treasury].pool
             send(
                 .soldOut(pool, soldOut), to: placement.shard(of: pool, slice: slice),
@@ -396,12 +402,12 @@ extension PoolMachine {
         }
     }
 
-    /// Somebody is about to stop believing what is left of a part: everybody is told again.
+    /// Broadcasts a part's certificate again, because it is about to expire on some core.
     mutating func repeatSoldOut(
         _ key: PoolKey, _ part: Int, _ log: inout ShardLog, into effects: inout EffectBuffer
     ) {
         let home = placement.home(of: key)
-        // What a home that may be another's by now holds is no news.
+        // Without the lease, another node may serve the home, so the state here may be stale.
         guard let pool = pools.home(key), part < pools[pool].parts.count, log.isLocal(home),
             log.isLeased(home)
         else { return }
@@ -410,7 +416,7 @@ extension PoolMachine {
         tellSoldOut(treasury, part, &log, into: &effects)
     }
 
-    /// Sends a frame to every other core of this node and to every other node.
+    /// Sends a message to every other core of this node and to every other node.
     mutating func tellEveryone(
         _ frame: ShardMessage, from home: ShardID, _ log: borrowing ShardLog,
         into effects: inout EffectBuffer

@@ -7,13 +7,13 @@ import EdgeTypes
 struct Waiter: Sendable {
     var request: Request
     var payload: Payload?
-    /// So many must be held before it is worth trying again.
+    /// The number of units that the slice must hold before the request is worth retrying.
     var units: Int64
     var sinceNs: UInt64
 }
 
-/// The end of a slice: who waits there, and what was asked of the treasury for them. Made when a
-/// slice first runs dry.
+/// A slice's wait queue: the requests that wait for units, and the ask sent to the treasury for
+/// them. It is created when first needed, usually when the slice first runs out of units.
 struct Tail: Sendable {
     let pool: Int
     let key: PoolKey
@@ -23,20 +23,21 @@ struct Tail: Sendable {
     let isStock: Bool
     private(set) var waiters: [Waiter] = []
     private var first = 0
-    /// What all of them want.
+    /// The total number of units that the waiting requests want.
     private(set) var wanted: Int64 = 0
-    /// The last lease it had when it asked; nil: nothing is asked.
+    /// The number of the slice's last allotment when it asked, or nil if no ask is outstanding.
     var askedAfter: UInt32?
     var askedNs: UInt64 = 0
-    /// The certificate that is wrong by what came free here, where its home was told.
+    /// The generation of the certificate that this slice has denied to the home because it holds
+    /// units, or nil if there is none.
     var deniedGeneration: UInt32?
     var deniedNs: UInt64 = 0
-    /// When its home was asked for a certificate that nobody here waits for.
+    /// When the slice last asked the home for a certificate without any request waiting for it.
     var soughtNs: UInt64 = 0
-    /// Until when others may refuse who has no order here, by the monotonic clock: nobody gets his
-    /// first one before.
+    /// Until this time, by the monotonic clock, other cores may locally reject users who have no
+    /// order on this slice. No user gets a first order here before then.
     var doorsUntilNs: UInt64 = 0
-    /// Somebody waits, or something is denied.
+    /// True while the queue is in `activeTails`, because a request waits or a denial is pending.
     var isActive = false
 
     init(
@@ -78,7 +79,7 @@ struct Tail: Sendable {
         return all
     }
 
-    /// Takes those out who want more than so many units.
+    /// Removes and returns the requests that want more than `units` units.
     mutating func remove(beyond units: Int64) -> [Waiter] {
         let all = removeAll()
         for waiter in all where waiter.units <= units { append(waiter) }
@@ -91,7 +92,7 @@ struct SliceName: Hashable, Sendable {
     var slice: UInt32
 }
 
-/// Where a slice is on this core.
+/// The location of a slice on this core.
 struct SlicePlace {
     let pool: Int
     let local: Int
@@ -99,30 +100,30 @@ struct SlicePlace {
     let isStock: Bool
 }
 
-/// A slice that has nothing left, and those who want it: they wait for what the treasury finds
-/// elsewhere, or for its word that there is nothing.
+/// The wait queues of slices that have run out of units. Requests wait until the treasury finds
+/// units elsewhere or certifies that none are left.
 extension PoolMachine {
-    /// For so long a request waits for units at most. Then nothing was applied, and nobody says
-    /// that nothing is left.
+    /// The longest time that a request waits for units. It then fails with a retryable error:
+    /// nothing was applied, and the reply does not claim that the pool is sold out.
     static let waitNs: UInt64 = 1_000_000_000
-    /// Between looks at all that waits for time to pass.
+    /// The minimum interval between scans of the wait queues and rounds for timeouts.
     private static let lookNs: UInt64 = 5_000_000
-    /// For so long a certificate is believed once it was heard: one that was withdrawn may be
-    /// repeated by those who did not hear of that. Then the home is asked again.
+    /// How long a certificate is trusted after it was received; then the home is asked again. The
+    /// limit exists because a node that missed a withdrawal may repeat the withdrawn certificate.
     public static let beliefNs: UInt64 = 1_000_000_000
-    /// One that may have been on its way from its home for so long is no news.
+    /// A certificate that may have been in transit from its home for this long is dropped as stale.
     public static let certificateNs: UInt64 = 2_000_000_000
 
-    /// Whether a core is to be told a frame of another node, by how long ago it may have been sent. A
-    /// late word that nothing is left is dropped: more may have been put in since, and whoever needs
-    /// it asks again.
+    /// True if a message from another node should be delivered to a core, given that it may have
+    /// been sent up to `afterNs` ago. A late sold-out certificate is dropped: the pool may have
+    /// been refilled since, and a core that needs the certificate asks again.
     public static func isNews(_ frame: ShardMessage, afterNs: UInt64) -> Bool {
         guard case .soldOut(_, let soldOut) = frame, soldOut.stands else { return true }
         return afterNs < certificateNs
     }
 
-    /// Whether a slice that holds fewer units than wanted may yet get them: nobody is told that
-    /// it is sold out then.
+    /// True if a slice that holds fewer than `units` units may still receive them. In that case the
+    /// request must not get a `soldout` reply.
     func mayGetMore(
         _ pool: Int, _ slice: UInt32, hasCredit: Bool, units: Int64, _ log: borrowing ShardLog
     ) -> Bool {
@@ -134,7 +135,7 @@ extension PoolMachine {
         {
             return false
         }
-        // The only slice of a pool has all of it, once it was given anything.
+        // A pool's only slice holds all of the pool's units once it has received an allotment.
         return pools[pool].definition.slices > 1 || !hasCredit
     }
 
@@ -198,7 +199,7 @@ extension PoolMachine {
         tailDueNs = min(tailDueNs, sinceNs &+ Self.waitNs)
         activate(tail)
         ask(tail, &log, into: &effects)
-        // Where the cut between batches lies must not matter.
+        // Deliver local messages now, so that results do not depend on where a batch ends.
         if !localFrames.isEmpty, !isServing { settle(&log, into: &effects) }
     }
 
@@ -245,14 +246,15 @@ extension PoolMachine {
             : slices[tails[tail].slot].creditedNumber
     }
 
-    /// Asks the treasury for what those who wait want, once until it has answered.
+    /// Asks the treasury for the units that the waiting requests want, unless an ask is
+    /// outstanding.
     private mutating func ask(_ tail: Int, _ log: inout ShardLog, into effects: inout EffectBuffer)
     {
         guard let next = tails[tail].next else { return }
         let after = credited(tail)
         guard tails[tail].askedAfter != after else { return }
         let held = held(tail)
-        // It is there: only others' doors are waited for.
+        // If the slice has the units, the request only waits for rejection filters to expire.
         guard held < next.units else { return }
         tails[tail].askedAfter = after
         tails[tail].askedNs = log.now.monotonicNs
@@ -266,8 +268,9 @@ extension PoolMachine {
             log, into: &effects)
     }
 
-    /// A slice has given back what was too little for those who wait there: now they lack more.
-    /// Goes ahead of what it gives back, which would come straight back otherwise.
+    /// Asks again after a slice has returned units that were too few for its waiting requests,
+    /// which now lack more. The ask must precede the return, or the treasury would send the same
+    /// units straight back.
     private mutating func askAnew(
         _ name: SliceName, _ log: inout ShardLog, into effects: inout EffectBuffer
     ) {
@@ -276,7 +279,7 @@ extension PoolMachine {
         ask(tail, &log, into: &effects)
     }
 
-    /// A range of packets has ended: asks for more where few are left.
+    /// Asks for more packets if few are left. It is called when a rain slice has used up a range.
     @inline(never)
     mutating func ranLow(_ slot: Int, _ log: inout ShardLog, into effects: inout EffectBuffer) {
         let pool = slices[slot].poolIndex
@@ -286,7 +289,7 @@ extension PoolMachine {
         if !localFrames.isEmpty, !isServing { settle(&log, into: &effects) }
     }
 
-    /// A reservation has taken units: asks for more where few are left.
+    /// Asks for more stock if little is left. It is called after a reservation has taken units.
     mutating func ranLow(
         stock slot: Int, _ local: Int, _ log: inout ShardLog, into effects: inout EffectBuffer
     ) {
@@ -298,7 +301,8 @@ extension PoolMachine {
             after: books[local].creditNumber(slot: slot), &log, into: &effects)
     }
 
-    /// Asks once, and never again: who needs it will wait and say so.
+    /// Asks for units before any request waits. This ask is never resent: if the units turn out to
+    /// be needed, a waiting request causes a new ask.
     private mutating func askAhead(
         _ pool: Int, _ slice: UInt32, after: UInt32, _ log: inout ShardLog,
         into effects: inout EffectBuffer
@@ -314,7 +318,7 @@ extension PoolMachine {
 
     // MARK: Serving
 
-    /// Units have come to a slice: those who wait there take them, in order.
+    /// Retries a slice's waiting requests in order, after the slice has received units.
     mutating func serve(_ name: SliceName, _ log: inout ShardLog, into effects: inout EffectBuffer)
     {
         guard let tail = tailIndex[name] else { return }
@@ -348,7 +352,7 @@ extension PoolMachine {
         return tails[tail].removeFirst()
     }
 
-    /// Takes requests once more that have waited: whatever their slice says now is their answer.
+    /// Retries requests that have waited. The slice's current state decides their replies.
     private mutating func again(
         _ waiters: [Waiter], _ log: inout ShardLog, into effects: inout EffectBuffer
     ) {
@@ -376,7 +380,7 @@ extension PoolMachine {
         isServing = wasServing
     }
 
-    /// The terms of a slice have changed: everybody hears what that means for them.
+    /// Retries all waiting requests of a slice, after its terms or its owner have changed.
     mutating func release(
         _ name: SliceName, _ log: inout ShardLog, into effects: inout EffectBuffer
     ) {
@@ -387,7 +391,7 @@ extension PoolMachine {
         again(all, &log, into: &effects)
     }
 
-    /// A shard is not served here any more: those who wait at its slices go where it is now.
+    /// Redirects the waiting requests of a shard that this core no longer serves to its new owner.
     mutating func releaseAll(_ local: Int, _ log: inout ShardLog, into effects: inout EffectBuffer)
     {
         for tail in activeTails where tails[tail].local == local {
@@ -397,7 +401,7 @@ extension PoolMachine {
         }
     }
 
-    /// What was held of a shard is gone: its slices will be others.
+    /// Frees the wait queues of a shard whose state was discarded. Its slices will be created anew.
     mutating func forgetTails(_ local: Int) {
         for tail in tails.indices where tails[tail].local == local {
             let name = SliceName(pool: tails[tail].key, slice: tails[tail].slice)
@@ -408,9 +412,9 @@ extension PoolMachine {
         }
     }
 
-    // MARK: What the treasury says
+    // MARK: Certificates
 
-    /// What is left of a part of a pool, as its home has certified.
+    /// Applies the home's certificate of how many units are left for a part, or its withdrawal.
     mutating func learn(
         _ key: PoolKey, _ soldOut: SoldOut, _ log: inout ShardLog, into effects: inout EffectBuffer
     ) {
@@ -437,7 +441,7 @@ extension PoolMachine {
         }
     }
 
-    /// Units have come back to a SKU's slice from an order.
+    /// Serves waiting requests and denies any certificate after an order has released its units.
     mutating func freed(
         _ local: Int, _ slot: Int, _ log: inout ShardLog, into effects: inout EffectBuffer
     ) {
@@ -448,7 +452,8 @@ extension PoolMachine {
         deny(pool, slice, log, into: &effects)
     }
 
-    /// Units of a slice that were out of play may be in it again.
+    /// Serves waiting requests and denies any certificate after quarantined units may have been
+    /// released.
     mutating func cameBack(
         _ place: SlicePlace, _ slice: UInt32, _ log: inout ShardLog,
         into effects: inout EffectBuffer
@@ -457,7 +462,7 @@ extension PoolMachine {
         deny(place.pool, slice, log, into: &effects)
     }
 
-    /// Tells the home that a certificate is wrong where a slice holds units all the same.
+    /// Reports to the home that the standing certificate is wrong, if the slice holds units.
     mutating func deny(
         _ pool: Int, _ slice: UInt32, _ log: borrowing ShardLog, into effects: inout EffectBuffer
     ) {
@@ -483,9 +488,10 @@ extension PoolMachine {
             to: placement.home(of: pools[pool].key), log, into: &effects)
     }
 
-    // MARK: Being called back
+    // MARK: Recalls
 
-    /// Gives back what the slices of a part hold, and answers for them.
+    /// Handles a recall: this core's slices of the part return their units, and one reply covers
+    /// them all.
     mutating func sweep(_ recall: Recall, _ log: inout ShardLog, into effects: inout EffectBuffer) {
         guard let pool = pools.find(recall.pool), Int(recall.part) < pools[pool].parts.count,
             recall.round != 0
@@ -498,7 +504,7 @@ extension PoolMachine {
             let slot = Int(pools[pool].slots[Int(slice)])
             guard slot >= 0, log.isLocal(shard), log.isLeased(shard) else { continue }
             let local = placement.localIndex(of: shard)
-            // The only slice of a pool would only get it back.
+            // A pool's only slice keeps its units, since the treasury would just send them back.
             let isAlone = pools[pool].definition.slices == 1
             let transfer =
                 isAlone
@@ -548,7 +554,7 @@ extension PoolMachine {
 
     // MARK: Time
 
-    /// Everything about the ends of slices and treasuries that waits for time to pass.
+    /// Handles the timeouts and resends of wait queues, denials and recall rounds.
     mutating func passTails(_ log: inout ShardLog, into effects: inout EffectBuffer) {
         let nowNs = log.now.monotonicNs
         guard nowNs >= tailDueNs else { return tellTailDeadline(log, into: &effects) }
@@ -582,7 +588,7 @@ extension PoolMachine {
         activeTails.removeAll { !tails[$0].isActive }
         passRounds(&log, into: &effects)
         settle(&log, into: &effects)
-        // Not at every step, where thousands wait.
+        // Do not scan at every step, because thousands of requests may be waiting.
         if tailDueNs != .max { tailDueNs = max(tailDueNs, nowNs &+ Self.lookNs) }
         tellTailDeadline(log, into: &effects)
     }
@@ -590,12 +596,12 @@ extension PoolMachine {
     private func tellTailDeadline(_ log: borrowing ShardLog, into effects: inout EffectBuffer) {
         guard tailDueNs != .max else { return }
         let leftNs = tailDueNs > log.now.monotonicNs ? tailDueNs - log.now.monotonicNs : 0
-        // The wall clock may step; another look comes with what is not confirmed.
+        // The wall clock may jump. The resend timer triggers another check in that case.
         effects.nextDeadlineMs = min(
             effects.nextDeadlineMs, log.now.wallMs + Int64(leftNs / 1_000_000) + 1)
     }
 
-    /// Those who waited for others' doors are served once these are open, or closed.
+    /// Retries a slice's waiting requests once other cores' rejection filters have expired.
     private mutating func passDoors(
         _ tail: Int, _ log: inout ShardLog, into effects: inout EffectBuffer
     ) {
@@ -622,7 +628,7 @@ extension PoolMachine {
                 waiter.request.ticket, .tryAgain, "what is left is not found yet",
                 waits: !pools[tails[tail].pool].isMemory)
         }
-        // The next may want less.
+        // The next request may need fewer units.
         if hasRefused {
             tails[tail].askedAfter = nil
             ask(tail, &log, into: &effects)

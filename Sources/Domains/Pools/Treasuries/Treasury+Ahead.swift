@@ -2,16 +2,19 @@ import EdgeCluster
 import EdgeMemory
 import EdgeTypes
 
-/// Units go from region to region before anybody waits for them.
+/// Moves units between regions before any request has to wait for them.
 ///
-/// A region's *reserve* is what its treasury keeps back from its slices at first. One that has leased
-/// half of that is running low, and says so at the home. One that has all of it, or more, calls its
-/// units in, and gives half of them where that leaves it two reserves. Where the crowds are as the shares
-/// foresaw, all run low together and nothing moves.
+/// A region's *reserve* is the amount that its treasury initially keeps back from its slices. A
+/// region that has allotted half of its reserve is running low and reports that to the home. A
+/// region that still has its full reserve recalls the units of its slices, and gives half of them
+/// away if it then keeps at least two reserves. If demand matches the regions' shares, all regions
+/// run low together and nothing moves.
 ///
-/// Only the moves are journaled. Where a word gets lost, users come to wait: `Treasury+Regions.swift`.
+/// Only the moves are journaled. If a message is lost, requests end up waiting, and the logic in
+/// `Treasury+Regions.swift` takes over.
 extension Treasury {
-    /// Of the region that this treasury lies in, by all it was given and has not given away. O(regions).
+    /// The reserve of this treasury's region, computed from all units that the region has received
+    /// and not given away. O(regions).
     private var reserve: Int64 {
         let elsewhere = parts.reduce(Int64(0)) { sum, part in
             sum + (part.branch.map { self[$0].leased + part.unallotted.count } ?? 0)
@@ -19,21 +22,23 @@ extension Treasury {
         return Self.kept(funded - elsewhere, slices: parts[ownPart].holders.count)
     }
 
-    /// Whether the region that this treasury lies in calls its units in for one where nobody waits yet.
+    /// True if this treasury's region has enough units to start a recall for another region in
+    /// which no request waits yet.
     var maySpare: Bool { reserve > 0 && parts[ownPart].unallotted.count >= reserve }
 
-    /// What it gives once they are in.
+    /// The number of units that this region gives away once its slices have returned theirs.
     public var surplus: Int64 {
         let half = parts[ownPart].unallotted.count / 2
         return half >= 2 * reserve ? half : 0
     }
 
-    /// Takes an ask that has been served as far as it can be.
+    /// Checks whether a region is running low, after its ask has been served as far as possible.
     ///
-    /// - Returns: whether the asker's region is running low; once, until units have come to it.
+    /// - Returns: true if the asker's region is running low. The treasury's own region is reported
+    ///   only once until it receives more units.
     public mutating func noteRunningLow(_ asked: UnitsAsked) -> Bool {
         guard definition.hasBranches, !control.closing else { return false }
-        // Otherwise a lease is under way.
+        // If the allotment numbers differ, an allotment is already in flight.
         if Holder.isBranch(asked.slice) {
             return asked.wanted == 0 && self[asked.slice].allotmentNumber == asked.after
         }
@@ -45,14 +50,15 @@ extension Treasury {
         return true
     }
 
-    /// What a branch that is running low says to the home.
+    /// The ask that a branch sends to the home when it is running low.
     public var askAhead: UnitsAsked {
         UnitsAsked(pool: pool, slice: seat, after: uplink.creditNumber, wanted: 0, least: 0)
     }
 
-    /// At the home: a part is running low.
+    /// Registers, at the home, a part that is running low with the parts that may spare units.
     ///
-    /// - Returns: the parts in which a round is due for its sake. A branch decides what it can spare.
+    /// - Returns: the parts in which a recall round is now due. A branch decides for itself how
+    ///   much it can spare.
     public mutating func seekSpare(for taker: Int) -> [Int] {
         guard !parts.contains(where: \.soldOut.stands) else { return [] }
         let givers = holding.filter { giver in
@@ -63,9 +69,10 @@ extension Treasury {
         return givers
     }
 
-    /// At the home: a part can spare so many units, which lie here. Its takers get even shares.
+    /// Splits, at the home, the spare `units` of part `giver` evenly among its takers. The units
+    /// must already be in this treasury.
     ///
-    /// - Returns: the moves, to be applied in this order.
+    /// - Returns: the moves, which must be applied in this order.
     public mutating func spare(_ units: Int64, of giver: Int) -> [UnitMove] {
         let takers = parts[giver].takers
         parts[giver].takers = []
@@ -79,8 +86,8 @@ extension Treasury {
         }
     }
 
-    /// Whether a round among slices is for nobody who waits. Such a one is not sent again: as long as one
-    /// slice is dead, it would empty the others over and over.
+    /// True if a round among slices only rebalances, with no request waiting for it. Such a round
+    /// is not resent: while one slice is down, it would empty the other slices over and over.
     func isAhead(_ part: Int) -> Bool {
         definition.hasBranches && parts[part].branch == nil && wanted == 0
             && uplink.recall?.wanted ?? 0 == 0

@@ -2,52 +2,55 @@ import EdgeCluster
 import EdgeMemory
 import EdgeTypes
 
-/// The treasury of a region, in that region. It serves its slices as the home's does its own, and needs
-/// nobody else for that: a region that is cut off grants its share to the last unit.
+/// A branch is the treasury of one region, located in that region. It serves its slices as the home
+/// serves its own, and needs no other treasury to do so. A region that is cut off can therefore
+/// grant its share to the last unit.
 ///
-/// To the home it is one slice: it is opened, controlled, leased units and called back by the same
-/// frames. It answers for all of its slices, and so only once they have answered. Certificates and what
-/// operators do are the home's alone.
+/// The home treats a branch as one slice, and uses the same messages to open it, control it, and
+/// allot and recall units. The branch replies for all of its slices, so it replies only after they
+/// have. Only the home issues sold-out certificates and handles operators' commands.
 extension Treasury {
-    /// What is between a branch and the home.
+    /// The state of a branch's exchange with the home.
     public struct Uplink: Sendable {
-        /// The last lease that it has taken, and its last return.
+        /// The number of the last allotment that the branch has accepted from the home.
         public internal(set) var creditNumber: UInt32 = 0
         var lastReturn: UnitTransfer?
         // Not journaled.
         var isReturnTaken = false
-        /// The home has sent something that is not confirmed.
+        /// True if the home has sent an opening or a control that the branch has yet to confirm.
         var owesConfirmation = false
-        /// What it has asked for since its last transfer with the home.
+        /// The branch's latest ask since its last transfer to or from the home.
         var asked: (least: Int64, atNs: UInt64)?
         var recall: Recalled?
-        /// The home's round that it has answered last, and how.
+        /// The last round of the home that the branch has replied to, and whether it was quiet.
         var answered: (round: UInt64, isQuiet: Bool)?
-        /// The region had no unit at that answer, and none was seen since.
+        /// True if the region had no units at that reply and none have been seen since.
         var isUntouched = false
         var deniedGeneration: UInt32?
 
         var returnNumber: UInt32 { lastReturn?.number ?? 0 }
     }
 
-    /// A round of the home that waits for one of the branch.
+    /// A recall round of the home that waits for a round among the branch's slices.
     struct Recalled: Sendable {
         enum Stage { case waiting, sweeping, swept }
 
         let recall: Recall
         var wanted: Int64
-        /// Only a round that begins after the home's tells of the moment at which that began.
+        /// Only a branch round that starts after the home's round can show the region's state at
+        /// the start of the home's round.
         var stage = Stage.waiting
     }
 
     public var isBranch: Bool { Holder.isBranch(seat) }
 
-    /// The part of the region that it lies in.
+    /// The index of the part for the region in which this treasury is located.
     public var ownPart: Int { part(of: seat) }
 
-    // MARK: What is journaled
+    // MARK: Journaled state
 
-    /// Whether an entry follows from what is here. Whether its ranges are the pool's is the caller's to check.
+    /// True if the entry is valid in the current state. The caller must check that its ranges
+    /// belong to the pool.
     public func canApply(_ entry: BranchEntry) -> Bool {
         guard isBranch, !isClosed else { return false }
         switch entry {
@@ -89,7 +92,8 @@ extension Treasury {
         }
     }
 
-    /// Counts a lease, whatever its number: `apply` does, and a built-in bug (see `Mutant`).
+    /// Credits an allotment without checking its number. Only `apply` and an injected bug (see
+    /// `Mutant`) call this.
     public mutating func credit(_ allotment: UnitTransfer) {
         let part = ownPart
         funded += allotment.units
@@ -100,11 +104,11 @@ extension Treasury {
 
     // MARK: Confirming
 
-    /// The home has sent an opening or a control.
+    /// Records that the home has sent an opening or a control that needs a confirmation.
     public mutating func oweConfirmation() { uplink.owesConfirmation = true }
 
-    /// What tells the home that all it has sent holds in the region; nothing where it was told already.
-    /// For when the slices have confirmed: `isSettled`.
+    /// Returns the messages that confirm the home's opening and control for the whole region, or
+    /// none if no confirmation is owed. Call it once the slices have confirmed (`isSettled`).
     public mutating func confirmations() -> [ShardMessage] {
         guard uplink.owesConfirmation else { return [] }
         uplink.owesConfirmation = false
@@ -115,9 +119,10 @@ extension Treasury {
 
     // MARK: Asking
 
-    /// What to ask of the home for those who wait, beyond what is here.
+    /// Returns an ask to the home for the units that waiting slices need beyond what is here.
     ///
-    /// - Returns: nil where nobody waits, or no more than that was asked less than `againNs` ago.
+    /// - Returns: nil if no slice waits, or if an ask with the same or a smaller minimum was sent
+    ///   less than `againNs` ago.
     public mutating func nextAsk(nowNs: UInt64, againNs: UInt64) -> UnitsAsked? {
         let asked = uplink.asked.flatMap { nowNs &- $0.atNs < againNs ? $0.least : nil } ?? .max
         guard asked > 1, let demand = demand(of: ownPart) else { return nil }
@@ -129,30 +134,31 @@ extension Treasury {
         return units
     }
 
-    /// The home has certified what is left: who wants more than that hears so where he waits.
+    /// Drops the asks for more units than the home's certificate says are left. The slices receive
+    /// the certificate themselves and reject their own waiting requests.
     public mutating func hear(_ soldOut: SoldOut) {
         _ = dropHopeless(soldOut)
         uplink.asked = nil
     }
 
-    /// Whether a branch has units that a certificate does not know of.
+    /// True if this branch holds units that the certificate does not account for.
     public func contradicts(_ soldOut: SoldOut) -> Bool {
         isBranch && soldOut.stands && !control.closing && unallotted > 0
     }
 
-    /// - Returns: whether it contradicts a certificate, and did not when it was asked last.
+    /// - Returns: true if the branch contradicts the certificate and did not at the previous call.
     public mutating func deny(_ soldOut: SoldOut) -> Bool {
         let before = uplink.deniedGeneration
         uplink.deniedGeneration = contradicts(soldOut) ? soldOut.generation : nil
         return uplink.deniedGeneration != nil && uplink.deniedGeneration != before
     }
 
-    // MARK: Being called back
+    // MARK: Recalls
 
-    /// Takes a round of the home: one among the slices is due.
+    /// Accepts a recall from the home, which makes a round among the branch's slices due.
     ///
-    /// - Parameter wanted: 0 where nobody waits yet.
-    /// - Returns: the answer, where it was given before or nothing can be spared.
+    /// - Parameter wanted: the units that waiting requests want; 0 if no request waits yet.
+    /// - Returns: an immediate reply if the round was replied to before or nothing can be spared.
     public mutating func take(_ recall: Recall, wanted: Int64) -> Sweep? {
         guard !control.closing else { return nil }
         guard uplink.recall?.recall.round != recall.round else {
@@ -172,11 +178,12 @@ extension Treasury {
         return nil
     }
 
-    /// Whether the slices have answered for the sake of the home's round.
+    /// True once the slices have replied to the round that was started for the home's recall.
     public var isSwept: Bool { uplink.recall?.stage == .swept }
 
-    /// What the home's round gets: what is wanted in all, or half, whatever is more; where nobody waits,
-    /// the surplus. nil: there is nothing, or an earlier return is on its way.
+    /// The units to return for the home's recall: the total wanted or half of the treasury,
+    /// whichever is more, or the surplus if no request waits. The value is nil if there is nothing
+    /// to return or an earlier return is still in flight.
     public var recalledReturn: UnitTransfer? {
         guard let recalled = uplink.recall, unallotted > 0, openReturn == nil else { return nil }
         let units = recalled.wanted > 0 ? max(recalled.wanted, unallotted / 2) : surplus
@@ -185,9 +192,11 @@ extension Treasury {
             parts[ownPart].unallotted.front(units, most: Limits.rangesPerSlice), final: false)
     }
 
-    /// Answers the home's round, once `recalledReturn` is made. As a slice, a region is quiet where it had
-    /// no unit from its answer to the round before until this one came: all rounds among its slices since
-    /// were quiet, and nothing has moved.
+    /// Builds the reply to the home's recall. Call it after `recalledReturn` has been applied.
+    ///
+    /// Like a slice, a region is quiet if it had no units from its reply to the previous round
+    /// until this recall arrived: every round among its slices since then was quiet, and no units
+    /// moved.
     public mutating func answerRecall() -> Sweep? {
         guard let recall = uplink.recall?.recall else { return nil }
         let isQuiet = uplink.isUntouched && uplink.answered?.round == recall.after
@@ -206,19 +215,22 @@ extension Treasury {
 
     // MARK: Returning
 
-    /// The last return, once all slices have made theirs and no other is on its way.
+    /// The branch's final return. It is nil until all slices have made their final returns and no
+    /// other return is in flight.
     public var finalReturn: UnitTransfer? { canClose && openReturn == nil ? givingAll : nil }
 
-    /// The return that the home has not taken, as far as is known here: it is sent again.
+    /// The last return, if the home is not known to have accepted it. It must be resent.
     public var openReturn: UnitTransfer? { uplink.isReturnTaken ? nil : uplink.lastReturn }
 
-    /// The home has taken a return. Not journaled: after a restart it is asked again.
+    /// Records that the home has accepted a return. This is not journaled, so the return is resent
+    /// after a restart.
     public mutating func acknowledgeReturn(_ number: UInt32) {
         if number == uplink.returnNumber { uplink.isReturnTaken = true }
     }
 
-    /// Nobody is granted these any more, so it does not matter which they are: the ranges of thousands of
-    /// slices would not fit in an entry.
+    /// The final return, as a single range that only carries the count. These units are never
+    /// granted, so their identity does not matter, and the real ranges of thousands of slices would
+    /// not fit in an entry.
     private var givingAll: UnitTransfer {
         let units = unallotted + returned
         return giving(units == 0 ? [] : [UnitRange(start: 0, count: units)], final: true)

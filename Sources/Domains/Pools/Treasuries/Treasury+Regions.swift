@@ -2,18 +2,20 @@ import EdgeCluster
 import EdgeMemory
 import EdgeTypes
 
-/// Units of a pool that spans several regions. Each region's part is a treasury of its own; where
-/// one is confirmed to be empty and somebody waits there, units of the others move to it: first what
-/// lies in their treasuries, then what their slices give back in a round. So nobody is told that
-/// nothing is left while a region whose crowd stayed away holds units.
+/// Balances the units of a pool that spans several regions. Each region's part has its own store of
+/// units. If a part is confirmed empty while requests wait there, units move to it from the other
+/// parts: first from their treasuries, then from what their slices return in a recall round. No
+/// user therefore gets `soldout` while a region with less demand still holds units.
 ///
-/// Somebody has to know of a moment at which all were empty, so all of it is decided at the pool's home.
-/// A part that has a branch has one holder there, and its treasury is only the way through.
+/// The home makes all of these decisions, because one place must establish a moment at which all
+/// parts were empty. A part that has a branch has that branch as its only holder at the home, and
+/// its units only pass through the home's treasury.
 ///
-/// This is for the last units, and for crowds that outrun `Treasury+Ahead.swift`. The pool is sold out only
-/// where rounds in all parts have met a moment at which all of them were empty.
+/// This handles the last units, and demand that outruns the rebalancing in `Treasury+Ahead.swift`.
+/// The pool is sold out only if the rounds in all parts show a common moment at which all were
+/// empty.
 extension Treasury {
-    /// Units go from one part to another. Journaled.
+    /// Applies a journaled move of units from one part to another.
     public mutating func apply(_ move: UnitMove) {
         let isTaken = parts[Int(move.from)].unallotted.take(move.ranges)
         precondition(isTaken, "a move exceeds the treasury")
@@ -23,7 +25,7 @@ extension Treasury {
         for part in [Int(move.from), Int(move.to)] { stir(part) }
     }
 
-    /// Whether a move follows from what is here.
+    /// True if the move is valid in the current state.
     public func canApply(_ move: UnitMove) -> Bool {
         guard move.pool == pool, Int(move.from) < parts.count, Int(move.to) < parts.count,
             move.from != move.to, !move.ranges.isEmpty
@@ -31,27 +33,27 @@ extension Treasury {
         return parts[Int(move.from)].unallotted.follows(move.ranges)
     }
 
-    /// Something has come to a part's treasury or left it: what was found out about it is void.
+    /// Invalidates what rounds have found about a part, because units entered or left its treasury.
     mutating func stir(_ part: Int) {
         parts[part].round?.hasMoved = true
         uplink.isUntouched = false
         parts[part].empty = nil
     }
 
-    /// Units have come back somewhere: what was found out about the parts is void.
+    /// Invalidates every finding that a part is empty, because units have come back somewhere.
     public mutating func forgetEmpty() {
         for part in parts.indices { parts[part].empty = nil }
     }
 
-    /// A round has found nothing in a part's slices: all were empty when it began.
+    /// Records that all slices of a part were empty at `atNs`, when a round began.
     mutating func noteEmpty(_ part: Int, atNs: UInt64) {
         let from = parts[part].empty?.lowerBound ?? atNs
         parts[part].empty = min(from, atNs)...atNs
         parts[part].isSought = false
     }
 
-    /// The parts that were found empty and where somebody waits all the same. A branch finds that out
-    /// before it asks.
+    /// The parts that are known to be empty and still have waiting slices. An asking branch counts
+    /// as empty, because it establishes that before it asks.
     public var starving: [Int] {
         guard parts.count > 1, !isBranch else { return [] }
         return parts.indices.filter {
@@ -59,27 +61,30 @@ extension Treasury {
         }
     }
 
-    /// The parts that may have units: not the one, if any, whose slices serve nobody.
+    /// The parts that may hold units. This excludes the extra part, if there is one, whose slices
+    /// serve no region.
     var holding: Range<Int> { 0..<max(1, definition.regions.count) }
 
-    /// What comes of a part that was found empty.
+    /// The next step for a part that was found empty.
     public enum Relief: Hashable, Sendable {
-        /// Nobody has more than so many units of the pool, wherever they are.
+        /// The whole pool has at most `left` units, across all parts.
         case none(left: Int64)
-        /// Units of another part are here.
+        /// Another part has units in this treasury, and they should be moved.
         case move(UnitMove)
-        /// The slices of these parts may have some: rounds begin there.
+        /// The slices of the parts now marked `isSought` may hold units, so rounds must begin
+        /// there.
         case seek
     }
 
-    /// What may help a part that was found empty.
+    /// Decides how to get units for a part that was found empty.
     ///
     /// Complexity: O(regions).
     public mutating func relief(of part: Int) -> Relief {
         let own = parts[part].unallotted.count
         let all = unallotted
         if let (wanted, least) = demand(of: part), all >= least, all > own {
-            // Whoever has most gives: what is wanted, or half, whatever is more. A branch has kept its half.
+            // The part with the most units gives the amount wanted or half, whichever is more. A
+            // branch's part gives everything, because the branch has already kept its half.
             let others = parts.indices.filter { $0 != part }
             let giver = others.max { left, right in
                 let (a, b) = (parts[left].unallotted.count, parts[right].unallotted.count)
@@ -96,7 +101,7 @@ extension Treasury {
                             units, most: Limits.rangesPerSlice)))
             }
         }
-        // There must be a moment at which all were empty.
+        // A certificate needs one moment at which all parts were empty.
         let from = holding.map { parts[$0].empty?.lowerBound ?? .max }.max() ?? 0
         var isSeeking = false
         for other in holding where parts[other].empty?.upperBound ?? 0 < from {
@@ -106,7 +111,7 @@ extension Treasury {
         return isSeeking ? .seek : .none(left: all)
     }
 
-    /// Whether a part's units are wanted: by its own slices, or for the sake of another part.
+    /// True if a part's units are wanted, either by its own slices or for another part.
     public func isWanted(_ part: Int) -> Bool {
         isAsked(part) || (parts[part].isSought && !starving.isEmpty)
             || !parts[part].takers.isEmpty || uplink.recall?.stage == .waiting

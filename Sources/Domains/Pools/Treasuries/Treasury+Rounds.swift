@@ -1,47 +1,49 @@
 import EdgeCluster
 import EdgeTypes
 
-/// Who wants units, who gets them, and the rounds in which slices give back what they hold.
+/// Asks for units, the allotments that serve them, and the recall rounds in which slices return the
+/// units that they hold.
 ///
-/// None of it is journaled: slices ask again until they are answered.
+/// None of this state is journaled: slices repeat their asks until they get a reply.
 ///
-/// A part is sold out once two rounds follow each other with nothing in between: every slice was
-/// empty when it answered the first, nothing has come to it until it answered the second, and the
-/// treasury had nothing on its way when the second began. So at that moment there was no unit but
-/// what the treasury has. (The double counting of Mattern, "Algorithms for distributed termination
-/// detection", 1987.)
+/// A part is sold out after two consecutive rounds with no activity between them: every slice was
+/// empty when it replied to the first, no slice received units before it replied to the second, and
+/// no allotment was in flight when the second began. At that moment the only units left were those
+/// in the treasury. (This is the double counting of Mattern, "Algorithms for distributed
+/// termination detection", 1987.)
 extension Treasury {
     public struct Round: Sendable {
         public let id: UInt64
         public let after: UInt64
-        /// Slices that have not answered.
+        /// The number of slices that have not replied yet.
         var missing: Int
-        /// All that answered were empty since the round before.
+        /// True if every slice that has replied was empty since the previous round.
         var isQuiet = true
-        /// And none of them has anything out of play.
+        /// True if every slice that has replied also reported that it has no quarantined units.
         var isFinal = true
-        /// Units were on their way when it began, or have moved since.
+        /// True if units were in flight when the round began, or have moved since.
         var hasMoved: Bool
-        /// It follows one that brought nothing, at once.
+        /// True if this round immediately follows one that returned no units, to confirm it.
         let isConfirming: Bool
         let beganNs: UInt64
         public var sentNs: UInt64
     }
 
-    /// Rounds of a part begin at most so often, but for the one that confirms an empty one.
+    /// The minimum interval between the rounds of a part. A confirming round is exempt.
     public static let roundNs: UInt64 = 100_000_000
-    /// A block that is worth having before anybody waits.
+    /// The smallest allotment that is worth sending before any request waits.
     private static let leastBlock: Int64 = 8
 
     // MARK: Asking
 
-    /// Notes that a slice wants units.
+    /// Records a slice's ask for units.
     ///
-    /// - Returns: the lease that answers it at once where nobody waits there, if there is one.
+    /// - Returns: an immediate allotment if no request waits at the slice yet and the part can
+    ///   afford one; otherwise nil.
     public mutating func note(_ asked: UnitsAsked) -> UnitTransfer? {
         guard !isClosed, !control.closing, has(asked.slice) else { return nil }
         let slice = asked.slice
-        // Otherwise a lease is under way.
+        // If the allotment numbers differ, an allotment is already in flight.
         guard self[slice].allotmentNumber == asked.after, !self[slice].isFinal else { return nil }
         let part = part(of: asked.slice)
         guard asked.wanted > 0 else {
@@ -64,7 +66,8 @@ extension Treasury {
         parts[part].asks[parts[part].firstAsk...].contains { self[$0].isAsking }
     }
 
-    /// What those who wait for a part want in all, and the least that helps one; nil: nobody waits.
+    /// The total that a part's waiting slices want, and the smallest amount that would help one of
+    /// them. Returns nil if no slice waits.
     func demand(of part: Int) -> (wanted: Int64, least: Int64)? {
         let waiting = parts[part].asks[parts[part].firstAsk...].filter { self[$0].isAsking }
         guard let least = waiting.map({ self[$0].least }).min() else { return nil }
@@ -74,11 +77,12 @@ extension Treasury {
         return (wanted, least)
     }
 
-    /// What all who wait want.
+    /// The total number of units that the waiting slices of all parts want.
     public var wanted: Int64 { parts.indices.reduce(0) { $0 + (demand(of: $1)?.wanted ?? 0) } }
 
-    /// The next lease of a part for whom it has enough, first come first served: what those who
-    /// wait there want, or an even share of what is left, if that is more.
+    /// Returns an allotment for the earliest asking slice whose minimum the part can cover. The
+    /// slice gets what its waiting requests want or an even share of what is left, whichever is
+    /// more.
     public mutating func nextAllotment(_ part: Int) -> UnitTransfer? {
         skipServed(part)
         let count = parts[part].unallotted.count
@@ -109,9 +113,9 @@ extension Treasury {
         parts[part].firstAsk = first
     }
 
-    /// Forgets those who cannot be helped: their part's certificate says so.
+    /// Drops the asks that need more units than the part's certificate says are left.
     ///
-    /// - Returns: their slices.
+    /// - Returns: the slices whose asks were dropped.
     public mutating func dropHopeless(_ soldOut: SoldOut) -> [UInt32] {
         let part = Int(soldOut.part)
         guard soldOut.stands else { return [] }
@@ -121,7 +125,7 @@ extension Treasury {
             self[slice].isAsking = false
             dropped.append(slice)
         }
-        // One that asks again comes at the end.
+        // A dropped slice that asks again joins the end of the queue.
         parts[part].asks = parts[part].asks[parts[part].firstAsk...].filter {
             self[$0].isAsking
         }
@@ -131,17 +135,17 @@ extension Treasury {
 
     // MARK: Rounds
 
-    /// When the next round of a part may begin; nil: nobody needs one, or one is under way.
+    /// The earliest time for a part's next round, or nil if none is needed or one is in progress.
     public func roundDueNs(_ part: Int) -> UInt64? {
         guard parts[part].round == nil, isWanted(part) else { return nil }
-        // The home's rounds have their own pace.
+        // A round for the home's recall starts at once, because the home limits its own rate.
         let isUrgent = parts[part].mayConfirm || uplink.recall?.stage == .waiting
         return isUrgent || parts[part].beganNs == 0 ? 0 : parts[part].beganNs &+ Self.roundNs
     }
 
-    /// Begins a round.
+    /// Begins a recall round.
     ///
-    /// - Parameter id: not 0, and never given before.
+    /// - Parameter id: a nonzero number that has never been used before.
     public mutating func beginRound(_ part: Int, id: UInt64, nowNs: UInt64) -> Recall {
         precondition(parts[part].round == nil && id != 0)
         let after = parts[part].lastRound
@@ -155,7 +159,7 @@ extension Treasury {
         return Recall(pool: pool, part: UInt16(part), round: id, after: after)
     }
 
-    /// The round under way, to be sent again.
+    /// Returns the recall of the round in progress for resending, or nil if it is not to be resent.
     public mutating func roundAgain(_ part: Int, nowNs: UInt64) -> Recall? {
         guard let round = parts[part].round else { return nil }
         parts[part].round?.sentNs = nowNs
@@ -163,20 +167,20 @@ extension Treasury {
         return Recall(pool: pool, part: UInt16(part), round: round.id, after: round.after)
     }
 
-    /// When the round under way was sent last; nil: there is none.
+    /// When the recall of the round in progress was last sent, or nil if no round is in progress.
     public func roundSentNs(_ part: Int) -> UInt64? { parts[part].round?.sentNs }
 
-    /// What a round has come to.
+    /// The state of a round after a reply.
     public enum RoundResult: Sendable {
         case goesOn
-        /// All have answered; units were on their way.
+        /// All slices have replied, but the round does not prove that they were all empty.
         case over
-        /// At a moment during it nothing was left but so many units in the treasury.
+        /// At one moment during the round, only the `left` units in the treasury remained.
         case soldOut(left: Int64)
     }
 
-    /// Takes what a core's slices answered. What came before, or is of another round, changes
-    /// nothing.
+    /// Records the replies of one core's slices to a recall. Duplicates and replies to other rounds
+    /// are ignored.
     public mutating func take(_ sweep: Sweep) -> RoundResult {
         let part = Int(sweep.part)
         guard part < parts.count, var round = parts[part].round, round.id == sweep.round else {
@@ -206,18 +210,19 @@ extension Treasury {
         }
         parts[part].empty = nil
         uplink.isUntouched = false
-        // The only slice of a pool asks for nobody who waits: it asks again.
+        // A pool's only slice asks just to get a certificate, with no request waiting. Its ask can
+        // be dropped, because it will ask again.
         if links.count == 1, round.isConfirming {
             links[0].isAsking = false
         }
-        // One that confirmed nothing is not followed at once by another.
+        // A confirming round that failed is not immediately followed by another.
         parts[part].mayConfirm = !round.hasMoved && !round.isConfirming
         return .over
     }
 
-    /// The certificate that follows what stands.
+    /// Builds the part's next certificate.
     ///
-    /// - Parameter mayBeFinal: whether everybody can read one that says so.
+    /// - Parameter mayBeFinal: true if every node can decode a certificate that is marked final.
     public func nextSoldOut(
         _ part: Int, epoch: UInt32, left: Int64, mayBeFinal: Bool
     ) -> SoldOut {
@@ -226,7 +231,7 @@ extension Treasury {
             left: left, isFinal: mayBeFinal && isFinal(left: left))
     }
 
-    /// The certificate that stands, as a later home says it.
+    /// Returns the part's current certificate, reissued under the home's new epoch.
     public func soldOutAnew(_ part: Int, epoch: UInt32) -> SoldOut {
         var soldOut = parts[part].soldOut
         soldOut.epoch = epoch
@@ -234,7 +239,7 @@ extension Treasury {
         return soldOut
     }
 
-    /// Whether a certificate says more than the one that stands.
+    /// True if a new certificate would add information to the part's current one.
     public func isNews(_ part: Int, left: Int64, mayBeFinal: Bool) -> Bool {
         let standing = parts[part].soldOut
         return !standing.stands || standing.left != left
@@ -245,17 +250,18 @@ extension Treasury {
         left == 0 && holding.allSatisfy { parts[$0].empty != nil && parts[$0].isFinal }
     }
 
-    /// Everybody is told of a part.
+    /// Records that a part's certificate has just been broadcast.
     public mutating func tell(_ part: Int, nowNs: UInt64) { parts[part].toldNs = max(1, nowNs) }
 
-    /// Whether a part's certificate, or that it no longer stands, may be told once more.
+    /// True if a part's certificate, or its withdrawal, may be broadcast again. Broadcasts are
+    /// repeated at most once every `roundNs`.
     public func mayTell(_ part: Int, nowNs: UInt64) -> Bool {
         !isClosed && parts[part].soldOut.generation > 0
             && (parts[part].toldNs == 0 || nowNs &- parts[part].toldNs >= Self.roundNs)
     }
 
-    /// Its home is elsewhere from now on. When that is here again, slices ask anew, and what rounds had
-    /// found is not true any more.
+    /// Resets asks and rounds when this core stops serving the treasury's shard. If the shard comes
+    /// back, slices ask again, and the findings of earlier rounds are out of date.
     public mutating func rest() {
         stopServing()
         uplink = Uplink(creditNumber: uplink.creditNumber, lastReturn: uplink.lastReturn)
@@ -267,7 +273,7 @@ extension Treasury {
         }
     }
 
-    /// A closing pool leases nothing more.
+    /// Drops all asks and rounds, for example because a closing pool makes no more allotments.
     mutating func stopServing() {
         for part in parts.indices {
             parts[part].asks = []

@@ -2,7 +2,8 @@ import EdgeCluster
 import EdgeMemory
 import EdgeTypes
 
-/// A treasury as bytes, little-endian. The definition, the control and the seat travel beside it.
+/// Encodes and decodes a treasury, little-endian. The caller stores the definition, the control and
+/// the seat separately.
 extension Treasury {
     public func write(into sink: inout ByteSink) {
         sink.append(integer: createdMs)
@@ -37,7 +38,7 @@ extension Treasury {
         Self.write(uplink.lastReturn?.ranges ?? [], into: &sink)
     }
 
-    /// - Throws: where the bytes end early or hold more than a treasury may.
+    /// - Throws: if the bytes end early or hold values that are out of range for a treasury.
     public init(
         reading reader: inout SnapshotReader, _ definition: PoolDefinition, pool: PoolKey,
         seat: UInt32, control: PoolControl

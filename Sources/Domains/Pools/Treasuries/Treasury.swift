@@ -2,97 +2,98 @@ import EdgeCluster
 import EdgeMemory
 import EdgeTypes
 
-/// A pool's home: what operators did to it, the units no slice holds, and what every slice was
-/// sent and has confirmed.
+/// A pool's state on its home shard: the operators' changes, the units that no slice holds, and
+/// what each slice has been sent and has confirmed.
 ///
-/// What is journaled (`apply…`) and what is not are apart: confirmations are asked for again
-/// after a restart, since every frame may come twice. Who asks for units, and the rounds that call
-/// them back, are in `Treasury+Rounds.swift`. The treasury of another region is one of these, too:
-/// `Treasury+Branch.swift`.
+/// Journaled state (the `apply…` methods) is kept apart from the rest. Confirmations need no
+/// journal: every message may safely arrive twice, so they are requested again after a restart.
+/// Asks and recall rounds are in `Treasury+Rounds.swift`. The same type serves as the treasury of
+/// another region (a branch): see `Treasury+Branch.swift`.
 public struct Treasury: Sendable {
     public let definition: PoolDefinition
     public let pool: PoolKey
-    /// The `Holder` whose shard it lies on: a branch, or 0 for the home.
+    /// The `Holder` on whose shard this treasury is stored: a branch, or 0 for the home.
     public let seat: UInt32
     public let createdMs: UnixMs
     public private(set) var control: PoolControl
-    /// Units ever put in; of a branch, less what the home has called back.
+    /// The total of units ever added. For a branch, units that the home has recalled are deducted.
     public internal(set) var funded: Int64
     /// Units that came back when the pool closed.
     public private(set) var returned: Int64 = 0
     public private(set) var isClosed = false
     /// Operators' request ids and what they asked for.
     public private(set) var operatorRequests: [OperatorRequest] = []
-    /// Whom it leases to: slices and branches, ascending.
+    /// The slices and branches that this treasury allots units to, in ascending order.
     public let holders: [UInt32]
-    /// By slice; a branch has that of the slice beside it.
+    /// One link per slice number. A branch uses the link of the slice whose shard it shares.
     var links: [Link]
     public internal(set) var parts: [Part]
-    /// Of a branch.
+    /// The state of the exchange with the home. Only a branch uses it.
     public internal(set) var uplink = Uplink()
 
     private let map: SliceMap
-    // Counted, so that nobody looks through thousands of slices at each frame.
+    // These counts avoid a scan of thousands of slices for every message.
     private var unsettled: Int
     private var finals = 0
 
-    /// What one slice was sent, and has confirmed.
+    /// What the treasury has sent to one holder, and what the holder has confirmed.
     public struct Link: Sendable {
         public var allotmentNumber: UInt32 = 0
         public var returnNumber: UInt32 = 0
         public var leased: Int64 = 0
-        /// It gave everything back and grants no more.
+        /// True once the holder has returned all of its units and grants no more.
         public var isFinal = false
         // Not journaled.
-        /// Sent and not confirmed, oldest first.
+        /// The allotments that were sent and are not confirmed yet, oldest first.
         public var inFlight: [UnitTransfer] = []
         public var hasOpened = false
         public var confirmedVersion: UInt32 = 0
-        /// The last lease that an operator's command waits for.
+        /// The number of the last allotment that an operator's command waits for.
         var awaited: UInt32 = 0
-        /// Whether it waits for units, what those who wait there want, and the least of it that
-        /// helps.
+        /// True while the holder waits for units. `wanted` is the total that its waiting requests
+        /// want, and `least` is the smallest amount that would help.
         var isAsking = false
         var wanted: Int64 = 0
         var least: Int64 = 0
-        /// The last round that it answered.
+        /// The last round that the holder has replied to.
         var sweptRound: UInt64 = 0
     }
 
-    /// A region's share of a pool; all of it where the pool tells no regions apart.
+    /// One region's share of a pool, or the whole pool if it has no regions.
     public struct Part: Sendable {
-        /// Its slices, or the branch that has them; in a branch, nobody but of its own part.
+        /// The part's slices, or the branch that serves them. In a branch's treasury, only the
+        /// branch's own part has holders.
         public let holders: PartSlices
-        /// What no slice holds.
+        /// The part's units that no slice holds.
         public internal(set) var unallotted: UnitStore
-        /// The last certificate.
+        /// The part's latest sold-out certificate.
         public internal(set) var soldOut: SoldOut
         // Not journaled.
-        /// Leases that are not confirmed.
+        /// The number of unconfirmed allotments.
         var inFlight = 0
-        /// Slices that ask, first come first; those before `firstAsk` were served.
+        /// The asking slices, in order of arrival. Those before `firstAsk` have been served.
         var asks: [UInt32] = []
         var firstAsk = 0
         var round: Round?
-        /// The last round that all slices have answered.
+        /// The last round that all slices have replied to.
         var lastRound: UInt64 = 0
-        /// When the last round began; 0: none did.
+        /// When the last round other than a confirming one began, or 0 if none has.
         var beganNs: UInt64 = 0
-        /// When everybody was told last what is left; 0: not by this process.
+        /// When the certificate was last broadcast, or 0 if this process has not broadcast it.
         public internal(set) var toldNs: UInt64 = 0
-        /// Where it was found empty: nothing of its slices was out of play either.
+        /// True if the part's slices also had no quarantined units when it was found empty.
         var isFinal = false
-        /// The last round brought nothing and met nothing on its way: another may tell that
-        /// nothing is left.
+        /// True if no units moved or were in flight during the last round, so that a second round
+        /// may confirm that the slices are empty.
         var mayConfirm = false
-        /// From when to when rounds have found that nothing is left but what the treasury has, by
-        /// the home's clock; nil: nothing was found, or something has moved since.
+        /// The interval, by the home's clock, in which rounds have shown that only the treasury
+        /// held units. It is nil if no round has shown that, or if units have moved since.
         public internal(set) var empty: ClosedRange<UInt64>?
-        /// Another part wants what the slices of this one may give back.
+        /// True if another part wants the units that this part's slices may return.
         var isSought = false
-        /// It has said that it is running low, and nothing has come since.
+        /// True if the part has reported that it is running low and has received no units since.
         var isLow = false
-        /// Parts that are running low, and get what this one can spare after its next round.
+        /// The parts that are running low and get this part's spare units after its next round.
         var takers: [Int] = []
 
         public var branch: UInt32? { holders.first.flatMap { Holder.isBranch($0) ? $0 : nil } }
@@ -138,10 +139,11 @@ public struct Treasury: Sendable {
         _modify { yield &links[Int(Holder.slice(holder))] }
     }
 
-    /// Whether it leases to that slice or branch. O(regions · log slices).
+    /// True if this treasury allots units to the slice or branch. O(regions · log slices).
     public func has(_ holder: UInt32) -> Bool { parts.contains { $0.holders.contains(holder) } }
 
-    /// The number of a holder's part. O(regions), and O(1) where slices lie with their region.
+    /// The index of a holder's part. O(regions), or O(1) if the definition lists each slice's
+    /// region.
     public func part(of holder: UInt32) -> Int {
         let slice = Holder.slice(holder)
         if !definition.sliceRegions.isEmpty { return Int(definition.sliceRegions[Int(slice)]) }
@@ -151,20 +153,21 @@ public struct Treasury: Sendable {
         return part
     }
 
-    /// What no slice holds.
+    /// The number of units that no slice holds, in all parts.
     public var unallotted: Int64 { parts.reduce(0) { $0 + $1.unallotted.count } }
 
-    /// Whether every slice is open under the latest control and has what operators' commands
-    /// leased it; or gave it all back for good.
+    /// True if every holder has confirmed its opening, the latest control and the allotments that
+    /// operators' commands wait for, or if the pool is closed.
     public var isSettled: Bool { isClosed || unsettled == 0 }
 
-    /// Whether, beyond that, nothing is on its way.
+    /// True if the treasury is settled and no allotment or return is in flight.
     public var isConfirmed: Bool {
         isSettled && (isClosed || parts.allSatisfy { $0.inFlight == 0 }) && openReturn == nil
     }
 
-    /// Whether a holder is to be sent the control. One that closes takes no more leases, and frames get lost:
-    /// so it hears of that only once it has confirmed them all.
+    /// True if the current control must be sent to the holder. A closing holder accepts no more
+    /// allotments and messages can be lost, so a closing control is sent only after the holder has
+    /// confirmed all of its allotments.
     public func owesControl(to holder: UInt32) -> Bool {
         let link = self[holder]
         return (link.hasOpened || control.version > 1) && link.confirmedVersion < control.version
@@ -180,7 +183,7 @@ public struct Treasury: Sendable {
         return control.state(nowMs: nowMs)
     }
 
-    // MARK: What is journaled
+    // MARK: Journaled state
 
     public mutating func apply(_ control: PoolControl, requestHash: UInt64, value: Int64) {
         precondition(control.version == self.control.version + 1)
@@ -196,7 +199,7 @@ public struct Treasury: Sendable {
 
     public mutating func applyFunding(_ units: Int64, requestHash: UInt64) {
         funded += units
-        // Units of stock are alike; packets are never added.
+        // Only stock can be refilled, and its units are interchangeable, so ranges may repeat.
         for (part, share) in map.shares(of: units).enumerated() where share.count > 0 {
             parts[part].unallotted.put(share)
             parts[part].isLow = false
@@ -206,7 +209,7 @@ public struct Treasury: Sendable {
         remember(requestHash, units)
     }
 
-    /// What an operator has decided about quarantined units; a later value replaces an earlier one.
+    /// Records an operator's decision on quarantined units. A later value replaces an earlier one.
     public mutating func applyDecision(_ requestHash: UInt64, value: Int64) {
         if let known = operatorRequests.firstIndex(where: { $0.hash == requestHash }) {
             operatorRequests[known].value = value
@@ -220,7 +223,7 @@ public struct Treasury: Sendable {
         operatorRequests.append(OperatorRequest(hash: hash, value: value))
     }
 
-    /// A lease leaves the treasury: its ranges are cut off the front of what its part has.
+    /// Applies an allotment by removing its ranges from the front of the part's unallotted units.
     public mutating func applyAllotment(_ transfer: UnitTransfer) {
         let slice = transfer.slice
         precondition(transfer.number == self[slice].allotmentNumber + 1)
@@ -228,7 +231,8 @@ public struct Treasury: Sendable {
         let isTaken = parts[part].unallotted.take(transfer.ranges)
         precondition(isTaken, "a lease exceeds the treasury")
         stir(part)
-        // Who asks for another lease has taken the one before; so has a branch that is sent one unasked.
+        // A holder that asks for another allotment has accepted the previous one. So has a branch
+        // that is sent one without asking.
         let isAsked = links.count > 1
         if isAsked { parts[part].inFlight -= self[slice].inFlight.count }
         parts[part].inFlight += 1
@@ -241,7 +245,7 @@ public struct Treasury: Sendable {
         }
     }
 
-    /// Whether a lease follows from what is here: the next number, and units to cover it.
+    /// True if the allotment has the holder's next number and the part has the units to cover it.
     public func canApplyAllotment(_ transfer: UnitTransfer) -> Bool {
         guard has(transfer.slice),
             transfer.number == self[transfer.slice].allotmentNumber + 1
@@ -249,9 +253,10 @@ public struct Treasury: Sendable {
         return parts[part(of: transfer.slice)].unallotted.follows(transfer.ranges)
     }
 
-    /// Takes units back: those of the last return stay out, others can be leased again.
+    /// Takes units back from a holder. The units of a final return are never allotted again; those
+    /// of other returns can be.
     ///
-    /// - Returns: false where the transfer came before and nothing changed.
+    /// - Returns: false if the transfer is a duplicate, in which case nothing changes.
     @discardableResult
     public mutating func applyReturn(_ transfer: UnitTransfer) -> Bool {
         let slice = transfer.slice
@@ -273,7 +278,7 @@ public struct Treasury: Sendable {
         return true
     }
 
-    /// Counts a return that came before: only a built-in bug does (see `Mutant`).
+    /// Counts a duplicate return a second time. Only an injected bug calls this (see `Mutant`).
     public mutating func takeAgain(_ transfer: UnitTransfer) {
         if transfer.final {
             returned += transfer.units
@@ -283,8 +288,7 @@ public struct Treasury: Sendable {
         }
     }
 
-    /// Whether a return follows from what is here: the next number, and no more units than the
-    /// slice was leased.
+    /// True if the return has the holder's next number and no more units than it was allotted.
     public func canApplyReturn(_ transfer: UnitTransfer) -> Bool {
         guard has(transfer.slice) else { return false }
         let link = self[transfer.slice]
@@ -297,19 +301,20 @@ public struct Treasury: Sendable {
         return true
     }
 
-    /// Whether units may be put in: of stock, up to `Limits.unitsPerPool` in all.
+    /// True if the units may be added. Only stock can be refilled, up to a total of
+    /// `Limits.unitsPerPool`.
     public func canApplyFunding(_ units: Int64) -> Bool {
         definition.kind == .stock && !control.closing && units >= 1
             && units <= Limits.unitsPerPool - funded
     }
 
-    /// A certificate, or the end of one.
+    /// Applies a sold-out certificate or its withdrawal.
     public mutating func apply(_ soldOut: SoldOut) {
         precondition(canApply(soldOut))
         parts[Int(soldOut.part)].soldOut = soldOut
     }
 
-    /// Whether a certificate is the next of its part.
+    /// True if the certificate is the next one for its part.
     public func canApply(_ soldOut: SoldOut) -> Bool {
         guard Int(soldOut.part) < parts.count, soldOut.left >= -1 else { return false }
         let last = parts[Int(soldOut.part)].soldOut
@@ -322,7 +327,7 @@ public struct Treasury: Sendable {
     public mutating func applyClosed() {
         precondition(canClose)
         isClosed = true
-        // Nothing is sent again: a slice's last return is its answer to every lease.
+        // Nothing needs resending: a slice's final return acknowledges all of its allotments.
         for slice in links.indices { links[slice].inFlight = [] }
         for part in parts.indices { parts[part].inFlight = 0 }
     }
@@ -355,10 +360,10 @@ public struct Treasury: Sendable {
         recount()
     }
 
-    // MARK: What is not
+    // MARK: State that is not journaled
 
-    /// Operators' commands wait for all leases that were made so far; of a branch for its first share: a region
-    /// that is cut off holds no refill up.
+    /// Makes operators' commands wait for all allotments made so far. For a branch they wait only
+    /// for its first share, so that a region that is cut off does not block a refill.
     public mutating func awaitAllotments() {
         let shares = map.shares(of: definition.units)
         for holder in holders {
@@ -374,7 +379,7 @@ public struct Treasury: Sendable {
     }
 
     public mutating func confirm(_ slice: UInt32, version: UInt32) {
-        // A slice is ahead only if this shard has lost entries; it must still get the next control.
+        // A slice can be ahead only if this shard lost entries. It must still get the next control.
         let version = min(version, control.version)
         change(slice) { $0.confirmedVersion = max($0.confirmedVersion, version) }
     }
@@ -398,13 +403,13 @@ public struct Treasury: Sendable {
 
     private mutating func recount() { unsettled = holders.count { !isSettled(self[$0]) } }
 
-    // MARK: Leases that nobody asked for
+    // MARK: Unsolicited allotments
 
-    /// The first leases: most of each part, evenly. What is kept back serves the slices whose
-    /// users are more than the average: as many as differ by chance, and a little more.
+    /// The initial allotments, which spread most of each part evenly over its holders. The units
+    /// kept back serve slices with above-average demand: they cover random variation plus a margin.
     ///
-    /// A treasury keeps nothing of what is for other regions than its own: they have it where this one is
-    /// cut off.
+    /// A treasury keeps back nothing of other regions' shares, so that those regions have their
+    /// units even if this one is cut off.
     public func firstAllotments() -> [UnitTransfer] {
         guard !control.closing else { return [] }
         let firstShares = map.shares(of: definition.units)
@@ -412,7 +417,8 @@ public struct Treasury: Sendable {
             let units = part.unallotted.count
             let isHere = definition.sliceRegions.isEmpty || number == ownPart
             let kept = isHere ? Self.kept(units, slices: part.holders.count) : 0
-            // A branch whose share was nothing is given something else first: that goes to who asks.
+            // If a branch's share was empty, its first credit is not its initial share. Those units
+            // are allotted only on demand.
             guard units == firstShares[number].count, part.unallotted.all.count == 1,
                 let first = part.unallotted.all.first?.start
             else {
@@ -431,16 +437,17 @@ public struct Treasury: Sendable {
         }
     }
 
-    /// Units of a part that are not leased at first.
+    /// The number of a part's units that are kept back from the initial allotments.
     ///
-    /// With users hashed to n slices, a slice's demand differs by √(units / n) either way, all
-    /// slices' together by 0.4 · √(units · n) above the average. A slice on its own gets all.
+    /// With users hashed to n slices, one slice's demand varies by √(units / n) in either
+    /// direction, and the demand above the average adds up to 0.4 · √(units · n) over all slices. A
+    /// single slice gets all units.
     static func kept(_ units: Int64, slices: Int) -> Int64 {
         guard slices > 1 else { return 0 }
         return min(units / 2, units / 32 + root(units * Int64(slices)))
     }
 
-    /// ⌊√value⌋, by Newton.
+    /// Computes ⌊√value⌋ by Newton's method.
     private static func root(_ value: Int64) -> Int64 {
         guard value > 1 else { return value }
         var guess = Int64(1) << ((65 - Int64(value.leadingZeroBitCount)) / 2)
@@ -451,15 +458,16 @@ public struct Treasury: Sendable {
         }
     }
 
-    /// Leases of all that a pool with a single slice has: nobody else can want it.
+    /// Allots all unallotted units of a single-slice pool, since no other slice can need them.
     public func dueAllotments() -> [UnitTransfer] {
         guard !isClosed, !control.closing, links.count == 1, unallotted > 0 else { return [] }
         let all = parts[0].unallotted.front(unallotted, most: Limits.rangesPerSlice)
         return allotment(0, all).map { [$0] } ?? []
     }
 
-    /// Leases of what lies at the home for regions with a branch, where nobody waits for it: their shares of a
-    /// refill, and what was called back in vain. Each once its last lease is confirmed.
+    /// Allots to each branch the units that the home holds for its region, provided that no holder
+    /// is waiting. These are the region's share of a refill, and recalled units that were not
+    /// needed. A branch gets an allotment only after it has confirmed the previous one.
     public func branchAllotments() -> [UnitTransfer] {
         guard definition.hasBranches, !control.closing, !parts.indices.contains(where: isAsked),
             !parts.contains(where: \.soldOut.stands)
@@ -479,7 +487,7 @@ public struct Treasury: Sendable {
 }
 
 extension PoolControl {
-    /// Where a pool under this control stands, as long as it is not closed for good.
+    /// The state of a pool under this control, assuming that it has not finished closing.
     public func state(nowMs: UnixMs) -> PoolState {
         if closing || (terms.closesMs != 0 && nowMs >= terms.closesMs) { return .closing }
         if nowMs < terms.opensMs { return .scheduled }

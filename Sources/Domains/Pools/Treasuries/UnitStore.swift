@@ -1,12 +1,12 @@
 import EdgeCluster
 import EdgeTypes
 
-/// Units that no slice holds, oldest first: ranges of packets, or a count of stock, whose units
-/// are alike.
+/// The units that no slice holds, oldest first. Packets are stored as ranges. Stock is stored as a
+/// count, because its units are interchangeable.
 ///
 /// Taking from the front is O(ranges taken); putting back is O(ranges put).
 public struct UnitStore: Sendable {
-    /// Those from `first` on.
+    /// Only the ranges from index `first` on are still in the store.
     private var ranges: [UnitRange] = []
     private var first = 0
     public private(set) var count: Int64 = 0
@@ -16,7 +16,7 @@ public struct UnitStore: Sendable {
 
     var all: ArraySlice<UnitRange> { ranges[first...] }
 
-    /// Puts units in, behind what is there.
+    /// Appends units to the end of the store.
     mutating func put(_ range: UnitRange) {
         guard range.count > 0 else { return }
         count += range.count
@@ -27,7 +27,7 @@ public struct UnitStore: Sendable {
         }
     }
 
-    /// The first units, in at most `most` ranges; fewer units where that does not suffice.
+    /// Returns the first `units` units in at most `most` ranges, or fewer units if they do not fit.
     func front(_ units: Int64, most: Int) -> [UnitRange] {
         var taken: [UnitRange] = []
         var left = units
@@ -39,9 +39,9 @@ public struct UnitStore: Sendable {
         return taken
     }
 
-    /// Takes the ranges that `front` gave, or that a journal says were taken.
+    /// Removes ranges that `front` returned or that a journal entry names.
     ///
-    /// - Returns: false where they are not at the front; then nothing changed.
+    /// - Returns: false if the ranges are not at the front, in which case nothing changes.
     mutating func take(_ wanted: [UnitRange]) -> Bool {
         guard follows(wanted) else { return false }
         for range in wanted {
@@ -62,7 +62,7 @@ public struct UnitStore: Sendable {
         return true
     }
 
-    /// Whether ranges are what lies at the front.
+    /// True if the given ranges match the front of the store.
     func follows(_ wanted: [UnitRange]) -> Bool {
         var place = first
         var offset: Int64 = 0

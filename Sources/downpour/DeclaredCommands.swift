@@ -1,35 +1,64 @@
 import ArgumentParser
+import EdgeCore
 import EdgeMachine
 import Foundation
 import Rooms
+import Timers
+import ViewerProtocol
 
-struct RoomGroup: ParsableCommand {
-    static let configuration = CommandConfiguration(
-        commandName: "room", abstract: "Publish to a live room, and see who is in it.",
-        subcommands: RoomCommand.subcommands(of: "room"))
+/// The subcommands that are derived from `CommandSpec`s: `room`, `user`, and one for each domain.
+enum DeclaredCommands {
+    static let specs =
+        RoomCommand.allCases.map(\.spec) + Domain.all().flatMap(\.commands).map(\.spec)
+
+    fileprivate static let groups: [(name: String, help: String)] =
+        [
+            ("room", "Publish to a live room, and see who is in it."),
+            ("user", "Reach a user's connections."),
+        ] + Domain.all().map { ($0.commands[0].spec.group, $0.help) }
+
+    static var subcommands: [any ParsableCommand.Type] { numbers(groups.count).map { $0.group } }
+
+    fileprivate static func numbers(_ count: Int) -> [any TypeNumber.Type] {
+        var numbers: [any TypeNumber.Type] = [Zero.self]
+        while numbers.count < count { numbers.append(numbers[numbers.count - 1].next) }
+        return numbers
+    }
 }
 
-struct UserGroup: ParsableCommand {
-    static let configuration = CommandConfiguration(
-        commandName: "user", abstract: "Reach a user's connections.",
-        subcommands: RoomCommand.subcommands(of: "user"))
+/// A number as a type. ArgumentParser wants a type for each subcommand, and these make one for each
+/// row of a table of any length.
+private protocol TypeNumber: SendableMetatype {
+    static var value: Int { get }
 }
 
-extension RoomCommand {
-    /// ArgumentParser wants a type for each subcommand, so the table's index is a type parameter.
-    fileprivate static func subcommands(of group: String) -> [any ParsableCommand.Type] {
-        let types: [any ParsableCommand.Type] = [
-            Declared<0>.self, Declared<1>.self, Declared<2>.self, Declared<3>.self,
-            Declared<4>.self, Declared<5>.self, Declared<6>.self, Declared<7>.self,
-        ]
-        precondition(types.count == allCases.count)
-        return zip(allCases, types).filter { $0.0.spec.group == group }.map(\.1)
+extension TypeNumber {
+    static var next: any TypeNumber.Type { Successor<Self>.self }
+    static var group: any ParsableCommand.Type { DeclaredGroup<Self>.self }
+    static var command: any ParsableCommand.Type { Declared<Self>.self }
+}
+
+private enum Zero: TypeNumber {
+    static var value: Int { 0 }
+}
+
+private enum Successor<Previous: TypeNumber>: TypeNumber {
+    static var value: Int { Previous.value + 1 }
+}
+
+private struct DeclaredGroup<Index: TypeNumber>: ParsableCommand {
+    static var configuration: CommandConfiguration {
+        let (name, help) = DeclaredCommands.groups[Index.value]
+        let specs = DeclaredCommands.specs
+        let own = zip(specs, DeclaredCommands.numbers(specs.count)).filter { $0.0.group == name }
+        return CommandConfiguration(
+            commandName: name, abstract: help, subcommands: own.map { $0.1.command })
     }
 }
 
 /// A subcommand that is derived from a `CommandSpec`. Its arguments are those of RESP.
-private struct Declared<let index: Int>: AsyncParsableCommand {
-    private static var spec: CommandSpec { RoomCommand.allCases[index].spec }
+private struct Declared<Index: TypeNumber>: AsyncParsableCommand {
+    private static var spec: CommandSpec { DeclaredCommands.specs[Index.value] }
 
     static var configuration: CommandConfiguration {
         CommandConfiguration(
@@ -52,13 +81,22 @@ private struct Declared<let index: Int>: AsyncParsableCommand {
             arguments = try CommandArguments(spec, words: plain)
             var generous = RoomSettings()
             generous.eventBytes = RoomLimits.eventBytes
-            _ = try RoomCommand.allCases[index].call(arguments, settings: generous)
+            let room = RoomCommand.allCases.first { $0.spec.name == spec.name }
+            _ = try room?.call(arguments, settings: generous)
         } catch {
             throw ValidationError(error.description)
         }
+        for argument in spec.arguments where argument.kind == .json {
+            // It is pasted into the request's body.
+            let isValid = arguments[argument.name]?.withUnsafeBytes {
+                JSONSlice(validating: $0) != nil
+            }
+            if isValid == false { throw ValidationError("\(argument.name) must be valid JSON") }
+        }
         let (path, body) = try Self.request(arguments)
+        // Longer than the longest WAIT of a lock.
         let answer = try await options.client.send(
-            spec.isReadOnly ? "GET" : "POST", path, json: body)
+            spec.isReadOnly ? "GET" : "POST", path, json: body, timeoutSeconds: 45)
         show(try options.client.checked(answer))
     }
 
@@ -85,7 +123,7 @@ private struct Declared<let index: Int>: AsyncParsableCommand {
 
     private func show(_ answer: AdminClient.Answer) {
         if Self.spec.reply == .ok { return options.done(answer) }
-        guard !options.json, let users = answer["users"] as? [String] else {
+        guard !options.json, let users = (answer["users"] ?? answer["names"]) as? [String] else {
             return options.show(answer)
         }
         // Users choose their ids, so control characters must not reach the terminal.
@@ -96,7 +134,7 @@ private struct Declared<let index: Int>: AsyncParsableCommand {
             Console.say(isPlain ? user : user.debugDescription)
         }
         if let cursor = answer.string("cursor"), cursor != "0" {
-            Console.note("there are more users: repeat the command with CURSOR \(cursor)")
+            Console.note("there are more: repeat the command with CURSOR \(cursor)")
         }
     }
 }

@@ -1,0 +1,61 @@
+public import EdgeMachine
+import EdgeTypes
+import EdgeWire
+
+/// The commands of distributed locks. A case's place is its number on the bus: add at the end.
+enum LockCommand: UInt8, CaseIterable {
+    case acquire, renew, release, info
+
+    static let longestTtlMs: UInt64 = 24 * 3_600_000
+    static let longestWaitMs: UInt64 = 30_000
+
+    var spec: CommandSpec {
+        let name = CommandSpec.Argument("name", .id, help: "The lock's name.")
+        let owner = CommandSpec.Argument(
+            "owner", .label, help: "Names the holder. Use a random value for each attempt to lock.")
+        let token = CommandSpec.Argument(
+            "token", .number(1...UInt64(Int64.max)), help: "The token that LOCK.ACQUIRE gave.")
+        let ttl = CommandSpec.Argument(
+            "ttl", .number(1...Self.longestTtlMs), value: "ttl-ms",
+            help: "For how many milliseconds the lock is held unless it is renewed.")
+        let wait = CommandSpec.Argument(
+            "wait", .number(0...Self.longestWaitMs), .option, value: "ms",
+            help: "For how many milliseconds to wait for a lock that is held (0).")
+        return switch self {
+        case .acquire:
+            CommandSpec(
+                "lock.acquire", [name, owner, ttl, wait], role: .app,
+                reply: .array(["outcome", "token", "expires"]),
+                route: .post("/v1/locks/{name}/acquire"), effect: .keyed,
+                help: "Takes a lock, and gives a fencing token.",
+                replyHelp: "`[outcome, token, expires-ms]`, with `acquired`, `repeat` (this owner "
+                    + "has it already) or `busy` (the token is null).")
+        case .renew:
+            CommandSpec(
+                "lock.renew", [name, owner, token, ttl], role: .app,
+                reply: .array(["outcome", "expires"]), route: .post("/v1/locks/{name}/renew"),
+                effect: .keyed, help: "Keeps a lock for another ttl, counted from now.",
+                replyHelp: "`[outcome, expires-ms]`, with `renewed` or `lost`.")
+        case .release:
+            CommandSpec(
+                "lock.release", [name, owner, token], role: .app, reply: .array(["outcome"]),
+                route: .post("/v1/locks/{name}/release"), effect: .keyed,
+                help: "Frees a lock if this owner holds it with this token.",
+                replyHelp: "`[outcome]`, with `released` or `lost`.")
+        case .info:
+            CommandSpec(
+                "lock.info", [name], role: .app,
+                reply: .map(["owner", "token", "expires", "waiters"]),
+                route: .get("/v1/locks/{name}"), help: "Shows who holds a lock.",
+                replyHelp: "A map: `owner`, `token`, `expires` (null if it is free), `waiters`.")
+        }
+    }
+}
+
+extension Domain {
+    public static let locks = Domain(
+        id: DomainID(rawValue: 1), name: "locks",
+        help: "Take, renew and release distributed locks.",
+        commands: LockCommand.allCases.map(\.spec), itemLimit: LockMachine.lockLimit
+    ) { LockMachine() }
+}

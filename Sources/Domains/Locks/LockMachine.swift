@@ -1,0 +1,227 @@
+public import EdgeMachine
+import EdgeMemory
+public import EdgeTypes
+
+/// The distributed locks of one shard, with fencing tokens.
+///
+/// A token is greater than the shard's last one, and at least 1,024 times the shard's time in
+/// milliseconds. So tokens also grow after the log itself has gone back, as in a restore from a
+/// backup, and they stay below 2^53, which JavaScript and Lua can hold.
+public struct LockMachine: ShardStateMachine, ~Copyable {
+    /// The most locks that are held on one core.
+    static let lockLimit = 1_000_000
+    private static let tokensPerMs: Int64 = 1_024
+    /// How far tokens skip ahead after an accepted loss, in case the lost node's clock was ahead.
+    private static let skipAfterLossMs: Int64 = 3_600_000
+    private static let expiriesPerTick = 64
+
+    private var locks = NamedTable<Lock>()
+    private var lastToken: Int64 = 0
+    // Only on the primary.
+    private var isPrimary = false
+    private var leastToken: Int64 = 0
+    private var expiries = TimingWheel()
+    private var waiters = LockWaiters()
+
+    public init() {}
+
+    public var status: MachineStatus {
+        MachineStatus(
+            items: locks.count, waiting: waiters.count,
+            monotonicMs: min(expiries.nextDeadlineMs, waiters.nextDeadlineMs))
+    }
+
+    // MARK: Commands
+
+    public mutating func execute(_ command: Command, _ step: inout ShardStep) {
+        let name = command.arguments.name("name")
+        var slot = locks.find(name)
+        // The wheel may be a tick late; a command is exact.
+        if let held = slot, locks[held].deadlineMs <= step.monotonicMs {
+            free(held, &step)
+            slot = locks.find(name)
+        }
+        switch LockCommand(rawValue: command.verb) {
+        case .acquire: acquire(name, slot, command, &step)
+        case .renew: renew(slot, command, &step)
+        case .release:
+            guard let slot, isHeld(slot, by: command) else {
+                return step.reply(command.ticket, .array([.text("lost")]))
+            }
+            free(slot, &step)
+            step.reply(command.ticket, .array([.text("released")]))
+        case .info: step.reply(command.ticket, info(slot, step))
+        case nil: preconditionFailure("the core has checked the verb")
+        }
+    }
+
+    private mutating func acquire(
+        _ name: Text64, _ slot: Int?, _ command: Command, _ step: inout ShardStep
+    ) {
+        let owner = command.arguments.name("owner")
+        let ttlMs = Int64(command.arguments.number("ttl") ?? 1)
+        guard let slot else {
+            guard step.mayGrow else {
+                return step.fail(
+                    command.ticket, .full,
+                    "lock '\(name)' was not taken: the journal is full, or this event loop holds "
+                        + "\(Self.lockLimit) locks; free some space or some locks")
+            }
+            return grant(name, to: owner, ttlMs: ttlMs, command.ticket, &step)
+        }
+        if locks[slot].owner == owner { return reply("repeat", slot, command.ticket, &step) }
+        let waitMs = Int64(command.arguments.number("wait") ?? 0)
+        if waitMs == 0 { return reply("busy", slot, command.ticket, &step) }
+        guard step.mayWait, waiters.count(of: slot) < LockWaiters.queueLimit else {
+            return step.fail(
+                command.ticket, .full,
+                "too many requests wait for lock '\(name)' (\(LockWaiters.queueLimit) a lock, "
+                    + "\(DomainHost.waitingLimit) an event loop); try again without WAIT")
+        }
+        waiters.add(
+            LockWaiters.Waiter(ticket: command.ticket, lock: slot, owner: owner, ttlMs: ttlMs),
+            waitMs: waitMs, nowMs: step.monotonicMs)
+    }
+
+    private mutating func renew(_ slot: Int?, _ command: Command, _ step: inout ShardStep) {
+        guard let slot, isHeld(slot, by: command) else {
+            return step.reply(command.ticket, .array([.text("lost"), .null]))
+        }
+        var lock = locks[slot]
+        lock.ttlMs = Int64(command.arguments.number("ttl") ?? 1)
+        // The same ttl needs no record: a new primary starts later, and grants it again.
+        if lock.ttlMs == locks[slot].ttlMs { startTtl(slot, step) } else { commit(lock, &step) }
+        step.reply(command.ticket, .array([.text("renewed"), .integer(step.timeMs + lock.ttlMs)]))
+    }
+
+    private func info(_ slot: Int?, _ step: ShardStep) -> Value {
+        .map([
+            .init("owner", slot.map { .text(locks[$0].owner.description) } ?? .null),
+            .init("token", slot.map { .integer(locks[$0].token) } ?? .null),
+            .init("expires", slot.map { expires($0, step) } ?? .null),
+            .init("waiters", .integer(Int64(slot.map { waiters.count(of: $0) } ?? 0))),
+        ])
+    }
+
+    private func isHeld(_ slot: Int, by command: Command) -> Bool {
+        locks[slot].owner == command.arguments.name("owner")
+            && UInt64(locks[slot].token) == command.arguments.number("token")
+    }
+
+    private mutating func grant(
+        _ name: Text64, to owner: Text64, ttlMs: Int64, _ ticket: Ticket, _ step: inout ShardStep
+    ) {
+        let token = max(lastToken + 1, leastToken, Self.token(atMs: step.timeMs))
+        commit(Lock(name: name, owner: owner, token: token, ttlMs: ttlMs), &step)
+        step.reply(
+            ticket, .array([.text("acquired"), .integer(token), .integer(step.timeMs + ttlMs)]))
+    }
+
+    /// Passes a lock to its first waiter, or frees it if there is none.
+    private mutating func free(_ slot: Int, _ step: inout ShardStep) {
+        guard let next = waiters.takeFirst(of: slot) else {
+            var fields = FieldWriter()
+            fields.put(locks[slot].name)
+            return commit(LockRecord.freed.rawValue, fields, &step)
+        }
+        grant(locks[slot].name, to: next.owner, ttlMs: next.ttlMs, next.ticket, &step)
+        // The new owner may have sent its request again.
+        while let retry = waiters.takeFirst(of: slot, owner: next.owner) {
+            reply("repeat", slot, retry.ticket, &step)
+        }
+    }
+
+    private func reply(_ outcome: String, _ slot: Int, _ ticket: Ticket, _ step: inout ShardStep) {
+        let token: Value = outcome == "busy" ? .null : .integer(locks[slot].token)
+        step.reply(ticket, .array([.text(outcome), token, expires(slot, step)]))
+    }
+
+    private func expires(_ slot: Int, _ step: ShardStep) -> Value {
+        .integer(step.timeMs + max(0, locks[slot].deadlineMs - step.monotonicMs))
+    }
+
+    private static func token(atMs timeMs: UnixMs) -> Int64 { min(timeMs, 1 << 50) * tokensPerMs }
+
+    // MARK: Records
+
+    private mutating func commit(_ lock: Lock, _ step: inout ShardStep) {
+        var fields = FieldWriter()
+        lock.write(to: &fields)
+        commit(LockRecord.held.rawValue, fields, &step)
+    }
+
+    public mutating func apply(_ record: DomainRecord, _ step: inout ShardStep) -> Bool {
+        var reader = FieldReader(record.bytes)
+        switch LockRecord(rawValue: record.type) {
+        case .held:
+            let lock = Lock(reading: &reader)
+            guard reader.isComplete,
+                lock.token > lastToken
+                    || locks.find(lock.name).map({ locks[$0].token }) == lock.token
+            else { return false }
+            lastToken = max(lastToken, lock.token)
+            let slot = locks.put(lock)
+            if isPrimary { startTtl(slot, step) }
+        case .freed:
+            guard let slot = locks.find(reader.text()), reader.isComplete else { return false }
+            expiries.remove(UInt32(slot))
+            locks.remove(slot)
+        case nil: return false
+        }
+        return true
+    }
+
+    // MARK: Time and roles
+
+    private mutating func startTtl(_ slot: Int, _ step: ShardStep) {
+        // The clock is rounded down, and a lock must never end early.
+        let deadlineMs = step.monotonicMs + locks[slot].ttlMs + 1
+        locks[slot].deadlineMs = deadlineMs
+        expiries.remove(UInt32(slot))
+        if expiries.isEmpty { expiries.start(atMs: step.monotonicMs) }
+        expiries.insert(UInt32(slot), deadlineMs: deadlineMs)
+    }
+
+    public mutating func tick(_ step: inout ShardStep) {
+        for _ in 0..<Self.expiriesPerTick {
+            guard let slot = expiries.nextExpired(nowMs: step.monotonicMs) else { break }
+            free(Int(slot), &step)
+        }
+        for _ in 0..<Self.expiriesPerTick {
+            guard let waiter = waiters.takeExpired(nowMs: step.monotonicMs) else { break }
+            reply("busy", waiter.lock, waiter.ticket, &step)
+        }
+    }
+
+    public mutating func roleChanged(to role: ShardRole, _ step: inout ShardStep) {
+        for ticket in waiters.tickets {
+            step.fail(ticket, .tryAgain, "the lock's shard has moved; send the command again")
+        }
+        waiters = LockWaiters()
+        expiries = TimingWheel()
+        isPrimary = false
+        guard case .primary(let lost) = role else { return }
+        isPrimary = true
+        if lost == .everything { leastToken = Self.token(atMs: step.timeMs + Self.skipAfterLossMs) }
+        for slot in locks.slots { startTtl(slot, step) }
+    }
+
+    // MARK: Snapshots
+
+    public func beginSnapshot() -> (any SnapshotSection)? {
+        guard lastToken > 0 else { return nil }
+        var head = FieldWriter()
+        head.put(lastToken)
+        return locks.beginSnapshot(head: head.bytes)
+    }
+
+    public mutating func load(_ reader: inout FieldReader) -> Bool {
+        lastToken = reader.integer()
+        while reader.hasMore {
+            let lock = Lock(reading: &reader)
+            guard lock.token <= lastToken else { return false }
+            locks.put(lock)
+        }
+        return true
+    }
+}

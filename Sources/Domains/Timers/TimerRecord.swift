@@ -1,0 +1,76 @@
+import EdgeMachine
+import EdgeTypes
+
+/// The types of the timers' records. A number is never reused.
+///
+/// A record holds the whole timer with its next time. So backups, restarts and the store need no time
+/// zone rules, and cannot disagree with the primary about them.
+enum TimerRecord: UInt8 {
+    /// A `TimerRow`: the timer was set, or it skipped firings that it had missed.
+    case set = 1
+    /// A `TimerRow` after a firing, which was scheduled for its `lastMs`.
+    case fired = 2
+    /// A name.
+    case removed = 3
+
+    static let domain = DomainID(rawValue: 2)
+}
+
+/// A timer.
+struct TimerRow: NamedRow {
+    var name: Text64
+    /// True if it will not fire again. It is kept for a while, so that a retried `TIMER.SET` does not
+    /// make it fire twice.
+    var isFinished = false
+    /// The time of its next firing, or at which a finished timer is removed.
+    var dueMs: UnixMs
+    /// The time for which its last firing was scheduled; 0 if it has not fired.
+    var lastMs: UnixMs = 0
+    var fired: Int64 = 0
+    var definition: TimerDefinition
+
+    var encodedBytes: Int {
+        let schedule = definition.schedule.map { $0.cron.utf8.count + $0.zone.utf8.count } ?? 0
+        return 41 + Int(name.count) + schedule + definition.data.count
+    }
+
+    func write(to writer: inout FieldWriter) {
+        writer.put(name)
+        writer.put(flag: isFinished)
+        writer.put(flag: definition.skipsMissed)
+        writer.put(dueMs)
+        writer.put(lastMs)
+        writer.put(fired)
+        writer.put(definition.atMs)
+        writer.put(blob: definition.schedule.map { Array($0.cron.utf8) } ?? [])
+        writer.put(blob: definition.schedule.map { Array($0.zone.utf8) } ?? [])
+        writer.put(blob: definition.data)
+    }
+}
+
+extension TimerRow {
+    /// Nil if the fields are malformed.
+    init?(reading reader: inout FieldReader, _ schedules: inout ScheduleCache) {
+        let times = 0...(2 * EntryHeader.latestMs)
+        self.init(name: reader.text(), dueMs: 0, definition: TimerDefinition())
+        isFinished = reader.flag()
+        definition.skipsMissed = reader.flag()
+        dueMs = reader.integer(in: times)
+        lastMs = reader.integer(in: times)
+        fired = reader.integer()
+        definition.atMs = reader.integer(in: times)
+        let (cron, zone) = (reader.blob(), reader.blob())
+        definition.data = reader.blob()
+        guard reader.isIntact, zone.count <= Text64.capacity,
+            definition.data.count <= TimerDefinition.dataLimit
+        else { return nil }
+        if cron.isEmpty { return }
+        definition.schedule = try? schedules.schedule(
+            String(decoding: cron, as: UTF8.self), zone: String(decoding: zone, as: UTF8.self))
+        if definition.schedule == nil { return nil }
+    }
+
+    var dataText: String? {
+        definition.data.isEmpty ? nil : String(decoding: definition.data, as: UTF8.self)
+    }
+}

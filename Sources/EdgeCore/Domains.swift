@@ -1,0 +1,16 @@
+import EdgeMachine
+import Locks
+import RateLimits
+import Timers
+
+extension Domain {
+    /// The list of machines. The listeners, the admin API, the command line and the manual's
+    /// reference take their commands from it.
+    public static func all(timeZones: any TimeZoneRules = OnlyUTC()) -> [Domain] {
+        [
+            .locks,
+            .timers(zones: timeZones),
+            .rateLimits,
+        ]
+    }
+}

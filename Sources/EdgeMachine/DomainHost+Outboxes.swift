@@ -1,0 +1,68 @@
+import EdgeCluster
+public import EdgeMemory
+public import EdgeTypes
+
+/// Records on their way between shards. `ShardOutbox` describes the protocol.
+extension DomainHost {
+    /// Takes a batch from another shard. What cannot be taken now is dropped, and will come again.
+    public mutating func receive(
+        _ batch: OutboxBatch, _ log: inout ShardLog, into effects: inout EffectBuffer
+    ) {
+        guard Int(batch.from) < log.placement.shards, let local = log.local(batch.to),
+            log.isLocal(batch.to), log.isLeased(batch.to)
+        else { return }
+        let timeMs = log.shards[local].following(log.now.wallMs).timeMs
+        if let record = outboxes[local].acknowledgement(in: batch), outboxes[local].apply(record) {
+            log.append(.record(record), to: batch.to, into: &effects)
+        }
+        for record in batch.records {
+            guard let origin = record.origin, origin.shard == batch.from,
+                outboxes[local].expects(origin), let place = place(of: record.domain)
+            else { continue }
+            let machine = machine(local, place)
+            if !machine.isPrimary { start(machine, local, place, .nothing, &log, into: &effects) }
+            guard apply(record, local, timeMs: timeMs, log) else {
+                log.counters.errors &+= 1
+                break
+            }
+            log.append(.record(record), to: batch.to, into: &effects)
+        }
+        if !batch.records.isEmpty { outboxes[local].oweAcknowledgement(to: batch.from) }
+        if sending.last != local { sending.append(local) }
+        isInUse = true
+    }
+
+    /// Moves the messages of a machine's call into its shard's outbox.
+    mutating func enqueueMessages(_ local: Int, isPrimary: Bool, _ log: borrowing ShardLog) {
+        guard !step.messages.isEmpty else { return }
+        for (key, record) in step.messages {
+            outboxes[local].enqueue(
+                record, from: log.shards[local].id, to: log.placement.home(of: key))
+        }
+        step.messages.removeAll(keepingCapacity: true)
+        if isPrimary, sending.last != local { sending.append(local) }
+    }
+
+    /// Sends the step's records and acknowledgements, one batch for each pair of shards.
+    mutating func sendBatches(_ log: inout ShardLog, into effects: inout EffectBuffer) {
+        let nowMs = Int64(log.now.monotonicNs / 1_000_000)
+        if nowMs >= resendMs {
+            resendMs = .max
+            for local in outboxes.indices where outboxes[local].count > 0 {
+                outboxes[local].sendAgain()
+                sending.append(local)
+            }
+        }
+        for local in sending where log.isLocal(log.shards[local].id) {
+            let stream = log.shards[local].stream | CommitStream.andDisk
+            for batch in outboxes[local].takeBatches(from: log.shards[local].id) {
+                guard let route = log.route(to: batch.to) else { continue }
+                effects.frames.append(
+                    OutboundFrame(to: route, shard: batch.to, frame: .outbox(batch), stream: stream)
+                )
+            }
+            if outboxes[local].count > 0 { resendMs = min(resendMs, nowMs + EffectBuffer.resendMs) }
+        }
+        if !sending.isEmpty { sending.removeAll(keepingCapacity: true) }
+    }
+}

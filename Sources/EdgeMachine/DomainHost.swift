@@ -1,0 +1,284 @@
+import EdgeCluster
+public import EdgeMemory
+public import EdgeTypes
+
+/// Runs the state machines of one core's domains, one machine for each domain and shard.
+///
+/// It does what all domains have in common: routing, leases, the protocol check, appending records,
+/// choosing what a reply waits for, deadlines, outboxes and snapshots. A machine is made when its
+/// shard first needs it, so a core that uses no domain pays one test a step.
+public struct DomainHost: ~Copyable {
+    /// The most requests that wait in the machines of one core.
+    public static let waitingLimit = 65_536
+
+    let domains: [Domain]
+    /// By `local * domains.count` plus the domain's place in `domains`.
+    var machines: [AnyMachine?]
+    /// By local shard.
+    var outboxes: [ShardOutbox]
+    /// The local shards whose outbox may have something to send in this step.
+    var sending: [Int] = []
+    /// When unacknowledged records are sent again, by the monotonic clock.
+    var resendMs = Int64.max
+    /// One for each of `domains`.
+    public private(set) var counters: [DomainCounters]
+    /// False until the first machine is made.
+    public internal(set) var isInUse = false
+    private var waiting = 0
+    /// No machine has work before these times.
+    var wakeup: (timeMs: UnixMs, monotonicMs: Int64) = (.max, .max)
+    /// The wall-clock time that stands for `wakeup.monotonicMs` in the step's deadline.
+    private var announcedMs = UnixMs.max
+    /// Reused from call to call.
+    var step = ShardStep()
+
+    public init(_ domains: [Domain], shards: Int) {
+        precondition(Set(domains.map(\.id)).count == domains.count)
+        self.domains = domains
+        machines = Array(repeating: nil, count: domains.count * shards)
+        outboxes = Array(repeating: ShardOutbox(), count: shards)
+        counters = domains.map { DomainCounters(name: $0.name) }
+    }
+
+    // MARK: Commands
+
+    /// Executes a request with `Operation.domain`, or forwards it to its shard's primary.
+    public mutating func execute(
+        _ request: Request, _ payload: Payload?, _ log: inout ShardLog,
+        into effects: inout EffectBuffer
+    ) {
+        guard case .command(let envelope) = payload, let place = place(of: envelope.domain),
+            Int(envelope.verb) < domains[place].commands.count,
+            request.user <= UserID(log.placement.shards)
+        else { return reject(request, .tryAgain, "this node does not know the command", &effects) }
+        let declared = domains[place].commands[Int(envelope.verb)]
+        guard log.spoken >= declared.spec.protocolVersion else {
+            let text =
+                "\(declared.spec.title) needs protocol \(declared.spec.protocolVersion) on every "
+                + "node, and the cluster speaks \(log.spoken); finish the upgrade"
+            return reject(request, .tryAgain, text, &effects)
+        }
+        let shard =
+            request.user == 0 ? log.placement.home(of: request.pool) : ShardID(request.user - 1)
+        guard log.isLocal(shard) else {
+            return log.forward(request, payload, to: shard, into: &effects)
+        }
+        guard log.isLeased(shard) else { return log.refuseUnleased(request.ticket, into: &effects) }
+        let arguments: CommandArguments
+        do {
+            arguments = try CommandArguments(declared.spec, encoded: envelope.arguments)
+        } catch { return reject(request, .badArgument, error.description, &effects) }
+        let page = Command.Page(
+            position: UInt32(truncatingIfNeeded: request.requestHash),
+            count: Int(min(max(request.quantity, 1), 1_000)))
+        let local = log.placement.localIndex(of: shard)
+        // A read leaves no machine behind, or one listing would make one on every shard.
+        let isPassing = declared.spec.isReadOnly && machines[index(local, place)] == nil
+        let machine = isPassing ? domains[place].makeMachine() : machine(local, place)
+        if !machine.isPrimary { start(machine, local, place, .nothing, &log, into: &effects) }
+        counters[place].commands &+= 1
+        begin(local, place, log)
+        machine.execute(
+            Command(ticket: request.ticket, verb: envelope.verb, arguments: arguments, page: page),
+            &step)
+        finish(machine, local, place, &log, into: &effects)
+    }
+
+    private func reject(
+        _ request: Request, _ code: ErrorCode, _ text: String, _ effects: inout EffectBuffer
+    ) {
+        effects.fail(request.ticket, code, text, waits: false)
+    }
+
+    /// Applies a record that another process has appended.
+    public mutating func replay(
+        _ record: DomainRecord, _ header: EntryHeader, _ log: inout ShardLog
+    ) throws(ReplayError) {
+        let local = try log.follow(header)
+        guard record.domain == ShardOutbox.domain || place(of: record.domain) != nil else {
+            let reason = "domain \(record.domain.rawValue) is unknown; a later release wrote it"
+            throw ReplayError(header: header, reason: reason)
+        }
+        guard apply(record, local, timeMs: header.timeMs, log) else {
+            throw ReplayError(header: header, reason: "a domain's record does not follow")
+        }
+        log.advance(local, header)
+    }
+
+    /// Applies a record that no machine of this core has decided on.
+    mutating func apply(
+        _ record: DomainRecord, _ local: Int, timeMs: UnixMs, _ log: borrowing ShardLog
+    ) -> Bool {
+        if record.domain == ShardOutbox.domain { return outboxes[local].apply(record) }
+        guard let place = place(of: record.domain) else { return false }
+        if let origin = record.origin,
+            Int(origin.shard) >= log.placement.shards || !outboxes[local].expects(origin)
+        {
+            return false
+        }
+        let machine = machine(local, place)
+        begin(local, place, log)
+        step.timeMs = timeMs
+        guard machine.apply(record, &step) else { return false }
+        precondition(step.records.isEmpty && step.replies.isEmpty, "apply only changes state")
+        if let origin = record.origin { outboxes[local].didReceive(origin) }
+        counters[place].records &+= 1
+        enqueueMessages(local, isPrimary: machine.isPrimary, log)
+        recount(machine, place)
+        return true
+    }
+
+    // MARK: Roles
+
+    /// This core is the shard's primary from now on.
+    public mutating func startServing(
+        _ local: Int, _ lost: LostEntries, _ log: inout ShardLog, into effects: inout EffectBuffer
+    ) {
+        for place in domains.indices {
+            // After such a loss, even a domain without records here may have had some.
+            let needsOne = lost == .everything && domains[place].isDurable
+            guard let machine = needsOne ? machine(local, place) : machines[index(local, place)]
+            else { continue }
+            start(machine, local, place, lost, &log, into: &effects)
+        }
+        outboxes[local].sendAgain()
+        if outboxes[local].count > 0 { sending.append(local) }
+    }
+
+    /// This core is no longer the shard's primary.
+    public mutating func stopServing(
+        _ local: Int, _ log: inout ShardLog, into effects: inout EffectBuffer
+    ) {
+        for place in domains.indices {
+            guard let machine = machines[index(local, place)], machine.isPrimary else { continue }
+            machine.isPrimary = false
+            begin(local, place, log)
+            machine.roleChanged(to: .backup, &step)
+            precondition(step.records.isEmpty, "only a primary appends")
+            finish(machine, local, place, &log, into: &effects)
+        }
+    }
+
+    /// Drops everything that is held of a shard that is not served.
+    public mutating func discard(_ local: Int) {
+        outboxes[local] = ShardOutbox()
+        for place in domains.indices {
+            counters[place].items -= machines[index(local, place)]?.counted.items ?? 0
+            machines[index(local, place)] = nil
+        }
+    }
+
+    mutating func start(
+        _ machine: AnyMachine, _ local: Int, _ place: Int, _ lost: LostEntries,
+        _ log: inout ShardLog, into effects: inout EffectBuffer
+    ) {
+        machine.isPrimary = true
+        begin(local, place, log)
+        machine.roleChanged(to: .primary(lost), &step)
+        finish(machine, local, place, &log, into: &effects)
+    }
+
+    // MARK: Time
+
+    /// Does what is due, and brings the step's deadline forward to the next thing that will be.
+    public mutating func tick(_ log: inout ShardLog, into effects: inout EffectBuffer) {
+        let (wallMs, monotonicMs) = (log.now.wallMs, Int64(log.now.monotonicNs / 1_000_000))
+        if wallMs >= wakeup.timeMs || monotonicMs >= wakeup.monotonicMs {
+            wakeup = (.max, .max)
+            for index in machines.indices { tick(index, &log, into: &effects) }
+        }
+        sendBatches(&log, into: &effects)
+        var dueMs = UnixMs.max
+        if wakeup.monotonicMs != .max { dueMs = wallMs + max(0, wakeup.monotonicMs - monotonicMs) }
+        // The two clocks tick apart. A deadline that changed with every step would reset a timer.
+        if announcedMs <= wallMs || abs(dueMs - announcedMs) > 2 { announcedMs = dueMs }
+        effects.nextDeadlineMs = min(effects.nextDeadlineMs, wakeup.timeMs, announcedMs)
+        // These must get steps even if the wall clock is set back.
+        if waiting > 0 || resendMs != .max { effects.awaitsFrames = true }
+    }
+
+    private mutating func tick(
+        _ index: Int, _ log: inout ShardLog, into effects: inout EffectBuffer
+    ) {
+        guard let machine = machines[index], machine.isPrimary else { return }
+        let (local, place) = index.quotientAndRemainder(dividingBy: domains.count)
+        begin(local, place, log)
+        let due = machine.counted.wakeup
+        if step.timeMs >= due.timeMs || step.monotonicMs >= due.monotonicMs {
+            guard log.isLeased(log.shards[local].id) else {
+                wakeup.monotonicMs = min(wakeup.monotonicMs, step.monotonicMs + 50)
+                return
+            }
+            machine.tick(&step)
+        }
+        finish(machine, local, place, &log, into: &effects)
+    }
+
+    // MARK: One call of a machine
+
+    func place(of domain: DomainID) -> Int? { domains.indices.first { domains[$0].id == domain } }
+
+    func index(_ local: Int, _ place: Int) -> Int { local * domains.count + place }
+
+    mutating func machine(_ local: Int, _ place: Int) -> AnyMachine {
+        if let machine = machines[index(local, place)] { return machine }
+        let machine = domains[place].makeMachine()
+        machines[index(local, place)] = machine
+        isInUse = true
+        return machine
+    }
+
+    private mutating func begin(_ local: Int, _ place: Int, _ log: borrowing ShardLog) {
+        step.domain = domains[place].id
+        step.timeMs = max(log.now.wallMs, log.shards[local].timeMs)
+        step.monotonicNs = log.now.monotonicNs
+        step.mayGrow =
+            counters[place].items < domains[place].itemLimit
+            && !(log.isStorageFull && domains[place].isDurable)
+        step.mayWait = waiting < Self.waitingLimit
+        step.maySend = outboxes[local].count < ShardOutbox.limit
+    }
+
+    /// Appends the call's records, and passes on its replies and messages.
+    private mutating func finish(
+        _ machine: AnyMachine, _ local: Int, _ place: Int, _ log: inout ShardLog,
+        into effects: inout EffectBuffer
+    ) {
+        let shard = log.shards[local].id
+        for record in step.records { log.append(.record(record), to: shard, into: &effects) }
+        counters[place].records &+= UInt64(step.records.count)
+        step.records.removeAll(keepingCapacity: true)
+        let stream = log.shards[local].stream | CommitStream.andDisk
+        for (ticket, error, body) in step.replies {
+            if let error, case .text(let text) = body {
+                log.counters.errors &+= 1
+                effects.fail(ticket, error, text, waits: false)
+            } else {
+                effects.answer(ticket, body, waits: domains[place].isDurable, stream: stream)
+            }
+        }
+        step.replies.removeAll(keepingCapacity: true)
+        enqueueMessages(local, isPrimary: machine.isPrimary, log)
+        recount(machine, place)
+    }
+
+    mutating func recount(_ machine: AnyMachine, _ place: Int) {
+        let status = machine.status
+        counters[place].items += status.items - machine.counted.items
+        waiting += status.waiting - machine.counted.waiting
+        machine.counted = status
+        guard machine.isPrimary else { return }
+        // A timing wheel with work left says `Int64.min`.
+        wakeup.timeMs = min(wakeup.timeMs, max(0, status.wakeup.timeMs))
+        wakeup.monotonicMs = min(wakeup.monotonicMs, max(0, status.wakeup.monotonicMs))
+    }
+}
+
+/// What one core has counted of a domain.
+public struct DomainCounters: Sendable {
+    public let name: String
+    /// The items in memory, on primaries and backups.
+    public var items = 0
+    public var commands: UInt64 = 0
+    public var records: UInt64 = 0
+}

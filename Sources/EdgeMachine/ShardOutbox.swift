@@ -1,0 +1,169 @@
+import EdgeMemory
+import EdgeTypes
+
+/// Carries records from one shard's log into another's, exactly once and in order.
+///
+/// Records are numbered per pair of shards. The sender keeps each until the receiver acknowledges
+/// it, and sends it again until then. The receiver appends only the next number to its log, with its
+/// `origin`, so the log itself says what has arrived. Batches and acknowledgements leave only after
+/// the entries before them are committed.
+struct ShardOutbox: Sendable {
+    /// The domain of the outbox's own record, which says how far a peer has acknowledged.
+    static let domain = DomainID(rawValue: 0)
+    /// The number of unacknowledged records at which `ShardStep.maySend` turns false.
+    static let limit = 65_536
+    private static let batchBytes = 16 * DomainRecord.byteLimit
+
+    private struct Peer {
+        let shard: ShardID
+        /// The number of the last record from the peer that is in this shard's log.
+        var received: UInt64 = 0
+        /// The number of the last record that the peer has acknowledged. `queue` holds the rest.
+        var acknowledged: UInt64 = 0
+        var queue: [DomainRecord] = []
+        // Not durable.
+        /// How many records of `queue` are on their way.
+        var sent = 0
+        var owesAcknowledgement = false
+    }
+
+    /// Sorted by shard.
+    private var peers: [Peer] = []
+    /// The number of unacknowledged records.
+    private(set) var count = 0
+
+    init() {}
+
+    mutating func enqueue(_ record: DomainRecord, from: ShardID, to: ShardID) {
+        let index = add(to)
+        var record = record
+        let number = peers[index].acknowledged + UInt64(peers[index].queue.count) + 1
+        record.origin = DomainRecord.Origin(shard: from, number: number)
+        peers[index].queue.append(record)
+        count += 1
+    }
+
+    /// True if this is the next record of its sender.
+    func expects(_ origin: DomainRecord.Origin) -> Bool {
+        origin.number == (peer(origin.shard)?.received ?? 0) + 1
+    }
+
+    mutating func didReceive(_ origin: DomainRecord.Origin) {
+        peers[add(origin.shard)].received = origin.number
+    }
+
+    /// Notes that a peer has sent records, new or not. It is told again how many have arrived.
+    mutating func oweAcknowledgement(to shard: ShardID) {
+        peers[add(shard)].owesAcknowledgement = true
+    }
+
+    /// The record that takes note of a batch's acknowledgement; nil if that says nothing new.
+    func acknowledgement(in batch: OutboxBatch) -> DomainRecord? {
+        guard isNew(batch.acknowledged, from: batch.from) else { return nil }
+        var fields = FieldWriter()
+        fields.put(Int64(batch.from))
+        fields.put(Int64(batch.acknowledged))
+        return DomainRecord(domain: Self.domain, type: 0, bytes: fields.bytes)
+    }
+
+    /// Applies what `acknowledgement(in:)` made. O(the peer's queue).
+    mutating func apply(_ record: DomainRecord) -> Bool {
+        var reader = FieldReader(record.bytes)
+        let (shard, number) = (Self.shard(&reader), UInt64(reader.integer()))
+        guard record.type == 0, reader.isComplete, isNew(number, from: shard) else { return false }
+        let index = add(shard)
+        let done = Int(number - peers[index].acknowledged)
+        peers[index].queue.removeFirst(done)
+        peers[index].acknowledged = number
+        peers[index].sent = max(0, peers[index].sent - done)
+        count -= done
+        return true
+    }
+
+    /// Makes the next `takeBatches` begin with each peer's first unacknowledged record.
+    mutating func sendAgain() { for index in peers.indices { peers[index].sent = 0 } }
+
+    /// One batch for each peer that has unsent records or is owed an acknowledgement. O(peers).
+    mutating func takeBatches(from shard: ShardID) -> [OutboxBatch] {
+        var batches: [OutboxBatch] = []
+        for index in peers.indices {
+            var room = Self.batchBytes
+            let records = Array(
+                peers[index].queue[peers[index].sent...].prefix(OutboxBatch.recordLimit).prefix {
+                    room -= $0.bytes.count
+                    return room >= 0
+                })
+            guard !records.isEmpty || peers[index].owesAcknowledgement else { continue }
+            peers[index].sent += records.count
+            peers[index].owesAcknowledgement = false
+            batches.append(
+                OutboxBatch(
+                    from: shard, to: peers[index].shard, acknowledged: peers[index].received,
+                    records: records))
+        }
+        return batches
+    }
+
+    private func isNew(_ number: UInt64, from shard: ShardID) -> Bool {
+        guard let peer = peer(shard) else { return false }
+        return number > peer.acknowledged && number - peer.acknowledged <= UInt64(peer.queue.count)
+    }
+
+    private func place(_ shard: ShardID) -> Int {
+        var (low, high) = (0, peers.count)
+        while low < high {
+            let middle = (low + high) / 2
+            if peers[middle].shard < shard { low = middle + 1 } else { high = middle }
+        }
+        return low
+    }
+
+    private func peer(_ shard: ShardID) -> Peer? {
+        let index = place(shard)
+        return index < peers.count && peers[index].shard == shard ? peers[index] : nil
+    }
+
+    private mutating func add(_ shard: ShardID) -> Int {
+        let index = place(shard)
+        if peer(shard) == nil { peers.insert(Peer(shard: shard), at: index) }
+        return index
+    }
+
+    // MARK: Snapshots
+
+    /// The durable state; empty if the shard has never sent or received. O(`count`).
+    var encoded: [UInt8] {
+        var fields = FieldWriter(capacity: 0)
+        for peer in peers {
+            fields.put(Int64(peer.shard))
+            fields.put(Int64(peer.received))
+            fields.put(Int64(peer.acknowledged))
+            fields.put(Int64(peer.queue.count))
+            for record in peer.queue {
+                fields.put(blob: [record.domain.rawValue, record.type] + record.bytes)
+            }
+        }
+        return fields.bytes
+    }
+
+    init?(reading reader: inout FieldReader, of own: ShardID, shards: Int) {
+        while reader.hasMore {
+            let shard = Self.shard(&reader)
+            guard Int(shard) < shards, peer(shard) == nil else { return nil }
+            let index = add(shard)
+            peers[index].received = UInt64(reader.integer())
+            peers[index].acknowledged = UInt64(reader.integer())
+            for _ in 0..<reader.integer() {
+                let bytes = reader.blob()
+                guard (2...DomainRecord.byteLimit + 2).contains(bytes.count) else { return nil }
+                let record = DomainRecord(
+                    domain: DomainID(rawValue: bytes[0]), type: bytes[1], bytes: Array(bytes[2...]))
+                enqueue(record, from: own, to: shard)
+            }
+        }
+    }
+
+    private static func shard(_ reader: inout FieldReader) -> ShardID {
+        ShardID(reader.integer(in: 0...Int64(Limits.shards - 1)))
+    }
+}

@@ -1,0 +1,32 @@
+public import EdgeLedger
+public import EdgeMachine
+public import EdgeTypes
+import Timers
+
+extension Projection {
+    /// The list of projections. A domain without tables and events needs none.
+    public static let all: [Projection] = [
+        .timers
+    ]
+
+    /// What a record makes in the store; nil if its domain has no projection.
+    public static func output(
+        of record: DomainRecord, _ header: EntryHeader
+    ) throws(HistoryFault) -> Output? {
+        guard let index = all.indices.first(where: { all[$0].domain == record.domain }) else {
+            return nil
+        }
+        guard let output = all[index].project(record) else {
+            throw HistoryFault(header, .unreadableRecord(record.domain))
+        }
+        return output
+    }
+}
+
+extension EventRow {
+    /// The event of a projected record, if it has one.
+    public init?(_ output: Projection.Output, _ header: EntryHeader) {
+        guard let (type, subject, data) = output.event else { return nil }
+        self.init(id: header.id, type: type, subject: subject, timeMs: header.timeMs, data: data)
+    }
+}

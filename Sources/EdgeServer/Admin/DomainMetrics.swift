@@ -1,0 +1,19 @@
+import EdgeMachine
+
+extension MetricsText {
+    static func addDomains(_ domains: [DomainCounters], core: String, _ text: inout Page) {
+        for domain in domains {
+            let label = "\(core),domain=\"\(domain.name)\""
+            text.add(
+                "downpour_domain_items", "gauge",
+                "Locks, timers or rate keys in memory, on primaries and backups.", label,
+                Double(domain.items))
+            text.add(
+                "downpour_domain_commands_total", "counter", "Commands that a domain has run.",
+                label, Double(domain.commands))
+            text.add(
+                "downpour_domain_records_total", "counter", "Records that a domain has applied.",
+                label, Double(domain.records))
+        }
+    }
+}

@@ -1,0 +1,32 @@
+import EdgeMachine
+import EdgeMemory
+import EdgeTypes
+import EdgeWire
+import NIOCore
+
+extension RESPConnection {
+    /// Submits the decoded command to its domain.
+    func submit(_ command: DeclaredCommand, _ bytes: RawSpan) {
+        let count = loop.arguments.count
+        guard command.spec.accepts(count) else {
+            return refuse(
+                RESPRefusal("ERR", "wrong number of arguments for '\(command.spec.name)' command"))
+        }
+        do throws(ArgumentError) {
+            let arguments = try bytes.withUnsafeBytes { (bytes) throws(ArgumentError) in
+                try CommandArguments(command.spec, bytes, count: count - 1) {
+                    loop.arguments.range($0 + 1)
+                }
+            }
+            if command.spec.isListing {
+                loop.list(command, arguments, for: ticket)
+            } else {
+                let (request, payload) = try command.request(arguments, ticket)
+                loop.batch.append(request, payload: payload)
+            }
+            sent()
+        } catch {
+            refuse(RESPRefusal("BADARG", error.description))
+        }
+    }
+}

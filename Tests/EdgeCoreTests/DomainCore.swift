@@ -1,0 +1,122 @@
+import EdgeCore
+import EdgeMachine
+import EdgeMemory
+import EdgeTypes
+import EdgeWire
+import Testing
+
+/// One core with its journal, driven by commands as a client writes them.
+final class DomainCore {
+    static let startMs: UnixMs = 1_800_000_000_000
+
+    var node: EdgeNode
+    let configuration: NodeConfiguration
+    var now = Instant(wallMs: DomainCore.startMs, monotonicNs: 1_000_000_000)
+    private(set) var journal: [(header: EntryHeader, entry: Entry)] = []
+    /// By the number that `send` gave. An error is its code as text.
+    private(set) var replies: [UInt32: Value] = [:]
+    /// Messages that have left and were not delivered.
+    var messages: [ShardMessage] = []
+    var isStorageFull = false
+    private var sent: UInt32 = 0
+
+    init(shards: Int = 1, domains: [Domain]? = nil) {
+        var configuration = NodeConfiguration(shards: shards)
+        configuration.domains = domains ?? configuration.domains
+        self.configuration = configuration
+        node = EdgeNode(configuration)
+    }
+
+    /// The reply to a command that does not wait.
+    func ask(_ line: String, page: Command.Page? = nil) throws -> Value {
+        let number = try send(line, page: page)
+        return try #require(replies[number])
+    }
+
+    /// A `~` stands for a space inside a word.
+    func send(_ line: String, page: Command.Page? = nil) throws -> UInt32 {
+        let words = line.split(separator: " ").map {
+            $0.split(separator: "~").joined(separator: " ")
+        }
+        let commands = configuration.domains.flatMap(\.commands)
+        let command = try #require(commands.first { $0.spec.name == words[0] })
+        let arguments = try CommandArguments(
+            command.spec, words: words.dropFirst().map { Array($0.utf8) })
+        sent += 1
+        let ticket = Ticket(core: 0, generation: 0, connection: 0, position: sent)
+        let (request, payload) =
+            try page.map { try command.request(arguments, ticket, shard: 0, page: $0) }
+            ?? command.request(arguments, ticket)
+        step { $0.append(request, payload: payload) }
+        return sent
+    }
+
+    /// Lets time pass in steps of at most `strideMs`.
+    func pass(ms: Int64, strideMs: Int64 = 100) {
+        for done in stride(from: 0, to: ms, by: Int(strideMs)) {
+            now.wallMs += min(strideMs, ms - done)
+            now.monotonicNs += UInt64(min(strideMs, ms - done)) * 1_000_000
+            step { _ in }
+        }
+    }
+
+    func step(_ fill: (inout RequestBatch) -> Void) {
+        var batch = RequestBatch(capacity: 4)
+        var effects = EffectBuffer(capacity: 4)
+        batch.storageIsFull = isStorageFull
+        fill(&batch)
+        node.step(batch, now: now, into: &effects)
+        take(effects)
+    }
+
+    /// A new process, `downMs` later, from the journal or from snapshots.
+    func restart(fromSnapshots: Bool, downMs: Int64 = 0) throws {
+        var fresh = EdgeNode(configuration)
+        if fromSnapshots {
+            for shard in node.shardIDs {
+                var snapshot = node.beginSnapshot(of: shard)
+                while !node.continueSnapshot(&snapshot, bytes: 100) {}
+                try fresh.loadSnapshot(shard, snapshot.content.bytes)
+            }
+        } else {
+            for (header, entry) in journal { try fresh.replay(entry, header) }
+        }
+        now = Instant(wallMs: now.wallMs + downMs, monotonicNs: 5_000_000)
+        var effects = EffectBuffer(capacity: 4)
+        fresh.finishRecovery(cleanStop: false, now: now, into: &effects)
+        node = fresh
+        take(effects)
+    }
+
+    var records: [DomainRecord] {
+        journal.compactMap { if case .record(let record) = $0.entry { record } else { nil } }
+    }
+
+    private func take(_ effects: borrowing EffectBuffer) {
+        var offset = 0
+        while let frame = try? JournalFrame.parse(effects.journal.bytes, at: offset),
+            let entry = try? frame.entry()
+        {
+            journal.append((frame.header, entry))
+            offset += frame.length
+        }
+        precondition(offset == effects.journal.count)
+        for index in 0..<effects.replies.count {
+            let reply = effects.replies[index]
+            replies[reply.ticket.position] =
+                reply.shape == .error ? .text("\(reply.error)") : effects.bodies[Int(reply.body)]
+        }
+        messages += effects.frames.map(\.frame)
+    }
+}
+
+extension Value {
+    /// The items of an array, or the values of a map.
+    var parts: [Value] {
+        switch self {
+        case .array(let items): items
+        case .map(let fields): fields.map(\.value)
+        default: []
+        }
+    }
+}

@@ -1,0 +1,128 @@
+import EdgeCore
+import EdgeMachine
+import EdgeMemory
+import EdgeTypes
+import EdgeWire
+import Testing
+
+/// A domain that sends numbers to another key's shard, where they are listed as they arrive.
+private struct Relay: ShardStateMachine {
+    static let domain = Domain(
+        id: DomainID(rawValue: 200), name: "relays", help: "",
+        commands: [
+            spec("relay.send", [.init("to", .id), .init("number", .number(0...1_000))]),
+            spec("relay.read", []),
+        ], itemLimit: 1
+    ) { Relay() }
+
+    private static func spec(_ name: String, _ more: [CommandSpec.Argument]) -> CommandSpec {
+        CommandSpec(
+            name, [.init("key", .id)] + more, role: .app, reply: .custom, route: .custom, help: "",
+            replyHelp: "")
+    }
+
+    private struct Section: SnapshotSection {
+        var bytes: [UInt8]
+        var totalBytes: Int { bytes.count }
+
+        func copy(bytes _: Int, into sink: inout ByteSink) -> Bool {
+            bytes.withUnsafeBytes { sink.append($0) }
+            return true
+        }
+    }
+
+    private var arrived: [Int64] = []
+    var status: MachineStatus { MachineStatus(items: 0) }
+
+    mutating func execute(_ command: Command, _ step: inout ShardStep) {
+        if let number = command.arguments.number("number") {
+            var fields = FieldWriter()
+            fields.put(Int64(number))
+            fields.put(command.arguments.name("to"))
+            commit(1, fields, &step)
+        }
+        step.reply(command.ticket, .array(arrived.map(Value.integer)))
+    }
+
+    mutating func apply(_ record: DomainRecord, _ step: inout ShardStep) -> Bool {
+        var reader = FieldReader(record.bytes)
+        let (number, to) = (reader.integer(), reader.text())
+        if record.origin == nil { step.send(record, toShardOf: to) } else { arrived.append(number) }
+        return true
+    }
+
+    func beginSnapshot() -> (any SnapshotSection)? {
+        var fields = FieldWriter()
+        for number in arrived { fields.put(number) }
+        return arrived.isEmpty ? nil : Section(bytes: fields.bytes)
+    }
+
+    mutating func load(_ reader: inout FieldReader) -> Bool {
+        while reader.hasMore { arrived.append(reader.integer()) }
+        return true
+    }
+
+    mutating func tick(_ step: inout ShardStep) {}
+    mutating func roleChanged(to role: ShardRole, _ step: inout ShardStep) {}
+}
+
+@Suite("Envelopes")
+struct OutboxTests {
+    @Test(
+        "records reach the other shard once and in order, through loss, copies and restarts",
+        arguments: 1...UInt64(4))
+    func exactlyOnce(seed: UInt64) throws {
+        let core = DomainCore(shards: 4, domains: [Relay.domain])
+        func deliver(_ messages: [ShardMessage]) { core.step { $0.frames = messages } }
+        for number in 0..<UInt64(60) {
+            _ = try core.ask("relay.send from to\(seed) \(number)")
+            let messages = core.messages
+            core.messages = []
+            switch Hash64.keyed(number, salt: seed) % 7 {
+            case 0: break
+            case 1: deliver(messages + messages)
+            case 2: core.messages = messages.reversed()
+            case 3: try core.restart(fromSnapshots: number % 2 == 0)
+            case 4: core.pass(ms: 600)
+            default: deliver(messages)
+            }
+        }
+        for _ in 0..<4 {
+            core.pass(ms: 600)
+            let messages = core.messages
+            core.messages = []
+            deliver(messages)
+        }
+        #expect(try core.ask("relay.read to\(seed)").parts == (0..<60).map(Value.integer))
+        core.messages = []
+        core.pass(ms: 2_000)
+        #expect(core.messages.isEmpty, "everything is acknowledged")
+    }
+
+    @Test("the state of an unknown domain stops a restart")
+    func unknownDomain() throws {
+        let core = DomainCore()
+        _ = try core.ask("lock.acquire l a 1000")
+        let other = DomainCore(domains: [Relay.domain])
+        let (header, entry) = core.journal[0]
+        #expect(throws: ReplayError.self) { try other.node.replay(entry, header) }
+        var sink = ByteSink()
+        core.node.writeSnapshot(0, into: &sink)
+        let bytes = Array(sink.bytes)
+        #expect(bytes[0] == SnapshotVersion.domains)
+        #expect(throws: SnapshotError.self) {
+            try bytes.withUnsafeBytes { try other.node.loadSnapshot(0, $0) }
+        }
+    }
+
+    @Test("a shard without a domain's state keeps the older snapshot format")
+    func olderFormat() throws {
+        let core = DomainCore()
+        _ = try core.ask("lock.info l")
+        _ = try core.ask("rate.take k 1 1000")
+        var sink = ByteSink()
+        core.node.writeSnapshot(0, into: &sink)
+        let version = UInt32(sink.bytes[0])
+        #expect(version == SnapshotVersion.plain)
+    }
+}

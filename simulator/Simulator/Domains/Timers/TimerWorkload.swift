@@ -1,0 +1,114 @@
+import EdgeMachine
+import EdgeReconciler
+import EdgeTypes
+import Timers
+
+/// Sets timers that fire once, and timers that fire every two seconds until a fixed time. Its oracle:
+/// every due firing is exactly one event in the store.
+final class TimerWorkload: DomainWorkload {
+    static let name = "timers"
+    /// A run begins at the first second of 2026.
+    private static let cron = "2-28/2 0 0 1 1 ? 2026"
+    private static let lastFiringMs = World.startMs + 28_000
+    private static let count = 12
+
+    static func faulty(_ domain: Domain) -> Domain {
+        domain.with {
+            FaultyMachine(inner: TimerMachine(zones: OnlyUTC()), defect: .repeatedRecords)
+        }
+    }
+
+    private struct Watched {
+        var name: String
+        var isCron: Bool
+        var skips: Bool
+        /// The first time for which it was certainly set.
+        var firstMs: UnixMs
+        /// What `TIMER.INFO` said in the end.
+        var fired: Int64
+    }
+
+    private unowned let driver: DomainDriver
+    private var finished: [Watched] = []
+    private var open = TimerWorkload.count
+
+    init(_ driver: DomainDriver) {
+        self.driver = driver
+        for number in 0..<Self.count {
+            driver.after(ms: driver.below(10_000)) { [unowned self] in set(number) }
+        }
+    }
+
+    var isFinished: Bool { open == 0 }
+
+    private func set(_ number: Int) {
+        let timer = Watched(
+            name: "timer-\(number)", isCron: number % 2 == 0, skips: number % 3 == 0, firstMs: 0,
+            fired: 0)
+        let atMs = World.startMs + Int64(driver.below(22_000))
+        let words =
+            [
+                "timer.set", timer.name, "data", "[\(number)]", "missed",
+                timer.skips ? "skip" : "once",
+            ]
+            + (timer.isCron ? ["cron", Self.cron] : ["at", "\(atMs)"])
+        send(words, timer)
+    }
+
+    private func send(_ words: [String], _ asked: Watched) {
+        driver.call(words) { [unowned self] reply in
+            var timer = asked
+            if let firstMs = reply?[0].number {
+                timer.firstMs = firstMs
+                return watch(timer)
+            }
+            // After its last time, the expression is rejected.
+            let isTooLate = World.startMs + Int64(driver.nowNs / 1_000_000) > Self.lastFiringMs
+            if timer.isCron, isTooLate { return open -= 1 }
+            driver.after(ms: 200) { [unowned self] in send(words, timer) }
+        }
+    }
+
+    private func watch(_ watched: Watched) {
+        driver.insist(["timer.info", watched.name]) { [unowned self] info in
+            guard info["data"] != .null else {
+                return driver.world.fail(Self.name, "\(watched.name) was set, and is gone")
+            }
+            guard info["next"] == .null else {
+                return driver.after(ms: 2_000) { [unowned self] in watch(watched) }
+            }
+            var timer = watched
+            timer.fired = info["fired"].number ?? 0
+            finished.append(timer)
+            open -= 1
+        }
+    }
+
+    func ended() {
+        let events = driver.world.nodes[0].store.domainEvents
+        for timer in finished {
+            let own = events.filter { $0.subject.description == timer.name }
+            if let problem = Self.problem(timer, own) {
+                driver.world.fail(Self.name, "\(timer.name) \(problem)")
+            }
+        }
+    }
+
+    private static func problem(_ timer: Watched, _ events: [EventRow]) -> String? {
+        guard Int64(events.count) == timer.fired else {
+            return "has fired \(timer.fired) times, and has \(events.count) events"
+        }
+        let times = events.map { Int64($0.data.drop { !$0.isNumber }.prefix { $0.isNumber }) ?? 0 }
+        guard zip(times, times.dropFirst()).allSatisfy({ $0 < $1 }),
+            zip(times, events).allSatisfy({ $0 <= $1.timeMs })
+        else { return "has fired twice, out of order or early: \(times)" }
+        if timer.skips { return nil }
+        guard timer.isCron else { return times == [timer.firstMs] ? nil : "has fired at \(times)" }
+        // A firing may be missing only if it was due before an earlier one fired, after an outage.
+        for dueMs in stride(from: timer.firstMs, through: lastFiringMs, by: 2_000)
+        where !zip(times, events).contains(where: { $0 <= dueMs && dueMs <= $1.timeMs }) {
+            return "has not fired for \(dueMs)"
+        }
+        return nil
+    }
+}
