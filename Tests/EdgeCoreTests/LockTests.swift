@@ -62,6 +62,17 @@ struct LockTests {
         #expect(try token(core.ask("lock.acquire l b 1000")) > second)
     }
 
+    @Test("a broken lock goes to its first waiter, and its owner has lost it")
+    func broken() throws {
+        let core = DomainCore()
+        #expect(try core.ask("lock.break l") == .integer(0))
+        let first = try token(core.ask("lock.acquire l a 1000"))
+        let waiter = try core.send("lock.acquire l b 1000 wait 500")
+        #expect(try core.ask("lock.break l") == .integer(1))
+        #expect(try token(core.replies[waiter]) > first)
+        #expect(try core.ask("lock.renew l a \(first) 1000").parts[0] == .text("lost"))
+    }
+
     @Test("a full journal takes no new lock, and frees the old ones")
     func full() throws {
         let core = DomainCore()

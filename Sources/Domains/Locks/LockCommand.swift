@@ -4,7 +4,7 @@ import EdgeWire
 
 /// The commands of distributed locks. A case's place is its number on the bus: add at the end.
 enum LockCommand: UInt8, CaseIterable {
-    case acquire, renew, release, info
+    case acquire, renew, release, info, `break`
 
     static let longestTtlMs: UInt64 = 24 * 3_600_000
     static let longestWaitMs: UInt64 = 30_000
@@ -48,6 +48,12 @@ enum LockCommand: UInt8, CaseIterable {
                 reply: .map(["owner", "token", "expires", "waiters"]),
                 route: .get("/v1/locks/{name}"), help: "Shows who holds a lock.",
                 replyHelp: "A map: `owner`, `token`, `expires` (null if it is free), `waiters`.")
+        case .break:
+            CommandSpec(
+                "lock.break", [name], role: .operator, reply: .value("broken"),
+                route: .post("/v1/locks/{name}/break"), effect: .keyed,
+                help: "Frees a lock, whichever owner holds it.",
+                replyHelp: "1, or 0 if it was free. The former owner's next command gets `lost`.")
         }
     }
 }

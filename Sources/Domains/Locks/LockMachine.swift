@@ -51,6 +51,9 @@ public struct LockMachine: ShardStateMachine, ~Copyable {
             free(slot, &step)
             step.reply(command.ticket, .array([.text("released")]))
         case .info: step.reply(command.ticket, info(slot, step))
+        case .break:
+            if let slot { free(slot, &step) }
+            step.reply(command.ticket, .integer(slot == nil ? 0 : 1))
         case nil: preconditionFailure("the core has checked the verb")
         }
     }
