@@ -100,8 +100,10 @@ public struct EdgeNode: ~Copyable {
         }
     }
 
-    /// The requests that wait in the pools, or for a shard's owner. Allocates.
-    public var waiting: [Ticket] { pools.waiting + log.moving.map(\.request.ticket) }
+    /// The requests that were taken and have no reply yet. Allocates.
+    public var waiting: [Ticket] {
+        pools.waiting + domains.waitingTickets + log.moving.map(\.request.ticket)
+    }
 
     /// The primary of a shard; nil if no node serves it.
     public func leader(of shard: ShardID, now: Instant) -> ShardLeader? {

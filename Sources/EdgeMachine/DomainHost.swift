@@ -40,6 +40,11 @@ public struct DomainHost: ~Copyable {
         counters = domains.map { DomainCounters(name: $0.name) }
     }
 
+    /// The requests that wait in machines. Allocates.
+    public var waitingTickets: [Ticket] {
+        waiting == 0 ? [] : machines.flatMap { $0?.waitingTickets ?? [] }
+    }
+
     // MARK: Commands
 
     /// Executes a request with `Operation.domain`, or forwards it to its shard's primary.

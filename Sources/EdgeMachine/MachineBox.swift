@@ -8,6 +8,7 @@ class AnyMachine {
     final var counted = MachineStatus(items: 0)
 
     var status: MachineStatus { preconditionFailure("abstract") }
+    var waitingTickets: [Ticket] { [] }
     func execute(_ command: Command, _ step: inout ShardStep) { preconditionFailure("abstract") }
     func apply(_ record: DomainRecord, _ step: inout ShardStep) -> Bool { false }
     func tick(_ step: inout ShardStep) { preconditionFailure("abstract") }
@@ -24,6 +25,7 @@ final class MachineBox<Machine: ShardStateMachine & ~Copyable>: AnyMachine {
     init(_ machine: consuming Machine) { self.machine = machine }
 
     override var status: MachineStatus { machine.status }
+    override var waitingTickets: [Ticket] { machine.waitingTickets }
 
     override func execute(_ command: Command, _ step: inout ShardStep) {
         machine.execute(command, &step)

@@ -23,6 +23,9 @@ public protocol ShardStateMachine: ~Copyable {
 
     var status: MachineStatus { get }
 
+    /// The requests that have no reply yet; none by default. The simulator checks that none is lost.
+    var waitingTickets: [Ticket] { get }
+
     /// Begins a snapshot of the durable state in O(1); nil if there is no such state.
     func beginSnapshot() -> (any SnapshotSection)?
 
@@ -33,6 +36,8 @@ public protocol ShardStateMachine: ~Copyable {
 }
 
 extension ShardStateMachine where Self: ~Copyable {
+    public var waitingTickets: [Ticket] { [] }
+
     /// Appends a record to the shard's log, and applies it.
     @inlinable
     public mutating func commit(_ type: UInt8, _ fields: FieldWriter, _ step: inout ShardStep) {

@@ -1,4 +1,5 @@
 import ArgumentParser
+import EdgeAdmin
 import EdgeJournal
 import EdgeLedger
 import EdgeReconciler

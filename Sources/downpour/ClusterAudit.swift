@@ -1,3 +1,4 @@
+import EdgeAdmin
 import EdgeLedger
 import EdgeServer
 import EdgeTypes

@@ -1,4 +1,5 @@
 import ArgumentParser
+import EdgeAdmin
 import EdgeServer
 import Foundation
 
@@ -59,7 +60,7 @@ struct NodeCommand: AsyncParsableCommand {
             return
         }
         do {
-            let isClean = try await NodeService.run(options)
+            let isClean = try await NodeService.run(options, startAdmin: AdminServer.start)
             if !isClean { throw Exit.failed }
         } catch let code as ExitCode {
             throw code

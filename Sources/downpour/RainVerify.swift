@@ -1,4 +1,5 @@
 import ArgumentParser
+import EdgeAdmin
 import EdgeCore
 import EdgeServer
 import EdgeTypes

@@ -31,6 +31,8 @@ public struct LockMachine: ShardStateMachine, ~Copyable {
             monotonicMs: min(expiries.nextDeadlineMs, waiters.nextDeadlineMs))
     }
 
+    public var waitingTickets: [Ticket] { waiters.tickets }
+
     // MARK: Commands
 
     public mutating func execute(_ command: Command, _ step: inout ShardStep) {

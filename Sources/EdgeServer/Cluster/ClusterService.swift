@@ -13,9 +13,9 @@ public final class ClusterService: Sendable {
     private let listener: BusListener
     private let gossip: GossipSocket
     private let loops: [NodeLoop]
-    let view: ClusterView
+    package let view: ClusterView
     /// nil: a cluster without an arbiter.
-    let replicas: ReplicaService?
+    package let replicas: ReplicaService?
 
     /// Its nodes, as far as this one knows of them.
     public var plan: ClusterPlan { view.plan }
@@ -119,17 +119,17 @@ public final class ClusterService: Sendable {
     }
 
     /// What all loops and gossip have counted.
-    struct Numbers: Sendable {
+    package struct Numbers: Sendable {
         /// By a node's number: how many loops of this node can reach it.
-        var reach: [Int]
-        var loops = LoopBusStatistics()
-        var gossip: GossipCounters
-        var isRebalancingFrozen = false
+        package var reach: [Int]
+        package var loops = LoopBusStatistics()
+        package var gossip: GossipCounters
+        package var isRebalancingFrozen = false
         /// 0 in good health.
-        var localHealth = 0
+        package var localHealth = 0
     }
 
-    func numbers() async throws -> Numbers {
+    package func numbers() async throws -> Numbers {
         var numbers = Numbers(
             reach: Array(repeating: 0, count: Limits.nodes), gossip: gossip.counters)
         for loop in loops {

@@ -7,8 +7,8 @@ import Synchronization
 
 /// Who the cluster's nodes are, who of them is there, as gossip says, and who holds what. Guards
 /// itself.
-final class ClusterView: GossipOwner {
-    enum State: String {
+package final class ClusterView: GossipOwner {
+    package enum State: String, Sendable {
         case alive, suspect, dead, left, unknown
     }
 
@@ -54,11 +54,11 @@ final class ClusterView: GossipOwner {
     var plan: ClusterPlan { known.withLock { $0.plan } }
 
     /// How many copies of each shard operators want.
-    var wantedCopies: Int { known.withLock { $0.wantedCopies } }
+    package var wantedCopies: Int { known.withLock { $0.wantedCopies } }
 
     /// By shard: the numbers of the nodes that hold it now, whoever serves it first; nobody where
     /// it is not served.
-    var copies: [[Int]] { known.withLock { $0.holders } }
+    package var copies: [[Int]] { known.withLock { $0.holders } }
 
     /// The node that serves a shard; nil where none does now.
     func owner(of shard: Int) -> ClusterNode? {
@@ -107,7 +107,7 @@ final class ClusterView: GossipOwner {
         known.withLock { $0.versions.hear(number, newest: versions.newest) }
     }
 
-    func state(_ number: Int) -> State {
+    package func state(_ number: Int) -> State {
         known.withLock { $0.states[$0.plan.nodes[number].name] ?? .unknown }
     }
 
@@ -115,7 +115,7 @@ final class ClusterView: GossipOwner {
         known.withLock { $0.retired.contains(UInt16(number)) }
     }
 
-    func name(_ number: Int) -> String {
+    package func name(_ number: Int) -> String {
         known.withLock { known in
             known.plan.nodes.indices.contains(number) ? known.plan.nodes[number].name : "?"
         }
@@ -175,7 +175,7 @@ final class ClusterView: GossipOwner {
 
     // MARK: What gossip tells
 
-    func gossip(_ event: MemberEvent, _ record: MemberRecord?) {
+    package func gossip(_ event: MemberEvent, _ record: MemberRecord?) {
         guard let record else { return }
         let name = "\(record.name)"
         let state: State =
@@ -207,7 +207,7 @@ final class ClusterView: GossipOwner {
         }
     }
 
-    func gossip(_ rejection: MembershipRejection) {
+    package func gossip(_ rejection: MembershipRejection) {
         guard rejection.reason != .nameTaken else {
             // The other one has the stronger claim: what this one served from now on would be lost.
             log.critical(
@@ -218,5 +218,5 @@ final class ClusterView: GossipOwner {
         log.warning("a member is refused", metadata: ["reason": "\(rejection)"])
     }
 
-    func gossipStopped() { log.info("gossip has stopped") }
+    package func gossipStopped() { log.info("gossip has stopped") }
 }

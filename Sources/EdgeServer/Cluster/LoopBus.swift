@@ -476,16 +476,16 @@ extension BusMessage {
 }
 
 /// What a loop's links have carried since it started.
-struct LoopBusStatistics: Sendable {
+package struct LoopBusStatistics: Sendable {
     /// Requests that other nodes were asked, and that they asked.
-    var asked: UInt64 = 0
-    var owed: UInt64 = 0
+    package var asked: UInt64 = 0
+    package var owed: UInt64 = 0
     /// Messages of later versions.
-    var unknown: UInt64 = 0
+    package var unknown: UInt64 = 0
     /// Certificates that may have been on their way for too long.
-    var stale: UInt64 = 0
+    package var stale: UInt64 = 0
     /// Links that led to another node than the topology says.
-    var misplaced: UInt64 = 0
+    package var misplaced: UInt64 = 0
 
     mutating func add(_ other: LoopBusStatistics) {
         asked += other.asked

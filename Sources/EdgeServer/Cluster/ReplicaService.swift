@@ -13,7 +13,7 @@ import NIOPosix
 
 /// A node's agent (`ReplicaAgent`) with what it needs: the time, the arbiter, and the disk's small
 /// records. It runs on the first loop; arbiter and disk have a thread each.
-final class ReplicaService: @unchecked Sendable {
+package final class ReplicaService: @unchecked Sendable {
     // SAFETY: `agent` and what belongs to it are confined to `loop`'s event loop; `sole` to the
     // disk's thread; the rest guards itself.
     let me: ReplicaID
@@ -199,15 +199,15 @@ final class ReplicaService: @unchecked Sendable {
     // MARK: Who should hold what
 
     /// What is held of every shard, and what should be.
-    struct Standing: Sendable {
-        var rows: [ShardConfiguration?]
-        var target: PlacementTarget
+    package struct Standing: Sendable {
+        package var rows: [ShardConfiguration?]
+        package var target: PlacementTarget
         /// Shards that are where they should be.
-        var settled: Int
+        package var settled: Int
     }
 
     /// From any thread.
-    func standing() async throws -> Standing {
+    package func standing() async throws -> Standing {
         // One that was decided at another node a moment ago counts.
         if let target = try? await target() {
             try await loop.eventLoop.submit { [self] in
@@ -228,7 +228,7 @@ final class ReplicaService: @unchecked Sendable {
     }
 
     /// What the arbiter holds now. From any thread.
-    func target() async throws -> PlacementTarget {
+    package func target() async throws -> PlacementTarget {
         let held = try await arbiterThread.runIfActive { [arbiter] in
             try arbiter.target(after: 0)
         }
@@ -237,7 +237,7 @@ final class ReplicaService: @unchecked Sendable {
     }
 
     /// Has the arbiter hold a decision, where it was made for what is held now. From any thread.
-    func decide(_ next: PlacementTarget) async throws -> Bool {
+    package func decide(_ next: PlacementTarget) async throws -> Bool {
         let isHeld = try await arbiterThread.runIfActive { [arbiter] in try arbiter.decide(next) }
         guard isHeld else { return false }
         try await loop.eventLoop.submit { [self] in

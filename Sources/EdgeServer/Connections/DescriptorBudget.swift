@@ -4,9 +4,9 @@ import NIOCore
 
 /// Divides the process's file descriptors, so that connections cannot take those that the journal,
 /// the bus and the stores need.
-struct DescriptorBudget {
+package struct DescriptorBudget {
     /// Sockets beyond a listener's limit that may be open while they are being rejected.
-    static let rejectedSockets = 32
+    package static let rejectedSockets = 32
     /// Connections that a listener accepts before its limit is checked again.
     static let acceptsAtOnce = 16
 

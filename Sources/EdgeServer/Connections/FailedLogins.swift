@@ -4,8 +4,8 @@ import Synchronization
 /// Counts wrong passwords and admin tokens, logs them, and says how long each reply has to wait.
 ///
 /// An address gets five prompt replies, and then ten a second over all its connections.
-final class FailedLogins: Sendable {
-    enum Listener: String, CaseIterable {
+package final class FailedLogins: Sendable {
+    package enum Listener: String, CaseIterable, Sendable {
         case resp, admin
     }
 
@@ -26,12 +26,16 @@ final class FailedLogins: Sendable {
     private let state = Mutex(State())
     private let pacer = LogPacer()
 
-    func count(on listener: Listener) -> UInt64 { state.withLock { $0.counts[listener] ?? 0 } }
+    package func count(on listener: Listener) -> UInt64 {
+        state.withLock { $0.counts[listener] ?? 0 }
+    }
 
     /// Records one failure. From any thread.
     ///
     /// - Returns: the milliseconds to wait before replying.
-    func record(on listener: Listener, from address: String, nowMs: Int64, log: Logger?) -> Int64 {
+    package func record(on listener: Listener, from address: String, nowMs: Int64, log: Logger?)
+        -> Int64
+    {
         let mayLog = pacer.admits(nowMs: nowMs)
         let (delayMs, failures) = state.withLock { state -> (Int64, Int) in
             state.counts[listener, default: 0] += 1

@@ -84,7 +84,7 @@ public class ServerLoop: @unchecked Sendable {
     /// nil: a node on its own.
     final var bus: LoopBus?
     /// Nil until something about rooms happens on this loop.
-    final private(set) var startedRooms: RoomLoop?
+    package final private(set) var startedRooms: RoomLoop?
 
     private final var isTickScheduled = false
     private final var isResendScheduled = false

@@ -51,10 +51,10 @@ public final class ServerShared: Sendable {
     let connections = Atomic<Int>(0)
     /// Open sockets of the client listeners, including those that are being rejected.
     let sockets = Atomic<Int>(0)
-    let adminConnections = Atomic<Int>(0)
-    let rejectedClients = Atomic<UInt64>(0)
-    let rejectedAdmins = Atomic<UInt64>(0)
-    let failedLogins = FailedLogins()
+    package let adminConnections = Atomic<Int>(0)
+    package let rejectedClients = Atomic<UInt64>(0)
+    package let rejectedAdmins = Atomic<UInt64>(0)
+    package let failedLogins = FailedLogins()
     let shedLog = LogPacer()
     private let rejectionLog = LogPacer()
     let cors: CORSPolicy
@@ -79,7 +79,7 @@ public final class ServerShared: Sendable {
     }
 
     /// Milliseconds of the monotonic clock.
-    var nowMs: Int64 { Int64(settings.clock().monotonicNs / 1_000_000) }
+    package var nowMs: Int64 { Int64(settings.clock().monotonicNs / 1_000_000) }
 
     public var addresses: Addresses {
         get { told.withLock { $0 } }
@@ -97,7 +97,7 @@ public final class ServerShared: Sendable {
 
     func setCutOff(_ isCutOff: Bool) { self.isCutOff.store(isCutOff, ordering: .relaxed) }
 
-    var isReadyNow: Bool {
+    package var isReadyNow: Bool {
         isReady.load(ordering: .relaxed) && !isCutOff.load(ordering: .relaxed)
             && settings.losses?.counts.waiting ?? 0 == 0
     }
@@ -118,7 +118,7 @@ public final class ServerShared: Sendable {
         return true
     }
 
-    func logRejection(listener: String, limit: Int) {
+    package func logRejection(listener: String, limit: Int) {
         guard rejectionLog.admits(nowMs: nowMs) else { return }
         settings.log?.warning(
             "rejecting connections: the listener has reached its limit",

@@ -2,11 +2,11 @@ import EdgeTypes
 import NIOHTTP1
 
 /// An error's answer (RFC 9457).
-struct HTTPProblem: Error {
-    var status: HTTPStatusLine
+package struct HTTPProblem: Error {
+    package var status: HTTPStatusLine
     /// The end of its `type`.
-    var code: String
-    var detail: String
+    package var code: String
+    package var detail: String
     var retryAfterSeconds: Int64 = 0
     /// For 405.
     var allow: StaticString = ""
@@ -42,7 +42,7 @@ struct HTTPProblem: Error {
 
 /// Requests that break a rule of HTTP or a limit. Their connections are closed.
 extension HTTPProblem {
-    static var hostCount: HTTPProblem {
+    package static var hostCount: HTTPProblem {
         .init(.badRequest, "bad-request", "an HTTP/1.1 request needs exactly one Host header")
     }
 
@@ -56,14 +56,15 @@ extension HTTPProblem {
             "the headers exceed \(limits.headerBytes) bytes or \(limits.headerFields) fields")
     }
 
-    static func slowHead(_ limits: ServerLimits) -> HTTPProblem {
+    package static func slowHead(_ limits: ServerLimits) -> HTTPProblem {
         .init(
             .requestTimeout, "timeout",
             "the headers did not arrive within \(limits.headerMs / 1_000) s; send the request again"
         )
     }
 
-    static func unreadable(_ error: HTTPParserError, _ limits: ServerLimits) -> HTTPProblem {
+    package static func unreadable(_ error: HTTPParserError, _ limits: ServerLimits) -> HTTPProblem
+    {
         let cause: String
         switch error {
         case .headerOverflow: return largeHead(limits)
@@ -85,7 +86,7 @@ extension HTTPProblem {
 }
 
 /// The status lines that are sent.
-enum HTTPStatusLine: UInt16 {
+package enum HTTPStatusLine: UInt16, Sendable {
     case ok = 200
     case noContent = 204
     case badRequest = 400

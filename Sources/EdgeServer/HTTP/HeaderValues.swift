@@ -2,7 +2,7 @@
 extension String {
     /// Without the spaces and tabs around it, which are not part of a value (RFC 9110, 5.5).
     @inline(__always)
-    var trimmingHeaderSpace: String {
+    package var trimmingHeaderSpace: String {
         guard Self.isSpace(utf8.last) || Self.isSpace(utf8.first) else { return self }
         var bytes = utf8.drop { Self.isSpace($0) }
         while Self.isSpace(bytes.last) { bytes = bytes.dropLast() }
@@ -13,7 +13,7 @@ extension String {
     private static func isSpace(_ byte: UInt8?) -> Bool { byte == 0x20 || byte == 0x09 }
 
     /// The content of a quoted string (RFC 8941, 3.3.3), or the text itself if it is not one.
-    var unquoted: String {
+    package var unquoted: String {
         let (quote, backslash) = (UInt8(ascii: "\""), UInt8(ascii: "\\"))
         guard utf8.first == quote, utf8.last == quote, utf8.count >= 2 else { return self }
         var content: [UInt8] = []
@@ -34,14 +34,14 @@ extension String {
     }
 
     /// An `Authorization` value with one space after `Bearer`, where it may have several.
-    var withOneSpaceAfterBearer: String {
+    package var withOneSpaceAfterBearer: String {
         guard utf8.dropFirst(7).first == 0x20 else { return self }
         return String(decoding: utf8.prefix(7), as: UTF8.self)
             + String(decoding: utf8.dropFirst(7).drop { $0 == 0x20 }, as: UTF8.self)
     }
 
     /// At most 80 bytes of a client's text, for an error message.
-    var excerpt: String {
+    package var excerpt: String {
         utf8.count <= 80 ? self : String(decoding: utf8.prefix(77), as: UTF8.self) + "..."
     }
 }

@@ -5,11 +5,11 @@ import Glibc
 /// A web page can point its own DNS name at 127.0.0.1 and then read from local ports as its own
 /// origin (DNS rebinding). Its requests carry that name, so names that a stranger could own are
 /// rejected.
-struct LocalHosts: Sendable {
+package struct LocalHosts: Sendable {
     private let names: Set<String>
 
     /// - Parameter names: further hosts that the operator has named, with or without ports.
-    init(_ names: [String]) {
+    package init(_ names: [String]) {
         var own = [CChar](repeating: 0, count: 256)
         _ = gethostname(&own, 255)
         let machine = String(
@@ -18,7 +18,7 @@ struct LocalHosts: Sendable {
     }
 
     /// True for addresses, names without a dot, names under `localhost`, and the listed ones.
-    func contains(_ authority: String) -> Bool {
+    package func contains(_ authority: String) -> Bool {
         let name = Self.name(authority)
         return authority.hasPrefix("[") || !name.contains(".") || name.hasSuffix(".localhost")
             || names.contains(name) || (!name.contains("/") && IPNetwork(name) != nil)
@@ -29,7 +29,7 @@ struct LocalHosts: Sendable {
     }
 
     /// The error message for a host that is not contained.
-    static func rejection(of authority: String, secret: String) -> String {
+    package static func rejection(of authority: String, secret: String) -> String {
         "Host '\(authority.excerpt)' is not a name of this machine; "
             + "use localhost or 127.0.0.1, or set \(secret) on the node"
     }

@@ -4,18 +4,18 @@ import NIOHTTP1
 /// NIO's request decoder, made to go on after an upgrade that the server ignores (RFC 9110, 7.8).
 ///
 /// It also tells what NIO's does not: that a request has begun, before its head is complete.
-final class RequestDecoder: ByteToMessageDecoder {
-    typealias InboundOut = HTTPServerRequestPart
+package final class RequestDecoder: ByteToMessageDecoder {
+    package typealias InboundOut = HTTPServerRequestPart
 
     private let limits: NIOHTTPDecoderLimitConfiguration
     private var decoder: HTTPRequestDecoder
     private var needsRestart = false
     /// True once input has come after the end of the last request.
-    private(set) var hasBegun = false
+    package private(set) var hasBegun = false
     /// True if that input began with `HEAD`, whose reply has no body even if it is an error.
-    private(set) var beganWithHEAD = false
+    package private(set) var beganWithHEAD = false
 
-    init(headerBytes: Int, headerFields: Int) {
+    package init(headerBytes: Int, headerFields: Int) {
         var limits = NIOHTTPDecoderLimitConfiguration()
         limits.maxHeaderFieldSize = headerBytes
         limits.maxHeaderListSize = headerBytes
@@ -26,7 +26,7 @@ final class RequestDecoder: ByteToMessageDecoder {
 
     /// True if the request offers an upgrade, such as Java's `h2c`, after which the connection can
     /// go on with HTTP/1.1. Any other request with an `Upgrade` header must be its connection's last.
-    static func canIgnoreUpgrade(_ head: HTTPRequestHead) -> Bool {
+    package static func canIgnoreUpgrade(_ head: HTTPRequestHead) -> Bool {
         let offers = head.headers[canonicalForm: "upgrade"].map { $0.lowercased() }
         // A WebSocket client may send frames without waiting for the reply.
         guard head.method != .CONNECT, !offers.isEmpty, !offers.contains("websocket") else {
@@ -43,13 +43,15 @@ final class RequestDecoder: ByteToMessageDecoder {
 
     /// The handler behind this decoder calls this at the end of every request.
     @inline(__always)
-    func requestEnded(ignoringUpgrade: Bool) {
+    package func requestEnded(ignoringUpgrade: Bool) {
         hasBegun = false
         beganWithHEAD = false
         needsRestart = ignoringUpgrade
     }
 
-    func decode(context: ChannelHandlerContext, buffer: inout ByteBuffer) throws -> DecodingState {
+    package func decode(context: ChannelHandlerContext, buffer: inout ByteBuffer) throws
+        -> DecodingState
+    {
         if !hasBegun {
             hasBegun = true
             beganWithHEAD = buffer.getInteger(at: buffer.readerIndex) == UInt32(0x4845_4144)
@@ -67,13 +69,17 @@ final class RequestDecoder: ByteToMessageDecoder {
         return .continue
     }
 
-    func decodeLast(
+    package func decodeLast(
         context: ChannelHandlerContext, buffer: inout ByteBuffer, seenEOF: Bool
     ) throws -> DecodingState {
         try decoder.decodeLast(context: context, buffer: &buffer, seenEOF: seenEOF)
     }
 
-    func decoderAdded(context: ChannelHandlerContext) { decoder.decoderAdded(context: context) }
+    package func decoderAdded(context: ChannelHandlerContext) {
+        decoder.decoderAdded(context: context)
+    }
 
-    func decoderRemoved(context: ChannelHandlerContext) { decoder.decoderRemoved(context: context) }
+    package func decoderRemoved(context: ChannelHandlerContext) {
+        decoder.decoderRemoved(context: context)
+    }
 }

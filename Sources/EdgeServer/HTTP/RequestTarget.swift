@@ -1,13 +1,13 @@
 /// A request target in its plainest spelling (RFC 9112, 3.2; RFC 3986, 6.2.2.2).
-struct RequestTarget {
+package struct RequestTarget {
     /// The host and port of an absolute target, which take the place of the `Host` header.
-    private(set) var authority: String?
+    package private(set) var authority: String?
     /// With escapes of letters, digits and `- . _ ~` undone. Other escapes stay.
-    let path: String
+    package let path: String
     /// With its `?`; empty if there is none.
-    let query: String
+    package let query: String
 
-    init(_ text: String) {
+    package init(_ text: String) {
         var rest = Array(text.utf8).prefix { $0 != UInt8(ascii: "#") }
         let start = String(decoding: rest.prefix(8), as: UTF8.self).lowercased()
         if let scheme = ["http://", "https://"].first(where: { start.hasPrefix($0) }) {

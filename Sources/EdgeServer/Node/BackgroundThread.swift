@@ -2,9 +2,9 @@ import EdgeStores
 import Foundation
 
 /// Work that blocks and can wait, in a thread of its own.
-enum BackgroundThread {
+package enum BackgroundThread {
     /// Runs `body` at low priority.
-    static func run<Result: Sendable>(
+    package static func run<Result: Sendable>(
         _ body: @escaping @Sendable () throws -> Result
     ) async throws -> Result {
         try await withCheckedThrowingContinuation { continuation in

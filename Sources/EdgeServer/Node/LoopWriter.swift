@@ -3,7 +3,7 @@ import EdgeMemory
 import Synchronization
 
 /// A core's journal writer as its loop sees it.
-final class LoopWriter: LoopJournal {
+package final class LoopWriter: LoopJournal {
     private let writer: JournalWriter
 
     /// Entries that wait to be written beyond this stop the loop from reading clients.
@@ -11,16 +11,16 @@ final class LoopWriter: LoopJournal {
 
     init(_ writer: JournalWriter) { self.writer = writer }
 
-    func submit(_ entries: inout ByteSink, needsSync: Bool) -> UInt64 {
+    package func submit(_ entries: inout ByteSink, needsSync: Bool) -> UInt64 {
         writer.submit(&entries, needsSync: needsSync)
     }
 
-    var isOverBacklog: Bool { writer.backlogBytes > Self.backlogBytes }
-    var isFull: Bool { writer.isFull }
-    var isExhausted: Bool { writer.space == .exhausted }
+    package var isOverBacklog: Bool { writer.backlogBytes > Self.backlogBytes }
+    package var isFull: Bool { writer.isFull }
+    package var isExhausted: Bool { writer.space == .exhausted }
     var committedPosition: UInt64 { writer.committedPosition }
-    var backlog: Int { writer.backlogBytes }
-    var syncCount: UInt64 { writer.syncCount }
+    package var backlog: Int { writer.backlogBytes }
+    package var syncCount: UInt64 { writer.syncCount }
     var lane: JournalLane { writer.lane }
 
     func stop() -> Bool { writer.stop() }

@@ -37,7 +37,7 @@ extension CoreLoop where Core == EdgeNode {
     }
 
     /// As `EdgeNode.served`.
-    func served() -> EventLoopFuture<(shards: Int, bytes: Int)> {
+    package func served() -> EventLoopFuture<(shards: Int, bytes: Int)> {
         eventLoop.submit { [unowned self] in core.served() }
     }
 

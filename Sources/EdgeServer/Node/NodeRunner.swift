@@ -22,8 +22,8 @@ public final class NodeRunner: Sendable {
     public let options: NodeOptions
     public let loops: [NodeLoop]
     public let shared: ServerShared
-    let directory: JournalDirectory
-    let writers: [LoopWriter]
+    package let directory: JournalDirectory
+    package let writers: [LoopWriter]
     let group: MultiThreadedEventLoopGroup
     public let reconciler: Reconciler?
     /// Who answers questions about the past; nil where there is no store.
@@ -37,11 +37,11 @@ public final class NodeRunner: Sendable {
     private let joined = Mutex<ClusterService?>(nil)
     private let snapshotted: SavedSnapshots
     let replicas: ReplicaParts?
-    let losses: LossBook
+    package let losses: LossBook
     private let logFacts: LogFacts
     let log: Logger
     /// Entries that the start replayed from the journal, beyond snapshots.
-    let replayedEntries: UInt64
+    package let replayedEntries: UInt64
 
     public static let version = "0.1.0"
 
@@ -532,7 +532,7 @@ public final class NodeRunner: Sendable {
 
     /// How far each shard that is led here is committed; the disk has all of that. Empty where it takes
     /// nothing.
-    func durableShards() async -> [(shard: ShardID, sequence: UInt64)] {
+    package func durableShards() async -> [(shard: ShardID, sequence: UInt64)] {
         let committed = cluster?.replicas?.shipping.committed ?? []
         for (core, loop) in loops.enumerated() where !committed.isEmpty {
             do {

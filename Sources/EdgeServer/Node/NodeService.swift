@@ -6,12 +6,20 @@ import NIOCore
 import ServiceLifecycle
 import UnixSignals
 
+/// The operators' listener, as the node that runs it sees it.
+package protocol AdminListener: Sendable {
+    var address: SocketAddress? { get }
+    func stop() async
+}
+
 /// A node as a process: start, serve, SIGHUP, SIGTERM, stop.
 public enum NodeService {
     /// Runs until SIGTERM or SIGINT.
     ///
     /// - Returns: whether everything that was acknowledged is safe.
-    public static func run(_ options: NodeOptions) async throws -> Bool {
+    package static func run(
+        _ options: NodeOptions, startAdmin: (NodeRunner) async throws -> any AdminListener
+    ) async throws -> Bool {
         let handler = NodeLog(options)
         defer { handler.writer.flush() }
         let log = Logger(label: options.name) { _ in handler }
@@ -24,7 +32,7 @@ public enum NodeService {
         let refreshing = Task { await issuerKeys?.follow(log) }
         defer { refreshing.cancel() }
         let addresses = try await runner.listen()
-        let admin = try await AdminServer.start(runner)
+        let admin = try await startAdmin(runner)
         runner.shared.addresses = {
             var told = ServerShared.Addresses()
             told.http = text(addresses.http)

@@ -32,7 +32,7 @@ extension NodeOptions {
 
 extension NodeRunner {
     /// Runs a back end's command.
-    func ask(_ call: RoomCall) async -> CoreAnswer {
+    package func ask(_ call: RoomCall) async -> CoreAnswer {
         await withCheckedContinuation { continuation in
             loops[0].eventLoop.execute { [loop = loops[0]] in
                 guard !loop.isHalted else {

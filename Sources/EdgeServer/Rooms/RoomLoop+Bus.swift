@@ -3,14 +3,14 @@ import EdgeWire
 import Rooms
 
 /// What rooms have sent to other nodes and received from them.
-struct RoomBusCounters: Sendable {
-    var batchesSent: UInt64 = 0
-    var batchesReceived: UInt64 = 0
+package struct RoomBusCounters: Sendable {
+    package var batchesSent: UInt64 = 0
+    package var batchesReceived: UInt64 = 0
     /// Direct messages and notices from a directory to a node that holds the user.
-    var deliveriesSent: UInt64 = 0
-    var deliveriesReceived: UInt64 = 0
+    package var deliveriesSent: UInt64 = 0
+    package var deliveriesReceived: UInt64 = 0
     /// Messages for a node that could not be reached, or whose link was full.
-    var undeliverable: UInt64 = 0
+    package var undeliverable: UInt64 = 0
 }
 
 /// Room messages between event loops and between nodes.

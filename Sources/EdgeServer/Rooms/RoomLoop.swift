@@ -7,7 +7,7 @@ import ViewerProtocol
 
 /// The shell around one event loop's `RoomCore`: it carries out the core's effects with sockets,
 /// mail, the bus and timers. Everything here runs on that event loop.
-final class RoomLoop {
+package final class RoomLoop {
     /// Who gets the result of a back end's command.
     enum Waiter {
         case connection(Ticket)
@@ -15,8 +15,8 @@ final class RoomLoop {
     }
 
     unowned let loop: ServerLoop
-    var core: RoomCore
-    var bus = RoomBusCounters()
+    package var core: RoomCore
+    package var bus = RoomBusCounters()
     /// Scratch space for the replies of pools.
     var replies = ReplyEncoder()
     /// True if the core has been given something since it last ran.

@@ -7,7 +7,7 @@ import Synchronization
 
 /// What a running node knows about its short logs: the shards that wait, and the reports of possible
 /// losses. Safe to use from any thread; only `save` touches the disk.
-final class LossBook: Sendable {
+package final class LossBook: Sendable {
     private struct State {
         var waiting: [ShardID: ShortShard] = [:]
         var diverged: [ShardID: ShortShard] = [:]
@@ -41,7 +41,7 @@ final class LossBook: Sendable {
                 isSaved: atStart.waiting.isEmpty))
     }
 
-    var file: LossFile { state.withLock { Self.file($0) } }
+    package var file: LossFile { state.withLock { Self.file($0) } }
 
     private static func file(_ state: State) -> LossFile {
         var file = LossFile()
@@ -52,14 +52,14 @@ final class LossBook: Sendable {
     }
 
     /// How many shards wait, and how many have a report.
-    var counts: (waiting: Int, reported: Int) {
+    package var counts: (waiting: Int, reported: Int) {
         state.withLock { ($0.waiting.count, $0.reports.count) }
     }
 
     var needsSaving: Bool { state.withLock { !$0.isSaved } }
 
     /// Writes the file if it has changed. Blocks.
-    func save() throws {
+    package func save() throws {
         try writing.withLock { _ in
             let file = state.withLock { state -> LossFile? in
                 defer { state.isSaved = true }
@@ -192,7 +192,7 @@ final class LossBook: Sendable {
     /// Removes the reports, apart from pending ones.
     ///
     /// - Returns: how many were removed.
-    func dismiss() -> Int {
+    package func dismiss() -> Int {
         change { state in
             let before = state.reports.count
             state.reports = state.reports.filter(\.value.isPending)

@@ -23,7 +23,7 @@ public struct ShortShard: Codable, Hashable, Sendable {
 
     public static let mostPools = 100
 
-    mutating func add(pools names: [String]) {
+    package mutating func add(pools names: [String]) {
         pools = Array(Set(pools + names).sorted().prefix(Self.mostPools))
     }
 

@@ -1,7 +1,7 @@
 /// What `/readyz` says, on the client listener and on the admin listener.
 extension ServerShared {
     /// Why the node is not ready.
-    var notReadyText: String {
+    package var notReadyText: String {
         let waiting = settings.losses?.counts.waiting ?? 0
         guard waiting > 0 else {
             return "this node is joining, draining or cut off from the others; use another node"
@@ -12,7 +12,7 @@ extension ServerShared {
 
     /// A line after the usual reply of a node that is ready; empty unless a loss is reported. Such a
     /// node stays ready, or load balancers would drop every node of the cluster.
-    var readyWarning: String {
+    package var readyWarning: String {
         let reported = settings.losses?.counts.reported ?? 0
         guard reported > 0 else { return "" }
         return "warning: \(reported) shards may have lost entries; see `downpour loss show`\n"

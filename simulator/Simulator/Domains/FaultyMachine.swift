@@ -21,6 +21,8 @@ struct FaultyMachine<Inner: ShardStateMachine & ~Copyable>: ShardStateMachine, ~
         return status
     }
 
+    var waitingTickets: [Ticket] { inner.waitingTickets }
+
     mutating func execute(_ command: Command, _ step: inout ShardStep) {
         distort(&step)
         inner.execute(command, &step)

@@ -62,6 +62,8 @@ final class BoundsOracle: Oracle {
         let owed = node.owed.items.map(\.number)
         var owedCounts = Array(repeating: 0, count: owed.count)
         func note(_ ticket: Ticket) {
+            // A domain's client has no connection, and may send a call twice.
+            if ticket.connection == DomainDriver.slot { return }
             guard ticket.connection == SimulatedNode.busSlot else {
                 return note(Int(ticket.connection), ticket.generation)
             }

@@ -1,4 +1,5 @@
 import EdgeCluster
+import EdgeServer
 import EdgeStores
 import EdgeTypes
 import Foundation

@@ -1,3 +1,4 @@
+import EdgeServer
 import HTTPTypes
 import Hummingbird
 

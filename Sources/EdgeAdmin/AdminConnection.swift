@@ -1,3 +1,4 @@
+import EdgeServer
 import EdgeTypes
 import NIOCore
 import NIOHTTP1

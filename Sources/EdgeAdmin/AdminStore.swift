@@ -1,5 +1,6 @@
 import EdgeLedger
 import EdgeReconciler
+import EdgeServer
 import EdgeStores
 import EdgeTypes
 import Hummingbird

@@ -1,4 +1,5 @@
 import EdgeMemory
+import EdgeServer
 import EdgeStores
 import EdgeTypes
 import EdgeWire

@@ -1,3 +1,4 @@
+import EdgeServer
 import EdgeTypes
 import Foundation
 import HTTPTypes
@@ -7,7 +8,7 @@ import Logging
 import NIOCore
 
 /// The operators' listener: metrics, health and the REST API.
-final class AdminServer: Sendable {
+package final class AdminServer: AdminListener {
     private let channel: any Channel
     private let task: Task<Void, any Error>
 
@@ -16,10 +17,10 @@ final class AdminServer: Sendable {
         self.task = task
     }
 
-    var address: SocketAddress? { channel.localAddress }
+    package var address: SocketAddress? { channel.localAddress }
 
     /// Binds; serves until `stop`.
-    static func start(_ runner: NodeRunner) async throws -> AdminServer {
+    package static func start(_ runner: NodeRunner) async throws -> AdminServer {
         let router = Router()
         router.addMiddleware { AdminErrors() }
         AdminHealth.add(to: router, runner)
@@ -72,7 +73,7 @@ final class AdminServer: Sendable {
     ///
     /// In this order: NIO ends the whole process over a connection that it has accepted and that a
     /// server which has ended does not take ("deinited NIOAsyncWriter without calling finish").
-    func stop() async {
+    package func stop() async {
         try? await channel.setOption(.autoRead, value: false).get()
         try? await Task.sleep(for: Self.handingOver)
         task.cancel()

@@ -1,3 +1,4 @@
+import EdgeServer
 import EdgeTypes
 
 /// What the bus and gossip count, as metrics.

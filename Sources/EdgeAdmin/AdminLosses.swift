@@ -1,3 +1,4 @@
+import EdgeServer
 import EdgeStores
 import EdgeTypes
 import Hummingbird

@@ -1,5 +1,6 @@
 import EdgeMachine
 import EdgeMemory
+import EdgeServer
 import EdgeTypes
 import Foundation
 import Hummingbird

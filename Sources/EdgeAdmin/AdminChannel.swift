@@ -1,3 +1,4 @@
+import EdgeServer
 import Glibc
 import HummingbirdCore
 import Logging

@@ -1,5 +1,6 @@
 import EdgeCore
 import EdgeReconciler
+import EdgeServer
 import EdgeStores
 import EdgeTypes
 import Foundation

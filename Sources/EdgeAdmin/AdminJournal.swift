@@ -1,4 +1,5 @@
 import EdgeJournal
+import EdgeServer
 import EdgeStores
 import EdgeTypes
 import Foundation
