@@ -5,18 +5,19 @@ import os
 
 import pytest
 
+import coordination
 from cluster import NAMES, Cluster, Crowd
 from node import downpour, eventually
 from resp import Failure
 
 # An executable of a version before; without it today's is held back to former protocols.
 FORMER = os.environ.get("DOWNPOUR_FORMER_BINARY")
-TODAYS = 13
+TODAYS = 14
 ARCHIVE = {"DOWNPOUR_ARCHIVE_AFTER": "500ms", "DOWNPOUR_ARCHIVE_ORDERS_AFTER": "500ms"}
 
 
 @pytest.fixture(params=["executable"] if FORMER else [
-    "1", pytest.param("3", marks=pytest.mark.long), pytest.param("7", marks=pytest.mark.long)])
+    "1", *(pytest.param(one, marks=pytest.mark.long) for one in ("3", "7", "13"))])
 def former(request):
     return request.param
 
@@ -105,8 +106,10 @@ def test_a_cluster_is_upgraded_node_by_node_and_nobody_is_refused(cluster, forme
         assert archived(cluster, later) == 0, "something was written that an old node cannot read"
     for name in ("n2", "n3"):
         assert spoken(cluster)["n1"] == protocol
+        coordination.assert_gated(cluster.nodes["n1"])
         restart(name, make_todays)
     eventually(lambda: set(spoken(cluster).values()) == {TODAYS}, 20, "the new protocol")
+    coordination.assert_served(cluster.nodes["n1"])
     eventually(lambda: archived(cluster, "archivedOrders") > 0, 30, "the archive")
     for one in crowd:
         one.ends = True

@@ -1,0 +1,142 @@
+"""What the tests of locks, timers and rate limits share."""
+
+import json
+import random
+import sqlite3
+import time
+from contextlib import closing
+
+from node import eventually
+from operators import operate_json
+from raw_websocket import PATIENCE_SECONDS
+from resp import Closed, Connection, Failure, encode
+
+PROTOCOL = 14
+HOUR_MS = 3_600_000
+# A node converts between its monotonic clock and the wall clock, and rounds.
+SLACK_MS = 50
+# Of this many names, each of three nodes leads some, except once in 10^8 runs.
+SPREAD = 48
+ACCOUNTS = {
+    "DOWNPOUR_RESP_USERS": "shop:s-secret:app,ops:o-secret:operator",
+    "DOWNPOUR_ADMIN_TOKEN": "write-secret", "DOWNPOUR_ADMIN_READ_TOKEN": "read-secret"}
+
+
+def now_ms():
+    return time.time_ns() // 1_000_000
+
+
+def sleep_until(unix_ms):
+    time.sleep(max(0, unix_ms - now_ms()) / 1000)
+
+
+def admin(node, method, path, body=None, token=None):
+    headers = {"Authorization": f"Bearer {token}"} if token else {}
+    return node.request(method, path, headers, body, listener="admin")
+
+
+def api(node, method, path, body=None):
+    """The JSON reply to a request of the admin API that must succeed."""
+    response = admin(node, method, path, body)
+    assert response.status == 200, response.body
+    return response.json()
+
+
+def cli(node, line, *more):
+    """The JSON output of a subcommand that must succeed. Words in `more` may contain spaces."""
+    return operate_json(node, *line.split(), *more)
+
+
+def pipeline(node, commands):
+    """Sends commands, each a line or a list of words, at once. Errors are returned, not raised."""
+    with node.resp(protocol=3, timeout=PATIENCE_SECONDS) as connection:
+        connection.send(b"".join(
+            encode(*(one.split() if isinstance(one, str) else one)) for one in commands))
+        return [connection.read() for _ in commands]
+
+
+def insist(nodes, *words):
+    """The reply of any of the nodes, retried as a back end must while nodes fail."""
+    deadline, last = time.monotonic() + 2 * PATIENCE_SECONDS, None
+    while time.monotonic() < deadline:
+        try:
+            with Connection(random.choice(nodes).port("resp"), PATIENCE_SECONDS) as connection:
+                connection.call("HELLO 3")
+                return connection.call(*words)
+        except Failure as failure:
+            if failure.code not in ("TRYAGAIN", "UNKNOWN"):
+                raise
+            last = failure
+        except (OSError, Closed) as problem:
+            last = problem
+        time.sleep(0.02)
+    raise AssertionError(f"{words} got no reply; last: {last!r}")
+
+
+def start_three(cluster):
+    """Starts a cluster and returns its nodes, once all have their copies and the protocol."""
+    cluster.start().wait_settled()
+    eventually(lambda: all(cluster.status(name)["protocol"] >= PROTOCOL for name in cluster.names),
+               PATIENCE_SECONDS, f"protocol {PROTOCOL}")
+    return list(cluster.nodes.values())
+
+
+def restart(node, how):
+    """Restarts a node: after `kill` from its journal, after `stop` from snapshots."""
+    if how == "kill":
+        node.kill()
+    else:
+        assert node.stop() == 0
+    node.start()
+    replayed = api(node, "GET", "/v1/status")["replayedEntries"]
+    assert (replayed > 0) == (how == "kill"), f"{replayed} entries were replayed after a {how}"
+
+
+def store_rows(node, sql, *values):
+    url = (node.env or {}).get("DOWNPOUR_STORE_URL", f"sqlite:{node.data}/store.sqlite")
+    path = url.removeprefix("sqlite:")
+    with closing(sqlite3.connect(f"file:{path}?mode=ro", uri=True, timeout=30)) as store:
+        try:
+            return store.execute(sql, values).fetchall()
+        except sqlite3.OperationalError as problem:
+            # A new node makes its tables in the background, and `eventually` retries this error.
+            raise AssertionError(problem) from problem
+
+
+def firings(node, timer):
+    """The data of a timer's events in the outbox, oldest first."""
+    rows = store_rows(node, "SELECT data FROM outbox WHERE type = 'timer.fired' AND subject = ? "
+                            "ORDER BY entry_id", timer)
+    return [json.loads(data) for data, in rows]
+
+
+def await_firings(node, timer, count):
+    def found():
+        events = firings(node, timer)
+        return len(events) >= count and events
+    return eventually(found, PATIENCE_SECONDS, f"{count} events of {timer}")
+
+
+# Each command once, with arguments that a node accepts.
+COMMANDS = [
+    "LOCK.ACQUIRE gate ann 60000", "LOCK.RENEW gate bob 1 60000", "LOCK.RELEASE gate bob 1",
+    "LOCK.INFO gate", "TIMER.SET gate AT +1h", "TIMER.INFO gate", "TIMER.LIST", "TIMER.CANCEL gate",
+    "RATE.TAKE gate 1 60000"]
+
+
+def assert_gated(node):
+    """The node rejects every command, and names the protocol that its cluster lacks."""
+    for line, reply in zip(COMMANDS, pipeline(node, COMMANDS)):
+        assert isinstance(reply, Failure) and reply.code == "TRYAGAIN", (line, reply)
+        assert f"protocol {PROTOCOL}" in reply.text, (line, reply)
+
+
+def assert_served(node):
+    """Every command works, and none that `assert_gated` sent has left a trace."""
+    assert insist([node], "LOCK.INFO gate")["owner"] is None
+    acquired, renewed, released, lock, [due], timer, listed, cancelled, taken = (
+        insist([node], line) for line in COMMANDS)
+    assert (acquired[0], renewed[0], released[0], lock["owner"]) == (
+        "acquired", "lost", "lost", "ann")
+    assert (timer["next"], listed, cancelled) == (due, ["0", ["gate"]], 1)
+    assert taken[0] == "allowed"
