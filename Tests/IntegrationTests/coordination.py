@@ -57,7 +57,7 @@ def pipeline(node, commands):
 
 def insist(nodes, *words):
     """The reply of any of the nodes, retried as a back end must while nodes fail."""
-    deadline, last = time.monotonic() + 2 * PATIENCE_SECONDS, None
+    deadline, last = time.monotonic() + 4 * PATIENCE_SECONDS, None
     while time.monotonic() < deadline:
         try:
             with Connection(random.choice(nodes).port("resp"), PATIENCE_SECONDS) as connection:
@@ -81,13 +81,19 @@ def start_three(cluster):
     return list(cluster.nodes.values())
 
 
+def start_together(nodes):
+    """Starts nodes again, all at once. A debug build is slow to scan a killed node's journal."""
+    for node in [node.launch() for node in nodes]:
+        node.start_launched(4 * PATIENCE_SECONDS)
+
+
 def restart(node, how):
     """Restarts a node: after `kill` from its journal, after `stop` from snapshots."""
     if how == "kill":
         node.kill()
     else:
         assert node.stop() == 0
-    node.start()
+    start_together([node])
     replayed = api(node, "GET", "/v1/status")["replayedEntries"]
     assert (replayed > 0) == (how == "kill"), f"{replayed} entries were replayed after a {how}"
 

@@ -44,6 +44,7 @@ def standing(url):
     return answer.returncode, json.loads(answer.stdout)
 
 
+@pytest.mark.long
 def test_another_server_decides_nothing_until_it_is_accepted(pair, directory, make_node):
     old, new = pair
     url = (f"mysql://dp:secret@127.0.0.1:{old.port},127.0.0.1:{new.port}/dp")
@@ -92,6 +93,7 @@ def test_another_server_decides_nothing_until_it_is_accepted(pair, directory, ma
         assert node.stop(60) == 0
 
 
+@pytest.mark.long
 def test_nodes_that_start_wait_for_the_arbiter(directory, make_node):
     """After a loss of power the database may be the last to come back."""
     port, = free_ports(1)

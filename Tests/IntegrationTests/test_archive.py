@@ -73,7 +73,7 @@ def pipelined(node, rain):
             assert connection.read() == str(user)
 
 
-@pytest.mark.parametrize("kind", ["sqlite", "maria"])
+@pytest.mark.parametrize("kind", ["sqlite", pytest.param("maria", marks=pytest.mark.long)])
 def test_a_closed_rain_is_the_same_from_the_store(request, directory, make_node, kind):
     env = dict(ARCHIVE)
     if kind == "maria":
@@ -229,6 +229,7 @@ def test_the_disk_lets_archived_claims_go_as_well(make_node):
     assert len(node.resp().call("RAIN.CLAIMS", "rain", users[-1])) == 1
 
 
+@pytest.mark.long
 def test_any_node_of_a_cluster_answers_for_what_was_archived(directory, make_node, maria):
     cluster = Cluster(directory, make_node, replicas=2, store=maria.url, env=ARCHIVE)
     cluster.start()

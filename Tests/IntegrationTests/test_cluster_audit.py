@@ -3,6 +3,8 @@
 import json
 import sqlite3
 
+import pytest
+
 from cluster import Cluster
 from node import downpour, eventually
 from test_topology_apply import topology
@@ -37,6 +39,7 @@ def change(cluster, sql):
         store.execute(sql)
 
 
+@pytest.mark.long
 def test_after_all_nodes_died_pools_are_compared_as_before(directory, make_node):
     cluster = started(directory, make_node)
     won = grab(cluster, range(200))
@@ -59,6 +62,7 @@ def test_after_all_nodes_died_pools_are_compared_as_before(directory, make_node)
     assert code == 1 and "pools that differ" in report["findings"][0]
 
 
+@pytest.mark.long
 def test_the_journals_of_nodes_that_left_are_not_needed(directory, make_node):
     cluster = started(directory, make_node, spare=["n4", "n5"])
     won = grab(cluster, range(200))

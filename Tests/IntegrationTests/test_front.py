@@ -160,6 +160,7 @@ def test_what_a_killed_node_served_is_served_by_the_others(copies, make_proxies)
     audited(copies, users.told())
 
 
+@pytest.mark.long
 def test_a_node_joins_and_is_added_to_the_upstreams_under_load(copies, make_proxies):
     nginx, haproxy = make_proxies(copies.network)
 

@@ -22,6 +22,7 @@ from resp import Failure, encode
 from rooms import command, error_code, metric, wait_for
 
 FREE = {"owner": None, "token": None, "expires": None, "waiters": 0}
+FREE_IN_JSON = {"owner": None, "token": None, "expiresAt": None, "waiters": 0}
 
 
 def acquire(node, lock, owner, ttl_ms=HOUR_MS):
@@ -165,25 +166,36 @@ def test_bad_arguments_get_an_error_and_take_no_lock(resp, name):
 def test_the_admin_api(trio, name):
     node, base = trio[1], f"/v1/locks/{name}"
     first = api(node, "POST", base + "/acquire", {"owner": "ann", "ttl": HOUR_MS})
-    token, held = first["token"], pytest.approx(first["expires"], abs=SLACK_MS)
-    assert first == {"outcome": "acquired", "token": token, "expires": held}
+    token, held = first["token"], pytest.approx(first["expiresAt"], abs=SLACK_MS)
+    assert first == {"outcome": "acquired", "token": token, "expiresAt": held}
     assert api(node, "POST", base + "/acquire", {"owner": "bob", "ttl": 1000, "wait": 20}) == {
-        "outcome": "busy", "token": None, "expires": held}
-    assert api(node, "GET", base) == {"owner": "ann", "token": token, "expires": held, "waiters": 0}
+        "outcome": "busy", "token": None, "expiresAt": held}
     mine = {"owner": "ann", "token": token}
+    assert api(node, "GET", base) == {**mine, "expiresAt": held, "waiters": 0}
     renewed = api(node, "POST", base + "/renew", {**mine, "ttl": 2 * HOUR_MS})
-    assert renewed["outcome"] == "renewed" and renewed["expires"] > first["expires"]
+    assert renewed["outcome"] == "renewed" and renewed["expiresAt"] > first["expiresAt"]
     assert api(node, "POST", base + "/release", mine) == {"outcome": "released"}
     assert api(node, "POST", base + "/renew", {**mine, "ttl": 1000}) == {
-        "outcome": "lost", "expires": None}
+        "outcome": "lost", "expiresAt": None}
     for path, body in [("/acquire", {"owner": "ann"}), ("/acquire", {"owner": "ann", "ttl": 0}),
                        ("/acquire", {"owner": "ann", "ttl": 1000, "tll": 1}),
                        ("/acquire", "{not json"), ("/release", {"owner": "ann"})]:
         assert admin(node, "POST", base + path, body).status == 400, body
-    assert api(node, "GET", base) == FREE
-    paths = yaml.safe_load(admin(node, "GET", "/openapi.yaml").body)["paths"]
-    for end in ("", "/acquire", "/renew", "/release"):
-        assert "/v1/locks/{name}" + end in paths
+    assert api(node, "GET", base) == FREE_IN_JSON
+
+
+def test_the_openapi_document_names_the_keys_of_the_replies(shared, name):
+    paths = yaml.safe_load(admin(shared, "GET", "/openapi.yaml").body)["paths"]
+    for path, body in {
+            "/v1/locks/{name}/acquire": {"owner": "ann", "ttl": 1},
+            "/v1/locks/{name}/renew": {"owner": "bob", "token": 1, "ttl": 1},
+            "/v1/locks/{name}/release": {"owner": "bob", "token": 1}, "/v1/locks/{name}": None,
+            "/v1/timers/{name}/set": {"at": "+1h"}, "/v1/timers/{name}": None, "/v1/timers": None,
+            "/v1/timers/{name}/cancel": {}, "/v1/rates/{key}/take": {"count": 1, "period": 1},
+    }.items():
+        method = "get" if body is None else "post"
+        reply = api(shared, method.upper(), path.format(name=name, key=name), body)
+        assert ", ".join(reply) in paths[path][method]["responses"]["200"]["description"], path
 
 
 def test_the_command_line(shared, name):
@@ -191,7 +203,7 @@ def test_the_command_line(shared, name):
     assert cli(shared, f"lock renew {name} ann {token} {HOUR_MS}")["outcome"] == "renewed"
     assert "ann" in operate(shared, "lock", "info", name).stdout
     assert cli(shared, f"lock release {name} ann {token}") == {"outcome": "released"}
-    assert cli(shared, f"lock info {name}") == FREE
+    assert cli(shared, f"lock info {name}") == FREE_IN_JSON
     bad = operate(shared, "lock", "acquire", name, "ann", 0, check=False)
     assert bad.returncode == 64 and "ttl" in bad.stderr
 
@@ -304,8 +316,7 @@ def test_killed_primaries_leave_one_owner_and_growing_tokens(directory, make_nod
         for node in nodes[:victims]:
             node.kill()
         if victims == len(nodes):
-            for node in [node.launch() for node in nodes]:
-                node.start_launched()
+            coordination.start_together(nodes)
         contest.await_turns()
 
     extended = 0

@@ -270,6 +270,7 @@ def settled(cluster, users):
     assert cluster.audit()["claims"] == len(told)
 
 
+@pytest.mark.long
 def test_a_node_that_is_cut_off_serves_its_own_and_rejoins(cluster, network):
     with crowd(cluster) as users:
         network.cut("n2")
@@ -302,6 +303,7 @@ def test_a_node_that_is_cut_off_serves_its_own_and_rejoins(cluster, network):
     settled(cluster, users)
 
 
+@pytest.mark.long
 def test_two_nodes_that_lost_each_other_serve_what_they_reach(cluster, network):
     """n1 reaches both: gossip goes round the cut and nobody is dead, but requests do not."""
     with crowd(cluster) as users:

@@ -359,6 +359,7 @@ def test_the_demo_without_viewers_has_no_room():
     assert demo("--nodes", 1, "--viewers", 0)["room"] is None
 
 
+@pytest.mark.long
 def test_the_demo_of_two_nodes_goes_on_with_one():
     assert demo("--nodes", 2)["crash"]["node"] == "demo-2"
 

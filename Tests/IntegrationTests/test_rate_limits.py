@@ -86,10 +86,10 @@ def test_extreme_numbers_get_a_reply(shared, name):
 def test_the_admin_api_and_the_command_line_share_the_limit(shared, name):
     path, body = f"/v1/rates/{name}/take", {"count": 1, "period": HOUR_MS, "burst": 5, "cost": 2}
     assert api(shared, "POST", path, body) == {
-        "outcome": "allowed", "remaining": 3, "retry_after": 0}
+        "outcome": "allowed", "remaining": 3, "retryAfter": 0}
     assert cli(shared, f"rate take {name} 1 {HOUR_MS} --burst 5 COST 2")["remaining"] == 1
     limited = api(shared, "POST", path, body)
-    assert (limited["outcome"], limited["remaining"]) == ("limited", 1) and limited["retry_after"]
+    assert (limited["outcome"], limited["remaining"]) == ("limited", 1) and limited["retryAfter"]
     for bad in ({"count": 1}, {**body, "cost": 6}, {**body, "count": 1.5}):
         assert admin(shared, "POST", path, bad).status == 400, bad
     assert operate(shared, "rate", "take", name, 0, 1000, check=False).returncode == 64

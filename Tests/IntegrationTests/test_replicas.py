@@ -160,6 +160,7 @@ def test_nothing_told_is_lost_however_often_nodes_are_killed(cluster):
     assert info["granted_fen"] + info["returned_fen"] == packets * 100
 
 
+@pytest.mark.long
 def test_nodes_are_restarted_one_by_one_with_another_key_and_nobody_is_refused(cluster):
     """Everybody knows the new key before anybody uses it, and uses it before the old one goes."""
     packets = 1_000_000
@@ -271,6 +272,7 @@ def test_who_stopped_in_good_order_needs_nobody_to_go_on(cluster):
         assert insist(connection, "RAIN.GRAB", "replicated", user)[0] == "granted"
 
 
+@pytest.mark.long
 def test_the_only_copy_is_never_dropped(cluster):
     first = cluster.nodes["n1"].resp()
     first.call("RAIN.CREATE rain AMOUNT 300000 COUNT 300 SLICES 16")

@@ -119,6 +119,7 @@ def test_one_node_forgets_closed_rains_and_keeps_their_names(make_node):
         "granted"}
 
 
+@pytest.mark.long
 def test_three_nodes_agree_through_a_kill_and_a_restart(directory, make_node, maria):
     cluster = Cluster(directory, make_node, replicas=2, store=maria.url, env=ARCHIVE)
     cluster.start()

@@ -85,6 +85,7 @@ class Buyers(Crowd):
                 pass
 
 
+@pytest.mark.long
 def test_everything_arrives_once_whoever_is_killed(cluster, maria, mirror):
     packets, units = 1_000_000, 200_000
     operator = cluster.nodes["n1"].resp()
@@ -163,6 +164,7 @@ def claims(maria, what="*"):
     return maria.number_of(f"SELECT count({what}) FROM claims")
 
 
+@pytest.mark.long
 def test_a_database_that_is_restored_is_fed_again(cluster, maria, mirror):
     operator = cluster.nodes["n1"].resp()
     operator.call("RAIN.CREATE rain AMOUNT 1000000 COUNT 10000 SLICES 16")
@@ -227,6 +229,7 @@ def test_a_dump_is_restored_while_users_come(maria, start_node):
 
 
 @pytest.mark.parametrize("since", [500, 0], ids=["grabs-since", "quiet-since"])
+@pytest.mark.long
 def test_a_database_restored_to_before_shards_moved_is_fed_from_all_journals(
         cluster, maria, mirror, since):
     """Nodes see what is missing by the entries that follow it; where nobody has grabbed since, too."""
@@ -270,6 +273,7 @@ def test_a_database_restored_to_before_shards_moved_is_fed_from_all_journals(
     audit(cluster, maria, mirror)
 
 
+@pytest.mark.long
 def test_shards_go_on_in_the_database_after_all_their_copies_are_lost(cluster, maria):
     first = cluster.nodes["n3"].resp()
     first.call("RAIN.CREATE before AMOUNT 30000 COUNT 300 SLICES 64")
@@ -280,6 +284,7 @@ def test_shards_go_on_in_the_database_after_all_their_copies_are_lost(cluster, m
         cluster.nodes[name].kill()
         shutil.rmtree(cluster.nodes[name].data)
     for name in ("n1", "n2"):
+        cluster.nodes[name].options.append("--accept-loss")
         cluster.nodes[name].start()
     cluster.wait_settled()
     insist(first, "RAIN.CREATE", "after", "AMOUNT", 30000, "COUNT", 300, "SLICES", 64)
@@ -319,11 +324,12 @@ def test_a_database_that_other_data_has_filled_is_left_alone(maria, make_node):
     # With a store of its own it has everything there.
     node.env = None
     node.start()
-    eventually(lambda: status()["lagEntries"] == 0, 20, "a lag of nothing")
+    wait_for_lag([node])
     assert node.stop() == 0
     assert operators.audit(node).returncode == 0
 
 
+@pytest.mark.long
 def test_the_demo_balances_on_a_database_and_redis(maria, mirror):
     report = operators.demo("--store", maria.url, "--redis", mirror.url)
     assert ("all journals, the store, Redis and what users were told agree to the fen"

@@ -310,6 +310,7 @@ def test_a_lone_node_of_protocol_11_is_upgraded_with_its_pools(make_node, store)
     assert audit(store, node).returncode == 0
 
 
+@pytest.mark.long
 def test_text_users_wait_for_the_last_node_of_a_rolling_upgrade(directory, make_node, store):
     cluster = Cluster(directory, make_node, replicas=2, shards=16, store=store.url)
     for node in cluster.nodes.values():

@@ -230,12 +230,13 @@ def next_firings(node, timer, expressions, zone):
 
 FIVE_FIELDS = [
     "* * * * *", "*/7 * * * *", "5,35 9-17 * * 1-5", "0 20 * * FRI", "0 8 * * 0", "0 8 * * 7",
-    "10-40/15 */5 * * *", "0 0 31 * *", "59 23 29 2 *", "0 12 1 jan,JUL *", "0 9 13 * 5"]
+    "10-40/15 */5 * * *", "0 0 31 * *", "59 23 29 2 *", "0 12 1 jan,JUL *", "0 9 13 * 5",
+    "@daily", "@weekly"]
 QUARTZ = {
     "0 0 10 ? * MON": "0 10 * * 1", "0 0 10 ? * 1": "0 10 * * 0", "0 0 12 L * ?": "0 12 L * *",
     "30 0/20 * * * ?": "*/20 * * * * 30", "0 15 10 ? * 2-6": "15 10 * * 1-5",
     "0 0 12 ? * 6#3": "0 12 * * 5#3", "0 0 12 ? * 6L": "0 12 * * L5",
-    "15 0 6 1 * ? *": "0 6 1 * * 15"}
+    "15 0 6 1 * ? *": "0 6 1 * * 15", "0 0 12 15W * ?": "0 12 15W * *"}
 
 
 @pytest.mark.parametrize("zone", ["UTC", "Asia/Shanghai", "Asia/Kathmandu", "Pacific/Honolulu"])
@@ -331,7 +332,7 @@ def test_missed_firings_are_made_up_once_or_skipped(start_node, outage):
         pytest.skip("the machine was too slow to begin the outage before the first firing")
     assert replies == [[due[0]], [due[-1]], [due[0]], [due[0]], [due[-1]]]
     if outage == "pause":
-        sleep_until(due[-1] + 5000)
+        sleep_until(due[-1] + 6000)
         node.signal(signal.SIGCONT)
     else:
         sleep_until(due[-1] + 1100)
@@ -345,6 +346,18 @@ def test_missed_firings_are_made_up_once_or_skipped(start_node, outage):
         assert command(node, "TIMER.INFO", timer)["fired"] == len(events), timer
     wait_for(lambda: {timer: scheduled(node, timer) for timer in expected},
              {timer: events for timer, (events, _) in expected.items()}, "the events")
+
+
+@pytest.mark.long
+def test_a_firing_near_the_end_of_a_long_pause_is_missed(start_node):
+    node, at = start_node(), now_ms() + 9000
+    timers = [f"timer-{number}" for number in range(SPREAD)]
+    pipeline(node, [f"TIMER.SET {one} AT {at} MISSED skip" for one in timers])
+    node.signal(signal.SIGSTOP)
+    sleep_until(max(at + 2000, now_ms() + 6000))
+    node.signal(signal.SIGCONT)
+    wait_for(lambda: listed(node), [], "the end of the timers")
+    assert sum(command(node, "TIMER.INFO", one)["fired"] for one in timers) == 0
 
 
 @pytest.mark.parametrize("victims", [1, pytest.param(3, marks=pytest.mark.long)])
@@ -367,8 +380,7 @@ def test_each_firing_is_one_event_when_primaries_are_killed(directory, make_node
     if victims < len(nodes):
         eventually(finished, PATIENCE_SECONDS, "the firings without the killed node")
     # A former primary comes back with a journal that may end in firings that were not committed.
-    for node in [node.launch() for node in nodes[:victims]]:
-        node.start_launched()
+    coordination.start_together(nodes[:victims])
     eventually(finished, PATIENCE_SECONDS, "the firings")
     fired = {one: insist(nodes, "TIMER.INFO", one)["fired"] for one in crons}
 

@@ -120,6 +120,7 @@ def test_orders_are_paid_while_their_shards_are_copied(directory, make_node, com
 
 
 @pytest.mark.parametrize("copies", [2, pytest.param(1, marks=pytest.mark.long)])
+@pytest.mark.long
 def test_a_node_joins_under_load_and_another_goes_for_good(directory, make_node, copies):
     cluster = Cluster(directory, make_node, replicas=copies, arbiter="store", spare=["n4"])
     cluster.start()
@@ -183,6 +184,7 @@ def test_a_node_joins_under_load_and_another_goes_for_good(directory, make_node,
         assert cluster.nodes[name].stop() == 0
 
 
+@pytest.mark.long
 def test_with_one_copy_killed_nodes_go_on_from_their_disks(directory, make_node):
     cluster = Cluster(directory, make_node, arbiter="store")
     cluster.start()
@@ -206,6 +208,7 @@ def test_with_one_copy_killed_nodes_go_on_from_their_disks(directory, make_node)
             assert insist(connection, "RAIN.GRAB", "rain", user)[:3] == ["repeat", *prize]
 
 
+@pytest.mark.long
 def test_a_cluster_has_an_arbiter_from_its_start_or_never(directory, make_node):
     cluster = Cluster(directory, make_node)
     cluster.start()
@@ -270,6 +273,7 @@ def swap_leaders(cluster):
     eventually(lambda: topology(cluster, "status").returncode == 0, 60, "other leaders")
 
 
+@pytest.mark.long
 def test_every_unit_is_found_after_leaders_were_swapped_and_swapped_back(cluster):
     """Slices without units ask for them while their pools' homes change hands."""
     skus, held, ends = [f"sku-{number}" for number in range(48)], collections.defaultdict(list), \

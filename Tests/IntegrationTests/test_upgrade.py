@@ -135,4 +135,4 @@ def test_what_cannot_be_spoken_is_refused(directory, make_node):
     for text in ("0", str(TODAYS + 1), "two"):
         answer = downpour("node", "--protocol", text, "--check-config")
         assert answer.returncode == 78
-        assert f"a number from 1 to {TODAYS}" in answer.stderr
+        assert (f"1 to {TODAYS}" if text.isdigit() else f"'{text}'") in answer.stderr

@@ -219,6 +219,7 @@ def test_events_missed_while_offline_are_recovered_once_on_another_node(demo, op
     )
 
 
+@pytest.mark.long
 def test_the_page_outlives_its_node_and_the_node_is_restarted(open_tab):
     with serve("--viewers", 5) as demo:
         tab = open_tab(demo)

@@ -194,10 +194,15 @@ package final class RoomLoop {
         guard let tokens = loop.shared.settings.tokens else {
             return core.verified(slot: slot, .invalid)
         }
+        let generation = tokens.issuerKeys?.generation
+        // A quick refresh may have ended since the token was checked.
+        func mayBeNew() -> Bool {
+            tokens.issuerKeys.map { $0.isRefreshing || $0.generation != generation } ?? false
+        }
         switch tokens.viewer(token, nowMs: now.wallMs, gate: loop.signatures) {
         case .success(let identity): core.verified(slot: slot, .valid(identity))
         case .failure(.expired): core.verified(slot: slot, .expired)
-        case .failure(.unknownKey) where mayWait && tokens.issuerKeys?.isRefreshing == true:
+        case .failure(.unknownKey) where mayWait && mayBeNew():
             // SDKs do not reconnect after a bad token, so a key that is merely new must not fail.
             verifyAfterRefresh(token, of: viewer, checksLeft: 30)
         case .failure(let failure):
