@@ -151,6 +151,6 @@ enum AdminCommands {
             case .value(let name): [name]
             case .array(let names), .map(let names): names
             }
-        return "A JSON object with \(keys.joined(separator: ", "))."
+        return "A JSON object with \(keys.map(JSONWriter.key).joined(separator: ", "))."
     }
 }

@@ -90,7 +90,7 @@ public struct EdgeNode: ~Copyable {
         while index < batch.requests.count {
             if batch.requests[index].operation == .domain {
                 let request = batch.requests[index]
-                domains.execute(request, batch.payload(of: request), &log, into: &effects)
+                domains.execute(request, batch.commands[Int(request.payload)], &log, into: &effects)
                 index += 1
             } else if let wrapper {
                 index = wrapper.execute(batch, from: index, on: &pools, &log, into: &effects)

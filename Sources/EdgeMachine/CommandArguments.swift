@@ -14,42 +14,55 @@ public struct CommandArguments: Sendable {
     /// For each argument that was given: its place in the spec (1 byte), its length (4), its bytes.
     public private(set) var encoded: [UInt8] = []
 
-    /// Reads the words that follow the command's name in RESP or on the command line.
-    ///
-    /// - Parameter word: the range in `bytes` of the word with an index below `count`.
-    public init(
-        _ spec: CommandSpec, _ bytes: UnsafeRawBufferPointer, count: Int, word: (Int) -> Range<Int>
-    ) throws(ArgumentError) {
-        declared = spec.arguments
-        let required = declared.indices.count { !declared[$0].isOption }
-        guard count >= required, (count - required) % 2 == 0 else {
-            throw ArgumentError("wrong number of arguments; use \(spec.usage)")
-        }
-        encoded.reserveCapacity(96)
-        for index in 0..<required {
-            append(index, UnsafeRawBufferPointer(rebasing: bytes[word(index)]))
-        }
-        for index in stride(from: required, to: count, by: 2) {
-            let keyword = String(decoding: bytes[word(index)].prefix(64), as: UTF8.self)
-            guard let place = place(of: keyword.lowercased()), place >= required,
-                range(place) == nil
-            else {
-                throw ArgumentError(
-                    "argument \(index + 1) is unknown or repeated; use \(spec.usage)")
-            }
-            append(place, UnsafeRawBufferPointer(rebasing: bytes[word(index + 1)]))
-        }
-        try check()
-    }
+    /// By place in the spec: where the value begins in `encoded` (0 if it was left out), and ends.
+    private var starts = SIMD16<Int32>()
+    private var ends = SIMD16<Int32>()
 
+    /// Reads the words that follow the command's name in RESP or on the command line.
     public init(_ spec: CommandSpec, words: [[UInt8]]) throws(ArgumentError) {
         let starts = words.reduce(into: [0]) { $0.append($0[$0.count - 1] + $1.count) }
         let result = Array(words.joined()).withUnsafeBytes { bytes in
             Result { () throws(ArgumentError) in
-                try Self(spec, bytes, count: words.count) { starts[$0]..<starts[$0 + 1] }
+                try Self(
+                    spec.arguments, bytes, count: words.count,
+                    word: { starts[$0]..<starts[$0 + 1] }, usage: { spec.usage })
             }
         }
         self = try result.get()
+        try check()
+    }
+
+    /// Assigns words to arguments, without checking their values.
+    init(
+        _ declared: [CommandSpec.Argument], _ bytes: UnsafeRawBufferPointer, count: Int,
+        word: (Int) -> Range<Int>, usage: () -> String
+    ) throws(ArgumentError) {
+        self.declared = declared
+        let required = declared.indices.count { declared[$0].form != .option }
+        guard count >= required, (count - required) % 2 == 0 else {
+            throw ArgumentError("wrong number of arguments; use \(usage())")
+        }
+        let size = (0..<required).reduce(0) { $0 + 5 + word($1).count }
+        encoded = Array(unsafeUninitializedCapacity: size) { buffer, used in
+            let target = UnsafeMutableRawBufferPointer(buffer)
+            for place in 0..<required {
+                let value = UnsafeRawBufferPointer(rebasing: bytes[word(place)])
+                target[used] = UInt8(place)
+                target.storeBytes(
+                    of: UInt32(value.count).littleEndian, toByteOffset: used + 1, as: UInt32.self)
+                UnsafeMutableRawBufferPointer(rebasing: target[(used + 5)...]).copyMemory(
+                    from: value)
+                used += 5 + value.count
+            }
+        }
+        findValues()
+        for index in stride(from: required, to: count, by: 2) {
+            let keyword = String(decoding: bytes[word(index)].prefix(64), as: UTF8.self)
+            guard let place = place(of: keyword.lowercased()), range(place) == nil else {
+                throw ArgumentError("argument \(index + 1) is unknown or repeated; use \(usage())")
+            }
+            append(place, UnsafeRawBufferPointer(rebasing: bytes[word(index + 1)]))
+        }
     }
 
     /// Takes arguments by name. A missing request id means none.
@@ -62,9 +75,10 @@ public struct CommandArguments: Sendable {
     }
 
     /// Reads the `encoded` form, which may have come from another node.
-    public init(_ spec: CommandSpec, encoded: [UInt8]) throws(ArgumentError) {
-        declared = spec.arguments
+    init(_ declared: [CommandSpec.Argument], encoded: [UInt8]) throws(ArgumentError) {
+        self.declared = declared
         self.encoded = encoded
+        findValues()
         try check()
     }
 
@@ -98,7 +112,9 @@ public struct CommandArguments: Sendable {
     private mutating func append(_ place: Int, _ value: UnsafeRawBufferPointer) {
         encoded.append(UInt8(place))
         withUnsafeBytes(of: UInt32(value.count).littleEndian) { encoded.append(contentsOf: $0) }
+        starts[place] = Int32(encoded.count)
         encoded.append(contentsOf: value)
+        ends[place] = Int32(encoded.count)
     }
 
     private func place(of name: String) -> Int? {
@@ -106,16 +122,21 @@ public struct CommandArguments: Sendable {
     }
 
     private func range(_ place: Int) -> Range<Int>? {
-        encoded.withUnsafeBytes { bytes in
-            var offset = 0
+        starts[place] == 0 ? nil : Int(starts[place])..<Int(ends[place])
+    }
+
+    private mutating func findValues() {
+        (starts, ends) = encoded.withUnsafeBytes { bytes in
+            var (starts, ends, offset) = (SIMD16<Int32>(), SIMD16<Int32>(), 0)
             while bytes.count - offset >= 5 {
+                let place = Int(bytes[offset])
                 let length = bytes.loadUnaligned(fromByteOffset: offset + 1, as: UInt32.self)
                 let end = offset + 5 + Int(UInt32(littleEndian: length))
-                guard end <= bytes.count else { return nil }
-                if Int(bytes[offset]) == place { return (offset + 5)..<end }
+                guard end <= bytes.count, place < starts.scalarCount else { break }
+                (starts[place], ends[place]) = (Int32(offset + 5), Int32(end))
                 offset = end
             }
-            return nil
+            return (starts, ends)
         }
     }
 
@@ -124,20 +145,25 @@ public struct CommandArguments: Sendable {
     }
 
     private func number(_ range: Range<Int>) -> UInt64? {
-        let hasSign = !range.isEmpty && encoded[range.lowerBound] == UInt8(ascii: "+")
-        let digits = range.dropFirst(hasSign ? 1 : 0)
-        var value: UInt64 = 0
-        for index in digits {
-            let digit = UInt64(encoded[index] &- UInt8(ascii: "0"))
-            guard digit < 10, value <= (UInt64.max - digit) / 10 else { return nil }
-            value = value * 10 + digit
+        encoded.withUnsafeBufferPointer { bytes in
+            let hasSign = !range.isEmpty && bytes[range.lowerBound] == UInt8(ascii: "+")
+            let first = range.lowerBound + (hasSign ? 1 : 0)
+            var value: UInt64 = 0
+            for index in first..<range.upperBound {
+                let digit = UInt64(bytes[index] &- UInt8(ascii: "0"))
+                // Nineteen digits cannot overflow.
+                guard digit < 10, index &- first < 19 || value <= (.max - digit) / 10 else {
+                    return nil
+                }
+                value = value &* 10 &+ digit
+            }
+            return first == range.upperBound ? nil : value
         }
-        return digits.isEmpty ? nil : value
     }
 
     // MARK: Checks
 
-    private func check() throws(ArgumentError) {
+    func check() throws(ArgumentError) {
         for place in declared.indices {
             guard let range = range(place) else {
                 if declared[place].isOption || declared[place].kind == .request { continue }
@@ -151,14 +177,15 @@ public struct CommandArguments: Sendable {
 
     /// What the value must be; nil if it is that.
     private func brokenRule(_ kind: CommandSpec.Argument.Kind, _ range: Range<Int>) -> String? {
-        func isPrintable(most: Int) -> Bool {
+        func consists(ofAtMost most: Int, _ isAllowed: (UInt8) -> Bool) -> Bool {
             (1...most).contains(range.count)
-                && range.allSatisfy { encoded[$0] >= 0x20 && encoded[$0] < 0x7f }
+                && encoded.withUnsafeBufferPointer { $0[range].allSatisfy(isAllowed) }
         }
+        func isPrintable(most: Int) -> Bool { consists(ofAtMost: most) { $0 >= 0x20 && $0 < 0x7f } }
         switch kind {
         case .user, .json, .text: return nil
         case .id:
-            let isName = Text64(encoded, range).map(PoolDraft.isName) ?? false
+            let isName = consists(ofAtMost: Text64.capacity, PoolDraft.isNameByte)
             return isName ? nil : "1 to 64 of A-Z a-z 0-9 . _ : -"
         case .label: return isPrintable(most: 64) ? nil : "1 to 64 printable ASCII characters"
         case .request:

@@ -124,7 +124,8 @@ public struct CommandSpec: Sendable {
 
     /// In lower case: `group.verb`, one of Redis' names, or `command|subcommand`.
     public var name: String
-    /// The first argument is the routing key: the primary of its shard runs the command.
+    /// The first argument is the routing key: the primary of its shard runs the command. A command
+    /// with a route has at most 16.
     public var arguments: [Argument]
     public var role: RESPRole
     public var reply: Reply

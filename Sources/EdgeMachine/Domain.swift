@@ -1,5 +1,6 @@
 import EdgeMemory
 public import EdgeTypes
+public import EdgeWire
 
 /// A domain as a core and the listeners know it: its commands, and how to make its machines.
 public struct Domain: Sendable {
@@ -41,44 +42,68 @@ public struct Domain: Sendable {
 
     /// The hash that places a name on a shard. It is the same in all domains, and never changes.
     static func routingKey(_ name: Text64) -> PoolKey {
-        PoolKey(rawValue: Hash64.text(name, salt: 0x646f_6d61_696e))
+        PoolKey(rawValue: name.hash(salt: 0x646f_6d61_696e))
     }
 }
 
 /// A domain's command as a listener submits it. It is a class so that passing it copies no spec.
 public final class DeclaredCommand: Sendable {
     public let spec: CommandSpec
+    // What each request reads of the spec.
+    public let role: RESPRole
+    public let effect: CommandSpec.Effect
+    public let isListing: Bool
+    let arguments: [CommandSpec.Argument]
+    let protocolVersion: UInt16
+    private let arity: Int
     private let domain: DomainID
     private let verb: UInt8
 
     fileprivate init(_ spec: CommandSpec, _ domain: DomainID, _ verb: UInt8) {
         self.spec = spec
+        (role, effect, isListing) = (spec.role, spec.effect, spec.isListing)
+        (arguments, protocolVersion, arity) = (spec.arguments, spec.protocolVersion, spec.arity)
         self.domain = domain
         self.verb = verb
+    }
+
+    /// As `CommandSpec.accepts`.
+    public func accepts(_ count: Int) -> Bool { arity >= 0 ? count == arity : count >= -arity }
+
+    /// Reads the words that follow the command's name in RESP. Their values are left to the shard's
+    /// primary, which checks them anyway.
+    ///
+    /// - Parameter word: the range in `bytes` of the word with an index below `count`.
+    public func arguments(
+        _ bytes: UnsafeRawBufferPointer, count: Int, word: (Int) -> Range<Int>
+    ) throws(ArgumentError) -> CommandArguments {
+        let read = try CommandArguments(arguments, bytes, count: count, word: word) { spec.usage }
+        if isListing { try read.check() }
+        return read
     }
 
     /// The request for the shard of the first argument.
     public func request(
         _ arguments: CommandArguments, _ ticket: Ticket
-    ) throws(ArgumentError) -> (Request, Payload) {
+    ) throws(ArgumentError) -> (Request, DomainCommand) {
         let key = Domain.routingKey(arguments.firstName)
-        return (Request(ticket: ticket, operation: .domain, pool: key), try payload(arguments))
+        return (Request(ticket: ticket, operation: .domain, pool: key), try command(arguments))
     }
 
     /// The request for one shard's part of a listing.
     public func request(
         _ arguments: CommandArguments, _ ticket: Ticket, shard: ShardID, page: Command.Page
-    ) throws(ArgumentError) -> (Request, Payload) {
+    ) throws(ArgumentError) -> (Request, DomainCommand) {
         let request = Request(
             ticket: ticket, operation: .domain, user: UserID(shard) + 1,
             quantity: Int64(page.count), requestHash: UInt64(page.position))
-        return (request, try payload(arguments))
+        return (request, try command(arguments))
     }
 
-    private func payload(_ arguments: CommandArguments) throws(ArgumentError) -> Payload {
+    private func command(_ arguments: CommandArguments) throws(ArgumentError) -> DomainCommand {
         guard arguments.encoded.count <= DomainRecord.byteLimit else {
             throw ArgumentError("the arguments exceed \(DomainRecord.byteLimit) bytes in all")
         }
-        return .command(DomainCommand(domain: domain, verb: verb, arguments: arguments.encoded))
+        return DomainCommand(domain: domain, verb: verb, arguments: arguments.encoded)
     }
 }

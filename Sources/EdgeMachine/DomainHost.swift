@@ -49,15 +49,15 @@ public struct DomainHost: ~Copyable {
 
     /// Executes a request with `Operation.domain`, or forwards it to its shard's primary.
     public mutating func execute(
-        _ request: Request, _ payload: Payload?, _ log: inout ShardLog,
+        _ request: Request, _ envelope: DomainCommand, _ log: inout ShardLog,
         into effects: inout EffectBuffer
     ) {
-        guard case .command(let envelope) = payload, let place = place(of: envelope.domain),
+        guard let place = place(of: envelope.domain),
             Int(envelope.verb) < domains[place].commands.count,
             request.user <= UserID(log.placement.shards)
         else { return reject(request, .tryAgain, "this node does not know the command", &effects) }
         let declared = domains[place].commands[Int(envelope.verb)]
-        guard log.spoken >= declared.spec.protocolVersion else {
+        guard log.spoken >= declared.protocolVersion else {
             let text =
                 "\(declared.spec.title) needs protocol \(declared.spec.protocolVersion) on every "
                 + "node, and the cluster speaks \(log.spoken); finish the upgrade"
@@ -66,19 +66,19 @@ public struct DomainHost: ~Copyable {
         let shard =
             request.user == 0 ? log.placement.home(of: request.pool) : ShardID(request.user - 1)
         guard log.isLocal(shard) else {
-            return log.forward(request, payload, to: shard, into: &effects)
+            return log.forward(request, .command(envelope), to: shard, into: &effects)
         }
         guard log.isLeased(shard) else { return log.refuseUnleased(request.ticket, into: &effects) }
         let arguments: CommandArguments
         do {
-            arguments = try CommandArguments(declared.spec, encoded: envelope.arguments)
+            arguments = try CommandArguments(declared.arguments, encoded: envelope.arguments)
         } catch { return reject(request, .badArgument, error.description, &effects) }
         let page = Command.Page(
             position: UInt32(truncatingIfNeeded: request.requestHash),
             count: Int(min(max(request.quantity, 1), 1_000)))
         let local = log.placement.localIndex(of: shard)
         // A read leaves no machine behind, or one listing would make one on every shard.
-        let isPassing = declared.spec.isReadOnly && machines[index(local, place)] == nil
+        let isPassing = declared.effect == .read && machines[index(local, place)] == nil
         let machine = isPassing ? domains[place].makeMachine() : machine(local, place)
         if !machine.isPrimary { start(machine, local, place, .nothing, &log, into: &effects) }
         counters[place].commands &+= 1
@@ -240,6 +240,7 @@ public struct DomainHost: ~Copyable {
         step.mayGrow =
             counters[place].items < domains[place].itemLimit
             && !(log.isStorageFull && domains[place].isDurable)
+        step.spoken = log.spoken
         step.mayWait = waiting < Self.waitingLimit
         step.maySend = outboxes[local].count < ShardOutbox.limit
     }
@@ -252,9 +253,10 @@ public struct DomainHost: ~Copyable {
         let shard = log.shards[local].id
         for record in step.records { log.append(.record(record), to: shard, into: &effects) }
         counters[place].records &+= UInt64(step.records.count)
-        step.records.removeAll(keepingCapacity: true)
+        if !step.records.isEmpty { step.records.removeAll(keepingCapacity: true) }
         let stream = log.shards[local].stream | CommitStream.andDisk
-        for (ticket, error, body) in step.replies {
+        for index in step.replies.indices {
+            let (ticket, error, body) = step.replies[index]
             if let error, case .text(let text) = body {
                 log.counters.errors &+= 1
                 effects.fail(ticket, error, text, waits: false)

@@ -1,7 +1,8 @@
+public import EdgeMemory
 public import EdgeTypes
 
 /// Writes the fields of a record or a snapshot row. Integers take eight bytes, little-endian.
-public struct FieldWriter {
+public struct FieldWriter: Sendable {
     public private(set) var bytes: [UInt8] = []
 
     public init(capacity: Int = 96) { bytes.reserveCapacity(capacity) }
@@ -87,6 +88,14 @@ public struct FieldReader {
 }
 
 extension Text64 {
+    /// The same as `Hash64.text`, and faster in other modules.
+    @inlinable
+    func hash(salt: UInt64) -> UInt64 {
+        withUnsafeBytes(of: words) {
+            Hash64.bytes(UnsafeRawBufferPointer(rebasing: $0[..<Int(count)]), salt: salt)
+        }
+    }
+
     /// Copies part of an array; nil if that has more than 64 bytes.
     init?(_ bytes: [UInt8], _ range: Range<Int>) {
         guard range.count <= Self.capacity else { return nil }

@@ -1,4 +1,4 @@
-public import EdgeMemory
+import EdgeMemory
 public import EdgeTypes
 
 /// A row of a `NamedTable`.
@@ -66,8 +66,10 @@ public struct NamedTable<Row: NamedRow>: Sendable {
 
     /// The slot of the row with this name. O(1).
     @inlinable
-    public func find(_ name: Text64) -> Int? {
-        let hash = Self.hash(name)
+    public func find(_ name: Text64) -> Int? { find(name, hash: Self.hash(name)) }
+
+    @inlinable
+    func find(_ name: Text64, hash: UInt32) -> Int? {
         var slot = Int(heads[bucket(hash)])
         while slot >= 0 {
             if links[slot].hash == hash, self[slot].name == name { return slot }
@@ -81,13 +83,13 @@ public struct NamedTable<Row: NamedRow>: Sendable {
     /// - Returns: its slot.
     @inlinable @discardableResult
     public mutating func put(_ row: Row) -> Int {
-        if let slot = find(row.name) {
+        let hash = Self.hash(row.name)
+        if let slot = find(row.name, hash: hash) {
             self[slot] = row
             return slot
         }
         if rowCount == heads.count { grow() }
         let slot = takeSlot()
-        let hash = Self.hash(row.name)
         pages[slot / Self.pageRows][slot % Self.pageRows] = row
         links[slot] = Link(hash: hash, next: heads[bucket(hash)])
         heads[bucket(hash)] = Int32(slot)
@@ -148,7 +150,7 @@ public struct NamedTable<Row: NamedRow>: Sendable {
 
     /// The salt differs from that of the routing key, in which all names of a shard are alike.
     @inlinable
-    static func hash(_ name: Text64) -> UInt32 { UInt32(Hash64.text(name, salt: 5) >> 32) }
+    static func hash(_ name: Text64) -> UInt32 { UInt32(name.hash(salt: 5) >> 32) }
 
     @inlinable
     func bucket(_ hash: UInt32) -> Int { Int((UInt64(hash) &* UInt64(heads.count)) >> 32) }

@@ -40,8 +40,12 @@ extension ShardStateMachine where Self: ~Copyable {
 
     /// Appends a record to the shard's log, and applies it.
     @inlinable
-    public mutating func commit(_ type: UInt8, _ fields: FieldWriter, _ step: inout ShardStep) {
-        let record = DomainRecord(domain: step.domain, type: type, bytes: fields.bytes)
+    public mutating func commit(
+        _ type: UInt8, _ step: inout ShardStep, write: (inout FieldWriter) -> Void
+    ) {
+        step.fields.removeAll()
+        write(&step.fields)
+        let record = DomainRecord(domain: step.domain, type: type, bytes: step.fields.bytes)
         precondition(record.bytes.count <= DomainRecord.byteLimit)
         step.records.append(record)
         let isApplied = apply(record, &step)

@@ -14,8 +14,13 @@ public struct ShardStep: Sendable {
     public internal(set) var mayWait = true
     /// False while the shard's outbox is full. Check it before committing a record that sends.
     public internal(set) var maySend = true
+    /// The newest cluster protocol that every node speaks. A record that no command asks for must not
+    /// be committed before the protocol that introduced it.
+    public internal(set) var spoken = ProtocolVersion.oldest
     /// The records that the call has committed, in order.
     public var records: [DomainRecord] = []
+    /// Holds the bytes of the last record, so that the next one needs no allocation.
+    @usableFromInline var fields = FieldWriter()
     var replies: [(ticket: Ticket, error: ErrorCode?, body: Value)] = []
     var messages: [(key: PoolKey, record: DomainRecord)] = []
 

@@ -5,6 +5,8 @@ import EdgeTypes
 public struct RequestBatch: ~Copyable {
     public var requests: PlainList<Request>
     public var payloads: [Payload] = []
+    /// The payloads of requests for domains. They lie apart because a `Payload` is far larger.
+    public var commands: [DomainCommand] = []
     /// The ids of text users: see `Request.userText`.
     public var userTexts = PlainList<UserText>(capacity: 8)
     public var frames: [ShardMessage] = []
@@ -36,6 +38,7 @@ public struct RequestBatch: ~Copyable {
 
     public mutating func append(_ request: Request, payload: Payload) {
         var request = request
+        if case .command(let command) = payload { return append(request, command: command) }
         if case .user(let text, let trace) = payload {
             request.payload = trace == nil ? -1 : Int32(payloads.count)
             if let trace { payloads.append(.trace(trace)) }
@@ -43,6 +46,15 @@ public struct RequestBatch: ~Copyable {
         }
         request.payload = Int32(payloads.count)
         payloads.append(payload)
+        requests.append(request)
+    }
+
+    @inlinable
+    public mutating func append(_ request: Request, command: DomainCommand) {
+        precondition(request.operation == .domain)
+        var request = request
+        request.payload = Int32(commands.count)
+        commands.append(command)
         requests.append(request)
     }
 
@@ -59,6 +71,7 @@ public struct RequestBatch: ~Copyable {
     /// The payload that one of this batch's requests takes along when it leaves the batch.
     @inlinable
     public func payload(of request: Request) -> Payload? {
+        if request.operation == .domain { return .command(commands[Int(request.payload)]) }
         let payload = request.payload < 0 ? nil : payloads[Int(request.payload)]
         if request.userText < 0 { return payload }
         return .user(userTexts[Int(request.userText)], payload?.trace)
@@ -68,6 +81,7 @@ public struct RequestBatch: ~Copyable {
         requests.removeAll()
         userTexts.removeAll()
         if !payloads.isEmpty { payloads.removeAll(keepingCapacity: true) }
+        if !commands.isEmpty { commands.removeAll(keepingCapacity: true) }
         if !frames.isEmpty { frames.removeAll(keepingCapacity: true) }
         if !linked.isEmpty { linked.removeAll(keepingCapacity: true) }
         if !replicas.isEmpty { replicas.removeAll(keepingCapacity: true) }

@@ -95,7 +95,7 @@ public struct Reply: BitwiseCopyable, Sendable {
 }
 
 /// A value of an answer that is not on the hot path. Shells write it as RESP or JSON.
-public indirect enum Value: Hashable, Sendable {
+public enum Value: Hashable, Sendable {
     case null
     /// A number, 0 or 1, in RESP2.
     case boolean(Bool)

@@ -50,7 +50,7 @@ public struct Request: BitwiseCopyable, Sendable {
     public var order: OrderID
     /// Hash of the idempotency key or payment id; 0 where none was given.
     public var requestHash: UInt64
-    /// Index into the batch's payloads; −1 where there is none.
+    /// Index into the batch's payloads, or for `domain` into its commands; −1 where there is none.
     public var payload: Int32
 
     @inlinable

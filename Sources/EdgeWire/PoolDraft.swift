@@ -136,13 +136,14 @@ public struct PoolDraft: Hashable, Sendable {
 
     /// Whether a text may name a pool or a region: 1–64 of `A-Z a-z 0-9 . _ : -`.
     public static func isName(_ text: Text64) -> Bool {
-        guard !text.isEmpty else { return false }
-        for index in 0..<Int(text.count) {
-            switch text.byte(index) {
-            case 0x30...0x3a, 0x41...0x5a, 0x61...0x7a, 0x2d, 0x2e, 0x5f: continue
-            default: return false
-            }
+        !text.isEmpty && (0..<Int(text.count)).allSatisfy { isNameByte(text.byte($0)) }
+    }
+
+    @inlinable
+    public static func isNameByte(_ byte: UInt8) -> Bool {
+        switch byte {
+        case 0x30...0x3a, 0x41...0x5a, 0x61...0x7a, 0x2d, 0x2e, 0x5f: true
+        default: false
         }
-        return true
     }
 }

@@ -98,6 +98,8 @@ private struct Declared<Index: TypeNumber>: AsyncParsableCommand {
         let answer = try await options.client.send(
             spec.isReadOnly ? "GET" : "POST", path, json: body, timeoutSeconds: 45)
         show(try options.client.checked(answer))
+        // So that `downpour lock acquire … && job` does not run the job without the lock.
+        if ["busy", "lost", "limited"].contains(answer.string("outcome")) { throw ExitCode(1) }
     }
 
     private static func request(_ arguments: CommandArguments) throws -> (String, Data?) {

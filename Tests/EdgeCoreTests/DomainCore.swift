@@ -47,7 +47,7 @@ final class DomainCore {
         let (request, payload) =
             try page.map { try command.request(arguments, ticket, shard: 0, page: $0) }
             ?? command.request(arguments, ticket)
-        step { $0.append(request, payload: payload) }
+        step { $0.append(request, command: payload) }
         return sent
     }
 

@@ -1,9 +1,9 @@
 import EdgeMemory
 import EdgeTypes
-import Pools
 import Testing
 
 @testable import EdgeCore
+@testable import Pools
 
 /// On what frames wait in a cluster with replicas, before they leave.
 @Suite struct FrameStreamTests {
@@ -54,7 +54,7 @@ import Testing
     @Test("operators are answered when all replicas and the disk have it")
     func operators() {
         let node = made()
-        #expect(CommitStream.isAll(node.operatorStream))
-        #expect(CommitStream.needsDisk(node.operatorStream))
+        #expect(CommitStream.isAll(node.pools.operatorStream))
+        #expect(CommitStream.needsDisk(node.pools.operatorStream))
     }
 }

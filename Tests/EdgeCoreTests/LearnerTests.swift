@@ -4,6 +4,7 @@ import EdgeTypes
 import Testing
 
 @testable import EdgeCore
+@testable import Pools
 
 /// A node that was started again, and learns a shard before it has read what became of it.
 @Suite struct LearnerTests {
@@ -115,7 +116,7 @@ import Testing
         var effects = EffectBuffer()
         node.discard(0, into: &effects)
         var steps: UInt64 = 0
-        while node.archive.hasRemains, steps < 100 {
+        while node.pools.archive.hasRemains, steps < 100 {
             steps += 1
             let now = Instant(wallMs: UnixMs(steps), monotonicNs: steps * 1_000_000)
             node.step(RequestBatch(), now: now, into: &effects)

@@ -1,4 +1,5 @@
 import EdgeCore
+import EdgeMachine
 import EdgeMemory
 import EdgeTypes
 import Testing
@@ -71,6 +72,28 @@ struct LockTests {
         #expect(try core.ask("lock.break l") == .integer(1))
         #expect(try token(core.replies[waiter]) > first)
         #expect(try core.ask("lock.renew l a \(first) 1000").parts[0] == .text("lost"))
+    }
+
+    @Test("tokens skip ahead after each accepted loss, and a restart keeps that")
+    func losses() throws {
+        let core = DomainCore()
+        var last = try token(core.ask("lock.acquire l0 a 1000"))
+        for round in 1...2 {
+            core.step { $0.replicas = [.fence(0), .lostEntries(0)] }
+            try core.restart(fromSnapshots: round == 1)
+            let next = try token(core.ask("lock.acquire l\(round) a 1000"))
+            #expect(next > last + 3_600_000 * 1_024)
+            last = next
+        }
+    }
+
+    @Test("a limited request with a shorter period forgives nothing")
+    func periods() throws {
+        let core = DomainCore()
+        _ = try core.ask("rate.take k 1 3600000")
+        #expect(try core.ask("rate.take k 10 100").parts[..<2] == [.text("limited"), .integer(0)])
+        core.pass(ms: 200)
+        #expect(try core.ask("rate.take k 1 3600000").parts[0] == .text("limited"))
     }
 
     @Test("a full journal takes no new lock, and frees the old ones")

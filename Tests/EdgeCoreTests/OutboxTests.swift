@@ -36,10 +36,10 @@ private struct Relay: ShardStateMachine {
 
     mutating func execute(_ command: Command, _ step: inout ShardStep) {
         if let number = command.arguments.number("number") {
-            var fields = FieldWriter()
-            fields.put(Int64(number))
-            fields.put(command.arguments.name("to"))
-            commit(1, fields, &step)
+            commit(1, &step) {
+                $0.put(Int64(number))
+                $0.put(command.arguments.name("to"))
+            }
         }
         step.reply(command.ticket, .array(arrived.map(Value.integer)))
     }

@@ -58,7 +58,7 @@ struct SchemaTests {
         let views = [
             "rains", "rain_totals", "claims", "orders", "stock_totals", "users", "payments",
         ]
-        for view in views + ["refunds", "stock_movements", "events"] {
+        for view in views + ["refunds", "stock_movements", "events", "timers"] {
             try tamper(path, "DROP VIEW v1_\(view)")
         }
         try tamper(path, "ALTER TABLE claims DROP COLUMN request_hash")
@@ -67,6 +67,7 @@ struct SchemaTests {
         try tamper(path, "ALTER TABLE orders DROP COLUMN user_text")
         try tamper(path, "ALTER TABLE payments DROP COLUMN settled_fen")
         try tamper(path, "ALTER TABLE refunds DROP COLUMN payment")
+        try tamper(path, "DROP TABLE timers")
         try tamper(path, "DROP TABLE log_entries")
         try tamper(path, "DROP TABLE retired_rains")
         try tamper(path, "DROP TABLE archived_slices")

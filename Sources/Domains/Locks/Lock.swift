@@ -10,6 +10,8 @@ struct Lock: NamedRow {
     /// When it expires, by the primary's monotonic clock. Not durable: a new primary cannot know how
     /// much time has passed, and grants the whole ttl again.
     var deadlineMs: Int64 = 0
+    /// The same time by the wall clock, for replies.
+    var expiresMs: UnixMs = 0
 
     var encodedBytes: Int { 18 + Int(name.count) + Int(owner.count) }
 
@@ -35,4 +37,6 @@ enum LockRecord: UInt8 {
     case held = 1
     /// A name: the lock was released, or it expired.
     case freed = 2
+    /// A token: entries were lost, and later tokens are greater than this one.
+    case skipped = 3
 }

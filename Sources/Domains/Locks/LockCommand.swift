@@ -12,7 +12,8 @@ enum LockCommand: UInt8, CaseIterable {
     var spec: CommandSpec {
         let name = CommandSpec.Argument("name", .id, help: "The lock's name.")
         let owner = CommandSpec.Argument(
-            "owner", .label, help: "Names the holder. Use a random value for each attempt to lock.")
+            "owner", .label,
+            help: "Names the holder. Use a random value for each job, and keep it when you retry.")
         let token = CommandSpec.Argument(
             "token", .number(1...UInt64(Int64.max)), help: "The token that LOCK.ACQUIRE gave.")
         let ttl = CommandSpec.Argument(

@@ -11,9 +11,10 @@ public struct LockMachine: ShardStateMachine, ~Copyable {
     /// The most locks that are held on one core.
     static let lockLimit = 1_000_000
     private static let tokensPerMs: Int64 = 1_024
-    /// How far tokens skip ahead after an accepted loss, in case the lost node's clock was ahead.
-    private static let skipAfterLossMs: Int64 = 3_600_000
+    /// Tokens skip an hour after an accepted loss, in case the lost node's clock was ahead.
+    private static let tokensAfterLoss = 3_600_000 * tokensPerMs
     private static let expiriesPerTick = 64
+    private static let released = Value.array([.text("released")])
 
     private var locks = NamedTable<Lock>()
     private var lastToken: Int64 = 0
@@ -51,8 +52,8 @@ public struct LockMachine: ShardStateMachine, ~Copyable {
                 return step.reply(command.ticket, .array([.text("lost")]))
             }
             free(slot, &step)
-            step.reply(command.ticket, .array([.text("released")]))
-        case .info: step.reply(command.ticket, info(slot, step))
+            step.reply(command.ticket, Self.released)
+        case .info: step.reply(command.ticket, info(slot))
         case .break:
             if let slot { free(slot, &step) }
             step.reply(command.ticket, .integer(slot == nil ? 0 : 1))
@@ -99,11 +100,11 @@ public struct LockMachine: ShardStateMachine, ~Copyable {
         step.reply(command.ticket, .array([.text("renewed"), .integer(step.timeMs + lock.ttlMs)]))
     }
 
-    private func info(_ slot: Int?, _ step: ShardStep) -> Value {
+    private func info(_ slot: Int?) -> Value {
         .map([
             .init("owner", slot.map { .text(locks[$0].owner.description) } ?? .null),
             .init("token", slot.map { .integer(locks[$0].token) } ?? .null),
-            .init("expires", slot.map { expires($0, step) } ?? .null),
+            .init("expires", slot.map { .integer(locks[$0].expiresMs) } ?? .null),
             .init("waiters", .integer(Int64(slot.map { waiters.count(of: $0) } ?? 0))),
         ])
     }
@@ -125,9 +126,8 @@ public struct LockMachine: ShardStateMachine, ~Copyable {
     /// Passes a lock to its first waiter, or frees it if there is none.
     private mutating func free(_ slot: Int, _ step: inout ShardStep) {
         guard let next = waiters.takeFirst(of: slot) else {
-            var fields = FieldWriter()
-            fields.put(locks[slot].name)
-            return commit(LockRecord.freed.rawValue, fields, &step)
+            let name = locks[slot].name
+            return commit(LockRecord.freed.rawValue, &step) { $0.put(name) }
         }
         grant(locks[slot].name, to: next.owner, ttlMs: next.ttlMs, next.ticket, &step)
         // The new owner may have sent its request again.
@@ -138,11 +138,7 @@ public struct LockMachine: ShardStateMachine, ~Copyable {
 
     private func reply(_ outcome: String, _ slot: Int, _ ticket: Ticket, _ step: inout ShardStep) {
         let token: Value = outcome == "busy" ? .null : .integer(locks[slot].token)
-        step.reply(ticket, .array([.text(outcome), token, expires(slot, step)]))
-    }
-
-    private func expires(_ slot: Int, _ step: ShardStep) -> Value {
-        .integer(step.timeMs + max(0, locks[slot].deadlineMs - step.monotonicMs))
+        step.reply(ticket, .array([.text(outcome), token, .integer(locks[slot].expiresMs)]))
     }
 
     private static func token(atMs timeMs: UnixMs) -> Int64 { min(timeMs, 1 << 50) * tokensPerMs }
@@ -150,9 +146,7 @@ public struct LockMachine: ShardStateMachine, ~Copyable {
     // MARK: Records
 
     private mutating func commit(_ lock: Lock, _ step: inout ShardStep) {
-        var fields = FieldWriter()
-        lock.write(to: &fields)
-        commit(LockRecord.held.rawValue, fields, &step)
+        commit(LockRecord.held.rawValue, &step) { lock.write(to: &$0) }
     }
 
     public mutating func apply(_ record: DomainRecord, _ step: inout ShardStep) -> Bool {
@@ -171,6 +165,10 @@ public struct LockMachine: ShardStateMachine, ~Copyable {
             guard let slot = locks.find(reader.text()), reader.isComplete else { return false }
             expiries.remove(UInt32(slot))
             locks.remove(slot)
+        case .skipped:
+            let token = reader.integer()
+            guard reader.isComplete, token > lastToken else { return false }
+            lastToken = token
         case nil: return false
         }
         return true
@@ -179,12 +177,14 @@ public struct LockMachine: ShardStateMachine, ~Copyable {
     // MARK: Time and roles
 
     private mutating func startTtl(_ slot: Int, _ step: ShardStep) {
+        var lock = locks[slot]
         // The clock is rounded down, and a lock must never end early.
-        let deadlineMs = step.monotonicMs + locks[slot].ttlMs + 1
-        locks[slot].deadlineMs = deadlineMs
+        lock.deadlineMs = step.monotonicMs + lock.ttlMs + 1
+        lock.expiresMs = step.timeMs + lock.ttlMs
+        locks[slot] = lock
         expiries.remove(UInt32(slot))
         if expiries.isEmpty { expiries.start(atMs: step.monotonicMs) }
-        expiries.insert(UInt32(slot), deadlineMs: deadlineMs)
+        expiries.insert(UInt32(slot), deadlineMs: lock.deadlineMs)
     }
 
     public mutating func tick(_ step: inout ShardStep) {
@@ -207,8 +207,17 @@ public struct LockMachine: ShardStateMachine, ~Copyable {
         isPrimary = false
         guard case .primary(let lost) = role else { return }
         isPrimary = true
-        if lost == .everything { leastToken = Self.token(atMs: step.timeMs + Self.skipAfterLossMs) }
+        if lost == .everything { skipTokens(&step) }
         for slot in locks.slots { startTtl(slot, step) }
+    }
+
+    /// Leaves out the tokens that lost entries may have held.
+    private mutating func skipTokens(_ step: inout ShardStep) {
+        let token = max(lastToken, Self.token(atMs: step.timeMs)) + Self.tokensAfterLoss
+        // A node on an empty directory may not know yet what the others speak. The next grant then
+        // makes the skip durable.
+        guard step.spoken >= ProtocolVersion.envelopes else { return leastToken = token }
+        commit(LockRecord.skipped.rawValue, &step) { $0.put(token) }
     }
 
     // MARK: Snapshots

@@ -57,13 +57,13 @@ public struct RateMachine: ShardStateMachine, ~Copyable {
         let capacityNs = burst * intervalNs
         let slot = buckets.find(key)
         let nowNs = step.monotonicNs
-        // A key that was used with a longer period owes no more than an empty bucket.
-        let usedNs = min(capacityNs, max(slot.map { buckets[$0].fullAtNs } ?? 0, nowNs) - nowNs)
+        let usedNs = max(slot.map { buckets[$0].fullAtNs } ?? 0, nowNs) - nowNs
         let neededNs = usedNs + cost * intervalNs
         guard neededNs <= capacityNs else {
-            remember(key, usedNs: usedNs, step)
+            // A key that was used with a longer period may owe more than the capacity.
+            let remaining = (capacityNs - min(capacityNs, usedNs)) / intervalNs
             let retryMs = (neededNs - capacityNs + 999_999) / 1_000_000
-            return reply("limited", (capacityNs - usedNs) / intervalNs, retryMs, command, &step)
+            return reply("limited", remaining, retryMs, command, &step)
         }
         guard slot != nil || step.mayGrow else {
             return step.fail(

@@ -44,6 +44,8 @@ extension TimerDefinition {
     }
 
     private static func time(_ text: String, nowMs: UnixMs) throws(ArgumentError) -> UnixMs {
+        // Thirteen digits are always plausible, and `Moment` takes ten times as long to say so.
+        if text.utf8.count == 13, let ms = UnixMs(text), ms >= 1_000_000_000_000 { return ms }
         let moment: Moment
         do { moment = try Moment(text, as: .opening) } catch { throw ArgumentError("AT \(error)") }
         switch moment {

@@ -16,7 +16,8 @@ public struct TimerMachine: ShardStateMachine, ~Copyable {
     /// A firing that was due this shortly before an outage ended is late, not missed. A planned move
     /// of the shard therefore skips nothing.
     private static let graceMs: Int64 = 1_000
-    /// A tick that comes this late ends an outage: the process was paused, or the clock has jumped.
+    /// A shard with timers ticks every second. A gap of this length between two ticks was an outage:
+    /// the process was paused, or the clock has jumped.
     private static let pauseMs: Int64 = 5_000
     private static let firingsPerTick = 64
 
@@ -33,7 +34,8 @@ public struct TimerMachine: ShardStateMachine, ~Copyable {
     public init(zones: any TimeZoneRules) { self.zones = zones }
 
     public var status: MachineStatus {
-        MachineStatus(items: timers.count, timeMs: wheel.nextDeadlineMs)
+        let nextSecondMs = wheel.isEmpty ? .max : (lastTickMs / 1_000 + 1) * 1_000
+        return MachineStatus(items: timers.count, timeMs: min(wheel.nextDeadlineMs, nextSecondMs))
     }
 
     // MARK: Commands
@@ -102,8 +104,7 @@ public struct TimerMachine: ShardStateMachine, ~Copyable {
     // MARK: Firing
 
     public mutating func tick(_ step: inout ShardStep) {
-        let expectedMs = max(lastTickMs, min(wheel.nextDeadlineMs, step.timeMs))
-        if step.timeMs - expectedMs > Self.pauseMs { missedBeforeMs = step.timeMs - Self.graceMs }
+        if step.timeMs - lastTickMs > Self.pauseMs { missedBeforeMs = step.timeMs - Self.graceMs }
         lastTickMs = step.timeMs
         for _ in 0..<Self.firingsPerTick {
             guard let slot = wheel.nextExpired(nowMs: step.timeMs) else { return }
@@ -140,29 +141,27 @@ public struct TimerMachine: ShardStateMachine, ~Copyable {
         isPrimary = false
         guard case .primary = role else { return }
         isPrimary = true
-        lastTickMs = step.timeMs
         missedBeforeMs = step.timeMs - Self.graceMs
         for slot in timers.slots { watch(slot, step) }
     }
 
     private mutating func watch(_ slot: Int, _ step: ShardStep) {
+        if wheel.isEmpty {
+            wheel.start(atMs: step.timeMs)
+            lastTickMs = step.timeMs
+        }
         wheel.remove(UInt32(slot))
-        if wheel.isEmpty { wheel.start(atMs: step.timeMs) }
         wheel.insert(UInt32(slot), deadlineMs: timers[slot].dueMs)
     }
 
     // MARK: Records and snapshots
 
     private mutating func commit(_ type: TimerRecord, _ timer: TimerRow, _ step: inout ShardStep) {
-        var fields = FieldWriter(capacity: timer.encodedBytes)
-        timer.write(to: &fields)
-        commit(type.rawValue, fields, &step)
+        commit(type.rawValue, &step) { timer.write(to: &$0) }
     }
 
     private mutating func remove(_ name: Text64, _ step: inout ShardStep) {
-        var fields = FieldWriter()
-        fields.put(name)
-        commit(TimerRecord.removed.rawValue, fields, &step)
+        commit(TimerRecord.removed.rawValue, &step) { $0.put(name) }
     }
 
     public mutating func apply(_ record: DomainRecord, _ step: inout ShardStep) -> Bool {

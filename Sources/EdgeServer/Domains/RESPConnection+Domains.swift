@@ -8,21 +8,21 @@ extension RESPConnection {
     /// Submits the decoded command to its domain.
     func submit(_ command: DeclaredCommand, _ bytes: RawSpan) {
         let count = loop.arguments.count
-        guard command.spec.accepts(count) else {
+        guard command.accepts(count) else {
             return refuse(
                 RESPRefusal("ERR", "wrong number of arguments for '\(command.spec.name)' command"))
         }
         do throws(ArgumentError) {
             let arguments = try bytes.withUnsafeBytes { (bytes) throws(ArgumentError) in
-                try CommandArguments(command.spec, bytes, count: count - 1) {
+                try command.arguments(bytes, count: count - 1) {
                     loop.arguments.range($0 + 1)
                 }
             }
-            if command.spec.isListing {
+            if command.isListing {
                 loop.list(command, arguments, for: ticket)
             } else {
                 let (request, payload) = try command.request(arguments, ticket)
-                loop.batch.append(request, payload: payload)
+                loop.batch.append(request, command: payload)
             }
             sent()
         } catch {

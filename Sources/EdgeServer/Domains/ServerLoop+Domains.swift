@@ -11,9 +11,9 @@ extension ServerLoop {
         _ command: DeclaredCommand, _ arguments: CommandArguments
     ) async -> CoreAnswer {
         do throws(ArgumentError) {
-            if command.spec.isListing { return try await page(command, arguments) }
+            if command.isListing { return try await page(command, arguments) }
             let (request, payload) = try command.request(arguments, Self.noTicket)
-            return await ask(request, payload: payload)
+            return await ask(request, payload: .command(payload))
         } catch {
             return .error(.badArgument, error.description)
         }
@@ -45,7 +45,7 @@ extension ServerLoop {
                 position: UInt32(truncatingIfNeeded: cursor), count: count - names.count)
             let (request, payload) = try command.request(
                 arguments, Self.noTicket, shard: ShardID(shard), page: part)
-            let answer = await ask(request, payload: payload)
+            let answer = await ask(request, payload: .command(payload))
             guard case .body(.array(let fields)) = answer, case .array(let more)? = fields.last
             else { return answer }
             names += more

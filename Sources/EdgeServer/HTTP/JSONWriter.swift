@@ -2,7 +2,7 @@ import EdgeMemory
 import EdgeTypes
 
 /// Writes JSON into a byte sink.
-enum JSONWriter {
+package enum JSONWriter {
     static func append(text: String, to sink: inout ByteSink) {
         sink.append("\"")
         for byte in text.utf8 {
@@ -60,7 +60,7 @@ enum JSONWriter {
     }
 
     /// `opens` → `opensAt`, `granted_fen` → `grantedFen`.
-    private static func key(_ key: String) -> String {
+    package static func key(_ key: String) -> String {
         switch key {
         case "opens": return "opensAt"
         case "closes": return "closesAt"

@@ -82,7 +82,11 @@ extension RESPConnection {
             }
         } else if !text.contains(";") {
             if reply.error == .tryAgain { text += "; nothing was applied, send the command again" }
-            if reply.error == .unknown { text += "; send it again with the same request id" }
+            if reply.error == .unknown {
+                text +=
+                    order.running == .keyed
+                    ? "; send the same command again" : "; send it again with the same request id"
+            }
         }
         RESPEncoder.append(error: reply.error.token, text, to: &sink)
     }

@@ -259,10 +259,13 @@ final class RESPConnection: ClientConnection, ChannelInboundHandler {
     /// A command of the `CommandSpec` table, or an unknown one.
     private func declaredCommand(_ bytes: RawSpan) -> Bool {
         if let command = DomainCommands.byName[bytes, loop.arguments.range(0)] {
-            return admit(command.spec, bytes) { submit(command, $0) }
+            return admit(command.spec.name, command.role, command.effect, bytes) {
+                submit(command, $0)
+            }
         }
         if let command = RoomCommand.byName[bytes, loop.arguments.range(0)] {
-            return admit(command.declared, bytes) { submit(command, $0) }
+            let spec = command.declared
+            return admit(spec.name, spec.role, spec.effect, bytes) { submit(command, $0) }
         }
         refuseUnknown(bytes)
         return true
@@ -272,9 +275,12 @@ final class RESPConnection: ClientConnection, ChannelInboundHandler {
     ///
     /// - Returns: false if it has to wait for the replies to earlier commands.
     @inline(__always)
-    private func admit(_ spec: CommandSpec, _ bytes: RawSpan, submit: (RawSpan) -> Void) -> Bool {
-        guard isPermitted(spec.role, spec.name) else { return true }
-        guard mayStart(spec.effect, bytes) else { return false }
+    private func admit(
+        _ name: @autoclosure () -> String, _ role: RESPRole, _ effect: CommandSpec.Effect,
+        _ bytes: RawSpan, submit: (RawSpan) -> Void
+    ) -> Bool {
+        guard isPermitted(role, name()) else { return true }
+        guard mayStart(effect, bytes) else { return false }
         let waitMs = isRated ? bucket.take(loop.limits.respRate, nowMs: loop.nowMs) : 0
         if waitMs > 0 {
             loop.statistics.throttled &+= 1

@@ -75,7 +75,7 @@ final class DomainDriver {
         guard !node.cores[core].isHeldBack,
             let (request, payload) = try? command.request(arguments, ticket)
         else { return }
-        node.cores[core].batch.append(request, payload: payload)
+        node.cores[core].batch.append(request, command: payload)
         node.scheduleTick(core)
     }
 
