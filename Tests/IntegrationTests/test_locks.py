@@ -202,8 +202,12 @@ def test_the_command_line(shared, name):
     token = cli(shared, f"lock acquire {name} ann {HOUR_MS} --wait 10")["token"]
     assert cli(shared, f"lock renew {name} ann {token} {HOUR_MS}")["outcome"] == "renewed"
     assert "ann" in operate(shared, "lock", "info", name).stdout
+    busy = operate(shared, "lock", "acquire", name, "bob", 1000, check=False)
+    assert busy.returncode == 1 and "busy" in busy.stdout
     assert cli(shared, f"lock release {name} ann {token}") == {"outcome": "released"}
     assert cli(shared, f"lock info {name}") == FREE_IN_JSON
+    cli(shared, f"lock acquire {name} bob {HOUR_MS}")
+    assert cli(shared, f"lock break {name}") == {"broken": 1}
     bad = operate(shared, "lock", "acquire", name, "ann", 0, check=False)
     assert bad.returncode == 64 and "ttl" in bad.stderr
 

@@ -325,6 +325,7 @@ def test_a_database_that_other_data_has_filled_is_left_alone(maria, make_node):
     node.env = None
     node.start()
     wait_for_lag([node])
+    operators.operate(node, "loss", "dismiss")
     assert node.stop() == 0
     assert operators.audit(node).returncode == 0
 

@@ -127,7 +127,8 @@ def test_a_cluster_is_upgraded_node_by_node_and_nobody_is_refused(cluster, forme
     for user in range(20):
         assert ask(connection, "RAIN.GRAB", "early", user)[0] == "repeat"
     for user, (order, info) in enumerate(zip(orders, infos)):
-        assert ask(connection, "ORDER.INFO", order) == info
+        # A later release may add fields.
+        assert ask(connection, "ORDER.INFO", order)[:len(info)] == info
         assert ask(connection, "ORDER.PAY", order, f"p{user}") == ["repeat"]
 
 
