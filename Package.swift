@@ -54,13 +54,18 @@ var targets: [Target] = [
     .target(
         name: "EdgeCore",
         dependencies: [
-            "Pools", "Locks", "Timers", "RateLimits", "EdgeMachine", "EdgeCluster", "EdgeWire",
-            "EdgeMemory", "EdgeTypes",
+            "Pools", "Locks", "Timers", "RateLimits", "Rooms", "Inboxes", "EdgeMachine",
+            "EdgeCluster", "EdgeWire", "EdgeMemory", "EdgeTypes",
         ],
         swiftSettings: strict),
     domain("Locks"),
     domain("Timers", uses: ["Quantities", "ViewerProtocol"]),
     domain("RateLimits"),
+    domain("Inboxes", uses: ["RoomTypes"]),
+    // What rooms and inboxes both know: ids, and the messages between them.
+    .target(
+        name: "RoomTypes", dependencies: ["EdgeMachine", "EdgeWire", "EdgeMemory", "EdgeTypes"],
+        swiftSettings: strict),
     .testTarget(name: "TimersTests", dependencies: ["Timers"], swiftSettings: strict),
     .target(
         name: "Pools",
@@ -78,7 +83,8 @@ var targets: [Target] = [
     .target(
         name: "Rooms",
         dependencies: [
-            "EdgeMachine", "ViewerProtocol", "WordFilter", "EdgeWire", "EdgeMemory", "EdgeTypes",
+            "RoomTypes", "EdgeMachine", "ViewerProtocol", "WordFilter", "EdgeWire", "EdgeMemory",
+            "EdgeTypes",
         ],
         path: "Sources/Domains/Rooms", exclude: ["README.md"], swiftSettings: strict),
     // Files, threads and zstd; no sockets. Servers and stores both read it.
@@ -90,8 +96,8 @@ var targets: [Target] = [
     .target(
         name: "EdgeReconciler",
         dependencies: [
-            "Timers", "EdgeMachine", "EdgeJournal", "EdgeLedger", "EdgeWire", "EdgeMemory",
-            "EdgeTypes",
+            "Timers", "Rooms", "Inboxes", "EdgeMachine", "EdgeJournal", "EdgeLedger", "EdgeWire",
+            "EdgeMemory", "EdgeTypes",
         ],
         swiftSettings: strict),
     // How a node comes back, in the server and in the simulator.
@@ -109,7 +115,7 @@ var targets: [Target] = [
         dependencies: [
             "EdgeRecovery", "EdgeCore", "EdgeReconciler", "EdgeJournal", "EdgeLedger", "EdgeWire",
             "Pools", "EdgeCluster", "EdgeMemory", "EdgeTypes", "Rooms", "ViewerProtocol",
-            "EdgeMachine", "Locks", "Timers", "RateLimits",
+            "EdgeMachine", "Locks", "Timers", "RateLimits", "Inboxes", "RoomTypes",
         ],
         path: "simulator/Simulator", exclude: ["Domains/Rooms/README.md"], swiftSettings: strict),
     .executableTarget(
@@ -160,7 +166,11 @@ var targets: [Target] = [
         name: "ViewerProtocolTests", dependencies: ["ViewerProtocol", "EdgeMemory"],
         swiftSettings: strict),
     .testTarget(
-        name: "RoomsTests", dependencies: ["Rooms", "ViewerProtocol", "EdgeMemory", "EdgeTypes"],
+        name: "RoomsTests",
+        dependencies: [
+            "Rooms", "Inboxes", "RoomTypes", "ViewerProtocol", "EdgeMachine", "EdgeMemory",
+            "EdgeTypes",
+        ],
         swiftSettings: strict),
     .target(name: "CAllocationCounter", path: "Tests/CAllocationCounter"),
     .executableTarget(
@@ -242,7 +252,7 @@ if !coreOnly {
                 "EdgeRecovery", "EdgeCore", "EdgeJournal", "EdgeReconciler", "EdgeStores",
                 "EdgeLedger", "EdgeWire", "Pools", "EdgeCluster", "EdgeMemory", "EdgeTypes",
                 "Rooms", "EdgeMachine", "ViewerProtocol", "WordFilter", "EdgeWebSocket", "COpenSSL",
-                "Quantities", "Timers",
+                "Quantities", "Timers", "RoomTypes",
                 .product(name: "NIOConcurrencyHelpers", package: "swift-nio"),
                 .product(name: "NIOCore", package: "swift-nio"),
                 .product(name: "NIOPosix", package: "swift-nio"),
@@ -375,8 +385,8 @@ if fuzzes {
         fuzzer("FuzzJournal", ["EdgeJournal", "EdgeWire"]),
         fuzzer("FuzzReplay", ["EdgeCore", "EdgeWire"]),
         fuzzer("FuzzBus", ["EdgeWire"]),
-        fuzzer("FuzzViewer", ["Rooms", "ViewerProtocol"]),
-        fuzzer("FuzzRoomMessages", ["Rooms", "ViewerProtocol"]),
+        fuzzer("FuzzViewer", ["Rooms", "Inboxes", "EdgeMachine", "ViewerProtocol"]),
+        fuzzer("FuzzRoomMessages", ["Rooms", "Inboxes", "EdgeMachine", "ViewerProtocol"]),
     ]
     if !coreOnly {
         targets.append(

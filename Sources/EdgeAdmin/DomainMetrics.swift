@@ -6,7 +6,8 @@ extension MetricsText {
             let label = "\(core),domain=\"\(domain.name)\""
             text.add(
                 "downpour_domain_items", "gauge",
-                "Locks, timers or rate keys in memory, on primaries and backups.", label,
+                "Locks, timers, rate keys, rooms, or inboxes and follows in memory, on primaries and backups.",
+                label,
                 Double(domain.items))
             text.add(
                 "downpour_domain_commands_total", "counter", "Commands that a domain has run.",

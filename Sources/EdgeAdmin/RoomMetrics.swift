@@ -45,6 +45,20 @@ extension MetricsText {
         counter(
             "downpour_room_banned_messages_total", "Messages that contained a banned word.",
             \.core.bannedMessages)
+        counter(
+            "downpour_room_chat_unstored_total",
+            "Accepted chat messages that the store will not get.",
+            \.core.chatUnstored)
+        counter(
+            "downpour_room_list_refreshes_total",
+            "Pages of the live list that were fetched because it had changed.", \.core.listRefreshes
+        )
+        counter(
+            "downpour_inbox_messages_total", "Messages that entered the inboxes of this node.",
+            \.core.inboxMessages)
+        counter(
+            "downpour_inbox_resends_total", "Messages sent again for lack of an acknowledgement.",
+            \.core.inboxResends)
         let (sent, received) = ("direction=\"sent\"", "direction=\"received\"")
         let batches = ("downpour_room_bus_batches_total", "Batches from a room's home to a node.")
         counter(batches.0, batches.1, labels: sent, \.bus.batchesSent)

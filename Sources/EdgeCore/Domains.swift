@@ -1,16 +1,22 @@
 import EdgeMachine
+import Inboxes
 import Locks
 import RateLimits
+import Rooms
 import Timers
 
 extension Domain {
     /// The list of machines. The listeners, the admin API, the command line and the manual's
     /// reference take their commands from it.
-    public static func all(timeZones: any TimeZoneRules = OnlyUTC()) -> [Domain] {
+    public static func all(
+        timeZones: any TimeZoneRules = OnlyUTC(), hasStore: Bool = false
+    ) -> [Domain] {
         [
             .locks,
             .timers(zones: timeZones),
             .rateLimits,
+            .rooms,
+            .inboxes(hasStore: hasStore),
         ]
     }
 }

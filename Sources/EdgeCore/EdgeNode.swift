@@ -77,6 +77,7 @@ public struct EdgeNode: ~Copyable {
         }
         log.counters.requests &+= UInt64(batch.requests.count)
         execute(batch, into: &effects)
+        for call in batch.localCalls { domains.serve(call, &log, into: &effects) }
         pools.tick(&log, into: &effects)
         if domains.isInUse { domains.tick(&log, into: &effects) }
         if log.isReplicated { replicate(batch, now: now, into: &effects) }

@@ -56,6 +56,10 @@ public enum FindingKind: UInt8, Sendable, CaseIterable {
     // What the nodes know about their own logs.
     case shardWaiting
     case possibleLoss
+    // The tables of rooms, inboxes and timers.
+    case rowMissing
+    case rowExtra
+    case rowDiffers
 
     /// The kind in words.
     public var title: String {
@@ -102,6 +106,9 @@ public enum FindingKind: UInt8, Sendable, CaseIterable {
         case .archivedOpen: "slices archived that were not closed"
         case .shardWaiting: "shards that are not served because their log is short"
         case .possibleLoss: "shards that may have lost acknowledged entries"
+        case .rowMissing: "rows of rooms, messages, follows or timers missing in the store"
+        case .rowExtra: "rows of rooms, messages, follows or timers that the journal does not know"
+        case .rowDiffers: "rows of rooms, messages, follows or timers that differ"
         }
     }
 }
@@ -136,6 +143,8 @@ public struct AuditReport: Hashable, Sendable {
     public var refunds: Int64 = 0
     public var pools: Int64 = 0
     public var slices: Int64 = 0
+    /// Rows of the tables of rooms, inboxes and timers.
+    public var projectedRows: Int64 = 0
     public var entries: Int64 = 0
     /// In Redis, where that was compared too. Slices that changed meanwhile are not counted.
     public var mirroredPools: Int64 = 0
@@ -217,6 +226,9 @@ extension AuditReport: CustomStringConvertible {
             "compared \(claims) claims of \(claimsFen) fen, \(orders) orders, \(payments) "
                 + "payments, \(refunds) refunds, \(pools) pools, \(slices) slices"
         ]
+        if projectedRows > 0 {
+            lines.append("and \(projectedRows) rows of rooms, messages, follows and timers")
+        }
         if let older { lines.append(older) }
         if let missing { lines.append(missing) }
         if mirroredPools > 0 {

@@ -38,7 +38,7 @@ public struct CommandArguments: Sendable {
         word: (Int) -> Range<Int>, usage: () -> String
     ) throws(ArgumentError) {
         self.declared = declared
-        let required = declared.indices.count { declared[$0].form != .option }
+        let required = declared.indices.count { !declared[$0].hasKeyword }
         guard count >= required, (count - required) % 2 == 0 else {
             throw ArgumentError("wrong number of arguments; use \(usage())")
         }

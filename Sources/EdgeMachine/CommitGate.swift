@@ -27,6 +27,7 @@ public struct CommitGate: Sendable {
     /// the journal's periodic flush: a `replicated` pool's reply needs only the replicas' memory.
     public static func needsSync(_ effects: borrowing EffectBuffer) -> Bool {
         effects.asksForDurability || effects.wantsDisk
+            || effects.signals.contains { $0.state == .pending }
             || effects.frames.contains { CommitStream.needsDisk($0.stream) }
             || effects.replies.contains { $0.waitsForJournal && CommitStream.needsDisk($0.stream) }
     }

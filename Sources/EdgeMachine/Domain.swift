@@ -15,11 +15,13 @@ public struct Domain: Sendable {
     public let isDurable: Bool
     /// The most items that one core takes.
     public let itemLimit: Int
+    /// The most bytes that one core takes, where items differ much in size.
+    public let byteLimit: Int
     private(set) var makeMachine: @Sendable () -> AnyMachine
 
     public init<Machine: ShardStateMachine & ~Copyable & SendableMetatype>(
         id: DomainID, name: String, help: String, commands: [CommandSpec], isDurable: Bool = true,
-        itemLimit: Int, machine: @escaping @Sendable () -> Machine
+        itemLimit: Int, byteLimit: Int = .max, machine: @escaping @Sendable () -> Machine
     ) {
         precondition(id != ShardOutbox.domain)
         self.id = id
@@ -28,6 +30,7 @@ public struct Domain: Sendable {
         self.commands = commands.indices.map { DeclaredCommand(commands[$0], id, UInt8($0)) }
         self.isDurable = isDurable
         self.itemLimit = itemLimit
+        self.byteLimit = byteLimit
         makeMachine = { MachineBox(machine()) }
     }
 

@@ -11,8 +11,7 @@ extension DomainHost {
         guard Int(batch.from) < log.placement.shards, let local = log.local(batch.to),
             log.isLocal(batch.to), log.isLeased(batch.to)
         else { return }
-        let timeMs = log.shards[local].following(log.now.wallMs).timeMs
-        if let record = outboxes[local].acknowledgement(in: batch), outboxes[local].apply(record) {
+        for record in outboxes[local].progress(in: batch) where outboxes[local].apply(record) {
             log.append(.record(record), to: batch.to, into: &effects)
         }
         for record in batch.records {
@@ -21,11 +20,12 @@ extension DomainHost {
             else { continue }
             let machine = machine(local, place)
             if !machine.isPrimary { start(machine, local, place, .nothing, &log, into: &effects) }
-            guard apply(record, local, timeMs: timeMs, log) else {
+            guard apply(record, local, log.shards[local].following(log.now.wallMs), log) else {
                 log.counters.errors &+= 1
                 break
             }
             log.append(.record(record), to: batch.to, into: &effects)
+            passSignals(local, log, into: &effects)
         }
         if !batch.records.isEmpty { outboxes[local].oweAcknowledgement(to: batch.from) }
         if sending.last != local { sending.append(local) }
@@ -35,9 +35,8 @@ extension DomainHost {
     /// Moves the messages of a machine's call into its shard's outbox.
     mutating func enqueueMessages(_ local: Int, isPrimary: Bool, _ log: borrowing ShardLog) {
         guard !step.messages.isEmpty else { return }
-        for (key, record) in step.messages {
-            outboxes[local].enqueue(
-                record, from: log.shards[local].id, to: log.placement.home(of: key))
+        for (shard, record) in step.messages {
+            outboxes[local].enqueue(record, from: log.shards[local].id, to: shard)
         }
         step.messages.removeAll(keepingCapacity: true)
         if isPrimary, sending.last != local { sending.append(local) }
@@ -54,6 +53,7 @@ extension DomainHost {
             }
         }
         for local in sending where log.isLocal(log.shards[local].id) {
+            releaseDelivered(local, log, into: &effects)
             let stream = log.shards[local].stream | CommitStream.andDisk
             for batch in outboxes[local].takeBatches(from: log.shards[local].id) {
                 guard let route = log.route(to: batch.to) else { continue }

@@ -11,6 +11,9 @@ public struct DomainHost: ~Copyable {
     /// The most requests that wait in the machines of one core.
     public static let waitingLimit = 65_536
 
+    /// The value of `ShardStep.workLeft` at the start of a step's ticks.
+    private static let workPerStep = 1_024
+
     let domains: [Domain]
     /// By `local * domains.count` plus the domain's place in `domains`.
     var machines: [AnyMachine?]
@@ -20,8 +23,10 @@ public struct DomainHost: ~Copyable {
     var sending: [Int] = []
     /// When unacknowledged records are sent again, by the monotonic clock.
     var resendMs = Int64.max
+    /// By local shard: the signals that wait for the outbox, oldest first.
+    var undelivered: [ArraySlice<UndeliveredSignal>]
     /// One for each of `domains`.
-    public private(set) var counters: [DomainCounters]
+    public internal(set) var counters: [DomainCounters]
     /// False until the first machine is made.
     public internal(set) var isInUse = false
     private var waiting = 0
@@ -37,6 +42,7 @@ public struct DomainHost: ~Copyable {
         self.domains = domains
         machines = Array(repeating: nil, count: domains.count * shards)
         outboxes = Array(repeating: ShardOutbox(), count: shards)
+        undelivered = Array(repeating: [], count: shards)
         counters = domains.map { DomainCounters(name: $0.name) }
     }
 
@@ -104,7 +110,7 @@ public struct DomainHost: ~Copyable {
             let reason = "domain \(record.domain.rawValue) is unknown; a later release wrote it"
             throw ReplayError(header: header, reason: reason)
         }
-        guard apply(record, local, timeMs: header.timeMs, log) else {
+        guard apply(record, local, header, log) else {
             throw ReplayError(header: header, reason: "a domain's record does not follow")
         }
         log.advance(local, header)
@@ -112,7 +118,7 @@ public struct DomainHost: ~Copyable {
 
     /// Applies a record that no machine of this core has decided on.
     mutating func apply(
-        _ record: DomainRecord, _ local: Int, timeMs: UnixMs, _ log: borrowing ShardLog
+        _ record: DomainRecord, _ local: Int, _ header: EntryHeader, _ log: borrowing ShardLog
     ) -> Bool {
         if record.domain == ShardOutbox.domain { return outboxes[local].apply(record) }
         guard let place = place(of: record.domain) else { return false }
@@ -123,7 +129,7 @@ public struct DomainHost: ~Copyable {
         }
         let machine = machine(local, place)
         begin(local, place, log)
-        step.timeMs = timeMs
+        (step.timeMs, step.sequence) = (header.timeMs, header.sequence)
         guard machine.apply(record, &step) else { return false }
         precondition(step.records.isEmpty && step.replies.isEmpty, "apply only changes state")
         if let origin = record.origin { outboxes[local].didReceive(origin) }
@@ -154,10 +160,12 @@ public struct DomainHost: ~Copyable {
     public mutating func stopServing(
         _ local: Int, _ log: inout ShardLog, into effects: inout EffectBuffer
     ) {
+        abandonUndelivered(local, log, into: &effects)
         for place in domains.indices {
             guard let machine = machines[index(local, place)], machine.isPrimary else { continue }
             machine.isPrimary = false
             begin(local, place, log)
+            step.isPrimary = true
             machine.roleChanged(to: .backup, &step)
             precondition(step.records.isEmpty, "only a primary appends")
             finish(machine, local, place, &log, into: &effects)
@@ -169,6 +177,7 @@ public struct DomainHost: ~Copyable {
         outboxes[local] = ShardOutbox()
         for place in domains.indices {
             counters[place].items -= machines[index(local, place)]?.counted.items ?? 0
+            counters[place].bytes -= machines[index(local, place)]?.counted.bytes ?? 0
             machines[index(local, place)] = nil
         }
     }
@@ -190,6 +199,7 @@ public struct DomainHost: ~Copyable {
         let (wallMs, monotonicMs) = (log.now.wallMs, Int64(log.now.monotonicNs / 1_000_000))
         if wallMs >= wakeup.timeMs || monotonicMs >= wakeup.monotonicMs {
             wakeup = (.max, .max)
+            step.workLeft = Self.workPerStep
             for index in machines.indices { tick(index, &log, into: &effects) }
         }
         sendBatches(&log, into: &effects)
@@ -233,20 +243,24 @@ public struct DomainHost: ~Copyable {
         return machine
     }
 
-    private mutating func begin(_ local: Int, _ place: Int, _ log: borrowing ShardLog) {
+    mutating func begin(_ local: Int, _ place: Int, _ log: borrowing ShardLog) {
         step.domain = domains[place].id
         step.timeMs = max(log.now.wallMs, log.shards[local].timeMs)
         step.monotonicNs = log.now.monotonicNs
-        step.mayGrow =
+        (step.shard, step.shards) = (log.shards[local].id, log.placement.shards)
+        step.sequence = log.shards[local].sequence
+        step.isPrimary = machines[index(local, place)]?.isPrimary ?? false
+        step.hasMemory =
             counters[place].items < domains[place].itemLimit
-            && !(log.isStorageFull && domains[place].isDurable)
+            && counters[place].bytes < domains[place].byteLimit
+        step.isDiskFull = log.isStorageFull && domains[place].isDurable
         step.spoken = log.spoken
         step.mayWait = waiting < Self.waitingLimit
         step.maySend = outboxes[local].count < ShardOutbox.limit
     }
 
     /// Appends the call's records, and passes on its replies and messages.
-    private mutating func finish(
+    mutating func finish(
         _ machine: AnyMachine, _ local: Int, _ place: Int, _ log: inout ShardLog,
         into effects: inout EffectBuffer
     ) {
@@ -266,12 +280,14 @@ public struct DomainHost: ~Copyable {
         }
         step.replies.removeAll(keepingCapacity: true)
         enqueueMessages(local, isPrimary: machine.isPrimary, log)
+        if !step.signals.isEmpty { passSignals(local, log, into: &effects) }
         recount(machine, place)
     }
 
     mutating func recount(_ machine: AnyMachine, _ place: Int) {
         let status = machine.status
         counters[place].items += status.items - machine.counted.items
+        counters[place].bytes += status.bytes - machine.counted.bytes
         waiting += status.waiting - machine.counted.waiting
         machine.counted = status
         guard machine.isPrimary else { return }
@@ -286,6 +302,7 @@ public struct DomainCounters: Sendable {
     public let name: String
     /// The items in memory, on primaries and backups.
     public var items = 0
+    public var bytes = 0
     public var commands: UInt64 = 0
     public var records: UInt64 = 0
 }

@@ -11,6 +11,9 @@ public struct FieldWriter: Sendable {
         withUnsafeBytes(of: value.littleEndian) { bytes.append(contentsOf: $0) }
     }
 
+    /// A hash, or another number that uses all 64 bits.
+    public mutating func put(bits: UInt64) { put(Int64(bitPattern: bits)) }
+
     /// Takes one byte.
     public mutating func put(flag: Bool) { bytes.append(flag ? 1 : 0) }
 
@@ -57,6 +60,8 @@ public struct FieldReader {
         isIntact = false
         return range.lowerBound
     }
+
+    public mutating func bits() -> UInt64 { UInt64(bitPattern: integer(in: .min ... .max)) }
 
     public mutating func flag() -> Bool { take(1).map { bytes[$0.lowerBound] == 1 } ?? false }
 

@@ -10,6 +10,7 @@ class AnyMachine {
     var status: MachineStatus { preconditionFailure("abstract") }
     var waitingTickets: [Ticket] { [] }
     func execute(_ command: Command, _ step: inout ShardStep) { preconditionFailure("abstract") }
+    func serve(_ call: any Sendable, _ step: inout ShardStep) { preconditionFailure("abstract") }
     func apply(_ record: DomainRecord, _ step: inout ShardStep) -> Bool { false }
     func tick(_ step: inout ShardStep) { preconditionFailure("abstract") }
     func roleChanged(to role: ShardRole, _ step: inout ShardStep) {
@@ -29,6 +30,10 @@ final class MachineBox<Machine: ShardStateMachine & ~Copyable>: AnyMachine {
 
     override func execute(_ command: Command, _ step: inout ShardStep) {
         machine.execute(command, &step)
+    }
+
+    override func serve(_ call: any Sendable, _ step: inout ShardStep) {
+        machine.serve(call, &step)
     }
 
     override func apply(_ record: DomainRecord, _ step: inout ShardStep) -> Bool {

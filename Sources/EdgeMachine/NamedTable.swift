@@ -1,9 +1,27 @@
-import EdgeMemory
+public import EdgeMemory
 public import EdgeTypes
+
+/// What the rows of a `NamedTable` are found by.
+public protocol TableKey: Equatable, Sendable {
+    /// The same in every process, and unrelated to the hash that places the key on a shard.
+    var tableHash: UInt32 { get }
+}
+
+extension Text64: TableKey {
+    @inlinable public var tableHash: UInt32 { UInt32(hash(salt: 5) >> 32) }
+}
+
+extension Int64: TableKey {
+    @inlinable public var tableHash: UInt32 {
+        UInt32(Hash64.keyed(UInt64(bitPattern: self), salt: 5) >> 32)
+    }
+}
 
 /// A row of a `NamedTable`.
 public protocol NamedRow: Sendable {
-    var name: Text64 { get }
+    associatedtype Name: TableKey
+
+    var name: Name { get }
     /// How many bytes `write` takes.
     var encodedBytes: Int { get }
     /// Writes the row's durable fields.
@@ -43,6 +61,8 @@ public struct NamedTable<Row: NamedRow>: Sendable {
     public init() {}
 
     @inlinable public var count: Int { rowCount }
+    /// The sum of the rows' `encodedBytes`.
+    @inlinable public var bytes: Int { rowBytes }
 
     /// The slots that hold a row. O(slots).
     @inlinable public var slots: [Int] {
@@ -66,16 +86,49 @@ public struct NamedTable<Row: NamedRow>: Sendable {
 
     /// The slot of the row with this name. O(1).
     @inlinable
-    public func find(_ name: Text64) -> Int? { find(name, hash: Self.hash(name)) }
+    public func find(_ name: Row.Name) -> Int? { find(name, hash: name.tableHash) }
 
     @inlinable
-    func find(_ name: Text64, hash: UInt32) -> Int? {
+    func find(_ name: Row.Name, hash: UInt32) -> Int? {
         var slot = Int(heads[bucket(hash)])
         while slot >= 0 {
-            if links[slot].hash == hash, self[slot].name == name { return slot }
+            if links[slot].hash == hash,
+                pages[slot / Self.pageRows][slot % Self.pageRows]?.name == name
+            {
+                return slot
+            }
             slot = Int(links[slot].next)
         }
         return nil
+    }
+
+    /// Changes a row in place, so that its arrays are not copied.
+    ///
+    /// - Precondition: the slot holds a row, and `change` keeps its name.
+    @inlinable
+    public mutating func update<Result>(_ slot: Int, _ change: (inout Row) -> Result) -> Result {
+        guard var row = pages[slot / Self.pageRows][slot % Self.pageRows].take() else {
+            preconditionFailure("the slot is free")
+        }
+        rowBytes -= row.encodedBytes
+        let result = change(&row)
+        rowBytes += row.encodedBytes
+        pages[slot / Self.pageRows][slot % Self.pageRows] = consume row
+        return result
+    }
+
+    /// The slots of the rows whose `tableHash` is in a range. Every replica finds the same rows.
+    @inlinable
+    public func slots(withHashes range: ClosedRange<UInt32>) -> [Int] {
+        var slots: [Int] = []
+        for bucket in bucket(range.lowerBound)...bucket(range.upperBound) {
+            var slot = Int(heads[bucket])
+            while slot >= 0 {
+                if range.contains(links[slot].hash) { slots.append(slot) }
+                slot = Int(links[slot].next)
+            }
+        }
+        return slots
     }
 
     /// Adds a row, or replaces the one with its name. Amortised O(1).
@@ -83,7 +136,7 @@ public struct NamedTable<Row: NamedRow>: Sendable {
     /// - Returns: its slot.
     @inlinable @discardableResult
     public mutating func put(_ row: Row) -> Int {
-        let hash = Self.hash(row.name)
+        let hash = row.name.tableHash
         if let slot = find(row.name, hash: hash) {
             self[slot] = row
             return slot
@@ -119,7 +172,8 @@ public struct NamedTable<Row: NamedRow>: Sendable {
 
     /// A page of the names of matching rows, in the order of their hashes. That order is the same on
     /// every replica, so a listing survives a failover. Work is O(`page.count`), so the page may be short.
-    public func names(_ page: Command.Page, where isListed: (Row) -> Bool) -> Value {
+    public func names(_ page: Command.Page, where isListed: (Row) -> Bool) -> Value
+    where Row.Name == Text64 {
         var names: [Value] = []
         var looks = 10 * page.count + 1_000
         var last: UInt32?
@@ -148,9 +202,23 @@ public struct NamedTable<Row: NamedRow>: Sendable {
         TableSection(totalBytes: head.count + rowBytes, head: head, pages: pages)
     }
 
-    /// The salt differs from that of the routing key, in which all names of a shard are alike.
-    @inlinable
-    static func hash(_ name: Text64) -> UInt32 { UInt32(name.hash(salt: 5) >> 32) }
+    /// Begins a snapshot that other sections can follow: the number of rows comes first.
+    public func beginCountedSnapshot() -> any SnapshotSection {
+        var head = FieldWriter(capacity: 8)
+        head.put(Int64(rowCount))
+        return beginSnapshot(head: head.bytes)
+    }
+
+    /// Loads what `beginCountedSnapshot` wrote. Returns false if that is malformed.
+    public mutating func load(
+        _ reader: inout FieldReader, row: (inout FieldReader) -> Row?
+    ) -> Bool {
+        for _ in 0..<reader.integer() {
+            guard let row = row(&reader), reader.isIntact else { return false }
+            put(row)
+        }
+        return reader.isIntact
+    }
 
     @inlinable
     func bucket(_ hash: UInt32) -> Int { Int((UInt64(hash) &* UInt64(heads.count)) >> 32) }

@@ -5,56 +5,157 @@ public import EdgeTypes
 /// The store writes them in the transaction that moves the shard's watermark, so each record takes
 /// effect exactly once.
 public struct Projection: Sendable {
-    /// A table, and its view `v1_<name>`. The first column is the primary key.
+    /// A table, and its view `v1_<name>`.
     public struct Table: Sendable {
         public enum Kind: Sendable {
             /// 1 to 64 ASCII characters.
             case id
+            /// A user id: up to 128 bytes of UTF-8, compared byte by byte.
+            case user
             /// Up to 64 KB of UTF-8, or null.
             case text
             /// 64 bits, or null.
             case integer
         }
 
+        /// Rows are deleted once they are older than the node's message retention.
+        public struct Expiry: Sendable {
+            /// The column that holds a row's time. It must be the last one.
+            public let column: String
+            /// Rows are kept for this long even if the retention is shorter.
+            public let leastMs: Int64
+
+            public init(_ column: String, leastMs: Int64 = 0) {
+                self.column = column
+                self.leastMs = leastMs
+            }
+        }
+
         public let name: String
         /// The version of the store's schema that creates the table.
         public let schema: Int
         public let columns: [(name: String, kind: Kind)]
+        /// The number of columns, from the first, that are the primary key.
+        public let keyColumns: Int
+        /// The columns of each further index.
+        public let indexes: [[String]]
+        public let expiry: Expiry?
 
-        public init(_ name: String, schema: Int, _ columns: [(name: String, kind: Kind)]) {
-            precondition(columns.first?.kind == .id)
+        public init(
+            _ name: String, schema: Int, keyColumns: Int = 1,
+            _ columns: [(name: String, kind: Kind)], indexes: [[String]] = [],
+            expiry: Expiry? = nil
+        ) {
+            precondition(columns.prefix(keyColumns).allSatisfy { $0.kind != .text })
+            precondition(expiry == nil || expiry?.column == columns.last?.name)
             self.name = name
             self.schema = schema
             self.columns = columns
+            self.keyColumns = keyColumns
+            self.indexes = indexes + (expiry.map { [[$0.column]] } ?? [])
+            self.expiry = expiry
         }
     }
 
-    public enum Cell: Hashable, Sendable {
+    /// Texts are compared by their bytes, as the store compares them.
+    public enum Cell: Hashable, Comparable, Sendable {
         case null
         case integer(Int64)
         case text(String)
+
+        public init(utf8 bytes: [UInt8]) { self = .text(String(decoding: bytes, as: UTF8.self)) }
+
+        public var number: Int64? { if case .integer(let value) = self { value } else { nil } }
+        public var text: String? { if case .text(let text) = self { text } else { nil } }
+
+        public static func == (left: Cell, right: Cell) -> Bool {
+            switch (left, right) {
+            case (.null, .null): true
+            case (.integer(let left), .integer(let right)): left == right
+            case (.text(let left), .text(let right)): left.utf8.elementsEqual(right.utf8)
+            default: false
+            }
+        }
+
+        /// Only cells of one kind have an order.
+        public static func < (left: Cell, right: Cell) -> Bool {
+            switch (left, right) {
+            case (.integer(let left), .integer(let right)): left < right
+            case (.text(let left), .text(let right)):
+                left.utf8.lexicographicallyPrecedes(right.utf8)
+            default: false
+            }
+        }
+
+        public func hash(into hasher: inout Hasher) {
+            guard var text else { return hasher.combine(number) }
+            text.withUTF8 { hasher.combine(bytes: UnsafeRawBufferPointer($0)) }
+        }
     }
+
+    /// A row that is written or deleted. `cells` has the columns after the key, or is nil to delete.
+    public typealias Change = (table: String, key: [Cell], cells: [Cell]?)
 
     /// What one record makes.
     public struct Output: Sendable {
-        /// Each names a table and a key. `cells` has the other columns, or is nil to delete the row.
-        public var rows: [(table: String, key: Text64, cells: [Cell]?)] = []
+        public var rows: [Change] = []
         /// `data` is a JSON object. The record's place in the log becomes the event's id.
         public var event: (type: String, subject: Text64, data: String)?
+        /// True for a record that was restored from the store without the contents of its rows.
+        public var isAbridged = false
 
-        public init() {}
+        public init(_ rows: [Change] = [], isAbridged: Bool = false) {
+            self.rows = rows
+            self.isAbridged = isAbridged
+        }
     }
 
     public let domain: DomainID
     public let tables: [Table]
     /// Gives nil for a record that it cannot read. It must not depend on earlier records.
-    public let project: @Sendable (DomainRecord) -> Output?
+    public let project: @Sendable (DomainRecord, EntryHeader) -> Output?
+    /// The record as the store's copy of the log keeps it. That copy never expires, so users'
+    /// messages are left out of it.
+    public let abridge: @Sendable (DomainRecord) -> DomainRecord
 
     public init(
-        domain: DomainID, tables: [Table], project: @escaping @Sendable (DomainRecord) -> Output?
+        domain: DomainID, tables: [Table],
+        project: @escaping @Sendable (DomainRecord, EntryHeader) -> Output?,
+        abridge: @escaping @Sendable (DomainRecord) -> DomainRecord = { $0 }
     ) {
         self.domain = domain
         self.tables = tables
         self.project = project
+        self.abridge = abridge
+    }
+}
+
+/// Reads rows of a projection's table, with all their columns.
+public struct RowQuery: Sendable {
+    public enum Relation: String, Sendable {
+        case equal = "="
+        case below = "<"
+        case atLeast = ">="
+    }
+
+    public var table: Projection.Table
+    public var conditions: [(column: String, relation: Relation, value: Projection.Cell)]
+    /// The column by which the rows are sorted.
+    public var order: String
+    public var isDescending: Bool
+    public var limit: Int
+    /// The store must have the log up to this entry.
+    public var seen: (shard: ShardID, sequence: UInt64)?
+
+    public init(
+        _ table: Projection.Table,
+        where conditions: [(column: String, relation: Relation, value: Projection.Cell)],
+        order: String, isDescending: Bool, limit: Int
+    ) {
+        self.table = table
+        self.conditions = conditions
+        self.order = order
+        self.isDescending = isDescending
+        self.limit = limit
     }
 }

@@ -7,12 +7,24 @@ import EdgeTypes
 /// it, and sends it again until then. The receiver appends only the next number to its log, with its
 /// `origin`, so the log itself says what has arrived. Batches and acknowledgements leave only after
 /// the entries before them are committed.
+///
+/// After an operator has accepted the loss of a log's end, two shards may disagree about the numbers.
+/// Both then continue from the higher ones, so that later records arrive.
 struct ShardOutbox: Sendable {
-    /// The domain of the outbox's own record, which says how far a peer has acknowledged.
+    /// The domain of the outbox's own records.
     static let domain = DomainID(rawValue: 0)
     /// The number of unacknowledged records at which `ShardStep.maySend` turns false.
     static let limit = 65_536
     private static let batchBytes = 16 * DomainRecord.byteLimit
+
+    /// The types of its own records. Each names a peer and a number.
+    private enum Progress: UInt8 {
+        case acknowledged = 0
+        /// This shard has lost records of the peer up to the number, and the peer has them no more.
+        case skipped
+        /// This shard has lost records that the peer has. Its queue continues after the number.
+        case renumbered
+    }
 
     private struct Peer {
         let shard: ShardID
@@ -57,26 +69,56 @@ struct ShardOutbox: Sendable {
         peers[add(shard)].owesAcknowledgement = true
     }
 
-    /// The record that takes note of a batch's acknowledgement; nil if that says nothing new.
-    func acknowledgement(in batch: OutboxBatch) -> DomainRecord? {
-        guard isNew(batch.acknowledged, from: batch.from) else { return nil }
-        var fields = FieldWriter()
-        fields.put(Int64(batch.from))
-        fields.put(Int64(batch.acknowledged))
-        return DomainRecord(domain: Self.domain, type: 0, bytes: fields.bytes)
+    /// The number of the last record for each peer that has unacknowledged ones. O(peers).
+    var marks: [DomainRecord.Origin] {
+        peers.filter { !$0.queue.isEmpty }.map {
+            DomainRecord.Origin(shard: $0.shard, number: $0.acknowledged + UInt64($0.queue.count))
+        }
     }
 
-    /// Applies what `acknowledgement(in:)` made. O(the peer's queue).
+    func hasDelivered(_ marks: [DomainRecord.Origin]) -> Bool {
+        marks.allSatisfy { peer($0.shard)?.acknowledged ?? 0 >= $0.number }
+    }
+
+    /// The records that take note of what is new in a batch's numbers.
+    func progress(in batch: OutboxBatch) -> [DomainRecord] {
+        let peer = peer(batch.from) ?? Peer(shard: batch.from)
+        var news: [(Progress, UInt64)] = []
+        if batch.acknowledged > peer.acknowledged {
+            let isKnown = batch.acknowledged - peer.acknowledged <= UInt64(peer.queue.count)
+            news.append((isKnown ? .acknowledged : .renumbered, batch.acknowledged))
+        }
+        if batch.forgotten > peer.received { news.append((.skipped, batch.forgotten)) }
+        return news.map { type, number in
+            var fields = FieldWriter(capacity: 16)
+            fields.put(Int64(batch.from))
+            fields.put(Int64(clamping: number))
+            return DomainRecord(domain: Self.domain, type: type.rawValue, bytes: fields.bytes)
+        }
+    }
+
+    /// Applies what `progress(in:)` made. O(the peer's queue).
     mutating func apply(_ record: DomainRecord) -> Bool {
         var reader = FieldReader(record.bytes)
         let (shard, number) = (Self.shard(&reader), UInt64(reader.integer()))
-        guard record.type == 0, reader.isComplete, isNew(number, from: shard) else { return false }
+        guard let type = Progress(rawValue: record.type), reader.isComplete,
+            type != .acknowledged || isNew(number, from: shard)
+        else { return false }
         let index = add(shard)
-        let done = Int(number - peers[index].acknowledged)
-        peers[index].queue.removeFirst(done)
-        peers[index].acknowledged = number
-        peers[index].sent = max(0, peers[index].sent - done)
-        count -= done
+        switch type {
+        case .acknowledged:
+            let done = Int(number - peers[index].acknowledged)
+            peers[index].queue.removeFirst(done)
+            peers[index].acknowledged = number
+            peers[index].sent = max(0, peers[index].sent - done)
+            count -= done
+        case .skipped: peers[index].received = number
+        case .renumbered:
+            (peers[index].acknowledged, peers[index].sent) = (number, 0)
+            for place in peers[index].queue.indices {
+                peers[index].queue[place].origin?.number = number + UInt64(place) + 1
+            }
+        }
         return true
     }
 
@@ -100,6 +142,7 @@ struct ShardOutbox: Sendable {
                 OutboxBatch(
                     from: shard, to: peers[index].shard, acknowledged: peers[index].received,
                     records: records))
+            batches[batches.count - 1].forgotten = peers[index].acknowledged
         }
         return batches
     }

@@ -10,6 +10,9 @@ public protocol ShardStateMachine: ~Copyable {
     /// Replies to the command exactly once, now or in a later call.
     mutating func execute(_ command: Command, _ step: inout ShardStep)
 
+    /// Takes the body of a `LocalCall`, and answers with signals. By default it is ignored.
+    mutating func serve(_ call: any Sendable, _ step: inout ShardStep)
+
     /// Applies a record of this shard's log, or one that another shard has sent (`record.origin`).
     ///
     /// - Returns: false, with nothing changed, if the record cannot follow the present state.
@@ -38,6 +41,8 @@ public protocol ShardStateMachine: ~Copyable {
 extension ShardStateMachine where Self: ~Copyable {
     public var waitingTickets: [Ticket] { [] }
 
+    public mutating func serve(_ call: any Sendable, _ step: inout ShardStep) {}
+
     /// Appends a record to the shard's log, and applies it.
     @inlinable
     public mutating func commit(
@@ -48,6 +53,7 @@ extension ShardStateMachine where Self: ~Copyable {
         let record = DomainRecord(domain: step.domain, type: type, bytes: step.fields.bytes)
         precondition(record.bytes.count <= DomainRecord.byteLimit)
         step.records.append(record)
+        step.sequence += 1
         let isApplied = apply(record, &step)
         precondition(isApplied, "a record that was just decided does not apply")
     }
@@ -63,6 +69,8 @@ public enum ShardRole: Sendable {
 public struct MachineStatus: Sendable {
     /// The number of things in memory that count against `Domain.itemLimit`.
     public var items: Int
+    /// The size of what counts against `Domain.byteLimit`.
+    public var bytes = 0
     /// The number of requests that have no reply yet.
     public var waiting = 0
     /// The next time at which `tick` has work, by `ShardStep.timeMs` and by `monotonicMs`.
@@ -82,6 +90,27 @@ public protocol SnapshotSection: Sendable {
     ///
     /// - Returns: true once everything has been appended.
     mutating func copy(bytes: Int, into sink: inout ByteSink) -> Bool
+}
+
+/// Several sections, one after the other.
+public struct JoinedSections: SnapshotSection {
+    public let totalBytes: Int
+    private var left: ArraySlice<any SnapshotSection>
+
+    public init(_ sections: [any SnapshotSection]) {
+        totalBytes = sections.reduce(0) { $0 + $1.totalBytes }
+        left = sections[...]
+    }
+
+    public mutating func copy(bytes: Int, into sink: inout ByteSink) -> Bool {
+        let start = sink.count
+        while !left.isEmpty, sink.count - start < bytes {
+            let room = bytes - (sink.count - start)
+            guard left[left.startIndex].copy(bytes: room, into: &sink) else { return false }
+            left.removeFirst()
+        }
+        return left.isEmpty
+    }
 }
 
 /// A command as its state machine gets it, with arguments that match its `CommandSpec`.

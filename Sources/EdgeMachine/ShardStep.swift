@@ -1,15 +1,26 @@
+import EdgeCluster
 public import EdgeTypes
 
 /// What a state machine is given for one call, and where it leaves its results.
 public struct ShardStep: Sendable {
     public internal(set) var domain = DomainID(rawValue: 0)
+    public internal(set) var shard: ShardID = 0
+    /// The number of shards in the cluster.
+    public internal(set) var shards = 1
+    /// The sequence of the shard's last entry. In `apply`, that is the record's own.
+    public var sequence: UInt64 = 0
+    /// False while records are replayed or replicated. Durable state must not depend on it.
+    public internal(set) var isPrimary = false
     /// The shard's time: the wall clock, but never before its last entry. `apply` gets the time of
     /// the record, which is the same on every replica.
     public var timeMs: UnixMs = 0
     /// This process's monotonic clock. Durable state must not depend on it.
     public var monotonicNs: UInt64 = 0
-    /// False while the journal is full, or the core holds `Domain.itemLimit` items of the domain.
-    public internal(set) var mayGrow = true
+    /// False while the core holds `Domain.itemLimit` items or `Domain.byteLimit` bytes of the domain.
+    public internal(set) var hasMemory = true
+    public internal(set) var isDiskFull = false
+    /// The items that ticks may still work through in this step, shared by all machines of the core.
+    public var workLeft = 0
     /// False while `DomainHost.waitingLimit` requests wait on the core.
     public internal(set) var mayWait = true
     /// False while the shard's outbox is full. Check it before committing a record that sends.
@@ -22,7 +33,19 @@ public struct ShardStep: Sendable {
     /// Holds the bytes of the last record, so that the next one needs no allocation.
     @usableFromInline var fields = FieldWriter()
     var replies: [(ticket: Ticket, error: ErrorCode?, body: Value)] = []
-    var messages: [(key: PoolKey, record: DomainRecord)] = []
+    var messages: [(shard: ShardID, record: DomainRecord)] = []
+    var signals: [(time: SignalTime, body: any Sendable)] = []
+
+    /// When a signal may leave.
+    public enum SignalTime: Sendable {
+        /// As soon as the shard's earlier signals have left. It must promise nothing.
+        case now
+        case committed
+        /// Once other shards also have what this one has sent them, or after about a second.
+        case delivered
+    }
+
+    public var mayGrow: Bool { hasMemory && !isDiskFull }
 
     @inlinable public var monotonicMs: Int64 { Int64(monotonicNs / 1_000_000) }
 
@@ -39,7 +62,18 @@ public struct ShardStep: Sendable {
     /// Call it only from `apply`. The message then exists if and only if the record that caused it is
     /// in the log, and every replica has it.
     public mutating func send(_ record: DomainRecord, toShardOf key: Text64) {
-        precondition(record.bytes.count <= DomainRecord.byteLimit)
-        messages.append((Domain.routingKey(key), record))
+        let placement = Placement(shards: shards, cores: 1)
+        send(record, to: placement.home(of: Domain.routingKey(key)))
+    }
+
+    /// As `send(_:toShardOf:)`, for a domain that places its keys itself.
+    public mutating func send(_ record: DomainRecord, to shard: ShardID) {
+        precondition(record.bytes.count <= DomainRecord.byteLimit && Int(shard) < shards)
+        messages.append((shard, record))
+    }
+
+    /// Tells the sender of `LocalCall`s something. It does nothing on a backup.
+    public mutating func signal(_ body: some Sendable, when time: SignalTime = .committed) {
+        if isPrimary { signals.append((time, body)) }
     }
 }

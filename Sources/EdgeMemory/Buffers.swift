@@ -7,6 +7,7 @@ public struct RequestBatch: ~Copyable {
     public var payloads: [Payload] = []
     /// The payloads of requests for domains. They lie apart because a `Payload` is far larger.
     public var commands: [DomainCommand] = []
+    public var localCalls: [LocalCall] = []
     /// The ids of text users: see `Request.userText`.
     public var userTexts = PlainList<UserText>(capacity: 8)
     public var frames: [ShardMessage] = []
@@ -33,7 +34,7 @@ public struct RequestBatch: ~Copyable {
 
     @inlinable public var isEmpty: Bool {
         requests.isEmpty && frames.isEmpty && linked.isEmpty && replicas.isEmpty && spoken == nil
-            && regions == nil
+            && regions == nil && localCalls.isEmpty
     }
 
     public mutating func append(_ request: Request, payload: Payload) {
@@ -83,6 +84,7 @@ public struct RequestBatch: ~Copyable {
         if !payloads.isEmpty { payloads.removeAll(keepingCapacity: true) }
         if !commands.isEmpty { commands.removeAll(keepingCapacity: true) }
         if !frames.isEmpty { frames.removeAll(keepingCapacity: true) }
+        if !localCalls.isEmpty { localCalls.removeAll(keepingCapacity: true) }
         if !linked.isEmpty { linked.removeAll(keepingCapacity: true) }
         if !replicas.isEmpty { replicas.removeAll(keepingCapacity: true) }
         spoken = nil
@@ -130,6 +132,8 @@ public struct EffectBuffer: ~Copyable {
     public var bodies: [Value] = []
     public var forwards: [Forward] = []
     public var frames: [OutboundFrame] = []
+    /// For a `SignalQueue`, in order.
+    public var signals: [Signal] = []
     /// Journal entries of this step, encoded, in order.
     public var journal = ByteSink()
     /// Whether the core wants to know when this step's entries are durable: the shell syncs them,
@@ -187,6 +191,7 @@ public struct EffectBuffer: ~Copyable {
         awaitsFrames = false
         wantsDisk = false
         if !replicas.isEmpty { replicas.removeAll(keepingCapacity: true) }
+        if !signals.isEmpty { signals.removeAll(keepingCapacity: true) }
         if !bodies.isEmpty { bodies.removeAll(keepingCapacity: true) }
         if !forwards.isEmpty { forwards.removeAll(keepingCapacity: true) }
         if !frames.isEmpty { frames.removeAll(keepingCapacity: true) }

@@ -46,8 +46,7 @@ public final class BatchBooks {
     public private(set) var movements: [StockMovement] = []
     public private(set) var events: [EventRow] = []
     /// The changes of the projections' tables, in the order of their records.
-    public private(set) var projected: [(table: String, key: Text64, cells: [Projection.Cell]?)] =
-        []
+    public private(set) var projected: [Projection.Change] = []
 
     private var poolIndex: [PoolKey: Int] = [:]
     private var sliceIndex: [SliceKey: Int] = [:]

@@ -1,12 +1,16 @@
 public import EdgeLedger
 public import EdgeMachine
 public import EdgeTypes
+import Inboxes
+import Rooms
 import Timers
 
 extension Projection {
     /// The list of projections. A domain without tables and events needs none.
     public static let all: [Projection] = [
-        .timers
+        .timers,
+        .rooms,
+        .inboxes,
     ]
 
     /// What a record makes in the store; nil if its domain has no projection.
@@ -16,10 +20,18 @@ extension Projection {
         guard let index = all.indices.first(where: { all[$0].domain == record.domain }) else {
             return nil
         }
-        guard let output = all[index].project(record) else {
+        guard let output = all[index].project(record, header) else {
             throw HistoryFault(header, .unreadableRecord(record.domain))
         }
         return output
+    }
+
+    /// An entry as the store's copy of the log keeps it.
+    public static func abridged(_ entry: Entry) -> Entry {
+        guard case .record(let record) = entry,
+            let index = all.indices.first(where: { all[$0].domain == record.domain })
+        else { return entry }
+        return .record(all[index].abridge(record))
     }
 }
 

@@ -85,6 +85,14 @@ extension StoreURL {
         }
     }
 
+    /// A further connection that writes, to a store whose schema is up to date.
+    func openForWriting() throws(StoreError) -> any SQLEngine {
+        switch self {
+        case .sqlite(let path): try SQLiteEngine(writing: path)
+        case .mysql(let address): try MySQLEngine(address)
+        }
+    }
+
     /// A connection that writes nothing.
     func openForReading(
         options: SQLiteOptions = SQLiteOptions()

@@ -60,6 +60,8 @@ public struct OutboxBatch: Hashable, Sendable {
     public var to: ShardID
     /// The sender's log holds the receiver's records up to this number.
     public var acknowledged: UInt64
+    /// The receiver has acknowledged the sender's records up to this number.
+    public var forgotten: UInt64 = 0
     /// In order, each with its `origin`.
     public var records: [DomainRecord]
 

@@ -38,8 +38,6 @@ public enum ProtocolVersion {
     /// User ids may be text: `Payload.user`, `Claim.userText`, `OrderReserved.userText` and
     /// `PoolDefinition.userSecret`. A node of an earlier version that joins later cannot read them.
     public static let textUsers: UInt16 = 12
-    /// Live rooms: rosters, room messages and direct messages travel between nodes.
-    public static let rooms: UInt16 = 12
     /// A refund may name the payment that it settles.
     public static let namedRefunds: UInt16 = 13
     /// A shard's first order has a random number, so that order ids differ between installations.
@@ -54,7 +52,9 @@ public enum ProtocolVersion {
     /// The envelopes of domains (`DomainCommand`, `DomainRecord`, `OutboxBatch` and snapshot 9), and
     /// with them locks, timers and rate limits.
     public static let envelopes: UInt16 = 14
-    public static let newest: UInt16 = 14
+    /// Live rooms and inboxes: their messages between nodes, and their records.
+    public static let rooms: UInt16 = 15
+    public static let newest: UInt16 = 15
 }
 
 /// The protocol versions that a member speaks, both ends included.

@@ -38,6 +38,7 @@ enum EnvelopeCodec {
         sink.integer(batch.from)
         sink.integer(batch.to)
         sink.integer(batch.acknowledged)
+        sink.integer(batch.forgotten)
         sink.integer(UInt16(batch.records.count))
         for record in batch.records { write(record, to: &sink) }
     }
@@ -46,6 +47,7 @@ enum EnvelopeCodec {
         var batch = OutboxBatch(
             from: reader.integer(), to: reader.integer(), acknowledged: reader.integer(),
             records: [])
+        batch.forgotten = reader.integer()
         let count = Int(reader.integer(UInt16.self))
         if count > OutboxBatch.recordLimit { reader.fail() }
         for _ in 0..<count where reader.isIntact { batch.records.append(readRecord(&reader)) }

@@ -13,9 +13,12 @@ enum DeclaredCommands {
 
     fileprivate static let groups: [(name: String, help: String)] =
         [
-            ("room", "Publish to a live room, and see who is in it."),
-            ("user", "Reach a user's connections."),
-        ] + Domain.all().map { ($0.commands[0].spec.group, $0.help) }
+            ("room", "Open, list and moderate live rooms, and publish to them."),
+            ("user", "Send to a user's inbox, and manage follows and connections."),
+        ]
+        + Domain.all().compactMap { domain in
+            domain.commands.first.map { ($0.spec.group, domain.help) }
+        }
 
     static var subcommands: [any ParsableCommand.Type] { numbers(groups.count).map { $0.group } }
 
@@ -73,7 +76,7 @@ private struct Declared<Index: TypeNumber>: AsyncParsableCommand {
     func run() async throws {
         let spec = Self.spec
         // `--count 5` means the same as `COUNT 5`.
-        let keywords = spec.arguments.filter(\.isOption).map { "--" + $0.name }
+        let keywords = spec.arguments.filter(\.hasKeyword).map { "--" + $0.name }
         let plain = words.filter { $0 != "--" }
             .map { Array($0.utf8.dropFirst(keywords.contains($0) ? 2 : 0)) }
         let arguments: CommandArguments
@@ -125,7 +128,11 @@ private struct Declared<Index: TypeNumber>: AsyncParsableCommand {
 
     private func show(_ answer: AdminClient.Answer) {
         if Self.spec.reply == .ok { return options.done(answer) }
-        guard !options.json, let users = (answer["users"] ?? answer["names"]) as? [String] else {
+        let rooms = (answer["rooms"] as? [[String: Any]])?.map { room in
+            ["id", "members", "host", "title"].map { "\(room[$0] ?? "")" }.joined(separator: "  ")
+        }
+        guard !options.json, let users = rooms ?? (answer["users"] ?? answer["names"]) as? [String]
+        else {
             return options.show(answer)
         }
         // Users choose their ids, so control characters must not reach the terminal.

@@ -21,6 +21,8 @@ struct TokenCommand: ParsableCommand {
     @Option(help: "The user's home region (claim reg).") var region: String?
     @Option(help: "A room that the user may enter; repeat it for more. The default is all rooms.")
     var room: [String] = []
+    @Option(help: "A room that the user moderates, or * for all; repeat it for more.")
+    var mod: [String] = []
     @Option(help: "The claim aud.") var audience: String?
     @Option(help: "The claim iss.") var issuer: String?
     @Option(help: "The key of a ring to sign with. The default is the first.") var kid: String?
@@ -35,6 +37,7 @@ struct TokenCommand: ParsableCommand {
         let iss: String?
         let reg: String?
         let rooms: [String]?
+        let mod: [String]?
     }
 
     func run() throws {
@@ -80,6 +83,6 @@ struct TokenCommand: ParsableCommand {
         return Claims(
             sub: user, iat: now, exp: now + ttlMs / 1_000, aud: audience ?? audiences.first,
             iss: issuer ?? environment["DOWNPOUR_TOKEN_ISSUER"], reg: region,
-            rooms: room.isEmpty ? nil : room)
+            rooms: room.isEmpty ? nil : room, mod: mod.isEmpty ? nil : mod)
     }
 }

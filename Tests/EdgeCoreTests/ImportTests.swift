@@ -19,10 +19,13 @@ struct ImportTests {
         "ViewerProtocol": ["EdgeMemory"],
         "Domains/Rooms": [
             "EdgeTypes", "EdgeMemory", "EdgeWire", "EdgeMachine", "ViewerProtocol", "WordFilter",
+            "RoomTypes",
         ],
+        "RoomTypes": ["EdgeTypes", "EdgeMemory", "EdgeWire", "EdgeMachine"],
+        "Domains/Inboxes": ["EdgeTypes", "EdgeMemory", "EdgeMachine", "RoomTypes"],
         "EdgeCore": [
             "EdgeTypes", "EdgeMemory", "EdgeCluster", "EdgeWire", "EdgeMachine", "Pools", "Locks",
-            "Timers", "RateLimits",
+            "Timers", "RateLimits", "Rooms", "Inboxes",
         ],
         "Domains/Locks": ["EdgeTypes", "EdgeMemory", "EdgeWire", "EdgeMachine"],
         "Domains/RateLimits": ["EdgeTypes", "EdgeMemory", "EdgeWire", "EdgeMachine"],

@@ -1,12 +1,14 @@
 public import EdgeMachine
 import EdgeMemory
-public import EdgeTypes
+import EdgeTypes
 import EdgeWire
+import RoomTypes
 import ViewerProtocol
 
 /// The commands of back ends and operators for rooms and users.
 public enum RoomCommand: CaseIterable, Sendable {
-    case publish, attach, info, members, kick, userSend, userInfo, userDisconnect
+    case publish, attach, info, members, kick, open, close, list, set, mute, ban, unban, delete
+    case userSend, userInfo, userDisconnect, userFollow, userUnfollow
 
     public var spec: CommandSpec {
         let room = CommandSpec.Argument("room", .id, help: "The room's id.")
@@ -14,6 +16,28 @@ public enum RoomCommand: CaseIterable, Sendable {
         let request = CommandSpec.Argument(
             "request", .request, help: "An id that makes a retry safe, or - for none.")
         let data = CommandSpec.Argument("data", .json, help: "The payload, as JSON.")
+        let host = CommandSpec.Argument("host", .user, help: "The host's user id.")
+        let cursor = CommandSpec.Argument(
+            "cursor", .number(0 ... .max), isOption: true,
+            help: "The cursor of the last page; 0 begins and ends.")
+        let count = CommandSpec.Argument(
+            "count", .number(1...UInt64(RoomLimits.pageEntries)), isOption: true,
+            help: "The size of the page (100).")
+        let seconds = CommandSpec.Argument.Kind.number(0...RoomLimits.sanctionSeconds)
+        func edit(
+            _ verb: String, _ arguments: [CommandSpec.Argument], help: String
+        ) -> CommandSpec {
+            CommandSpec(
+                "room.\(verb)", [room] + arguments, role: .operator, reply: .ok,
+                route: .post("/v1/rooms/{room}/\(verb)"), effect: .keyed, help: help,
+                replyHelp: "`OK`")
+        }
+        func follow(_ verb: String, help: String) -> CommandSpec {
+            CommandSpec(
+                "user.\(verb)", [user, host], role: .app, reply: .ok,
+                route: .post("/v1/users/{user}/\(verb)"), effect: .keyed, help: help,
+                replyHelp: "`OK`")
+        }
         return switch self {
         case .publish:
             CommandSpec(
@@ -33,22 +57,19 @@ public enum RoomCommand: CaseIterable, Sendable {
         case .info:
             CommandSpec(
                 "room.info", [room], role: .app,
-                reply: .map(["members", "users", "likes", "offset", "epoch"]),
-                route: .get("/v1/rooms/{room}"), help: "Shows a room's counts and its position.",
+                reply: .map([
+                    "members", "users", "likes", "offset", "epoch", "state", "host", "title",
+                    "opened",
+                    "slow",
+                ]),
+                route: .get("/v1/rooms/{room}"), help: "Shows a room's counts, position and state.",
                 replyHelp: "A map: `members` (connections), `users` (counted once on each node), "
-                    + "`likes`, `offset`, `epoch`.")
+                    + "`likes`, `offset`, `epoch`, `state` (`live` or `closed`), `host`, `title`, "
+                    + "`opened`, `slow` (ms). A room that was not opened has nulls.")
         case .members:
             CommandSpec(
                 "room.members",
-                [
-                    room,
-                    .init(
-                        "cursor", .number(0 ... .max), isOption: true,
-                        help: "The cursor of the last page; 0 begins and ends."),
-                    .init(
-                        "count", .number(1...UInt64(RoomLimits.pageEntries)), isOption: true,
-                        help: "The most users on the page (100)."),
-                ], role: .app, reply: .array(["cursor", "users"]),
+                [room, cursor, count], role: .app, reply: .array(["cursor", "users"]),
                 route: .get("/v1/rooms/{room}/members"), help: "Lists a page of a room's users.",
                 replyHelp: "`[cursor, users]`. Cursor `0` starts and ends the listing. "
                     + "`COUNT` is 100 by default and 1,000 at most.")
@@ -58,18 +79,68 @@ public enum RoomCommand: CaseIterable, Sendable {
                 route: .post("/v1/rooms/{room}/kick"),
                 help: "Removes a user's connections from a room. The user may come back.",
                 replyHelp: "The number of connections removed.")
+        case .open:
+            edit(
+                "open",
+                [
+                    .init("host", .user, .keyword, value: "user", help: "The host's user id."),
+                    .init("title", .text, .option, help: "Up to \(RoomLimits.titleBytes) bytes."),
+                    .init(
+                        "cover", .text, .option, value: "url",
+                        help: "Up to \(RoomLimits.coverBytes) bytes."),
+                ], help: "Puts a room first in the live list, and tells the host's followers.")
+        case .close: edit("close", [], help: "Takes a room off the live list. Its viewers stay.")
+        case .list:
+            CommandSpec(
+                "room.list", [cursor, count], role: .app, reply: .array(["cursor", "rooms"]),
+                route: .get("/v1/rooms"), help: "Lists a page of the live rooms, newest first.",
+                replyHelp:
+                    "`[cursor, ids]`. Cursor `0` starts and ends the listing. Over HTTP each "
+                    + "room has `id`, `title`, `host`, `cover`, `members` and `opened`.")
+        case .set:
+            edit(
+                "set",
+                [
+                    .init(
+                        "slow", .number(0...RoomLimits.slowMs), .option, value: "ms",
+                        help: "The least time between two chat messages of a user; 0 is off."),
+                    .init(
+                        "rate", .number(0...1_000_000), .option, value: "n",
+                        help: "Chat messages a second that reach everyone; 0 is the node's setting."
+                    ),
+                ], help: "Sets a room's slow mode, or the rate above which its chat is sampled.")
+        case .mute:
+            edit(
+                "mute", [user, .init("seconds", seconds, help: "How long; 0 lifts the mute.")],
+                help: "Stops a user from chatting in a room.")
+        case .ban:
+            edit(
+                "ban",
+                [
+                    user,
+                    .init(
+                        "seconds", seconds, .option, value: "n", help: "How long; 0 is for ever."),
+                ], help: "Removes a user from a room, and keeps the user out.")
+        case .unban: edit("unban", [user], help: "Lets a banned user into a room again.")
+        case .delete:
+            edit(
+                "delete", [.init("id", .id, help: "The id of the chat message.")],
+                help: "Removes a chat message from the room's history, and tells its viewers.")
+        case .userFollow: follow("follow", help: "Tells a user whenever a host opens a room.")
+        case .userUnfollow: follow("unfollow", help: "Ends a follow.")
         case .userSend:
             CommandSpec(
                 "user.send", [user, request, data], role: .app, reply: .array(["outcome", "id"]),
                 route: .post("/v1/users/{user}/send"),
-                effect: .message, help: "Sends a notice to every connection of a user.",
-                replyHelp: "`[outcome, id]`, with `sent` or `repeat`; "
-                    + "or `[\"offline\", null]`, and the notice is dropped.")
+                effect: .message,
+                help: "Puts a notice into a user's inbox, where it waits until it is acknowledged.",
+                replyHelp: "`[outcome, id]`, with `sent` or `repeat`.")
         case .userInfo:
             CommandSpec(
-                "user.info", [user], role: .app, reply: .map(["online", "connections", "nodes"]),
+                "user.info", [user], role: .app,
+                reply: .map(["online", "connections", "nodes", "unacknowledged"]),
                 route: .get("/v1/users/{user}"), help: "Shows whether a user is connected.",
-                replyHelp: "A map: `online` (0 or 1), `connections`, `nodes`.")
+                replyHelp: "A map: `online` (0 or 1), `connections`, `nodes`, `unacknowledged`.")
         case .userDisconnect:
             CommandSpec(
                 "user.disconnect", [user], role: .operator, reply: .value("connections"),
@@ -96,11 +167,46 @@ public enum RoomCommand: CaseIterable, Sendable {
             return try .visit(
                 arguments.room, .members(cursor: arguments.number("cursor") ?? 0, count: count))
         case .kick: return try .visit(arguments.room, .kick(arguments.user))
+        case .open, .close, .set, .mute, .ban, .unban, .delete:
+            return try .edit(arguments.room, edit(arguments), by: nil)
+        case .list:
+            let count = UInt32(arguments.number("count") ?? 100)
+            return .list(cursor: arguments.number("cursor") ?? 0, count: count, knownVersion: 0)
+        case .userFollow, .userUnfollow:
+            return try .inbox(
+                arguments.user,
+                .follow(host: arguments.user(named: "host"), isOn: self == .userFollow))
         case .userSend:
             return try .deliver(
                 from: nil, to: arguments.user, request: request, body: arguments.data(settings))
         case .userInfo: return try .userInfo(arguments.user)
         case .userDisconnect: return try .disconnect(arguments.user)
+        }
+    }
+
+    private func edit(_ arguments: CommandArguments) throws(ArgumentError) -> RoomEdit {
+        func number(_ name: String) -> UInt32? { arguments.number(name).map { UInt32($0) } }
+        switch self {
+        case .open:
+            return try .open(
+                host: arguments.user(named: "host"),
+                title: arguments.line("title", limit: RoomLimits.titleBytes),
+                cover: arguments.line("cover", limit: RoomLimits.coverBytes))
+        case .set:
+            guard number("slow") != nil || number("rate") != nil else {
+                throw ArgumentError("give SLOW, RATE or both")
+            }
+            return .set(slowMs: number("slow"), rate: number("rate"))
+        case .mute: return try .mute(arguments.user, seconds: number("seconds") ?? 0)
+        case .ban: return try .ban(arguments.user, seconds: number("seconds") ?? 0)
+        case .unban: return try .unban(arguments.user)
+        case .delete:
+            guard let id = RoomHub.messageID(arguments["id"] ?? [], digits: ChatRecord.idDigits)
+            else {
+                throw ArgumentError("id must be the id of a chat message")
+            }
+            return .delete(id: id)
+        default: return .close
         }
     }
 }
@@ -115,13 +221,23 @@ extension CommandArguments {
         }
     }
 
-    fileprivate var user: RoomUser {
-        get throws(ArgumentError) {
-            guard let user = RoomUser(self["user"] ?? []) else {
-                throw ArgumentError(UserName.rule)
-            }
-            return user
+    fileprivate var user: RoomUser { get throws(ArgumentError) { try user(named: "user") } }
+
+    fileprivate func user(named name: String) throws(ArgumentError) -> RoomUser {
+        guard let user = RoomUser(self[name] ?? []) else { throw ArgumentError(UserName.rule) }
+        return user
+    }
+
+    /// One line of text; empty if it was left out.
+    fileprivate func line(_ name: String, limit: Int) throws(ArgumentError) -> String {
+        let bytes = self[name] ?? []
+        guard bytes.count <= limit, let text = String(validating: bytes, as: UTF8.self),
+            !bytes.contains(where: { $0 < 0x20 || $0 == 0x7f })
+        else {
+            throw ArgumentError(
+                "\(name) must be up to \(limit) bytes of UTF-8, without control characters")
         }
+        return text
     }
 
     fileprivate func data(_ settings: RoomSettings) throws(ArgumentError) -> [UInt8] {
@@ -136,38 +252,5 @@ extension CommandArguments {
                     + "(--room-event-bytes)")
         }
         return compact
-    }
-}
-
-extension RoomResult {
-    /// The result as a back end sees it, in the shape that its command's `spec` names.
-    public var reply: (shape: ReplyShape, error: ErrorCode, body: Value?) {
-        func number(_ value: some BinaryInteger) -> Value { .integer(Int64(clamping: value)) }
-        let body: Value
-        switch self {
-        case .ok: return (.ok, .tryAgain, nil)
-        case .failure(let code, let text): return (.error, code, .text(text))
-        case .history, .presence: return (.error, .unknown, .text(Self.unexpectedText))
-        case .published(let offset, let isRepeat):
-            body = .array([.text(isRepeat ? "repeat" : "published"), number(offset)])
-        case .info(let info):
-            body = .map([
-                .init("members", number(info.members)), .init("users", number(info.users)),
-                .init("likes", number(info.likes)), .init("offset", number(info.position.offset)),
-                .init("epoch", .text(info.position.epoch.hexText)),
-            ])
-        case .members(let cursor, let users):
-            body = .array([.text(String(cursor)), .array(users.map { .text($0.description) })])
-        case .connections(let count): body = number(count)
-        case .sent(let id, let isRepeat):
-            body = .array([.text(isRepeat ? "repeat" : "sent"), .text(id.hexText)])
-        case .offline: body = .array([.text("offline"), .null])
-        case .userInfo(let connections, let nodes):
-            body = .map([
-                .init("online", number(min(connections, 1))),
-                .init("connections", number(connections)), .init("nodes", number(nodes)),
-            ])
-        }
-        return (.body, .tryAgain, body)
     }
 }

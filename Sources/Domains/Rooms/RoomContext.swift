@@ -1,5 +1,7 @@
+import EdgeMachine
 import EdgeMemory
 import EdgeTypes
+import RoomTypes
 
 /// Where a `RoomCore` runs.
 public struct RoomPlace: Sendable {
@@ -42,6 +44,7 @@ struct RoomContext: ~Copyable {
     var outbox: [(to: Address, message: RoomMessage)] = []
     var effects = RoomEffects()
     var counters = RoomCounters()
+    var storeReads: [UInt64: StoreRead] = [:]
     private var draws: UInt64 = 0
 
     init(place: RoomPlace, settings: RoomSettings) {
@@ -67,6 +70,27 @@ struct RoomContext: ~Copyable {
 
     mutating func reply(_ result: RoomResult, to caller: Caller) {
         send(.result(callID: caller.id, result), to: .node(caller.node, key: caller.core))
+    }
+
+    /// Calls the machine of a room's shard, which this event loop must lead.
+    mutating func ask(_ request: RoomRequest, _ shard: ShardID) {
+        effects.logCalls.append(
+            LocalCall(shard: shard, domain: RoomRecordType.domain, body: request))
+    }
+
+    /// Calls the machine that has a user's inbox.
+    mutating func ask(_ call: InboxCall, of user: RoomUser) {
+        let shard = user.shard(of: place.shards)
+        effects.logCalls.append(LocalCall(shard: shard, domain: InboxDomain.id, body: call))
+    }
+
+    /// Starts a query of the store. Returns false if too many are under way.
+    mutating func read(_ query: RowQuery, for purpose: StoreRead) -> Bool {
+        guard storeReads.count < RoomLimits.storeReads else { return false }
+        let id = random()
+        storeReads[id] = purpose
+        effects.storeQueries.append((id, query))
+        return true
     }
 
     func home(of room: RoomID) -> Address { .leader(room.shard(of: place.shards)) }

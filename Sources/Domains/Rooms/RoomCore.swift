@@ -1,4 +1,6 @@
+import EdgeMachine
 public import EdgeTypes
+import RoomTypes
 public import ViewerProtocol
 public import WordFilter
 
@@ -8,17 +10,20 @@ public import WordFilter
 /// what has happened, then `run`, and then carries out the effects. The server and the simulator
 /// run it unchanged. `README.md` beside this file explains the protocol.
 public struct RoomCore: ~Copyable {
-    private var context: RoomContext
+    var context: RoomContext
     private var hub: RoomHub
     private var relays: RoomRelays
-    private var homes: RoomHomes
+    var homes: RoomHomes
     private var users = LocalUsers()
-    private var directory: UserDirectory
+    var directory: UserDirectory
+    var courier = InboxCourier()
+    var liveCounts: LiveCounts
     /// The shards for which this loop has acted as the leader, and their epoch when last checked.
     private var led = SlotMap<ShardID, UInt32>()
     private var takeovers = Takeovers()
     /// Messages from other event loops and nodes, until the next `run`.
     private var inbox: [RoomMessage] = []
+    private var signals: [Signal] = []
     private var housekeptMs: Int64 = 0
 
     public init(place: RoomPlace, settings: RoomSettings) {
@@ -26,6 +31,7 @@ public struct RoomCore: ~Copyable {
         hub = RoomHub(&context)
         relays = RoomRelays(firstVersion: context.random())
         homes = RoomHomes(settings)
+        liveCounts = LiveCounts(firstVersion: context.random())
         directory = UserDirectory(settings)
         self.context = context
     }
@@ -71,9 +77,23 @@ public struct RoomCore: ~Copyable {
     /// A message from another event loop or node.
     public mutating func receive(_ message: RoomMessage) { inbox.append(message) }
 
+    /// A signal of this event loop's core has left its `SignalQueue`.
+    public mutating func signalled(_ signal: Signal) { signals.append(signal) }
+
+    /// The result of one of `RoomEffects.storeQueries`.
+    public mutating func storeReplied(_ id: UInt64, _ reply: StoreReply, now: Instant) {
+        context.setTime(now)
+        switch context.storeReads.removeValue(forKey: id) {
+        case .inbox(let page): courier.take(reply, for: page, directory, &context)
+        case let read: read?.finishHistory(reply, &context)
+        }
+    }
+
     /// A message was not sent, because its node cannot be reached.
     public mutating func undeliverable(_ message: RoomMessage) {
         switch message {
+        // The room has closed, so the error must not say that nothing was applied.
+        case .call(let caller, .inbox(_, .settle)): context.reply(.ok, to: caller)
         case .call(let caller, _), .visit(let caller, _), .userCount(_, _, _, let caller?):
             context.reply(.noLeader, to: caller)
         default: break
@@ -117,15 +137,31 @@ public struct RoomCore: ~Copyable {
         context.setTime(now)
         if context.nowMs - housekeptMs >= RoomTimes.housekeepingMs { housekeep(leader) }
         for message in takeovers.release(nowMs: context.nowMs) { dispatch(message, leader) }
+        if !signals.isEmpty {
+            let arrived = signals
+            signals = []
+            for signal in arrived { for message in take(signal) { dispatch(message, leader) } }
+        }
         if !inbox.isEmpty {
             let arrived = inbox
             inbox = []
             for message in arrived { dispatch(message, leader) }
         }
         homes.runDue(&context)
+        courier.runDue(directory, &context)
         settle(leader)
         hub.fanOut(&context)
         settle(leader)
+    }
+
+    /// Runs until the calls to a log in memory, and their signals, have come to an end.
+    public mutating func run(now: Instant, on log: MemoryLog, leader: (ShardID) -> ShardLeader?) {
+        repeat {
+            run(now: now, leader: leader)
+            guard !context.effects.logCalls.isEmpty else { return }
+            signals += log.step(context.effects.logCalls, now: now)
+            context.effects.logCalls = []
+        } while !signals.isEmpty
     }
 
     /// Hands over the rpcs for pools ahead of the other effects, which they do not depend on.
@@ -148,9 +184,9 @@ public struct RoomCore: ~Copyable {
     public var nextDueMs: Int64 {
         let isEmpty =
             hub.viewerCount == 0 && hub.calls.isEmpty && relays.isEmpty && users.isEmpty
-            && homes.rooms.isEmpty && directory.isEmpty
+            && homes.rooms.isEmpty && directory.isEmpty && liveCounts.isEmpty
         return min(
-            hub.nextDueMs, homes.nextDueMs, takeovers.nextDueMs,
+            hub.nextDueMs, homes.nextDueMs, takeovers.nextDueMs, courier.nextDueMs,
             isEmpty ? .max : housekeptMs + RoomTimes.housekeepingMs)
     }
 
@@ -170,6 +206,7 @@ public struct RoomCore: ~Copyable {
         homes.housekeep(&context)
         users.housekeep(&context)
         directory.housekeep(nowMs: context.nowMs)
+        liveCounts.housekeep(nowMs: context.nowMs)
     }
 
     /// Routes messages until this event loop has nothing left to say to itself.
@@ -219,7 +256,7 @@ public struct RoomCore: ~Copyable {
 
     /// Forgets the rooms and users of shards that another node leads, or may have led since the
     /// last check. That takes two changes of epoch: one to give the shard away, one to get it back.
-    /// A room that went on under its old epoch would hide the other home's events.
+    /// A home that went on would not have the records of the other leader.
     private mutating func checkLeadership(_ leader: (ShardID) -> ShardLeader?) {
         var lost: Set<ShardID> = []
         for slot in led.slots where led.isUsed(slot) {
@@ -235,7 +272,7 @@ public struct RoomCore: ~Copyable {
             }
         }
         guard !lost.isEmpty else { return }
-        homes.forget(lost)
+        for message in homes.forget(lost, of: context.place.shards) { undeliverable(message) }
         directory.forget(lost)
     }
 
@@ -245,7 +282,15 @@ public struct RoomCore: ~Copyable {
         let shards = context.place.shards
         switch message {
         case .interest(let interest):
-            if leads(interest.room.shard(of: shards), leader) { homes.take(interest, &context) }
+            guard leads(interest.room.shard(of: shards), leader),
+                let slot = homes.use(interest.room, for: message, &context)
+            else { return }
+            homes.rooms[slot].take(interest, &context)
+        case .liveCount(let room, let members):
+            guard leads(LiveList.shard, leader) else { return }
+            liveCounts.set(room, members: members, nowMs: context.nowMs)
+        case .inboxGap(let user):
+            if leads(user.shard(of: shards), leader) { courier.catchUp(user, &context) }
         case .call(let caller, let call):
             let shard = call.shard(of: shards)
             guard leads(shard, leader) else { return undeliverable(message) }
@@ -257,13 +302,17 @@ public struct RoomCore: ~Copyable {
             }
         case .userCount(let origin, let user, let connections, let admit):
             guard leads(user.shard(of: shards), leader) else { return undeliverable(message) }
-            directory.set(user, connections: connections, at: origin, admit: admit, &context)
+            if directory.set(user, connections: connections, at: origin, admit: admit, &context) {
+                courier.catchUp(user, &context)
+            }
         case .userDigest(let origin, let shard, let digest):
             guard leads(shard, leader) else { return }
             directory.check(digest: digest, of: shard, at: origin, &context)
 
         case .status(let status): relays.update(status.room) { $0.take(status, &context) }
         case .batch(let batch): relays.update(batch.room) { $0.take(batch, &context) }
+        case .bans(let room, let version, let bans):
+            relays.update(room) { $0.take(bans, version: version, &context) }
         case .visit(let caller, let visit): relays.visit(visit, caller, &context)
         case .join(let room, let joiner): relays.join(room, joiner, &context)
         case .leave(let room, let viewer, let user): relays.update(room) { $0.remove(viewer, user) }
@@ -283,36 +332,6 @@ public struct RoomCore: ~Copyable {
         case .fanOut(let batch): hub.take(batch, &context)
         case .kick(let room, let viewer): hub.kick(viewer, from: room, &context)
         case .toViewer(let viewer, let action): hub.perform(action, on: viewer, &context)
-        }
-    }
-
-    private mutating func serve(_ call: RoomCall, _ caller: Caller) {
-        switch call {
-        case .publish(let room, let request, let data):
-            homes.serve(room, caller, &context) { $0.publish($1, request: request, data, &$2) }
-        case .attach(let room, let pool):
-            homes.serve(room, caller, &context) { $0.attach($1, pool, caller, &$2) }
-        case .chat(let room, let viewer, let user, let text):
-            homes.serve(room, caller, &context) { $0.chat($1, viewer, user, text, &$2) }
-        case .info(let room):
-            homes.serve(room, caller, &context) { homes, slot, _ in .info(homes.rooms[slot].info) }
-        case .history(let room, let since, let limit, let isReversed):
-            homes.serve(room, caller, &context) { homes, slot, _ in
-                homes.history(slot, since: since, limit: limit, isReversed: isReversed)
-            }
-        case .visit(let room, let task):
-            homes.serve(room, caller, &context) { $0.visit($1, task, caller, &$2) }
-        case .direct(let sender, let recipient, let request, let text):
-            directory.direct(
-                from: sender, to: recipient, request: request, text: text, caller, &context)
-        case .deliver(let sender, let recipient, let request, let body):
-            let result = directory.deliver(
-                from: sender, to: recipient, request: request, body: body, &context)
-            context.reply(result, to: caller)
-        case .userInfo(let user): context.reply(directory.info(user, context.place), to: caller)
-        case .disconnect(let user):
-            let count = directory.perform(.disconnect, for: user, &context)
-            context.reply(.connections(count), to: caller)
         }
     }
 }

@@ -1,4 +1,6 @@
+import EdgeMachine
 public import EdgeTypes
+import RoomTypes
 public import ViewerProtocol
 
 /// What a `RoomCore` wants its shell to do. The buffers are reused.
@@ -40,6 +42,10 @@ public struct RoomEffects: ~Copyable {
     public var outbound: [Outbound] = []
     /// Read these pools' INFO and call `RoomCore.poolReported`, once for each.
     public var poolQueries: [PoolName] = []
+    /// For this event loop's core, in order. Pass its signals to `RoomCore.signalled`.
+    public var logCalls: [LocalCall] = []
+    /// Run these and call `RoomCore.storeReplied`, once for each.
+    public var storeQueries: [(id: UInt64, query: RowQuery)] = []
     /// The results of `RoomCore.submit`, by its token.
     public var results: [(token: UInt64, result: RoomResult)] = []
 
@@ -52,6 +58,8 @@ public struct RoomEffects: ~Copyable {
         if !poolCalls.isEmpty { poolCalls.removeAll(keepingCapacity: true) }
         if !outbound.isEmpty { outbound.removeAll(keepingCapacity: true) }
         if !poolQueries.isEmpty { poolQueries.removeAll(keepingCapacity: true) }
+        if !logCalls.isEmpty { logCalls.removeAll(keepingCapacity: true) }
+        if !storeQueries.isEmpty { storeQueries.removeAll(keepingCapacity: true) }
         if !results.isEmpty { results.removeAll(keepingCapacity: true) }
     }
 }
@@ -73,6 +81,13 @@ public struct RoomCounters: Sendable {
     /// Subscriptions and connections that were ended because the viewer did not read.
     public var slowReaders: UInt64 = 0
     public var bannedMessages: UInt64 = 0
+    /// Accepted chat messages that the store will not get.
+    public var chatUnstored: UInt64 = 0
+    /// Messages that entered the inboxes of this loop's shards, and those that were sent again.
+    public var inboxMessages: UInt64 = 0
+    public var inboxResends: UInt64 = 0
+    /// Pages of the live list that were fetched because the list had changed.
+    public var listRefreshes: UInt64 = 0
 
     public init() {}
 }

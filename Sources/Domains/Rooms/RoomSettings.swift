@@ -22,6 +22,8 @@ public struct RoomSettings: Sendable {
     public var pongTimeoutMs: Int64 = 8_000
     /// The events that may wait for a viewer whose socket is full.
     public var queueBytes = 256 * 1_024
+    /// How long chat, direct messages and events stay in the store.
+    public var messageRetentionMs: Int64 = 30 * 24 * 3_600_000
     public var bannedWords: WordFilter?
     public var bannedWordAction = BannedWordAction.mask
 
@@ -33,7 +35,7 @@ public enum RoomLimits {
     /// The longest WebSocket message of a viewer.
     public static let frameBytes = 64 * 1_024
     /// The largest value of `RoomSettings.eventBytes`.
-    public static let eventBytes = 60 * 1_024
+    public static let eventBytes = 30 * 1_024
     static let chatCharacters = 500
     /// The longest `info` claim of a token.
     public static let infoBytes = 512
@@ -45,7 +47,29 @@ public enum RoomLimits {
     static let historyEvents = 300
     static let historyMs: Int64 = 60_000
     static let historyBytes = 1_000_000
-    static let historyBytesPerCore = 256 << 20
+    /// The rooms in the logs of one event loop, and their size.
+    static let storedRoomsPerCore = 2_000_000
+    static let storedBytesPerCore = 512 << 20
+    /// A shard's chat that waits for space on the disk. More is delivered, but not stored.
+    static let unwrittenChatBytes = 1 << 20
+    /// Muted users of one room, and banned ones.
+    static let sanctionsPerRoom = 4_096
+    /// The longest mute or timed ban, and the longest wait of slow mode.
+    static let sanctionSeconds: UInt64 = 365 * 24 * 3_600
+    static let slowMs: UInt64 = 3_600_000
+    /// Users whose last message slow mode remembers in one room.
+    static let slowUsers = 262_144
+    static let titleBytes = 512
+    static let coverBytes = 1_024
+    static let listPageBytes = 512 * 1_024
+    /// Pages of the live list that one event loop keeps.
+    static let cachedPages = 64
+    /// The most messages in a page of history.
+    static let historyPage = 100
+    /// Queries of one event loop that wait for the store.
+    static let storeReads = 128
+    /// Messages of one event loop that wait for a room to be read from the log.
+    static let heldMessages = 262_144
     /// What an event counts beyond its payload: its framing in a reply.
     static let eventOverheadBytes = 40
     static let poolsPerRoom = 16
@@ -53,8 +77,6 @@ public enum RoomLimits {
     /// The most connections in a `presence`, and users in a page of members.
     static let pageEntries = 1_000
     static let presenceInfoBytes = 768 * 1_024
-    /// Request ids that the homes, and the directory, of one event loop remember.
-    static let requestIDs = 262_144
     /// Users whose rate one table remembers.
     static let ratedUsers = 32_768
     /// Calls of one event loop that wait for another node.
@@ -90,8 +112,17 @@ enum RoomTimes {
     /// How often an attached pool's state is read, in rooms with and without viewers.
     static let poolPollMs: Int64 = 500
     static let idlePoolPollMs: Int64 = 2_000
-    /// How long an unused room is kept: with nothing in it, with events, and with attached pools.
+    /// How long an unused home is kept, and how often it tells the log that its room is in use.
+    static let idleHomeMs: Int64 = 60_000
+    static let touchMs: Int64 = 20_000
+    /// How long the log then keeps the room: with nothing in it, with events, and with attached pools.
     static let emptyRoomMs: Int64 = 60_000
     static let idleRoomMs: Int64 = 600_000
     static let attachedRoomMs: Int64 = 24 * 3_600_000
+    /// How often a live room's home repeats its count of members for the live list.
+    static let liveCountMs: Int64 = 5_000
+    /// How long a node waits for the live list's shard before it serves the page that it has.
+    static let listMs: Int64 = 1_000
+    /// When an unacknowledged message is sent again: first, and at the latest.
+    static let resendMs: ClosedRange<Int64> = 5_000...60_000
 }

@@ -14,12 +14,12 @@ extension Projection {
                 ])
         ], project: projectTimer)
 
-    private static func projectTimer(_ record: DomainRecord) -> Output? {
+    private static func projectTimer(_ record: DomainRecord, _: EntryHeader) -> Output? {
         guard let type = TimerRecord(rawValue: record.type) else { return nil }
         var reader = FieldReader(record.bytes)
         var output = Output()
         if type == .removed {
-            output.rows = [("timers", reader.text(), nil)]
+            output.rows = [("timers", [.text(reader.text().description)], nil)]
             return reader.isComplete ? output : nil
         }
         var schedules = ScheduleCache()
@@ -30,7 +30,7 @@ extension Projection {
                 timer.isFinished ? .null : .integer(timer.dueMs),
                 timer.fired == 0 ? .null : .integer(timer.lastMs), .integer(timer.fired),
             ]
-        output.rows = [("timers", timer.name, cells)]
+        output.rows = [("timers", [.text(timer.name.description)], cells)]
         if type == .fired {
             let data = "{\"scheduled\":\(timer.lastMs),\"data\":\(timer.dataText ?? "null")}"
             output.event = ("timer.fired", timer.name, data)

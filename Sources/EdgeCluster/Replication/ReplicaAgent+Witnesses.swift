@@ -137,9 +137,14 @@ extension ReplicaAgent {
             orphan.stage = .waiting(reason)
             return
         }
+        // A log without an entry of the row's epoch may end before a leadership transfer. Any member
+        // may then have been the last to serve.
+        let mayBeTransfer = orphan.mine.logEpoch < row.epoch
         let hasLostPrimary =
             !orphan.mine.isComplete
-            && orphan.others.contains { $0.node == row.primary.node && $0.logEpoch == 0 }
+            && orphan.others.contains {
+                $0.logEpoch == 0 && ($0.node == row.primary.node || mayBeTransfer)
+            }
         if orphan.isAccepted || isBehind || hasLostPrimary {
             outputs.append(
                 .mayHaveLost(row, reason ?? .primaryLost, isAccepted: orphan.isAccepted))

@@ -449,7 +449,8 @@ package final class ReplicaService: @unchecked Sendable {
         case .lost(let other): loop.tellAll(.lost(other))
         case .graceIsOver(let other): loop.tellAll(.graceIsOver(other))
         case .lease(let other, let untilNs): loop.tellAll(.lease(other, untilNs: untilNs))
-        case .invite(let shard, let other): loop.tell(.invite(shard, other), shard)
+        case .invite(let shard, let other):
+            if losses.mayCopy(shard) { loop.tell(.invite(shard, other), shard) }
         case .drop(let shard, let other): loop.tell(.drop(shard, other), shard)
         case .handOver(let shard, let other): loop.tell(.handOver(shard, other), shard)
         case .remind: loop.tellAll(.remind)

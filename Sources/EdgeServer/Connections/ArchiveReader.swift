@@ -1,4 +1,5 @@
 public import EdgeLedger
+public import EdgeMachine
 import EdgeReconciler
 public import EdgeStores
 public import EdgeTypes
@@ -31,6 +32,8 @@ public final class ArchiveReader: Sendable {
         case rain(RetiredRain?, [ArchivedClaim], asOf: UInt64)
         /// The names of closed rains.
         case names([String])
+        /// The result of a `RowQuery`.
+        case rows([[Projection.Cell]])
         /// Nothing now, for this reason.
         case nothing(String)
     }

@@ -39,7 +39,7 @@ extension ServerLoop {
             case .decide(let request, let payload): askAgain(request, payload)
             }
         case (.nothing(let why), _): refuse(reply.ticket, why)
-        case (.claims, _), (.orders, _), (.rain, _), (.names, _):
+        case (.claims, _), (.orders, _), (.rain, _), (.names, _), (.rows, _):
             preconditionFailure("an answer to another question")
         }
         closeRun()

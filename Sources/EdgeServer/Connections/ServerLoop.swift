@@ -218,13 +218,14 @@ public class ServerLoop: @unchecked Sendable {
         let end = gate.stepEnd
         deliverReplies(end)
         routeEffects(end)
+        if !effects.signals.isEmpty { rooms.signals.add(effects.signals, position: end) }
         let next = effects.nextDeadlineMs
         effects.nextDeadlineMs = .max
         if effects.awaitsFrames { scheduleResend() }
         effects.removeAll()
         setDeadline(next)
         if let journal, journal.isOverBacklog { holdBack() }
-        if isReplicated { releaseHeld() }
+        if isReplicated { releaseHeld() } else { startedRooms?.releaseSignals(gate) }
     }
 
     /// What a step says of replicas: before its answers wait with others.
@@ -235,7 +236,10 @@ public class ServerLoop: @unchecked Sendable {
             tellDisk()
         }
         for output in effects.replicas {
-            if case .stops(_, let streams) = output { failHeld(streams) }
+            if case .stops(let shard, let streams) = output, streams != 0 {
+                failHeld(streams)
+                startedRooms?.signals.lose(shard)
+            }
             if case .serves(let shard, _, _, isNew: true, _) = output { rooms.tookOver(shard) }
         }
         bus?.replicas?.execute(effects.replicas)
@@ -486,6 +490,7 @@ public class ServerLoop: @unchecked Sendable {
         releaseMail()
         for connection in connections { connection.release() }
         releaseAnswers()
+        startedRooms?.releaseSignals(gate)
         bus?.release()
         connections.removeAll(keepingCapacity: true)
         if waiting.isEmpty { swap(&connections, &waiting) }
@@ -494,7 +499,6 @@ public class ServerLoop: @unchecked Sendable {
     /// A shard has gone: what waits on its streams may be lost, and nobody knows. Clients lose
     /// their connection: the answer is among others that are encoded already.
     private final func failHeld(_ streams: UInt64) {
-        guard streams != 0 else { return }
         closeRun()
         for connection in table { connection?.fail(on: streams) }
         failMail(streams)
@@ -508,6 +512,8 @@ public class ServerLoop: @unchecked Sendable {
         for connection in table { connection?.fail(on: .max) }
         failReplies(.max)
         failAnswers(.max)
+        startedRooms?.signals.lose(nil)
+        startedRooms?.releaseSignals(gate)
         bus?.fail(.max)
     }
 

@@ -4,6 +4,7 @@ import EdgeWire
 import Logging
 import NIOCore
 import NIOHTTP1
+import Rooms
 
 /// From a request's head and body to what the core is asked.
 extension HTTPConnection {
@@ -97,8 +98,12 @@ extension HTTPConnection {
         case .webSocket: return upgrade()
         default: break
         }
-        guard let caller = authenticate() else { return }
-        if let waitMs = throttle(caller.user) {
+        // Guests may watch rooms, so they may find them.
+        let isGuest =
+            route == .rooms && loop.shared.settings.rooms.admitsGuests
+            && fields.authorization == nil
+        guard let caller = isGuest ? Self.guest : authenticate() else { return }
+        if let waitMs = throttle(isGuest ? nil : caller.user) {
             loop.statistics.throttled &+= 1
             return refuse(
                 .init(
@@ -116,7 +121,9 @@ extension HTTPConnection {
         ask(route, caller, body)
     }
 
-    private func throttle(_ user: UserID) -> Int64? {
+    private static let guest = TokenClaims(name: "guest", region: 0, expiresSeconds: .max)
+
+    private func throttle(_ user: UserID?) -> Int64? {
         if !loop.limits.httpRate.isOff {
             let client = loop.shared.settings.trustedProxies.client(
                 behind: peer, fields.forwardedFor)
@@ -125,7 +132,7 @@ extension HTTPConnection {
                 ?? bucket.take(loop.limits.httpRate, nowMs: loop.nowMs)
             if waitMs > 0 { return waitMs }
         }
-        guard !loop.limits.httpUserRate.isOff else { return nil }
+        guard !loop.limits.httpUserRate.isOff, let user else { return nil }
         let waitMs = loop.httpUserBuckets.take(user, nowMs: loop.nowMs)
         return waitMs > 0 ? waitMs : nil
     }
@@ -184,6 +191,7 @@ extension HTTPConnection {
             request.operation = .orderCancel
             request.family = .stock
             request.order = order
+        case .rooms: return listRooms()
         case .health, .ready, .webSocket, .unknown, .badID: preconditionFailure("served before")
         }
         guard let name = caller.text, let text = UserText(name) else { return send(request) }

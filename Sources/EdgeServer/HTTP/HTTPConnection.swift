@@ -159,16 +159,21 @@ final class HTTPConnection: ClientConnection, ChannelInboundHandler, RemovableCh
     }
 
     func send(_ request: Request, _ payload: Payload? = nil) {
-        remember(current)
         if let payload {
             loop.batch.append(request, payload: payload)
         } else {
             loop.batch.requests.append(request)
         }
+        awaitReply()
+        loop.stepIfFull()
+    }
+
+    /// Notes that the reply to the current request will come by its ticket.
+    func awaitReply() {
+        remember(current)
         nextIn &+= 1
         if !current.keepsAlive { finish() }
         loop.scheduleTick()
-        loop.stepIfFull()
     }
 
     func refuse(_ problem: HTTPProblem) {
@@ -251,7 +256,7 @@ final class HTTPConnection: ClientConnection, ChannelInboundHandler, RemovableCh
 /// What the answer to a request depends on.
 struct HTTPExchange {
     enum Shape: UInt8 {
-        case grab, claims, reserve, orders, order, cancel, pool
+        case grab, claims, reserve, orders, order, cancel, pool, rooms
     }
 
     var shape = Shape.grab

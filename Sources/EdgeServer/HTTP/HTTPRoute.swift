@@ -12,6 +12,7 @@ enum HTTPRoute: Hashable {
     case orders(Text64)
     case order(OrderID)
     case cancel(OrderID)
+    case rooms
     case health
     case ready
     case webSocket
@@ -29,8 +30,8 @@ enum HTTPRoute: Hashable {
     var method: Method {
         switch self {
         case .grab, .reserve, .cancel: .post
-        case .rain, .claims, .stock, .orders, .order, .health, .ready, .webSocket, .unknown,
-            .badID:
+        case .rain, .claims, .stock, .orders, .order, .rooms, .health, .ready, .webSocket,
+            .unknown, .badID:
             .get
         }
     }
@@ -54,6 +55,8 @@ enum HTTPRoute: Hashable {
             self = Self.pool(rest, verbs: ("/reserve", "/orders"), .stock)
         } else if let rest = Self.after("/v1/orders/", path) {
             self = Self.order(rest)
+        } else if Self.equal(path, "/v1/rooms") {
+            self = .rooms
         } else {
             let isSocket = Self.equal(path, "/v1/ws") || Self.equal(path, "/connection/websocket")
             self = isSocket ? .webSocket : .unknown

@@ -89,6 +89,10 @@ extension ServerLoop {
             body.append("{\"orders\":")
             JSONWriter.append(
                 rows: value, keys: ["order", "state", "qty", "expiresAt"], to: &body)
+        case (.rooms, .array(let values)):
+            body.append("{")
+            JSONWriter.append(
+                fields: zip(["cursor", "rooms"], values).map { .init($0, $1) }, to: &body)
         case (_, .map(let fields)) where !fields.isEmpty:
             body.append("{")
             JSONWriter.append(fields: fields, to: &body)

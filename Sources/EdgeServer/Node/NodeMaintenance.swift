@@ -36,8 +36,10 @@ struct NodeMaintenance: Sendable {
         var wasCutOff = runner.shared.isCutOff.load(ordering: .relaxed)
         // A long journal was replayed: let the next start be shorter.
         var isDue = runner.replayedEntries > Self.snapshotAfterEntries
+        let pruner = MessagePruner(runner.options, log)
         while !Task.isCancelled {
             do {
+                pruner.startIfDue()
                 runner.tellStored()
                 let isCutOff = try await runner.cluster?.reachesShards() == false
                 runner.shared.setCutOff(isCutOff && wasCutOff)

@@ -27,7 +27,7 @@ extension RESPConnection {
         do {
             let call = try command.call(
                 CommandArguments(spec, words: words), settings: loop.shared.settings.rooms)
-            loop.rooms.submit(call, for: .connection(ticket))
+            loop.rooms.submit(call, for: .connection(ticket, isHTTP: false))
             sent()
         } catch {
             refuse(RESPRefusal("BADARG", error.description))

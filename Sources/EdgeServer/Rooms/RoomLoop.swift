@@ -1,3 +1,4 @@
+import EdgeMachine
 import EdgeMemory
 import EdgeTypes
 import EdgeWebSocket
@@ -10,7 +11,7 @@ import ViewerProtocol
 package final class RoomLoop {
     /// Who gets the result of a back end's command.
     enum Waiter {
-        case connection(Ticket)
+        case connection(Ticket, isHTTP: Bool)
         case task(CheckedContinuation<CoreAnswer, Never>)
     }
 
@@ -19,6 +20,8 @@ package final class RoomLoop {
     package var bus = RoomBusCounters()
     /// Scratch space for the replies of pools.
     var replies = ReplyEncoder()
+    /// What the log's machines have said, until it is committed.
+    var signals = SignalQueue()
     /// True if the core has been given something since it last ran.
     private(set) var needsRun = false
     private(set) var isDraining = false
@@ -54,7 +57,7 @@ package final class RoomLoop {
     }
 
     /// The time for an input. The loop's own is as old as its last tick.
-    private var now: Instant { loop.shared.settings.clock() }
+    var now: Instant { loop.shared.settings.clock() }
 
     // MARK: Viewers
 
@@ -111,10 +114,11 @@ package final class RoomLoop {
 
     private func finish(_ token: UInt64, _ result: RoomResult) {
         guard let waiter = waiters.removeValue(forKey: token) else { return }
-        let (shape, error, body) = result.reply
+        let isForHTTP = if case .connection(_, isHTTP: false) = waiter { false } else { true }
+        let (shape, error, body) = result.reply(isForHTTP: isForHTTP)
         var reply = Reply(ticket: queryTicket(0), shape: shape, error: error)
         switch waiter {
-        case .connection(let ticket):
+        case .connection(let ticket, _):
             reply.ticket = ticket
             loop.deliver(reply, body: body, needs: .now)
         case .task(let continuation): continuation.resume(returning: CoreAnswer(reply, body))
@@ -152,6 +156,14 @@ package final class RoomLoop {
 
     // MARK: Running
 
+    func releaseSignals(_ gate: CommitGate) {
+        guard !signals.isEmpty else { return }
+        signals.release(gate) {
+            core.signalled($0)
+            wake()
+        }
+    }
+
     func run() {
         needsRun = false
         let now = now
@@ -167,6 +179,11 @@ package final class RoomLoop {
         for call in effects.poolCalls { viewer(call.slot)?.send(call) }
         for outbound in effects.outbound { send(outbound) }
         for pool in effects.poolQueries { query(pool) }
+        if !effects.logCalls.isEmpty {
+            loop.batch.localCalls += effects.logCalls
+            loop.scheduleTick()
+        }
+        for (id, query) in effects.storeQueries { read(query, id: id) }
         for (token, result) in effects.results { finish(token, result) }
         loop.closeRun()
         for output in effects.outputs { perform(output) }

@@ -1,4 +1,5 @@
 import EdgeTypes
+import RoomTypes
 import Rooms
 
 extension TokenVerifier {

@@ -4,6 +4,7 @@ import EdgeWebSocket
 import EdgeWire
 import NIOCore
 import NIOWebSocket
+import RoomTypes
 import Rooms
 import ViewerProtocol
 

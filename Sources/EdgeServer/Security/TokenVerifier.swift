@@ -216,6 +216,9 @@ public final class TokenVerifier: Sendable {
             case "rooms", "info":
                 try names.add("rooms" ~= key ? 6 : 7)
                 _ = try json.value()
+            case "mod":
+                try names.add(8)
+                _ = try json.value()
             default: _ = try json.value()
             }
         }

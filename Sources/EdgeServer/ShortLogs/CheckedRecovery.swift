@@ -94,7 +94,9 @@ struct CheckedRecovery {
                         protocolAtStart: min(
                             options.newestProtocol, cluster == nil ? .max : directory.spoken)),
                     orderSalt: PoolSeed.random().words.0,
-                    configure: { $0.domains = Domain.all(timeZones: SystemTimeZones()) })
+                    configure: {
+                        $0.domains = Domain.all(timeZones: SystemTimeZones(), hasStore: $0.hasStore)
+                    })
                 do {
                     return (recovery, try recovery.run(directory))
                 } catch {

@@ -134,6 +134,11 @@ package final class LossBook: Sendable {
 
     func serveUnverified(_ end: EntryHeader) { state.withLock { $0.unverified[end.shard] = end } }
 
+    /// The last sequence of a log when it was opened; nil once the store has confirmed it.
+    func unverifiedEnd(of shard: ShardID) -> UInt64? {
+        state.withLock { $0.unverified[shard]?.sequence }
+    }
+
     /// Compares the unverified logs with the store, once.
     ///
     /// - Returns: the ends of those of which the store has more entries from the same epochs.

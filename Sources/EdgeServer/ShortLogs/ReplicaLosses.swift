@@ -110,6 +110,13 @@ final class ReplicaLosses: Sendable {
         opened(row, last: facts.ends[Int(row.shard)].sequence)
     }
 
+    /// False for a log that was empty at a start without the store, until the store has confirmed it.
+    /// A backup would continue such a log without its fence. Copies of other logs are admitted only
+    /// once the store has their entries.
+    func mayCopy(_ shard: ShardID) -> Bool {
+        facts.marks != nil || book.unverifiedEnd(of: shard) != 0
+    }
+
     /// Brings the book up to date with the agent, and saves it.
     func follow(_ agent: ReplicaAgent, _ shipping: ShippingTable) {
         book.setWaiting(agent.waitingShards.map { facts.describe($0.shard, $0.reason) })

@@ -10,6 +10,8 @@ public struct AuditOptions: Sendable {
     public var ordersAtOnce = 1_000_000
     /// Rows of the store held at a time, over all shards.
     public var rowsAtOnce = 262_144
+    /// Rows of domains' tables compared at a time: some 200 bytes each. More take further passes.
+    public var projectedAtOnce = 1_000_000
     /// Entries of the journal held at a time.
     public var batchEntries = 16_384
     /// Bytes of the sketch that clears users of exceeding their limit.
@@ -83,9 +85,11 @@ final class AuditPass {
     /// Shards of whose first entries no journal has anything: what began then is known by its totals.
     private(set) var begunBefore: Set<ShardID> = []
     /// Shards that went on with a high number after a loss: it may be their first.
-    private var begunAnew: Set<ShardID> = []
+    private(set) var begunAnew: Set<ShardID> = []
     /// The first fault of each of those.
     private var faultsAnew: [HistoryFault] = []
+    /// The records of domains that the store has taken.
+    private(set) var records = 0
     /// The journals hold every shard from its first entry.
     var isComplete: Bool { begunBefore.isEmpty }
     private let claims: ShardRows<StoredClaim>
@@ -142,6 +146,7 @@ final class AuditPass {
         try compareSlices()
         if !isComplete { try compareTotals() }
         try checkUsers()
+        try compareProjections(progress)
         report.merge(fold.checkEnd())
         return report
     }
@@ -175,7 +180,7 @@ final class AuditPass {
     /// Reads every lane from its start.
     ///
     /// - Returns: where each shard's journal ends.
-    private func readJournal(
+    func readJournal(
         _ progress: (Int64) -> Void, _ body: (EntryBatch) throws -> Void
     ) throws -> WatermarkTable {
         var batch = EntryBatch(capacity: options.batchEntries, adoptsStarts: true)
@@ -387,9 +392,10 @@ final class AuditPass {
             .orderNumbersSkipped,
             .poolCreated, .poolControlled, .poolFunded, .poolLeased, .poolTookBack, .poolClosed,
             .poolSoldOut, .poolMoved, .branch, .sliceOpened, .sliceControlled, .sliceCredited,
-            .sliceReturned, .sliceQuarantined, .sliceResolved, .sliceArchived, .retirement, .record,
+            .sliceReturned, .sliceQuarantined, .sliceResolved, .sliceArchived, .retirement,
             .poolResolved:
             break
+        case .record: records += 1
         }
         if let movement = movement(of: entry) {
             try compare(

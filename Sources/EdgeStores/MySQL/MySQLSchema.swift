@@ -19,6 +19,9 @@ struct MySQLMigration: Sendable {
         /// The column is text that is compared byte by byte, trailing spaces included.
         var isExact = false
     }
+
+    /// In a statement, this stands for the server's collation of such columns.
+    static let exactCollation = "{exact}"
 }
 
 /// A set of tables that are brought up to date together.
@@ -195,7 +198,11 @@ struct MySQLSchema: Sendable {
                 "ALTER TABLE `\(column.table)` ADD COLUMN `\(column.name)` \(column.definition)"
                     + collation)
         }
-        for statement in migration.statements { try connection.run(statement) }
+        for statement in migration.statements {
+            let parts = statement.split(separator: MySQLMigration.exactCollation)
+            let collation = parts.count > 1 ? try exactCollation(connection) : ""
+            try connection.run(parts.joined(separator: collation))
+        }
         try connection.run(
             """
             INSERT INTO `\(ledger)` VALUES (\(migration.number), '\(migration.isAdditive ? "+" : "")\(migration.name)',

@@ -2,18 +2,21 @@ import EdgeMachine
 import EdgeReconciler
 import EdgeTypes
 
-/// The tables that domains declare in their `Projection`: their schema, and writing their rows.
+/// The tables that domains declare in their `Projection`: their schema, and their rows.
 enum ProjectedTables {
-    private static let declared = Projection.all.flatMap(\.tables)
-    private static let tables = declared.map {
-        SQLTable($0.name, key: [$0.columns[0].name], $0.columns.dropFirst().map(\.name), .replace)
+    static let declared = Projection.all.flatMap(\.tables)
+    private static let tables = declared.map { table in
+        let names = table.columns.map(\.name)
+        return SQLTable(
+            table.name, key: Array(names[..<table.keyColumns]), Array(names[table.keyColumns...]),
+            .replace)
     }
 
     /// The schema versions that create tables. They continue the numbers of the other migrations.
     private static var versions: [(number: Int, name: String, tables: [Projection.Table])] {
         Set(declared.map(\.schema)).sorted().map { number in
-            let tables = declared.filter { $0.schema == number }
-            return (number, tables.map(\.name).joined(separator: ", "), tables)
+            let tables = (declared + [MessageRetention.horizons]).filter { $0.schema == number }
+            return (number, String(tables.map(\.name).joined(separator: ", ").prefix(60)), tables)
         }
     }
 
@@ -37,60 +40,126 @@ enum ProjectedTables {
         let columns = table.columns.map {
             "`\($0.name)` \($0.kind == .integer ? "INTEGER" : "TEXT")"
         }
+        let indexes = table.indexes.map {
+            "CREATE INDEX \(name(of: $0, in: table)) ON `\(table.name)` (\(list($0)));\n"
+        }
         return """
             CREATE TABLE `\(table.name)` (
-                \(columns.joined(separator: ", ")), PRIMARY KEY (`\(table.columns[0].name)`)
+                \(columns.joined(separator: ", ")), PRIMARY KEY (\(key(of: table)))
             ) STRICT, WITHOUT ROWID;
-            CREATE VIEW \(view(of: table));
 
-            """
+            """ + indexes.joined() + (view(of: table).map { "CREATE VIEW \($0);\n" } ?? "")
     }
 
     private static func mysql(_ table: Projection.Table) -> [String] {
         func type(_ kind: Projection.Table.Kind) -> String {
             switch kind {
             case .id: "VARCHAR(64) CHARACTER SET ascii COLLATE ascii_bin NOT NULL"
+            case .user:
+                "VARCHAR(128) CHARACTER SET utf8mb4 COLLATE \(MySQLMigration.exactCollation) NOT NULL"
             case .text: "TEXT NULL"
             case .integer: "BIGINT NULL"
             }
         }
+        let columns = table.columns.enumerated().map { place, column in
+            let isKey = place < table.keyColumns && column.kind == .integer
+            return (column.name, isKey ? "BIGINT NOT NULL" : type(column.kind))
+        }
         let made = MySQLTable(
-            table.name, table.columns.map { ($0.name, type($0.kind)) },
-            keys: ["PRIMARY KEY (`\(table.columns[0].name)`)"])
-        return [made.sql, "CREATE OR REPLACE SQL SECURITY INVOKER VIEW \(view(of: table))"]
+            table.name, columns,
+            keys: ["PRIMARY KEY (\(key(of: table)))"]
+                + table.indexes.map { "KEY \(name(of: $0, in: table)) (\(list($0)))" })
+        return [made.sql]
+            + (view(of: table).map { ["CREATE OR REPLACE SQL SECURITY INVOKER VIEW \($0)"] } ?? [])
     }
 
-    private static func view(of table: Projection.Table) -> String {
-        let columns = table.columns.map { "`\($0.name)`" }.joined(separator: ", ")
-        return "`v1_\(table.name)` AS SELECT \(columns) FROM `\(table.name)`"
+    private static func view(of table: Projection.Table) -> String? {
+        guard table.name != MessageRetention.horizons.name else { return nil }
+        return "`v1_\(table.name)` AS \(select(table))"
     }
+
+    static func select(_ table: Projection.Table) -> String {
+        "SELECT \(list(table.columns.map(\.name))) FROM `\(table.name)`"
+    }
+
+    private static func key(of table: Projection.Table) -> String {
+        list(table.columns.prefix(table.keyColumns).map(\.name))
+    }
+
+    private static func name(of index: [String], in table: Projection.Table) -> String {
+        "`\(table.name)_by_\(index.joined(separator: "_"))`"
+    }
+
+    private static func list(_ columns: [String]) -> String {
+        columns.map { "`\($0)`" }.joined(separator: ", ")
+    }
+
+    // MARK: Rows
 
     /// Writes the last change of each row, inside the batch's transaction and in key order.
     static func write(_ books: BatchBooks, to engine: any SQLEngine) throws {
-        for table in tables where !books.projected.isEmpty {
-            var last: [String: [Projection.Cell]?] = [:]
-            for change in books.projected where change.table == table.name {
-                last.updateValue(change.cells, forKey: change.key.description)
-            }
-            var rows: [(key: String, cells: [Projection.Cell])] = []
-            for (key, cells) in last.sorted(by: { $0.key < $1.key }) {
-                if let cells {
-                    rows.append((key, cells))
-                } else {
-                    try engine.run(
-                        "DELETE FROM `\(table.name)` WHERE `\(table.columns[0])` = ?", [.text(key)])
+        let changes = books.projected
+        for table in tables where !changes.isEmpty {
+            // The sort is stable, so the last change of a row stays last.
+            let sorted = changes.indices.filter { changes[$0].table == table.name }
+                .sorted { changes[$0].key.lexicographicallyPrecedes(changes[$1].key) }
+            var rows: [Int] = []
+            for (place, index) in sorted.enumerated() {
+                let change = changes[index]
+                if place + 1 < sorted.count, changes[sorted[place + 1]].key == change.key {
+                    continue
                 }
-            }
-            try engine.write(table, rows: rows.count) { index, sink in
-                sink.put(rows[index].key)
-                for cell in rows[index].cells {
-                    switch cell {
-                    case .null: sink.putNull()
-                    case .integer(let value): sink.put(value)
-                    case .text(let text): sink.put(text)
-                    }
+                guard change.cells == nil else {
+                    rows.append(index)
+                    continue
                 }
+                let condition = table.columns.prefix(table.keyColumns).map { "`\($0)` = ?" }
+                try engine.run(
+                    "DELETE FROM `\(table.name)` WHERE \(condition.joined(separator: " AND "))",
+                    change.key.map(SQLValue.init))
             }
+            try engine.write(table, rows: rows.count) { place, sink in
+                for cell in changes[rows[place]].key { sink.put(cell) }
+                for cell in changes[rows[place]].cells ?? [] { sink.put(cell) }
+            }
+        }
+    }
+
+    static func read(_ query: RowQuery, from engine: any SQLEngine) throws -> [[Projection.Cell]] {
+        let conditions = query.conditions.map { "`\($0.column)` \($0.relation.rawValue) ?" }
+        var rows: [[Projection.Cell]] = []
+        try engine.read(
+            "\(select(query.table)) WHERE \(conditions.joined(separator: " AND ")) "
+                + "ORDER BY `\(query.order)`\(query.isDescending ? " DESC" : "") LIMIT ?",
+            query.conditions.map { SQLValue($0.value) } + [.integer(Int64(query.limit))]
+        ) { rows.append(cells(of: $0, in: query.table)) }
+        return rows
+    }
+
+    static func cells(of row: any SQLRow, in table: Projection.Table) -> [Projection.Cell] {
+        table.columns.enumerated().map { place, column in
+            if row.isNull(place) { return .null }
+            return column.kind == .integer ? .integer(row.integer(place)) : .text(row.text(place))
+        }
+    }
+}
+
+extension SQLValue {
+    fileprivate init(_ cell: Projection.Cell) {
+        switch cell {
+        case .null: self = .null
+        case .integer(let value): self = .integer(value)
+        case .text(let text): self = .text(text)
+        }
+    }
+}
+
+extension SQLSink {
+    fileprivate func put(_ cell: Projection.Cell) {
+        switch cell {
+        case .null: putNull()
+        case .integer(let value): put(value)
+        case .text(let text): put(text)
         }
     }
 }

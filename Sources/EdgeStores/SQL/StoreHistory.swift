@@ -1,4 +1,5 @@
 public import EdgeLedger
+public import EdgeMachine
 import EdgeMemory
 import EdgeReconciler
 public import EdgeTypes
@@ -20,6 +21,11 @@ public final class StoreHistory {
     /// Runs several questions as of one moment.
     public func asOfOneMoment<T>(_ body: (StoreHistory) throws -> T) throws -> T {
         try engine.transaction(.snapshot) { try body(self) }
+    }
+
+    /// Rows of a projection's table.
+    public func rows(_ query: RowQuery) throws -> [[Projection.Cell]] {
+        try ProjectedTables.read(query, from: engine)
     }
 
     /// A rain and what it gave so far.

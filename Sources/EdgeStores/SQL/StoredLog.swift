@@ -1,4 +1,5 @@
 public import EdgeLedger
+import EdgeMachine
 import EdgeMemory
 import EdgeReconciler
 public import EdgeTypes
@@ -39,7 +40,8 @@ public final class StoredLog {
         var sink = ByteSink(capacity: rowBytes)
         for (place, index) in order.enumerated() {
             let header = batch.others[index].header
-            JournalCodec.encode(batch.others[index].entry, header: header, into: &sink)
+            JournalCodec.encode(
+                Projection.abridged(batch.others[index].entry), header: header, into: &sink)
             let continues =
                 place + 1 < order.count && EntryID.shard(of: ids[order[place + 1]]) == header.shard
             if continues, sink.count < rowBytes { continue }

@@ -29,6 +29,12 @@ extension NodeSettings {
         try take("room-sample-rate") { rooms.sampleRate = try Self.rate($0) }
         try take("room-ping-interval") { rooms.pingIntervalMs = try Self.heartbeatMs($0) }
         try take("room-pong-timeout") { rooms.pongTimeoutMs = try Self.heartbeatMs($0) }
+        try take("message-retention") {
+            rooms.messageRetentionMs = try Self.durationMs($0)
+            guard (1_000...36_500 * 86_400_000).contains(rooms.messageRetentionMs) else {
+                throw Complaint("expected 1s to 36500d")
+            }
+        }
         options.rooms = rooms
     }
 

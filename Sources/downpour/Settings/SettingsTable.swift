@@ -219,7 +219,7 @@ enum ViewerSection: SettingSection {
             "Rooms that one connection may be in, up to 1,024."),
         .value(
             "room-event-bytes", "bytes", default: "4096",
-            "The longest event or notice, as compact JSON, up to 61,440."),
+            "The longest event or notice, as compact JSON, up to 30,720."),
         .value(
             "room-chat-rate", "rate", default: "`1:3`",
             "Chat messages of one user in one room."),
@@ -241,6 +241,9 @@ enum ViewerSection: SettingSection {
         .value(
             "room-queue-bytes", "bytes", default: "262144",
             "Events that may wait for a slow viewer, 1 KiB to 64 MiB."),
+        .value(
+            "message-retention", "duration", default: "`30d`",
+            "How long the store keeps chat, direct messages, notices and room events."),
     ]
 }
 

@@ -1,5 +1,7 @@
+import EdgeMachine
 import EdgeMemory
 import EdgeTypes
+import Inboxes
 import Rooms
 import ViewerProtocol
 
@@ -20,7 +22,8 @@ func makeCore(node: UInt16) -> RoomCore {
 }
 
 func run(_ core: inout RoomCore, step: UInt64) -> [RoomMessage] {
-    core.run(now: Instant(wallMs: 0, monotonicNs: step * 100_000_000)) { _ in
+    let log = MemoryLog([.rooms, .inboxes(hasStore: false)], shards: 1)
+    core.run(now: Instant(wallMs: 0, monotonicNs: step * 100_000_000), on: log) { _ in
         ShardLeader(node: 0, epoch: 0, isLeased: true)
     }
     var effects = RoomEffects()

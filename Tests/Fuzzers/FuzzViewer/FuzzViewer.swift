@@ -1,6 +1,8 @@
+import EdgeMachine
 import EdgeMemory
 import EdgeTypes
 import FuzzSupport
+import Inboxes
 import Rooms
 import ViewerProtocol
 
@@ -19,11 +21,12 @@ public func main(_ count: CInt, _ arguments: FuzzTarget.Arguments?) -> CInt {
             place: RoomPlace(node: 0, core: 0, cores: 1, shards: 1, boot: 1), settings: settings)
         core.open(slot: 0, format: .json, mayNameUser: true, now: Instant(wallMs: 0))
         core.open(slot: 1, format: format, mayNameUser: true, now: Instant(wallMs: 0))
+        let log = MemoryLog([.rooms, .inboxes(hasStore: false)], shards: 1)
         let frames = [greetings[0], greetings[Int(format.rawValue)], input.rest(), []]
         for (step, frame) in frames.enumerated() {
             let now = Instant(wallMs: 0, monotonicNs: UInt64(step) * 200_000_000)
             frame.withUnsafeBytes { core.receive($0, slot: step == 0 ? 0 : 1, now: now) }
-            core.run(now: now) { _ in ShardLeader(node: 0, epoch: 0, isLeased: true) }
+            core.run(now: now, on: log) { _ in ShardLeader(node: 0, epoch: 0, isLeased: true) }
         }
         var effects = RoomEffects()
         core.takeEffects(into: &effects)

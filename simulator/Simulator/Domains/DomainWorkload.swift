@@ -45,7 +45,7 @@ public enum DomainWorkloads {
 
     /// The machines of a simulated core. `faulty` names the domain that gets a bug.
     static func domains(faulty: String?) -> [Domain] {
-        Domain.all().map { domain in
+        Domain.all(hasStore: true).map { domain in
             guard domain.name == faulty else { return domain }
             return all.first { $0.name == faulty }?.faulty(domain) ?? domain
         }

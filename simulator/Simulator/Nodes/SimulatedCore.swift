@@ -45,6 +45,7 @@ final class SimulatedCore {
 
     /// What may leave once the lane is durable so far; in order.
     var held: [Held] = []
+    var signals = SignalQueue()
     /// Replicas wait for the disk.
     var wantsDurable = false
 

@@ -93,6 +93,7 @@ extension SimulatedNode {
                 leave(core, item.item, needs: 0)
             }
         }
+        releaseSignals(core)
         guard shell.isHeldBack, !shell.isOverBacklog else { return }
         shell.isHeldBack = false
         let unread = shell.unread

@@ -166,7 +166,8 @@ extension SimulatedNode {
             case .lost(let other): tellAll(.lost(other))
             case .graceIsOver(let other): tellAll(.graceIsOver(other))
             case .lease(let other, let untilNs): tellAll(.lease(other, untilNs: untilNs))
-            case .invite(let shard, let other): tell(.invite(shard, other), shard)
+            case .invite(let shard, let other):
+                if mayCopy(shard) { tell(.invite(shard, other), shard) }
             case .drop(let shard, let other): tell(.drop(shard, other), shard)
             case .handOver(let shard, let other): tell(.handOver(shard, other), shard)
             case .remind: tellAll(.remind)
@@ -335,6 +336,7 @@ extension SimulatedNode {
         world.note("node \(index), shard \(shard): stops")
         world.probe(.shardStopped)
         let shell = cores[core]
+        if streams != 0 { shell.signals.lose(shard) }
         let held = shell.held
         shell.held = held.filter { !$0.waits(onAny: streams) }
         for item in held where item.waits(onAny: streams) {

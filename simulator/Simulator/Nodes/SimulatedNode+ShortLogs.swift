@@ -138,6 +138,11 @@ extension SimulatedNode {
         world.shortLogs.opens(world, self, row, at: end)
     }
 
+    /// As the server's `ReplicaLosses.mayCopy`.
+    func mayCopy(_ shard: ShardID) -> Bool {
+        !checksLogs || shortLogs.stored != nil || notes.unverified[shard]?.last != 0
+    }
+
     /// Runs before each turn of the agent.
     func tickShortLogs() {
         guard checksLogs else { return }

@@ -205,6 +205,7 @@ extension SimulatedNode {
                 core, .frame(frame), needs: world.mutant == .framesBeforeCommit ? 0 : position,
                 stream: frame.stream)
         }
+        shell.signals.add(shell.effects.signals, position: position)
         if shell.effects.awaitsFrames { scheduleResend(core) }
         let next = shell.effects.nextDeadlineMs
         shell.effects.nextDeadlineMs = .max
@@ -214,7 +215,7 @@ extension SimulatedNode {
             shell.isHeldBack = true
             world.probe(.heldBack)
         }
-        if isReplicated { release(core) }
+        if isReplicated { release(core) } else { releaseSignals(core) }
         if shell.wantsDurable {
             shell.wantsDurable = false
             if shell.isDurable { securedReplicas(core) } else { shell.gate.didDemandSync() }
@@ -225,6 +226,12 @@ extension SimulatedNode {
             shell.isFlushScheduled = true
             world.schedule(world.nowNs + 100_000_000, .lazyFlush(place(core)))
         }
+    }
+
+    func releaseSignals(_ core: Int) {
+        let shell = cores[core]
+        guard !shell.signals.isEmpty else { return }
+        shell.signals.release(shell.gate) { world.rooms?.signalled($0, at: self, core: core) }
     }
 
     /// Passes a request on to the core that owns what it asks for.

@@ -40,6 +40,8 @@ public final class StoreModel: LedgerStore {
     public private(set) var payments: [Payment] = []
     /// The events of the domains' projections. Backups of the store do not cover them.
     private(set) var domainEvents: [EventRow] = []
+    /// Likewise their rows.
+    private(set) var projected = ProjectedRows()
     /// What followers read; nil: nobody follows this store.
     var rows: RowsModel?
     /// All its entries; nil unless the scenario rebuilds logs from them.
@@ -294,6 +296,7 @@ public final class StoreModel: LedgerStore {
             case .retirement(_, .dropped): break
             case .record(let record):
                 let output = try Projection.output(of: record, other.header)
+                projected.apply(output?.rows ?? [])
                 if let event = output.flatMap({ EventRow($0, other.header) }) {
                     domainEvents.append(event)
                 }

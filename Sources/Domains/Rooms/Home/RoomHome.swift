@@ -1,21 +1,13 @@
 import EdgeMemory
 import EdgeTypes
+import RoomTypes
 import ViewerProtocol
 
 /// One room at the primary of its shard. It gives the room's messages their one order, samples
-/// chat, keeps the latest events, and adds up the counts of the nodes.
+/// chat, and adds up the counts of the nodes.
 ///
-/// Lasting state changes only in `apply`, from a `RoomRecord`. The nodes' interests and the
-/// unsent batch are soft state.
+/// `state` is the committed part of what the log has. Everything else is soft state.
 struct RoomHome {
-    /// A change of what a room remembers.
-    enum RoomRecord {
-        case published([UInt8])
-        /// A pool was attached or has changed its state. Viewers learn it from an event.
-        case announced(PoolAnnouncement, atMs: UnixMs)
-        case detached(PoolName)
-    }
-
     private struct Listener {
         var origin: Origin
         var version: UInt64
@@ -28,39 +20,54 @@ struct RoomHome {
 
     let id: RoomID
     let shard: ShardID
-    let epoch: UInt64
-    private(set) var history = EventRing()
-    private(set) var pools: [PoolAnnouncement] = []
+    private(set) var state: RoomState
     private var likes: UInt64 = 0
 
     /// Ordered by node. One without members stays until it expires, to outrank late interests.
     private var listeners: [Listener] = []
     private var unsent: [LaneItem] = []
     private var unsentBytes = 0
-    private var havePoolsChanged = false
-    private var sentOffset: UInt64 = 0
+    private var sentOffset: UInt64
     private var flushedMs = Int64.min
     /// True while the room is in `RoomHomes`' queue of flushes.
     var isQueued = false
     private var sampler: TokenBucket
-    private var chatCount: UInt64 = 0
+    /// The number in the id of the last chat message.
+    private var chatNumber: UInt64 = 0
+    /// In slow mode: when each user may chat again, by `RoomUser.key`.
+    private var slowed: [UInt64: Int64] = [:]
+    private var slowedCleanedMs: Int64 = 0
+    private var listed: (members: UInt64, atMs: Int64) = (0, 0)
+    private var touchedMs: Int64
     private var lastStats: (members: UInt64, likes: UInt64, atMs: Int64) = (0, 0, .min)
     var usedMs: Int64
 
-    init(_ id: RoomID, _ context: inout RoomContext) {
-        self.id = id
+    init(_ state: RoomState, _ context: borrowing RoomContext) {
+        id = state.name
         shard = id.shard(of: context.place.shards)
-        epoch = context.random()
-        sampler = TokenBucket(context.settings.sampleRate, nowMs: context.nowMs)
-        usedMs = context.nowMs
+        self.state = state
+        sentOffset = state.position.offset
+        sampler = TokenBucket(Self.sampleRate(state, context.settings), nowMs: context.nowMs)
+        (usedMs, touchedMs) = (context.nowMs, context.nowMs)
     }
 
-    var position: StreamPosition { StreamPosition(epoch: epoch, offset: history.lastOffset) }
+    private static func sampleRate(_ state: RoomState, _ settings: RoomSettings) -> RateLimit {
+        var rate = settings.sampleRate
+        if state.rate > 0 { (rate.perSecond, rate.burst) = (.init(state.rate), .init(state.rate)) }
+        return rate
+    }
+
+    var position: StreamPosition { state.position }
 
     var info: RoomInfo {
         RoomInfo(
             members: listeners.reduce(0) { $0 + UInt64($1.members) },
-            users: listeners.reduce(0) { $0 + UInt64($1.users) }, likes: likes, position: position)
+            users: listeners.reduce(0) { $0 + UInt64($1.users) }, likes: likes, position: position,
+            isLive: state.isLive, broadcast: state.broadcast, slowMs: state.slowMs)
+    }
+
+    func isBanned(_ user: RoomUser, nowMs: UnixMs) -> Bool {
+        state.bans.end(for: user, nowMs: nowMs) != nil
     }
 
     var hasMembers: Bool { listeners.contains { $0.members > 0 } }
@@ -74,46 +81,67 @@ struct RoomHome {
 
     // MARK: Events
 
-    mutating func apply(_ record: RoomRecord, _ context: inout RoomContext) {
-        switch record {
-        case .published(let data):
-            history.append(data, nowMs: context.nowMs)
-            context.counters.events += 1
-            enqueue(LaneItem(lane: .event, data: data), &context)
-        case .announced(let announcement, let atMs):
-            if let index = pools.firstIndex(where: { $0.pool == announcement.pool }) {
-                pools[index] = announcement
-            } else {
-                pools.append(announcement)
+    /// Applies a committed record, and tells the subscribers.
+    mutating func apply(
+        _ record: RoomRecord, timeMs: UnixMs, sequence: Int64, _ context: inout RoomContext
+    ) {
+        state.apply(record, timeMs: timeMs, sequence: sequence)
+        if !record.event.isEmpty { enqueue(LaneItem(lane: .event, data: record.event), &context) }
+        switch record.change {
+        case .banned: for node in nodes { sendBans(to: node, &context) }
+        case .configured: slowed = [:]
+        case .opened(let broadcast), .retitled(let broadcast), .closed(let broadcast):
+            let data = JSONObject.make { [isLive = state.isLive] in
+                $0.add("type", "room")
+                $0.add("state", isLive ? "live" : "closed")
+                $0.add("host", text: broadcast.host.bytes)
+                $0.add("title", broadcast.title)
             }
-            havePoolsChanged = true
-            apply(.published(announcement.json(nowMs: atMs)), &context)
-        case .detached(let pool): pools.removeAll { $0.pool == pool }
+            enqueue(LaneItem(lane: .chat, data: data), &context)
+        default: break
         }
     }
 
-    /// Forgets the oldest events until the rest fit.
-    mutating func trimHistory(toBytes limit: Int, nowMs: Int64) {
-        history.trim(toBytes: limit, nowMs: nowMs)
+    private func sendBans(to node: UInt16, _ context: inout RoomContext) {
+        context.send(.bans(id, version: state.bansVersion, state.bans), to: .node(node, key: shard))
     }
 
     // MARK: Chat
 
-    mutating func chat(
-        _ text: [UInt8], from user: RoomUser, _ viewer: ViewerRef, _ context: inout RoomContext
-    ) {
-        chatCount += 1
-        let data = JSONObject.make { [wallMs = context.wallMs] in
-            $0.add("type", "chat")
-            $0.add("id", "\(epoch.hexText)-\(chatCount)")
-            $0.add("user", text: user.bytes)
-            $0.add("text", text: text)
-            $0.add("at", wallMs)
+    /// Why a user may not chat now; nil if the user may.
+    func refusal(of sender: Participant, _ context: borrowing RoomContext) -> RoomResult? {
+        if isBanned(sender.user, nowMs: context.wallMs) { return .banned }
+        if let untilMs = state.mutes.end(for: sender.user, nowMs: context.wallMs) {
+            return .muted(untilMs: untilMs)
         }
-        let rate = context.settings.sampleRate
+        guard isSlowed(sender) else { return nil }
+        let isFull = slowed.count >= RoomLimits.slowUsers
+        let waitMs = slowed[sender.user.key].map { $0 - context.nowMs } ?? (isFull ? 1_000 : 0)
+        return waitMs > 0
+            ? .failure(.throttled, "the room is in slow mode; wait \(waitMs) ms") : nil
+    }
+
+    private func isSlowed(_ sender: Participant) -> Bool {
+        state.slowMs > 0 && !sender.isModerator && !state.isHost(sender.user)
+    }
+
+    /// Delivers a message, and gives it to the log without waiting for that.
+    mutating func chat(
+        _ text: [UInt8], from sender: Participant, _ viewer: ViewerRef, _ context: inout RoomContext
+    ) {
+        if isSlowed(sender) { slowed[sender.user.key] = context.nowMs + state.slowMs }
+        // The low bits keep the ids of two homes apart, even if their clocks disagree.
+        let first = (UInt64(clamping: context.wallMs) << 20) | (context.place.boot & 0xff)
+        chatNumber = max(chatNumber + 0x100, first)
+        let chat = ChatRecord(
+            room: id, id: sortableID((chatNumber, ChatRecord.idDigits)), user: sender.user,
+            text: text, atMs: context.wallMs)
+        context.ask(.chat(chat), shard)
+        let rate = Self.sampleRate(state, context.settings)
         let isSampledOut = !rate.isOff && sampler.take(rate, nowMs: context.nowMs) > 0
         context.counters.chatAccepted += 1
         if isSampledOut { context.counters.chatSampled += 1 }
+        let data = JSONObject.chat(id: chat.id, user: chat.user.bytes, text: text, atMs: chat.atMs)
         enqueue(
             LaneItem(lane: isSampledOut ? .senderOnly : .chat, data: data, sender: viewer), &context
         )
@@ -125,28 +153,20 @@ struct RoomHome {
     mutating func take(_ interest: Interest, _ context: inout RoomContext) {
         // The status promises that every earlier event was sent. A new listener needs none of them.
         flush(&context)
+        // A new home learns the likes from the nodes.
+        likes = max(likes, interest.knownLikes)
         guard register(interest, expiresMs: context.nowMs + RoomTimes.leaseMs),
             interest.members > 0
         else { return }
-        let from = interest.wanted.filter { $0.epoch == epoch }.map(\.offset).min()
+        if interest.bansVersion != state.bansVersion {
+            sendBans(to: interest.origin.node, &context)
+        }
+        let from = interest.wanted.filter { $0.epoch == state.epoch }.map(\.offset).min()
         let status = RoomStatus(
             room: id, version: interest.version, position: position,
-            events: from.map { history.publications(after: $0).map(\.data) } ?? [], likes: likes,
-            pools: pools)
+            events: from.map { state.events.publications(after: $0).map(\.data) } ?? [],
+            likes: likes, pools: state.pools, bansVersion: state.bansVersion)
         context.send(.status(status), to: .node(interest.origin.node, key: shard))
-    }
-
-    /// Takes over the likes and pools that a node remembers from an earlier home.
-    ///
-    /// - Returns: the pools that are new here.
-    mutating func inherit(from interest: Interest) -> [PoolName] {
-        guard interest.knownEpoch != epoch else { return [] }
-        likes = max(likes, interest.knownLikes)
-        let inherited = interest.knownPools.filter { known in
-            !pools.contains { $0.pool == known.pool }
-        }.prefix(RoomLimits.poolsPerRoom - pools.count)
-        pools += inherited
-        return inherited.map(\.pool)
     }
 
     /// - Returns: false if a later interest of that node has been seen.
@@ -174,9 +194,17 @@ struct RoomHome {
     /// Drops the nodes that stopped renewing, and announces counts that have changed.
     mutating func housekeep(_ context: inout RoomContext) {
         let nowMs = context.nowMs
+        if nowMs - touchedMs >= RoomTimes.touchMs {
+            touchedMs = nowMs
+            context.ask(.touch(id), shard)
+        }
+        if !slowed.isEmpty, nowMs - slowedCleanedMs >= max(state.slowMs, 1_000) {
+            (slowed, slowedCleanedMs) = (slowed.filter { $0.value > nowMs }, nowMs)
+        }
         guard !listeners.isEmpty else { return }
         listeners.removeAll { $0.expiresMs <= nowMs }
         let info = info
+        if state.isLive { reportToList(members: info.members, &context) }
         guard info.members != lastStats.members || info.likes != lastStats.likes,
             lastStats.atMs <= nowMs - RoomTimes.statsMs
         else { return }
@@ -189,12 +217,15 @@ struct RoomHome {
         enqueue(LaneItem(lane: .chat, data: data), &context)
     }
 
+    private mutating func reportToList(members: UInt64, _ context: inout RoomContext) {
+        let waitMs = members == listed.members ? RoomTimes.liveCountMs : RoomTimes.statsMs
+        guard members + listed.members > 0, context.nowMs - listed.atMs >= waitMs else { return }
+        listed = (members, context.nowMs)
+        context.send(.liveCount(id, members: members), to: .leader(LiveList.shard))
+    }
+
     func isExpired(nowMs: Int64) -> Bool {
-        let keptMs =
-            !pools.isEmpty
-            ? RoomTimes.attachedRoomMs
-            : history.lastOffset > 0 ? RoomTimes.idleRoomMs : RoomTimes.emptyRoomMs
-        return nowMs - usedMs >= keptMs
+        nowMs - usedMs >= (state.pools.isEmpty ? RoomTimes.idleHomeMs : RoomTimes.attachedRoomMs)
     }
 
     // MARK: Batches
@@ -211,7 +242,7 @@ struct RoomHome {
     /// Sends one batch to each node that has members.
     mutating func flush(_ context: inout RoomContext) {
         guard !unsent.isEmpty else { return }
-        let start = StreamPosition(epoch: epoch, offset: sentOffset)
+        let start = StreamPosition(epoch: state.epoch, offset: sentOffset)
         let isSameForAll = !unsent.contains { $0.lane == .senderOnly }
         for listener in listeners where listener.members > 0 {
             let node = listener.origin.node
@@ -219,16 +250,12 @@ struct RoomHome {
                 isSameForAll
                 ? unsent : unsent.filter { $0.lane != .senderOnly || $0.sender?.node == node }
             if items.isEmpty { continue }
-            let batch = RoomBatch(
-                room: id, start: start, items: items, pools: havePoolsChanged ? pools : nil)
-            context.send(
-                .batch(batch), to: .node(node, key: shard)
-            )
+            let batch = RoomBatch(room: id, start: start, items: items)
+            context.send(.batch(batch), to: .node(node, key: shard))
         }
         unsent = []
         unsentBytes = 0
-        havePoolsChanged = false
-        sentOffset = history.lastOffset
+        sentOffset = position.offset
         flushedMs = context.nowMs
     }
 }

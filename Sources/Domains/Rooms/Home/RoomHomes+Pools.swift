@@ -1,4 +1,5 @@
 public import EdgeTypes
+import RoomTypes
 
 /// What a pool's INFO says, as far as rooms care.
 public enum PoolReport: Sendable {
@@ -82,9 +83,14 @@ extension RoomHomes {
         guard let index = watches.slot(of: pool) else { return }
         var watch = watches[index]
         for (room, caller) in watch.attaching {
-            let result = finishAttach(room, pool, report, &context)
-            if result == .ok, !watch.rooms.contains(room) { watch.rooms.append(room) }
-            context.reply(result, to: caller)
+            switch report {
+            case .failed(let code, let text):
+                context.reply(.failure(code == .unknown ? .tryAgain : code, text), to: caller)
+            case .found(let state, let opensAtMs):
+                let first = PoolAnnouncement(
+                    pool: pool, state: state ?? .early, opensAtMs: opensAtMs)
+                request(.attach(caller, first), room, &context)
+            }
         }
         watch.rooms.removeAll { !update($0, pool, report, &context) }
         guard !watch.rooms.isEmpty else { return watches.remove(at: index) }
@@ -100,35 +106,14 @@ extension RoomHomes {
         _ = poll(pool, atMs: context.nowMs + delayMs)
     }
 
-    private mutating func finishAttach(
-        _ room: RoomID, _ pool: PoolName, _ report: PoolReport, _ context: inout RoomContext
-    ) -> RoomResult {
-        guard let slot = rooms.slot(of: room) else { return .noLeader }
-        switch report {
-        case .failed(let code, let text): return .failure(code == .unknown ? .tryAgain : code, text)
-        case .found(let state, let opensAtMs):
-            guard !rooms[slot].pools.contains(where: { $0.pool == pool }) else { return .ok }
-            if rooms[slot].pools.count == RoomLimits.poolsPerRoom {
-                guard let spent = rooms[slot].pools.first(where: { $0.state == .soldout }) else {
-                    let limit = RoomLimits.poolsPerRoom
-                    return .failure(.full, "room \(room.name) has \(limit) pools; close one")
-                }
-                rooms[slot].apply(.detached(spent.pool), &context)
-            }
-            let first = PoolAnnouncement(pool: pool, state: state ?? .early, opensAtMs: opensAtMs)
-            rooms[slot].apply(.announced(first, atMs: context.wallMs), &context)
-            return .ok
-        }
-    }
-
     /// Announces a change of state.
     ///
     /// - Returns: false if the room does not have the pool any more.
-    private mutating func update(
+    private func update(
         _ room: RoomID, _ pool: PoolName, _ report: PoolReport, _ context: inout RoomContext
     ) -> Bool {
         guard let slot = rooms.slot(of: room),
-            let told = rooms[slot].pools.first(where: { $0.pool == pool })
+            let told = rooms[slot].state.pools.first(where: { $0.pool == pool })
         else { return false }
         var latest = told
         switch report {
@@ -137,9 +122,7 @@ extension RoomHomes {
             latest.opensAtMs = opensAtMs
         case .failed(let code, _): if code == .noRain || code == .noStock { latest.state = .closed }
         }
-        if latest != told { rooms[slot].apply(.announced(latest, atMs: context.wallMs), &context) }
-        if latest.state == .closed { rooms[slot].apply(.detached(pool), &context) }
-        scheduleFlush(slot, &context)
-        return latest.state != .closed
+        if latest != told { request(.announce(latest), room, &context) }
+        return true
     }
 }

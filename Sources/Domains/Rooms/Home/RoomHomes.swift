@@ -1,5 +1,6 @@
 import EdgeMemory
 import EdgeTypes
+import RoomTypes
 import ViewerProtocol
 
 /// The rooms of the shards that one event loop leads, and the calls that go to them.
@@ -8,10 +9,10 @@ struct RoomHomes {
     var watches = SlotMap<PoolName, PoolWatch>()
     var polls = DueQueue<PoolName>()
     private var flushes = DueQueue<RoomID>()
-    private var requests = RecentRequests()
     private var chatRates: UserBuckets
-    /// The history of all rooms. It is counted again at each housekeeping.
-    private var historyBytes = 0
+    /// The rooms that are being read from the log, and the messages that wait for them.
+    private var loading = SlotMap<RoomID, (token: UInt64, held: [RoomMessage])>()
+    private var heldCount = 0
 
     init(_ settings: RoomSettings) {
         chatRates = UserBuckets(settings.chatRate, users: RoomLimits.ratedUsers)
@@ -19,90 +20,141 @@ struct RoomHomes {
 
     var nextDueMs: Int64 { min(flushes.nextDueMs, polls.nextDueMs) }
 
-    /// The room's slot. The room is created if it is new; nil if there is no room for it.
-    mutating func use(_ id: RoomID, _ context: inout RoomContext) -> Int? {
-        guard rooms.count < RoomLimits.homesPerCore || rooms.slot(of: id) != nil else { return nil }
-        let slot = rooms.slot(of: id) { RoomHome(id, &context) }
-        rooms[slot].usedMs = context.nowMs
-        return slot
-    }
+    // MARK: The log
 
-    mutating func take(_ interest: Interest, _ context: inout RoomContext) {
-        guard let slot = use(interest.room, &context) else { return }
-        for pool in rooms[slot].inherit(from: interest) {
-            watch(pool, for: interest.room, &context)
+    /// The slot of the room that a message is for. If the room has no home yet, it is read from the
+    /// log, the message is held until `loaded`, and the result is nil.
+    mutating func use(_ id: RoomID, for message: RoomMessage, _ context: inout RoomContext) -> Int?
+    {
+        if let slot = rooms.slot(of: id) {
+            rooms[slot].usedMs = context.nowMs
+            return slot
         }
-        rooms[slot].take(interest, &context)
+        let isNew = loading.slot(of: id) == nil
+        guard heldCount < RoomLimits.heldMessages,
+            !isNew || rooms.count + loading.count < RoomLimits.homesPerCore
+        else {
+            let text = "this node has too many rooms on one core; add nodes"
+            if case .call(let caller, _) = message {
+                context.reply(.failure(.full, text), to: caller)
+            }
+            return nil
+        }
+        let slot = loading.slot(of: id) { (context.random(), []) }
+        loading[slot].held.append(message)
+        heldCount += 1
+        if isNew { request(.load(token: loading[slot].token), id, &context) }
+        return nil
     }
 
-    /// Runs `body` on a room and replies with its result. With nil the reply is sent elsewhere.
-    mutating func serve(
-        _ id: RoomID, _ caller: Caller, _ context: inout RoomContext,
-        _ body: (inout RoomHomes, Int, inout RoomContext) -> RoomResult?
+    /// Ends the loading of a room. Without a state it has failed.
+    ///
+    /// - Returns: the messages that have waited for it.
+    mutating func loaded(
+        _ id: RoomID, _ state: RoomState?, token: UInt64, _ context: inout RoomContext
+    ) -> [RoomMessage] {
+        guard let slot = loading.slot(of: id), loading[slot].token == token else { return [] }
+        if let state {
+            let home = RoomHome(state, context)
+            _ = rooms.slot(of: id) { home }
+            for told in state.pools { watch(told.pool, for: id, &context) }
+        }
+        return endLoading(slot)
+    }
+
+    private mutating func endLoading(_ slot: Int) -> [RoomMessage] {
+        let held = loading[slot].held
+        loading.remove(at: slot)
+        heldCount -= held.count
+        return held
+    }
+
+    func request(_ action: RoomRequest.Action, _ id: RoomID, _ context: inout RoomContext) {
+        // The subscribers of a room that the log had no space for keep their epoch.
+        let unstored = rooms.slot(of: id).flatMap { rooms[$0].state.version == 0 ? $0 : nil }
+        let epoch = unstored.map { rooms[$0].state.epoch } ?? context.random()
+        context.ask(.room(id, epoch: epoch, action), id.shard(of: context.place.shards))
+    }
+
+    /// Gives a committed record to its room's home, if the room has one.
+    mutating func take(
+        _ record: RoomRecord, after version: Int64, timeMs: UnixMs, sequence: Int64,
+        _ context: inout RoomContext
     ) {
-        guard let slot = use(id, &context) else {
-            let text = "this node has \(RoomLimits.homesPerCore) rooms on one core; add nodes"
-            return context.reply(.failure(.full, text), to: caller)
+        if !record.event.isEmpty { context.counters.events += 1 }
+        guard let slot = rooms.slot(of: record.room) else { return }
+        if case .idled = record.change { return rooms.remove(at: slot) }
+        guard rooms[slot].state.version == version, rooms[slot].state.epoch == record.epoch else {
+            return rooms.remove(at: slot)
         }
-        let result = body(&self, slot, &context)
+        rooms[slot].apply(record, timeMs: timeMs, sequence: sequence, &context)
+        if case .announced(let told) = record.change, told.state != .closed {
+            watch(told.pool, for: record.room, &context)
+        }
+        scheduleFlush(slot, &context)
+    }
+
+    /// Makes the next use of a room read it from the log again.
+    mutating func forget(_ id: RoomID) {
+        if let slot = rooms.slot(of: id) { rooms.remove(at: slot) }
+    }
+
+    // MARK: Calls
+
+    /// Runs a call that needs the room's home, and replies unless the reply is sent elsewhere.
+    mutating func serve(
+        _ call: RoomCall, _ id: RoomID, _ caller: Caller, _ context: inout RoomContext
+    ) {
+        guard let slot = use(id, for: .call(caller, call), &context) else { return }
+        let result = result(of: call, slot, caller, &context)
         // Before the reply, so that in a quiet room a sender has its message when the reply comes.
         scheduleFlush(slot, &context)
         if let result { context.reply(result, to: caller) }
     }
 
-    // MARK: Calls
-
-    mutating func publish(
-        _ slot: Int, request: UInt64, _ data: [UInt8], _ context: inout RoomContext
-    ) -> RoomResult {
-        let key = Hash64.keyed(request, salt: rooms[slot].epoch)
-        let payloadHash = data.withUnsafeBytes { Hash64.bytes($0) }
-        switch request == 0 ? .new : requests.find(key, payloadHash: payloadHash) {
-        case .repeated(let offset): return .published(offset: offset, isRepeat: true)
-        case .mismatch: return .mismatch
-        case .new: break
+    private mutating func result(
+        of call: RoomCall, _ slot: Int, _ caller: Caller, _ context: inout RoomContext
+    ) -> RoomResult? {
+        switch call {
+        case .asViewer(let user, let call):
+            guard !rooms[slot].isBanned(user, nowMs: context.wallMs) else { return .banned }
+            return result(of: call, slot, caller, &context)
+        case .attach(_, let pool): return attach(slot, pool, caller, &context)
+        case .chat(_, let viewer, let sender, let text):
+            return chat(slot, viewer, sender, text, &context)
+        case .info: return .info(rooms[slot].info)
+        case .history(_, let since, let limit, let isReversed):
+            let state = rooms[slot].state
+            // Without an epoch, the offset is taken to be of the current one.
+            if let since, since.epoch != 0, since.epoch != state.epoch { return .mismatch }
+            let page = state.events.page(
+                since: since?.offset, limit: Int(limit), isReversed: isReversed)
+            return .history(state.position, page)
+        case .visit(_, let task): return visit(slot, task, caller, &context)
+        case .messages(_, let range):
+            return StoreRead.beginChat(of: rooms[slot].state, range, caller, &context)
+        default: return .failure(.badArgument, RoomResult.unexpectedText)
         }
-        let before = rooms[slot].history.bytes
-        rooms[slot].apply(.published(data), &context)
-        if historyBytes > RoomLimits.historyBytesPerCore {
-            rooms[slot].trimHistory(toBytes: before, nowMs: context.nowMs)
-        }
-        historyBytes += rooms[slot].history.bytes - before
-        let offset = rooms[slot].position.offset
-        if request != 0 { requests.remember(key, payloadHash: payloadHash, result: offset) }
-        return .published(offset: offset, isRepeat: false)
     }
 
-    mutating func chat(
-        _ slot: Int, _ viewer: ViewerRef, _ user: RoomUser, _ text: [UInt8],
+    private mutating func chat(
+        _ slot: Int, _ viewer: ViewerRef, _ sender: Participant, _ text: [UInt8],
         _ context: inout RoomContext
     ) -> RoomResult {
+        if let refusal = rooms[slot].refusal(of: sender, context) { return refusal }
         // A new home does not know the sender's node yet, so the sender would miss its message.
         guard rooms[slot].listens(viewer.node) else { return .noLeader }
-        let key = Hash64.keyed(user.key, salt: rooms[slot].epoch)
+        let key = Hash64.keyed(sender.user.key, salt: rooms[slot].state.epoch)
         let waitMs = chatRates.take(key, nowMs: context.nowMs)
         guard waitMs == 0 else {
             return .failure(.throttled, "too many chat messages; wait \(waitMs) ms")
         }
-        rooms[slot].chat(text, from: user, viewer, &context)
+        rooms[slot].chat(text, from: sender, viewer, &context)
         return .ok
     }
 
-    func history(
-        _ slot: Int, since: StreamPosition?, limit: Int32, isReversed: Bool
-    ) -> RoomResult {
-        let position = rooms[slot].position
-        // Without an epoch, the offset is taken to be of the current one.
-        if let since, since.epoch != 0, since.epoch != position.epoch { return .mismatch }
-        return .history(
-            position,
-            rooms[slot].history.page(
-                since: since?.offset, limit: Int(limit), isReversed: isReversed)
-        )
-    }
-
     /// Sends a task to the first node that has members.
-    func visit(
+    private func visit(
         _ slot: Int, _ task: RosterTask, _ caller: Caller, _ context: inout RoomContext
     ) -> RoomResult? {
         var nodes = rooms[slot].nodes
@@ -141,23 +193,25 @@ struct RoomHomes {
     }
 
     mutating func housekeep(_ context: inout RoomContext) {
-        historyBytes = 0
         for slot in rooms.slots where rooms.isUsed(slot) {
             if rooms[slot].isExpired(nowMs: context.nowMs) {
                 rooms.remove(at: slot)
                 continue
             }
             rooms[slot].housekeep(&context)
-            rooms[slot].trimHistory(toBytes: RoomLimits.historyBytes, nowMs: context.nowMs)
-            historyBytes += rooms[slot].history.bytes
             scheduleFlush(slot, &context)
         }
     }
 
     /// Forgets the rooms of shards that this node has stopped leading. O(rooms).
-    mutating func forget(_ shards: Set<ShardID>) {
+    ///
+    /// - Returns: the messages that have waited for rooms of these shards.
+    mutating func forget(_ shards: Set<ShardID>, of count: Int) -> [RoomMessage] {
         for slot in rooms.slots where rooms.isUsed(slot) && shards.contains(rooms[slot].shard) {
             rooms.remove(at: slot)
         }
+        return loading.slots
+            .filter { loading.isUsed($0) && shards.contains(loading.key(at: $0).shard(of: count)) }
+            .flatMap { endLoading($0) }
     }
 }

@@ -1,3 +1,4 @@
+import RoomTypes
 import ViewerProtocol
 
 /// One room on one event loop: its members, and the messages on their way to them.

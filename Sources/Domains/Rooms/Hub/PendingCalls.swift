@@ -1,9 +1,12 @@
+import RoomTypes
+
 /// The calls of one hub that wait for their result.
 struct PendingCalls {
     enum Purpose {
         /// A command of a back end, by the shell's token.
         case backEnd(UInt64)
         case viewer(ViewerRef, commandID: UInt32, Command)
+        case listPage(ListCache.Key)
     }
 
     enum Command {

@@ -1,5 +1,6 @@
 import EdgeMemory
 import EdgeTypes
+import RoomTypes
 import ViewerProtocol
 import WordFilter
 
@@ -125,13 +126,16 @@ extension RoomHub {
             request = .history(
                 room, since: command.position, limit: command.limit, isReversed: command.isReversed)
         }
+        if command.kind != .presenceStats, let user = self[slot].identity?.user {
+            request = .asViewer(user, request)
+        }
         call(request, .viewer(self[slot].ref, commandID: command.id, .channel), &context)
     }
 
     private mutating func publish(
         _ command: ClientCommand, _ slot: Int, _ context: inout RoomContext
     ) throws(ReplyError) {
-        guard let user = self[slot].identity?.user else {
+        guard let identity = self[slot].identity else {
             throw .notAllowed("guests cannot chat; connect with a token")
         }
         guard let room = RoomID(channel: command.channel), let place = subscription(room, of: slot)
@@ -139,11 +143,12 @@ extension RoomHub {
         guard let text = Self.chatText(JSONSlice(validating: command.data)) else {
             throw .badRequest(Self.textRule)
         }
-        let waitMs = chatRates.take(user.key &+ UInt64(place), nowMs: context.nowMs)
+        let waitMs = chatRates.take(identity.user.key &+ UInt64(place), nowMs: context.nowMs)
         guard waitMs == 0 else { throw .tooFast("too many chat messages; wait \(waitMs) ms") }
         let ref = self[slot].ref
         call(
-            .chat(room, ref, user, text: try Self.filtered(text, &context)),
+            .chat(
+                room, ref, identity.participant(in: room), text: try Self.filtered(text, &context)),
             .viewer(ref, commandID: command.id, .channel), &context)
     }
 

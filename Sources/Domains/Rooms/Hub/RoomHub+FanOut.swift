@@ -1,3 +1,4 @@
+import RoomTypes
 import ViewerProtocol
 
 /// From a room's batches to its members' sockets.

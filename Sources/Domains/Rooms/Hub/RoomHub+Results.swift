@@ -1,5 +1,6 @@
 import EdgeMemory
 import EdgeTypes
+import RoomTypes
 import ViewerProtocol
 
 /// Calls to homes and directories, and the replies that their results become.
@@ -8,17 +9,25 @@ extension RoomHub {
         _ call: RoomCall, _ purpose: PendingCalls.Purpose, _ context: inout RoomContext
     ) {
         guard context.isEnabled else { return finish(purpose, .notEnabled, &context) }
-        guard !calls.isFull else {
-            return finish(
-                purpose, .failure(.tryAgain, "this node is too busy; try again"), &context)
+        guard !calls.isFull, !list.isFull else { return finish(purpose, .busy, &context) }
+        if case .list(let cursor, let count, _) = call {
+            let key = ListCache.Key(cursor: cursor, count: count)
+            list.add(purpose, key)
+            return checkList(key, &context)
         }
         let caller = calls.add(purpose, timeoutMs: RoomTimes.callMs, context)
         switch call {
-        case .info(let room), .visit(let room, _):
+        case .info(let room), .visit(let room, _), .asViewer(_, .visit(let room, _)):
             context.send(.callAfterCounts(room, caller, call), to: context.roster(of: room))
-        case .publish, .attach, .chat, .history, .direct, .deliver, .userInfo, .disconnect:
+        default:
             context.send(.call(caller, call), to: .leader(call.shard(of: context.place.shards)))
         }
+    }
+
+    private mutating func checkList(_ key: ListCache.Key, _ context: inout RoomContext) {
+        guard let call = list.nextCheck(key) else { return }
+        let caller = calls.add(.listPage(key), timeoutMs: RoomTimes.listMs, context)
+        context.send(.call(caller, call), to: .leader(LiveList.shard))
     }
 
     mutating func finish(
@@ -26,6 +35,13 @@ extension RoomHub {
     ) {
         switch purpose {
         case .backEnd(let token): context.effects.results.append((token, result))
+        case .listPage(let key):
+            if case .list(let page) = result, page.rooms != nil {
+                context.counters.listRefreshes += 1
+            }
+            let (callers, page) = list.finish(key, result)
+            for caller in callers { finish(caller, page, &context) }
+            checkList(key, &context)
         case .viewer(let ref, let id, let command):
             guard let slot = slot(of: ref) else { return }
             switch command {
@@ -40,7 +56,9 @@ extension RoomHub {
                 self[slot].wait = nil
                 tellRosterOfLeave(room, slot, &context)
                 let text = "the node that serves room \(room.name) cannot be reached; try again"
-                self[slot].fail(id, .unavailable(text), &context)
+                var error = ReplyError.unavailable(text)
+                if case .failure(.noPermission, let text) = result { error = .notAllowed(text) }
+                self[slot].fail(id, error, &context)
                 resume(slot, &context)
             }
         }
@@ -79,8 +97,10 @@ extension ReplyEncoder {
         case .failure(.throttled, let text): error(id: id, .tooFast(text))
         case .failure(.mismatch, _): error(id: id, .unrecoverablePosition)
         case .failure(.full, let text): error(id: id, .overLimit(text))
+        case .failure(.noPermission, let text): error(id: id, .notAllowed(text))
         case .failure(_, let text): error(id: id, .unavailable(text))
-        case .published, .members, .connections, .sent, .offline, .userInfo:
+        case .muted(let untilMs): error(id: id, .muted(untilMs: untilMs))
+        case .published, .members, .connections, .sent, .userInfo, .messages, .list:
             error(id: id, .unavailable(RoomResult.unexpectedText))
         }
     }
@@ -96,16 +116,43 @@ extension ReplyEncoder {
         case .sent(let message, let isRepeat):
             let data = JSONObject.make {
                 $0.add("outcome", isRepeat ? "repeat" : "sent")
-                $0.add("id", message.hexText)
+                $0.add("id", message)
             }
             rpcResult(id: id, data)
-        case .offline: rpcResult(id: id, JSONObject.make { $0.add("outcome", "offline") })
+        case .ok: rpcResult(id: id, JSONObject.make { _ in })
+        case .messages(let items):
+            let data = JSONObject.make {
+                $0.add("messages", items) { $1.append(contentsOf: $0.json) }
+            }
+            rpcResult(id: id, data)
+        case .list(let page): rpcResult(id: id, page.json)
+        case .failure(.noPermission, let text): error(id: id, .http(403, text))
+        case .failure(.full, let text): error(id: id, .http(507, text))
         case .failure(.throttled, let text): error(id: id, .http(429, text))
         case .failure(.mismatch, let text): error(id: id, .http(422, text))
         case .failure(.unknown, let text): error(id: id, .http(504, text))
         case .failure(_, let text): error(id: id, .http(503, text))
-        case .ok, .published, .info, .history, .presence, .connections, .userInfo:
+        case .published, .info, .history, .presence, .connections, .userInfo, .muted:
             error(id: id, .http(504, RoomResult.unexpectedText))
+        }
+    }
+}
+
+extension LivePage {
+    fileprivate var json: [UInt8] {
+        JSONObject.make {
+            $0.add("cursor", String(cursor))
+            $0.add("rooms", rooms ?? []) { live, sink in
+                let json = JSONObject.make {
+                    $0.add("id", live.room.name)
+                    $0.add("title", live.broadcast.title)
+                    $0.add("host", text: live.broadcast.host.bytes)
+                    $0.add("cover", live.broadcast.cover)
+                    $0.add("members", live.members)
+                    $0.add("opened", live.broadcast.openedMs)
+                }
+                sink.append(contentsOf: json)
+            }
         }
     }
 }

@@ -1,3 +1,4 @@
+import RoomTypes
 import ViewerProtocol
 
 /// `connect` and `refresh`: who a viewer is.
@@ -89,6 +90,7 @@ extension RoomHub {
                 pingSeconds: UInt32(clamping: (pingMs + 999) / 1_000),
                 channels: identity == nil ? [] : ["inbox"], timeMs: wallMs)
         }
+        if self[slot].hasMissedInbox { reportInboxGap(slot, &context) }
     }
 
     /// The new token's claims replace the old ones, so it can also take rooms away.

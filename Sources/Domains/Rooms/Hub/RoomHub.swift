@@ -1,5 +1,6 @@
 import EdgeMemory
 import EdgeTypes
+import RoomTypes
 import ViewerProtocol
 
 /// The viewers of one event loop: their connections, subscriptions and heartbeats.
@@ -11,6 +12,7 @@ struct RoomHub {
     var viewers: [Viewer?] = []
     var rooms = SlotMap<RoomID, HubRoom>()
     var calls: PendingCalls
+    var list = ListCache()
     var callRates: UserBuckets
     /// Looser than the limit at a room's home. It keeps a flood of chat from getting that far.
     var chatRates: UserBuckets
@@ -77,13 +79,33 @@ struct RoomHub {
         guard let slot = slot(of: ref) else { return }
         switch action {
         case .disconnect: close(slot, .disconnected, &context)
-        case .deliver(let data):
-            guard self[slot].phase == .connected else { return }
-            context.counters.deliveries += 1
-            self[slot].write(&context) {
-                $0.publication(Publication(offset: 0, data: data), channel: "inbox")
+        case .deliver(let delivery): deliver(delivery, slot, &context)
+        }
+    }
+
+    private mutating func deliver(
+        _ delivery: InboxDelivery, _ slot: Int, _ context: inout RoomContext
+    ) {
+        guard self[slot].phase == .connected else { return self[slot].hasMissedInbox = true }
+        let known = self[slot].inboxSeq
+        guard delivery.after <= known else { return reportInboxGap(slot, &context) }
+        self[slot].inboxSeq = max(known, delivery.last)
+        // A full socket still holds the last copies.
+        let repeats = delivery.isResend && self[slot].queuedBytes == nil
+        let items = delivery.items.drop { !repeats && $0.seq <= known }
+        context.counters.deliveries += UInt64(items.count)
+        self[slot].owedAcknowledgements = UInt16(
+            clamping: Int(self[slot].owedAcknowledgements) + items.count)
+        self[slot].write(&context) {
+            for item in items {
+                $0.publication(Publication(offset: 0, data: item.json), channel: "inbox")
             }
         }
+    }
+
+    func reportInboxGap(_ slot: Int, _ context: inout RoomContext) {
+        guard let user = self[slot].identity?.user else { return }
+        context.send(.inboxGap(user), to: context.directory(of: user))
     }
 
     // MARK: Subscriptions

@@ -1,4 +1,5 @@
 public import EdgeTypes
+import RoomTypes
 import ViewerProtocol
 
 /// What a verified token says about a viewer.
@@ -8,6 +9,8 @@ public struct ViewerIdentity: Sendable {
     public var info: [UInt8] = []
     /// The only rooms that the user may enter; nil for all.
     public var rooms: [RoomID]?
+    /// The rooms that the user moderates; nil for all.
+    public var moderated: [RoomID]? = []
     /// The hash of the home region's name, or 0.
     public var region: UInt32 = 0
     /// `UnixMs.max` for never.
@@ -15,7 +18,7 @@ public struct ViewerIdentity: Sendable {
 
     public init(user: RoomUser) { self.user = user }
 
-    /// Reads the claims `info` and `rooms` from a verified token's payload.
+    /// Reads the claims `info`, `rooms` and `mod` from a verified token's payload.
     ///
     /// - Returns: false if `info` is too long, or `rooms` is not a list of room ids.
     public mutating func readClaims(_ payload: UnsafeRawBufferPointer) -> Bool {
@@ -30,12 +33,22 @@ public struct ViewerIdentity: Sendable {
             rooms = elements.compactMap { $0.idBytes.flatMap { RoomID($0) } }
             guard list.isArray, rooms?.count == elements.count else { return false }
         }
+        // Other applications use this name too, so a value that is not ours grants nothing.
+        if let claim = claims["mod"] {
+            let listed = claim.isArray ? claim.elements : [claim]
+            moderated = claim.isArray ? listed.compactMap { $0.idBytes.flatMap { RoomID($0) } } : []
+            if listed.contains(where: { $0.text?.equals("*") == true }) { moderated = nil }
+        }
         // Many issuers write each Chinese character as a six-byte escape. It counts as three bytes.
         let escapes = zip(info, info.dropFirst()).count { $0 == 0x5c && $1 == UInt8(ascii: "u") }
         return info.count <= min(RoomLimits.infoBytes + 3 * escapes, 2 * RoomLimits.infoBytes)
     }
 
     func mayEnter(_ room: RoomID) -> Bool { rooms?.contains(room) ?? true }
+
+    func participant(in room: RoomID) -> Participant {
+        Participant(user: user, isModerator: moderated?.contains(room) ?? true)
+    }
 
     func ttlSeconds(nowMs: UnixMs) -> UInt32? {
         expiresMs == .max ? nil : UInt32(clamping: max(1, (expiresMs - nowMs) / 1_000))
@@ -85,6 +98,12 @@ struct Viewer {
     /// Commands that came during `wait`, still encoded.
     var backlog: [UInt8] = []
     var subscriptions: [Subscription] = []
+    /// Up to this `seq` the connection has been sent all of the inbox.
+    var inboxSeq: Int64 = 0
+    /// The messages that were sent, less the calls of `inbox.ack`.
+    var owedAcknowledgements: UInt16 = 0
+    /// True if messages of the inbox came before the connect reply.
+    var hasMissedInbox = false
     /// When the connect or the pong is overdue, or the next ping is due.
     var heartbeatMs: Int64
     /// When a draining node closes this connection.

@@ -2,11 +2,21 @@ import EdgeMemory
 import EdgeTypes
 import ViewerProtocol
 
-// The form of calls and results on the bus (cluster protocol 12). Tags are never reused.
+// The form of calls and results on the bus (cluster protocol 15). Tags are never reused.
 
 extension RoomCall: WireValue {
     init(from reader: inout WireReader) throws {
-        switch try UInt8(from: &reader) {
+        let tag = try UInt8(from: &reader)
+        guard tag == 11 else {
+            try self.init(tag: tag, from: &reader)
+            return
+        }
+        // Only one level, so that no message can nest deeply.
+        self = try .asViewer(reader.get(), RoomCall(tag: reader.get(), from: &reader))
+    }
+
+    private init(tag: UInt8, from reader: inout WireReader) throws {
+        switch tag {
         case 1: self = try .publish(reader.get(), request: reader.get(), data: reader.get())
         case 2: self = try .attach(reader.get(), reader.get())
         case 3: self = try .chat(reader.get(), reader.get(), reader.get(), text: reader.get())
@@ -23,6 +33,11 @@ extension RoomCall: WireValue {
                 from: reader.get(), to: reader.get(), request: reader.get(), body: reader.get())
         case 9: self = try .userInfo(reader.get())
         case 10: self = try .disconnect(reader.get())
+        case 12: self = try .edit(reader.get(), reader.get(), by: reader.get())
+        case 13: self = try .messages(reader.get(), reader.get())
+        case 14:
+            self = try .list(cursor: reader.get(), count: reader.get(), knownVersion: reader.get())
+        case 15: self = try .inbox(reader.get(), reader.get())
         default: throw MalformedRoomMessage()
         }
     }
@@ -43,6 +58,11 @@ extension RoomCall: WireValue {
             sink.put(tag: 8, from, to, request, body)
         case .userInfo(let user): sink.put(tag: 9, user)
         case .disconnect(let user): sink.put(tag: 10, user)
+        case .asViewer(let user, let call): sink.put(tag: 11, user, call)
+        case .edit(let room, let edit, let participant): sink.put(tag: 12, room, edit, participant)
+        case .messages(let room, let range): sink.put(tag: 13, room, range)
+        case .list(let cursor, let count, let version): sink.put(tag: 14, cursor, count, version)
+        case .inbox(let user, let task): sink.put(tag: 15, user, task)
         }
     }
 }
@@ -59,8 +79,12 @@ extension RoomResult: WireValue {
         case 7: self = try .presence(reader.get())
         case 8: self = try .connections(reader.get())
         case 9: self = try .sent(id: reader.get(), isRepeat: reader.get())
-        case 10: self = .offline
-        case 11: self = try .userInfo(connections: reader.get(), nodes: reader.get())
+        case 11:
+            self = try .userInfo(
+                connections: reader.get(), nodes: reader.get(), unacknowledged: reader.get())
+        case 12: self = try .muted(untilMs: reader.get())
+        case 13: self = try .messages(reader.get())
+        case 14: self = try .list(reader.get())
         default: throw MalformedRoomMessage()
         }
     }
@@ -76,8 +100,11 @@ extension RoomResult: WireValue {
         case .presence(let clients): sink.put(tag: 7, clients)
         case .connections(let count): sink.put(tag: 8, count)
         case .sent(let id, let isRepeat): sink.put(tag: 9, id, isRepeat)
-        case .offline: sink.put(tag: 10)
-        case .userInfo(let connections, let nodes): sink.put(tag: 11, connections, nodes)
+        case .userInfo(let connections, let nodes, let unacknowledged):
+            sink.put(tag: 11, connections, nodes, unacknowledged)
+        case .muted(let untilMs): sink.put(tag: 12, untilMs)
+        case .messages(let items): sink.put(tag: 13, items)
+        case .list(let page): sink.put(tag: 14, page)
         }
     }
 }
@@ -115,11 +142,12 @@ extension RosterVisit: WireValue {
 extension RoomInfo: WireValue {
     init(from reader: inout WireReader) throws {
         try self.init(
-            members: reader.get(), users: reader.get(), likes: reader.get(), position: reader.get())
+            members: reader.get(), users: reader.get(), likes: reader.get(), position: reader.get(),
+            isLive: reader.get(), broadcast: reader.get(), slowMs: reader.get())
     }
 
     func write(to sink: inout ByteSink) {
-        sink.put(members, users, likes, position)
+        sink.put(members, users, likes, position, isLive, broadcast, slowMs)
     }
 }
 

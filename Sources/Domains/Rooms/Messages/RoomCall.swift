@@ -1,4 +1,5 @@
 public import EdgeTypes
+import RoomTypes
 public import ViewerProtocol
 
 /// A request to a room's home or a user's directory. It gets one `RoomResult`.
@@ -7,11 +8,19 @@ public import ViewerProtocol
 public enum RoomCall: Hashable, Sendable {
     case publish(RoomID, request: UInt64, data: [UInt8])
     case attach(RoomID, PoolName)
-    case chat(RoomID, ViewerRef, RoomUser, text: [UInt8])
+    case chat(RoomID, ViewerRef, Participant, text: [UInt8])
     case info(RoomID)
     /// A negative `limit` means all events that are kept.
     case history(RoomID, since: StreamPosition?, limit: Int32, isReversed: Bool)
     case visit(RoomID, RosterTask)
+    /// A viewer's `history`, `visit` or `messages`. A banned user is refused.
+    indirect case asViewer(RoomUser, RoomCall)
+    /// Without a participant it comes from a back end.
+    case edit(RoomID, RoomEdit, by: Participant?)
+    case messages(RoomID, HistoryRange)
+    /// A page of the live list. Its rooms are left out if the list has `knownVersion`.
+    case list(cursor: UInt64, count: UInt32, knownVersion: UInt64)
+    case inbox(RoomUser, InboxTask)
     /// The sender's directory applies the rate limit, and turns this into `deliver`.
     case direct(from: RoomUser, to: RoomUser, request: UInt64, text: [UInt8])
     /// `body` is a direct message's text, or without a sender a notice's JSON.
@@ -23,13 +32,61 @@ public enum RoomCall: Hashable, Sendable {
     public func shard(of shards: Int) -> ShardID {
         switch self {
         case .publish(let room, _, _), .attach(let room, _), .chat(let room, _, _, _),
-            .info(let room), .history(let room, _, _, _), .visit(let room, _):
+            .info(let room), .history(let room, _, _, _), .visit(let room, _),
+            .edit(let room, _, _), .messages(let room, _):
             room.shard(of: shards)
+        case .asViewer(_, let call): call.shard(of: shards)
+        case .list: LiveList.shard
         case .direct(let user, _, _, _), .deliver(_, let user, _, _), .userInfo(let user),
-            .disconnect(let user):
+            .disconnect(let user), .inbox(let user, _):
             user.shard(of: shards)
         }
     }
+}
+
+/// A viewer who acts in a room.
+public struct Participant: Hashable, Sendable {
+    public var user: RoomUser
+    /// True if the token's `mod` claim covers the room.
+    public var isModerator: Bool
+}
+
+/// A change of a room's state or its moderation.
+public enum RoomEdit: Hashable, Sendable {
+    /// An empty title or cover means none.
+    case open(host: RoomUser, title: String, cover: String)
+    case close
+    case set(slowMs: UInt32?, rate: UInt32?)
+    /// 0 seconds lift the mute.
+    case mute(RoomUser, seconds: UInt32)
+    /// 0 seconds mean for ever.
+    case ban(RoomUser, seconds: UInt32)
+    case unban(RoomUser)
+    case delete(id: String)
+}
+
+/// The newest `count` messages whose ids are below `before`.
+public struct HistoryRange: Hashable, Sendable {
+    public var before: String?
+    public var count: UInt32
+}
+
+/// A stored message as a viewer gets it.
+public struct HistoryItem: Hashable, Sendable {
+    public var id: String
+    public var json: [UInt8]
+}
+
+/// Work for the shard that has a user's inbox.
+public enum InboxTask: Hashable, Sendable {
+    case acknowledge(seq: Int64)
+    case follow(host: RoomUser, isOn: Bool)
+    case block(RoomUser, isOn: Bool)
+    /// Replies once the shards of the user's followers know what this one knows.
+    case settle
+    /// Reads the user's direct messages from another. With `found` nil, the call then goes to the
+    /// other's shard for the opposite direction.
+    case history(with: RoomUser, HistoryRange, found: [HistoryItem]?)
 }
 
 /// Work that needs the rosters, which only the nodes have.
@@ -55,6 +112,9 @@ public struct RoomInfo: Hashable, Sendable {
     public var users: UInt64
     public var likes: UInt64
     public var position: StreamPosition
+    public var isLive: Bool
+    public var broadcast: Broadcast?
+    public var slowMs: Int64
 }
 
 public enum RoomResult: Hashable, Sendable {
@@ -67,17 +127,23 @@ public enum RoomResult: Hashable, Sendable {
     case members(cursor: UInt64, [RoomUser])
     case presence([ClientInfo])
     case connections(UInt32)
-    case sent(id: UInt64, isRepeat: Bool)
-    case offline
-    case userInfo(connections: UInt32, nodes: UInt32)
+    case sent(id: String, isRepeat: Bool)
+    case userInfo(connections: UInt32, nodes: UInt32, unacknowledged: UInt32)
+    case muted(untilMs: UnixMs)
+    /// Newest first.
+    case messages([HistoryItem])
+    case list(LivePage)
 
     static let noLeader = RoomResult.failure(
         .tryAgain, "the node that serves this room or user cannot be reached; try again")
-    static let notEnabledText = "rooms need cluster protocol 12 on every node; finish the upgrade"
+    static let notEnabledText =
+        "rooms need cluster protocol \(ProtocolVersion.rooms) on every node; finish the upgrade"
     static let notEnabled = RoomResult.failure(.tryAgain, notEnabledText)
     static let unexpectedText = "another node replied with the result of a different command"
     static let timedOut = RoomResult.failure(
         .unknown, "the node that serves this room or user did not reply; retry with the same id")
+    static let banned = RoomResult.failure(.noPermission, "you are banned from this room")
+    static let busy = RoomResult.failure(.tryAgain, "this node is too busy; try again")
     static let mismatch = RoomResult.failure(
         .mismatch, "this request id was used before with other content; use a new one")
 }

@@ -1,7 +1,8 @@
 public import EdgeMemory
 import EdgeTypes
+import RoomTypes
 
-/// The form of room messages on the bus (cluster protocol 12). Tags are never reused.
+/// The form of room messages on the bus (cluster protocol 15). Tags are never reused.
 extension RoomMessage {
     /// Never traps, whatever the bytes contain.
     public init(decoding bytes: UnsafeRawBufferPointer) throws(MalformedRoomMessage) {
@@ -31,6 +32,9 @@ extension RoomMessage: WireValue {
         case 8: self = try .userDigest(reader.get(), reader.get(), digest: reader.get())
         case 9: self = try .resendUsers(reader.get())
         case 10: self = try .toUser(reader.get(), reader.get())
+        case 11: self = try .bans(reader.get(), version: reader.get(), reader.get())
+        case 12: self = try .liveCount(reader.get(), members: reader.get())
+        case 13: self = try .inboxGap(reader.get())
         default: throw MalformedRoomMessage()
         }
     }
@@ -48,6 +52,9 @@ extension RoomMessage: WireValue {
         case .userDigest(let origin, let shard, let digest): sink.put(tag: 8, origin, shard, digest)
         case .resendUsers(let shard): sink.put(tag: 9, shard)
         case .toUser(let user, let action): sink.put(tag: 10, user, action)
+        case .bans(let room, let version, let bans): sink.put(tag: 11, room, version, bans)
+        case .liveCount(let room, let members): sink.put(tag: 12, room, members)
+        case .inboxGap(let user): sink.put(tag: 13, user)
         case .join, .leave, .like, .callAfterCounts, .joined, .fanOut, .kick, .connected,
             .disconnected, .toViewer:
             preconditionFailure("this message stays within a node")
@@ -66,7 +73,7 @@ extension UserAction: WireValue {
 
     func write(to sink: inout ByteSink) {
         switch self {
-        case .deliver(let data): sink.put(tag: 1, data)
+        case .deliver(let delivery): sink.put(tag: 1, delivery)
         case .disconnect: sink.put(tag: 2)
         }
     }
@@ -118,14 +125,14 @@ extension Interest: WireValue {
         try self.init(
             room: reader.get(), origin: reader.get(), version: reader.get(), session: reader.get(),
             members: reader.get(), users: reader.get(), likes: reader.get(),
-            confirmedLikes: reader.get(), wanted: reader.get(), knownEpoch: reader.get(),
-            knownLikes: reader.get(), knownPools: reader.get())
+            confirmedLikes: reader.get(), wanted: reader.get(), knownLikes: reader.get(),
+            bansVersion: reader.get())
     }
 
     func write(to sink: inout ByteSink) {
         sink.put(
             room, origin, version, session, members, users, likes, confirmedLikes, wanted,
-            knownEpoch, knownLikes, knownPools)
+            knownLikes, bansVersion)
     }
 }
 
@@ -133,22 +140,22 @@ extension RoomStatus: WireValue {
     init(from reader: inout WireReader) throws {
         try self.init(
             room: reader.get(), version: reader.get(), position: reader.get(), events: reader.get(),
-            likes: reader.get(), pools: reader.get())
+            likes: reader.get(), pools: reader.get(), bansVersion: reader.get())
     }
 
     func write(to sink: inout ByteSink) {
-        sink.put(room, version, position, events, likes, pools)
+        sink.put(room, version, position, events, likes, pools, bansVersion)
     }
 }
 
 extension RoomBatch: WireValue {
     init(from reader: inout WireReader) throws {
         try self.init(
-            room: reader.get(), start: reader.get(), items: reader.get(), pools: reader.get())
+            room: reader.get(), start: reader.get(), items: reader.get())
     }
 
     func write(to sink: inout ByteSink) {
-        sink.put(room, start, items, pools)
+        sink.put(room, start, items)
     }
 }
 

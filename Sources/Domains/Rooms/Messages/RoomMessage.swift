@@ -1,4 +1,5 @@
 public import EdgeTypes
+import RoomTypes
 import ViewerProtocol
 
 /// What the parts of the room system send to each other.
@@ -14,6 +15,10 @@ public enum RoomMessage: Hashable, Sendable {
     case status(RoomStatus)
     /// From the home to a node's roster.
     case batch(RoomBatch)
+    /// From the home to a node's roster: all bans of the room, when the node has another version.
+    case bans(RoomID, version: Int64, Sanctions)
+    /// From a live room's home to the shard of the live list.
+    case liveCount(RoomID, members: UInt64)
     /// To a home or a directory.
     case call(Caller, RoomCall)
     /// From roster to roster; the last one replies to the caller.
@@ -27,6 +32,8 @@ public enum RoomMessage: Hashable, Sendable {
     case resendUsers(ShardID)
     /// From a directory to a node that holds the user.
     case toUser(RoomUser, UserAction)
+    /// From a hub to a directory: a connection has missed messages of the user's inbox.
+    case inboxGap(RoomUser)
 
     // MARK: Within a node
 
@@ -53,14 +60,7 @@ public struct Origin: Hashable, Sendable {
     public var boot: UInt64
 }
 
-/// Where the result of a call goes.
-public struct Caller: Hashable, Sendable {
-    public var node: UInt16
-    public var core: UInt16
-    public var id: UInt64
-}
-
-/// A place in a room's events. A home draws a new epoch when it creates the room.
+/// A place in a room's events. The epoch lasts for as long as the log has the room.
 public struct StreamPosition: Hashable, Sendable {
     public var epoch: UInt64
     public var offset: UInt64
@@ -83,10 +83,9 @@ public struct Interest: Hashable, Sendable {
     public var confirmedLikes: UInt64
     /// The roster wants the events after each of these positions that is in the home's epoch.
     public var wanted: [StreamPosition]
-    /// What the roster last learned. A home with another epoch takes over the likes and pools.
-    public var knownEpoch: UInt64
+    /// What the roster last learned. A new home takes over the likes.
     public var knownLikes: UInt64
-    public var knownPools: [PoolAnnouncement]
+    public var bansVersion: Int64
 }
 
 /// A room as its home has it. Every batch up to `position` was sent before this.
@@ -99,6 +98,7 @@ public struct RoomStatus: Hashable, Sendable {
     public var events: [[UInt8]]
     public var likes: UInt64
     public var pools: [PoolAnnouncement]
+    public var bansVersion: Int64
 }
 
 /// A run of a room's messages in their one order.
@@ -107,9 +107,6 @@ public struct RoomBatch: Hashable, Sendable {
     /// The position before the first item. Each event advances it by one.
     public var start: StreamPosition
     public var items: [LaneItem]
-    /// The attached pools, if they have changed. A relay must know them before its viewers do, or
-    /// it could not tell the next home.
-    public var pools: [PoolAnnouncement]?
 
     var end: StreamPosition {
         StreamPosition(
@@ -175,7 +172,23 @@ public struct JoinResult: Hashable, Sendable {
 }
 
 public enum UserAction: Hashable, Sendable {
-    /// Publish this JSON on the channel `inbox`.
-    case deliver([UInt8])
+    case deliver(InboxDelivery)
     case disconnect
+}
+
+/// A run of a user's inbox on its way to the user's connections.
+///
+/// An acknowledgement covers all earlier messages, so a connection must get them without a gap.
+public struct InboxDelivery: Hashable, Sendable {
+    public struct Item: Hashable, Sendable {
+        public var seq: Int64
+        public var json: [UInt8]
+    }
+
+    /// The `seq` of the last waiting message before the run, or 0; and that of the run's end.
+    public var after: Int64
+    public var last: Int64
+    public var items: [Item]
+    /// True if connections that already had a message get it again.
+    public var isResend: Bool
 }

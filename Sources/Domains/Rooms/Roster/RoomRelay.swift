@@ -1,3 +1,4 @@
+import RoomTypes
 import ViewerProtocol
 
 /// One node's link to one room. It holds the node's roster, reports the counts to the home, and
@@ -12,7 +13,8 @@ struct RoomRelay {
     private let session: UInt64
     /// Up to here the hubs have been given the room's events. Epoch 0: no home has replied yet.
     private var position = StreamPosition(epoch: 0, offset: 0)
-    private var pools: [PoolAnnouncement] = []
+    private var bans = Sanctions()
+    private var bansVersion: Int64 = 0
     private var knownLikes: UInt64 = 0
     private var likes: UInt64 = 0
     private var confirmedLikes: UInt64 = 0
@@ -65,8 +67,8 @@ struct RoomRelay {
         let interest = Interest(
             room: id, origin: Origin(node: place.node, boot: place.boot), version: version,
             session: session, members: roster.memberCount, users: roster.userCount, likes: likes,
-            confirmedLikes: confirmedLikes, wanted: wantedPositions, knownEpoch: position.epoch,
-            knownLikes: knownLikes, knownPools: pools)
+            confirmedLikes: confirmedLikes, wanted: wantedPositions, knownLikes: knownLikes,
+            bansVersion: bansVersion)
         context.send(.interest(interest), to: context.home(of: id))
     }
 
@@ -88,8 +90,17 @@ struct RoomRelay {
 
     mutating func take(_ batch: RoomBatch, _ context: inout RoomContext) {
         guard batch.start == position else { return isStale = true }
-        pools = batch.pools ?? pools
         forward(batch, &context)
+    }
+
+    /// Removes the connections of banned users.
+    mutating func take(_ bans: Sanctions, version: Int64, _ context: inout RoomContext) {
+        (self.bans, bansVersion) = (bans, version)
+        for ban in bans.entries where ban.untilMs > context.wallMs {
+            for viewer in roster.connections(of: ban.user) {
+                context.send(.kick(id, viewer), to: .node(viewer.node, key: viewer.core))
+            }
+        }
     }
 
     mutating func take(_ status: RoomStatus, _ context: inout RoomContext) {
@@ -103,17 +114,20 @@ struct RoomRelay {
         answered = (status.version, context.nowMs)
         if status.version == sent.version { confirmedLikes = sent.likes }
         knownLikes = status.likes
-        pools = status.pools
         catchUp(with: status, &context)
+        // The bans were lost on the way. Subscribers wait until they have been sent again.
+        guard status.bansVersion == bansVersion else { return isStale = true }
         let served = waiting.prefix { $0.after < status.version }
         for (joiner, _, _) in served {
+            let hub = RoomContext.Address.node(joiner.viewer.node, key: joiner.viewer.core)
+            if let user = joiner.user, bans.end(for: user, nowMs: context.wallMs) != nil {
+                context.send(.result(callID: joiner.callID, .banned), to: hub)
+                continue
+            }
             let result = JoinResult(
                 position: status.position,
-                missed: joiner.recoverFrom.flatMap(status.events(after:)),
-                pools: pools)
-            context.send(
-                .joined(callID: joiner.callID, result),
-                to: .node(joiner.viewer.node, key: joiner.viewer.core))
+                missed: joiner.recoverFrom.flatMap(status.events(after:)), pools: status.pools)
+            context.send(.joined(callID: joiner.callID, result), to: hub)
         }
         waiting.removeFirst(served.count)
     }

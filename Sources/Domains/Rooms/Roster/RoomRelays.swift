@@ -1,3 +1,5 @@
+import RoomTypes
+
 /// The relays of one event loop: those of the rooms whose shard number leads to this loop, and in
 /// which the node has members.
 struct RoomRelays {

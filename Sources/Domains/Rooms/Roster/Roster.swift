@@ -1,3 +1,4 @@
+import RoomTypes
 import ViewerProtocol
 
 /// The members that one node has in one room.

@@ -1,5 +1,6 @@
 import EdgeMemory
 import EdgeTypes
+import RoomTypes
 
 /// The connections that this node's users have, for the user shards that lead to this event loop.
 ///

@@ -1,5 +1,6 @@
 import EdgeMemory
 import EdgeTypes
+import RoomTypes
 
 /// Which nodes hold each user's connections, for the shards that one event loop leads. Direct
 /// messages and notices go to those nodes and to no others.
@@ -42,7 +43,8 @@ struct UserDirectory {
             }
         }
 
-        mutating func set(_ user: RoomUser, connections: UInt32, lease: Int) {
+        /// - Returns: true if the user has more connections than before.
+        mutating func set(_ user: RoomUser, connections: UInt32, lease: Int) -> Bool {
             let node = leases[lease].origin.node
             let slot = users.slot(of: user) { [] }
             let before = users[slot].first { $0.node == node }?.connections ?? 0
@@ -52,11 +54,11 @@ struct UserDirectory {
             users[slot].removeAll { $0.node == node }
             if connections > 0 { users[slot].append(Holding(node: node, connections: connections)) }
             if users[slot].isEmpty { users.remove(at: slot) }
+            return connections > before
         }
     }
 
     private var shards = SlotMap<ShardID, Shard>()
-    private var requests = RecentRequests()
     private var directRates: UserBuckets
 
     init(_ settings: RoomSettings) {
@@ -67,16 +69,18 @@ struct UserDirectory {
 
     // MARK: Registrations
 
+    /// - Returns: true if the user has a new connection.
     mutating func set(
         _ user: RoomUser, connections: UInt32, at origin: Origin, admit: Caller?,
         _ context: inout RoomContext
-    ) {
+    ) -> Bool {
         let shard = shards.slot(of: user.shard(of: context.place.shards)) { Shard() }
         let lease = shards[shard].renew(origin, nowMs: context.nowMs)
-        shards[shard].set(user, connections: connections, lease: lease)
+        let isMore = shards[shard].set(user, connections: connections, lease: lease)
         if let admit {
             context.reply(.connections(Self.total(holdings(of: user, context.place))), to: admit)
         }
+        return isMore || admit != nil
     }
 
     mutating func check(
@@ -121,32 +125,8 @@ struct UserDirectory {
         context.send(.call(caller, call), to: context.directory(of: recipient))
     }
 
-    mutating func deliver(
-        from sender: RoomUser?, to recipient: RoomUser, request: UInt64, body: [UInt8],
-        _ context: inout RoomContext
-    ) -> RoomResult {
-        let key = [sender?.bytes ?? [], recipient.bytes].reduce(request ^ context.place.boot) {
-            salt, name in name.withUnsafeBytes { Hash64.bytes($0, salt: salt) }
-        }
-        let payloadHash = body.withUnsafeBytes { Hash64.bytes($0) }
-        switch request == 0 ? .new : requests.find(key, payloadHash: payloadHash) {
-        case .repeated(let id): return .sent(id: id, isRepeat: true)
-        case .mismatch: return .mismatch
-        case .new: break
-        }
-        guard !holdings(of: recipient, context.place).isEmpty else { return .offline }
-        let id = context.random()
-        let data = JSONObject.make { [wallMs = context.wallMs] in
-            $0.add("type", sender == nil ? "notice" : "dm")
-            $0.add("id", id.hexText)
-            guard let sender else { return $0.add("data", json: body) }
-            $0.add("from", text: sender.bytes)
-            $0.add("text", text: body)
-            $0.add("at", wallMs)
-        }
-        _ = perform(.deliver(data), for: recipient, &context)
-        if request != 0 { requests.remember(key, payloadHash: payloadHash, result: id) }
-        return .sent(id: id, isRepeat: false)
+    func isConnected(_ user: RoomUser, _ place: RoomPlace) -> Bool {
+        !holdings(of: user, place).isEmpty
     }
 
     /// - Returns: the number of the user's connections.
@@ -158,9 +138,11 @@ struct UserDirectory {
         return Self.total(holdings)
     }
 
-    func info(_ user: RoomUser, _ place: RoomPlace) -> RoomResult {
+    func info(_ user: RoomUser, unacknowledged: Int, _ place: RoomPlace) -> RoomResult {
         let holdings = holdings(of: user, place)
-        return .userInfo(connections: Self.total(holdings), nodes: UInt32(holdings.count))
+        return .userInfo(
+            connections: Self.total(holdings), nodes: UInt32(holdings.count),
+            unacknowledged: UInt32(unacknowledged))
     }
 
     private func holdings(of user: RoomUser, _ place: RoomPlace) -> [Holding] {

@@ -23,8 +23,10 @@ struct Takeovers {
 
     func mustWait(_ call: RoomCall, on shard: ShardID) -> Bool {
         switch call {
-        case .info, .visit, .deliver, .userInfo, .disconnect: shards.slot(of: shard) != nil
-        case .publish, .attach, .chat, .history, .direct: false
+        case .info, .visit, .userInfo, .disconnect: shards.slot(of: shard) != nil
+        case .asViewer(_, let call): mustWait(call, on: shard)
+        case .publish, .attach, .chat, .history, .direct, .deliver, .edit, .messages, .list, .inbox:
+            false
         }
     }
 

@@ -1,5 +1,6 @@
 import EdgeTypes
 import Foundation
+import RoomTypes
 import Rooms
 
 /// A bug that a wrapper adds to the room core, to show that an oracle can fail.
@@ -11,8 +12,14 @@ public enum RoomDefect: Sendable, CaseIterable {
     case ignoresRequestIDs
     /// Every 40th write of events is left out.
     case skipsWrites
-    /// A subscribe that could not recover says that it has.
+    /// A subscribe says that it has recovered, but at another offset.
     case claimsRecovery
+    /// A subscribe never recovers.
+    case forgetsEvents
+    /// A retry of a notice makes another one.
+    case repeatsNotices
+    /// Notices are never written to connections.
+    case dropsNotices
     /// The viewer in each loop's first slot gets no publications.
     case mutesViewer
     case undercountsMembers
@@ -64,10 +71,15 @@ final class FaultyRoomMachine: RoomMachine {
     }
 
     override func submit(_ call: RoomCall, token: UInt64, now: Instant) {
-        guard defect == .ignoresRequestIDs, case .publish(let room, _, let data) = call else {
-            return super.submit(call, token: token, now: now)
+        var call = call
+        switch (defect, call) {
+        case (.ignoresRequestIDs, .publish(let room, _, let data)):
+            call = .publish(room, request: 0, data: data)
+        case (.repeatsNotices, .deliver(let sender, let recipient, _, let body)):
+            call = .deliver(from: sender, to: recipient, request: 0, body: body)
+        default: break
         }
-        super.submit(.publish(room, request: 0, data: data), token: token, now: now)
+        super.submit(call, token: token, now: now)
     }
 
     override func run(now: Instant, leader: (ShardID) -> ShardLeader?) {
@@ -87,10 +99,14 @@ final class FaultyRoomMachine: RoomMachine {
         case .skipsWrites where isPush && text.contains(#""offset":"#):
             writes += 1
             return writes % 40 == 0 ? [] : message
-        case .mutesViewer where isPush && slot == 0: return []
-        case .claimsRecovery:
-            let claim = #""recovered":true,"was_recovering""#
-            return Array(text.replacingOccurrences(of: #""was_recovering""#, with: claim).utf8)
+        case .mutesViewer where isPush && slot == 0 && text.contains("room:"): return []
+        case .claimsRecovery where text.contains(#""recovered":true"#):
+            return Array(text.replacingOccurrences(of: #""offset":"#, with: #""offset":1"#).utf8)
+        case .forgetsEvents:
+            return Array(text.replacingOccurrences(of: #""recovered""#, with: #""not""#).utf8)
+        case .dropsNotices where text.contains(#""type":"notice""#):
+            let others = text.split(separator: "\n").filter { !$0.contains(#""type":"notice""#) }
+            return Array(others.joined(separator: "\n").utf8)
         default: return message
         }
     }

@@ -1,5 +1,8 @@
+import EdgeMachine
 import EdgeMemory
 import EdgeTypes
+import Inboxes
+import RoomTypes
 import Rooms
 import ViewerProtocol
 
@@ -35,6 +38,8 @@ final class RoomCapacityRun {
     }
 
     private static let shards = 1_024
+    /// One log stands for those of all nodes. It takes no time.
+    private let log = MemoryLog([.rooms, .inboxes(hasStore: false)], shards: shards)
     private static let busNs: UInt64 = 250_000
     private static let second: UInt64 = 1_000_000_000
     /// Time for the last joins, and for the last deliveries.
@@ -163,7 +168,7 @@ final class RoomCapacityRun {
         (loop.turnNs, loop.busyNs) = (.max, nowNs)
         for input in loop.inbox { take(input, loop, now) }
         loop.inbox.removeAll(keepingCapacity: true)
-        loop.core.run(now: now) { [nodes = scenario.nodes] in
+        loop.core.run(now: now, on: log) { [nodes = scenario.nodes] in
             ShardLeader(node: UInt16(Int($0) % nodes), epoch: 1, isLeased: true)
         }
         loop.core.takeEffects(into: &effects)
@@ -261,7 +266,7 @@ final class RoomCapacityRun {
                 joins.record(atNs - arrivalNs(Int(slot) * loops.count + index))
                 joined += 1
                 if joined == scenario.viewers { beginShow(atNs: atNs) }
-            case .done, .failed, .unsubscribed, .unreadable: result.errors += 1
+            case .done, .failed, .unsubscribed, .inbox, .unreadable: result.errors += 1
             }
         }
     }

@@ -1,4 +1,5 @@
 import EdgeTypes
+import RoomTypes
 import Rooms
 
 /// Counts never keep a dead node's viewers for more than 5 s, and are exact after faults heal.
@@ -103,7 +104,7 @@ final class RoomCountsOracle {
             guard let user = RoomUser(Array(viewer.user.utf8)) else { preconditionFailure() }
             let own = rooms.viewers.filter { $0.user == viewer.user }
             let expected = RoomResult.userInfo(
-                connections: UInt32(own.count), nodes: UInt32(nodes(own)))
+                connections: UInt32(own.count), nodes: UInt32(nodes(own)), unacknowledged: 0)
             ask(.userInfo(user), rooms) { [unowned world] result in
                 guard result != expected else { return }
                 world.fail("user-info", "\(user) has \(expected), not \(result)")

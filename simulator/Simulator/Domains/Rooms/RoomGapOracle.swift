@@ -1,5 +1,7 @@
 /// No gap is silent: a subscriber reads every event once and in order, or is told that it has not.
 final class RoomGapOracle {
+    private static let keptEvents: UInt64 = 300
+
     private unowned let world: World
     /// By viewer.
     private var positions: [ViewerPosition?]
@@ -21,6 +23,14 @@ final class RoomGapOracle {
             world.fail(
                 "room-recovery", "viewer \(viewer.index) had \(before), and recovers at \(position)"
             )
+        }
+        // A room without events may not be in the log, if the disk was full when it was first used.
+        if let before = positions[viewer.index], before.offset > 0,
+            before.epoch != position.epoch || before.offset > position.offset
+                || (!isRecovered && position.offset - before.offset <= Self.keptEvents)
+        {
+            world.fail(
+                "room-epoch", "viewer \(viewer.index) had \(before), and starts at \(position)")
         }
         positions[viewer.index] = position
     }

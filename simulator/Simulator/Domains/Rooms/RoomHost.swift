@@ -1,4 +1,6 @@
 import EdgeCore
+import EdgeLedger
+import EdgeMachine
 import EdgeMemory
 import EdgeTypes
 import EdgeWire
@@ -126,6 +128,25 @@ final class RoomHost {
         wake()
     }
 
+    func signalled(_ signal: Signal) {
+        machine.core.signalled(signal)
+        wake()
+    }
+
+    private func read(_ query: RowQuery, id: UInt64) {
+        post("the store answers rooms", atNs: world.nowNs + rooms.below(20_000_000)) { [self] in
+            var reply = StoreReply.failed("the store is down or behind")
+            if let marks = try? node.store.watermarks(),
+                query.seen.map({ marks[$0.shard].sequence >= $0.sequence }) ?? true
+            {
+                reply = .rows(node.store.projected.rows(query))
+                rooms.report.storeReads += 1
+            }
+            machine.core.storeReplied(id, reply, now: node.now)
+            wake()
+        }
+    }
+
     // MARK: Running
 
     private func wake() { scheduleTurn(atNs: world.nowNs + world.stepNs(node)) }
@@ -152,6 +173,11 @@ final class RoomHost {
     private func execute() {
         machine.core.takeEffects(into: &effects)
         for outbound in effects.outbound { send(outbound) }
+        if !effects.logCalls.isEmpty {
+            node.cores[core].batch.localCalls += effects.logCalls
+            node.scheduleTick(core)
+        }
+        for (id, query) in effects.storeQueries { read(query, id: id) }
         for (token, result) in effects.results { waiters.removeValue(forKey: token)?(result) }
         for output in effects.outputs {
             switch output {

@@ -1,16 +1,19 @@
+import RoomTypes
+
 /// All viewers see a room's events and chat in one order, and a position names one event.
 ///
 /// A viewer may miss chat, so the oracle does not compare lists. It notes which message followed
 /// which in each subscription. One order exists exactly if that graph has no cycle.
 final class RoomOrderOracle {
-    private struct Request: Hashable {
-        var epoch: String
-        var number: UInt64
+    private struct Place: Hashable {
+        var room: RoomID
+        var offset: UInt64
     }
 
     private unowned let world: World
-    private var events: [ViewerPosition: UInt64] = [:]
-    private var offsets: [Request: UInt64] = [:]
+    private var events: [Place: UInt64] = [:]
+    /// By the event's number.
+    private var offsets: [UInt64: UInt64] = [:]
     /// The graph. Messages are numbered in the order in which they were first read.
     private var numbers: [String: Int] = [:]
     private var names: [String] = []
@@ -26,16 +29,25 @@ final class RoomOrderOracle {
     func subscribed(_ viewer: RoomViewer) { last[viewer.index] = nil }
 
     func read(_ viewer: RoomViewer, event number: UInt64, at position: ViewerPosition) {
-        if let other = events.updateValue(number, forKey: position), other != number {
-            world.fail("room-position", "\(position) names the events \(other) and \(number)")
-        }
-        let request = Request(epoch: position.epoch, number: number)
-        if let other = offsets.updateValue(position.offset, forKey: request),
-            other != position.offset
-        {
-            world.fail("room-request", "event \(number) is at \(position) and at offset \(other)")
-        }
+        note(event: number, at: position.offset, in: viewer.rooms.ids[viewer.room])
         follow(viewer, "event \(position.epoch)/\(position.offset)")
+    }
+
+    /// A back end was told the event's offset. It must keep that through all faults.
+    func acknowledged(event number: UInt64, at offset: UInt64, in room: RoomID) {
+        note(event: number, at: offset, in: room)
+    }
+
+    private func note(event number: UInt64, at offset: UInt64, in room: RoomID) {
+        let place = "offset \(offset) of \(room.name)"
+        if let other = events.updateValue(number, forKey: Place(room: room, offset: offset)),
+            other != number
+        {
+            world.fail("room-position", "\(place) names the events \(other) and \(number)")
+        }
+        if let other = offsets.updateValue(offset, forKey: number), other != offset {
+            world.fail("room-request", "event \(number) is at \(place) and at offset \(other)")
+        }
     }
 
     func read(_ viewer: RoomViewer, chat id: String) { follow(viewer, "chat \(id)") }

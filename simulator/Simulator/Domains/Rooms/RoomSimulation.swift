@@ -1,5 +1,6 @@
 import EdgeMemory
 import EdgeTypes
+import RoomTypes
 import Rooms
 
 /// What the viewers of a fault run have experienced.
@@ -13,6 +14,11 @@ public struct RoomReport: Sendable {
     public var lostPositions = 0
     /// Publishes that a home recognised by their request id.
     public var repeats = 0
+    /// Messages of inboxes that viewers have read, not counting repeats, and go-live notices among them.
+    public var messages = 0
+    public var liveNotices = 0
+    /// Queries that the store has answered.
+    public var storeReads = 0
     /// True once the checks after healing have been made.
     public var isFinished = false
 }
@@ -36,6 +42,8 @@ final class RoomSimulation {
     let order: RoomOrderOracle
     let gaps: RoomGapOracle
     let counts: RoomCountsOracle
+    let inboxes: InboxOracle
+    private(set) lazy var traffic = InboxTraffic(self)
     var report = RoomReport()
 
     private var draws = DrawCounter()
@@ -55,6 +63,7 @@ final class RoomSimulation {
         order = RoomOrderOracle(world, viewers: workload.viewers)
         gaps = RoomGapOracle(world, viewers: workload.viewers)
         counts = RoomCountsOracle(world, rooms: workload.rooms)
+        inboxes = InboxOracle(world)
         viewers = (0..<workload.viewers).map { RoomViewer(self, index: $0) }
     }
 
@@ -85,6 +94,7 @@ final class RoomSimulation {
         }
         schedule("a back end publishes", 0, atNs: opensNs, publishNext)
         schedule("rooms are checked", 0, atNs: opensNs, watch)
+        traffic.start()
     }
 
     // MARK: Nodes
@@ -106,6 +116,10 @@ final class RoomSimulation {
 
     func receive(_ bytes: [UInt8], at node: SimulatedNode, core: Int) {
         if !isFinished { hosts[node.index][core].receive(fromBus: bytes) }
+    }
+
+    func signalled(_ signal: Signal, at node: SimulatedNode, core: Int) {
+        if !isFinished, core < hosts[node.index].count { hosts[node.index][core].signalled(signal) }
     }
 
     /// An event loop of a random node; nil if that node is down.
@@ -133,24 +147,32 @@ final class RoomSimulation {
         schedule("a back end publishes", 0, atNs: world.nowNs + pauseNs, publishNext)
     }
 
-    /// Sends an event to a random node, and again under the same request id until it succeeds.
-    private func publish(_ number: Int, to room: RoomID, attempt: Int = 1) {
-        var isDone = false
+    private func publish(_ number: Int, to room: RoomID) {
         let call = RoomCall.publish(
             room, request: UInt64(number), data: ViewerReply.eventData(number))
+        insist(call) { [unowned self] result in
+            guard case .published(let offset, let isRepeat) = result else { return }
+            if isRepeat { report.repeats += 1 }
+            order.acknowledged(event: UInt64(number), at: offset, in: room)
+        }
+    }
+
+    /// Sends a call to a random node, and again every second until it succeeds.
+    ///
+    /// - Parameter succeeded: gets each successful reply. One in five counts as lost, and is retried.
+    func insist(_ call: RoomCall, succeeded: @escaping (RoomResult) -> Void) {
+        var isDone = false
         if let host = anyHost() {
-            host.perform("a publish arrives") { [unowned self] in
+            host.perform("a back end's call arrives") { [unowned self] in
                 host.submit(call) { [unowned self] result in
-                    guard case .published(_, let isRepeat) = result else { return }
-                    if isRepeat { report.repeats += 1 }
-                    // One reply in five is lost.
-                    isDone = below(5) > 0
+                    if case .failure = result { return }
+                    succeeded(result)
+                    isDone = !isBusy || below(5) > 0
                 }
             }
         }
-        guard attempt < 6 else { return }
-        schedule("a publish times out", number, atNs: world.nowNs + Self.second) { [self] in
-            if !isDone { publish(number, to: room, attempt: attempt + 1) }
+        schedule("a call times out", 0, atNs: world.nowNs + Self.second) { [self] in
+            if !isDone { insist(call, succeeded: succeeded) }
         }
     }
 
@@ -198,9 +220,12 @@ final class RoomSimulation {
         case .published(let first) where calmNs >= Self.healingNs + 3 * Self.second:
             order.check()
             for viewer in viewers { gaps.expect(viewer, toHaveRead: first + viewer.room) }
+            inboxes.check()
             stage = .queried
+            traffic.checkList()
             counts.checkExactly(self)
-        case .queried where counts.unanswered == 0: report.isFinished = true
+        case .queried where counts.unanswered == 0 && traffic.hasCheckedList:
+            report.isFinished = true
         case .healing, .published, .queried: break
         }
     }

@@ -1,3 +1,4 @@
+import RoomTypes
 import Rooms
 
 /// A viewer of one room that behaves like an SDK: it answers pings, reconnects to any node, and
@@ -16,6 +17,10 @@ final class RoomViewer {
     private var state = State.offline
     /// When the viewer gives up on the connection.
     private var deadlineNs: UInt64 = 0
+
+    /// The `seq` of each message of the inbox that this connection has read, in order.
+    private var seen: [UInt64] = []
+    private var owesAcknowledgement = false
 
     private static let commandNs: UInt64 = 5_000_000_000
     /// A ping interval and a pong timeout.
@@ -37,6 +42,13 @@ final class RoomViewer {
         let nextNs = world.nowNs + 200_000_000 + rooms.below(600_000_000)
         rooms.schedule("turn of a viewer", index, atNs: nextNs) { [self] in turn() }
         if state != .offline, world.nowNs > deadlineNs { disconnect() }
+        // Some viewers acknowledge late, so that messages pile up and are sent again.
+        if owesAcknowledgement, let seq = seen.last,
+            !rooms.isBusy || index % 3 != 0 || rooms.below(15) == 0
+        {
+            owesAcknowledgement = false
+            socket?.sendToServer(ViewerCommand.acknowledge(seq))
+        }
         switch state {
         case .offline:
             guard let host = rooms.anyHost() else { return }
@@ -72,7 +84,7 @@ final class RoomViewer {
 
     func disconnect() {
         socket.take()?.closeFromViewer()
-        state = .offline
+        (state, seen) = (.offline, [])
     }
 
     func receive(_ message: [UInt8]) {
@@ -90,7 +102,15 @@ final class RoomViewer {
         case (.failed(.connect, code: 106), .connecting): disconnect()
         case (.failed(.subscribe, code: 100), .subscribing): state = .connected
         case (.done(.unsubscribe), .unsubscribing): state = .connected
-        case (.done(.chat), _), (.failed(.chat, _), _): break
+        case (.done(.chat), _), (.failed(.chat, _), _), (.done(.acknowledge), _): break
+        case (.failed(.acknowledge, _), _): owesAcknowledgement = true
+        case (.inbox(let name, let id, let seq), _) where state != .connecting:
+            if rooms.inboxes.read(name, id: id, seq: seq, by: user, seen: seen) {
+                rooms.report.messages += 1
+                if name.hasPrefix("show") { rooms.report.liveNotices += 1 }
+            }
+            if seq > seen.last ?? 0 { seen.append(seq) }
+            owesAcknowledgement = true
         case (.subscribed(let position, let isRecovered, let missed), .subscribing):
             state = .subscribed
             rooms.gaps.subscribed(self, at: position, isRecovered: isRecovered)

@@ -3,7 +3,7 @@ import ViewerProtocol
 /// The JSON commands that simulated viewers send. A command's id names its kind.
 enum ViewerCommand: UInt64 {
     case connect = 1
-    case subscribe, chat, unsubscribe
+    case subscribe, chat, unsubscribe, acknowledge
 
     static let pong = Array("{}".utf8)
 
@@ -24,6 +24,10 @@ enum ViewerCommand: UInt64 {
 
     static func unsubscribe(_ channel: String) -> [UInt8] {
         Self.unsubscribe.frame(#""unsubscribe":{"channel":"\#(channel)"}"#)
+    }
+
+    static func acknowledge(_ seq: UInt64) -> [UInt8] {
+        Self.acknowledge.frame(#""rpc":{"method":"inbox.ack","data":{"seq":\#(seq)}}"#)
     }
 
     private func frame(_ body: String) -> [UInt8] { Array(#"{"id":\#(rawValue),\#(body)}"#.utf8) }
@@ -49,6 +53,8 @@ enum ViewerReply {
     case failed(ViewerCommand, code: UInt64)
     case subscribed(ViewerPosition, isRecovered: Bool, missed: [Item])
     case publication(Item)
+    /// `name` is as in `InboxOracle`.
+    case inbox(name: String, id: String, seq: UInt64)
     case unsubscribed(code: UInt64)
     case unreadable(String)
 
@@ -68,6 +74,7 @@ enum ViewerReply {
             if let code = push["unsubscribe"]?["code"]?.unsigned {
                 return .unsubscribed(code: code)
             }
+            if text(push["channel"]) == "inbox" { return push["pub"]?["data"].flatMap(message) }
             return push["pub"].flatMap(item).map { .publication($0) }
         }
         guard let command = json["id"]?.unsigned.flatMap(ViewerCommand.init) else { return nil }
@@ -78,6 +85,14 @@ enum ViewerReply {
             ViewerPosition(epoch: epoch, offset: result["offset"]?.unsigned ?? 0),
             isRecovered: result["recovered"]?.boolean ?? false,
             missed: result["publications"]?.elements.compactMap(item) ?? [])
+    }
+
+    private static func message(_ data: JSONSlice) -> ViewerReply? {
+        let number = data["data"]?["n"]?.unsigned ?? data["text"]?.unsigned
+        guard let name = number.map({ "n\($0)" }) ?? text(data["room"]), let id = text(data["id"]),
+            let seq = data["seq"]?.unsigned
+        else { return nil }
+        return .inbox(name: name, id: id, seq: seq)
     }
 
     private static func item(_ publication: JSONSlice) -> Item? {

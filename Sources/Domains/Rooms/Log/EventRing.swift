@@ -1,14 +1,36 @@
+import EdgeMachine
+import EdgeTypes
 import ViewerProtocol
 
 /// A room's latest events, for subscribers that recover. Offsets count from 1.
-struct EventRing {
+struct EventRing: Sendable {
     /// The entries before `first` are forgotten, and are removed in bulk.
-    private var entries: [(data: [UInt8], atMs: Int64)] = []
+    private var entries: [(data: [UInt8], atMs: UnixMs)] = []
     private var first = 0
     private(set) var lastOffset: UInt64 = 0
     private(set) var bytes = 0
 
     private var count: Int { entries.count - first }
+
+    var encodedBytes: Int { 16 + bytes - count * (RoomLimits.eventOverheadBytes - 10) }
+
+    init() {}
+
+    init(reading reader: inout FieldReader) {
+        let kept = reader.integer(in: 0...Int64(RoomLimits.historyBytes))
+        lastOffset = UInt64(reader.integer(in: kept...(1 << 62)))
+        for _ in 0..<kept { entries.append((reader.blob(), reader.integer())) }
+        bytes = entries.reduce(0) { $0 + $1.data.count + RoomLimits.eventOverheadBytes }
+    }
+
+    func write(to fields: inout FieldWriter) {
+        fields.put(Int64(count))
+        fields.put(Int64(lastOffset))
+        for entry in entries[first...] {
+            fields.put(blob: entry.data)
+            fields.put(entry.atMs)
+        }
+    }
 
     mutating func append(_ data: [UInt8], nowMs: Int64) {
         entries.append((data, nowMs))
@@ -28,7 +50,7 @@ struct EventRing {
             first += 1
         }
         if first > count {
-            entries.removeFirst(first)
+            entries = Array(entries[first...])
             first = 0
         }
     }

@@ -1,0 +1,245 @@
+import EdgeMachine
+import EdgeMemory
+import EdgeTypes
+import RoomTypes
+
+/// The durable state of one shard's rooms: events, attached pools, settings, mutes and bans.
+///
+/// It is called by the rooms' homes on its event loop, and signals each record to them. A signal
+/// leaves once its record is committed, so nothing is fanned out before that.
+public struct RoomMachine: ShardStateMachine, ~Copyable {
+    private static let idlingsPerTick = 64
+
+    private var rooms = NamedTable<RoomState>()
+    private var requests = RecentRequests()
+    private var list = LiveList()
+    // Only on the primary.
+    /// When each room counts as idle, by the monotonic clock.
+    private var idleness = TimingWheel()
+    /// Chat that waits for space on the disk, oldest first.
+    private var unwrittenChat: [ChatRecord] = []
+    private var unwrittenBytes = 0
+    private var chatRetryMs = Int64.max
+
+    public init() {}
+
+    public var status: MachineStatus {
+        var status = MachineStatus(
+            items: rooms.count, monotonicMs: min(idleness.nextDeadlineMs, chatRetryMs))
+        status.bytes = rooms.bytes + list.rows.bytes
+        return status
+    }
+
+    // MARK: Calls
+
+    public mutating func execute(_ command: Command, _ step: inout ShardStep) {
+        preconditionFailure("rooms are reached through their homes")
+    }
+
+    public mutating func serve(_ call: any Sendable, _ step: inout ShardStep) {
+        switch call as? RoomRequest {
+        case .room(let room, let epoch, let action):
+            serve(action, room, epoch: epoch, &step)
+        case .touch(let room): if let slot = rooms.find(room) { touch(slot, step) }
+        case .chat(let chat):
+            guard unwrittenBytes < RoomLimits.unwrittenChatBytes else {
+                return step.signal(RoomSignal.chatUnstored(1), when: .now)
+            }
+            unwrittenChat.append(chat)
+            unwrittenBytes += chat.encodedBytes
+            writeChat(&step)
+        case .list(let caller, let cursor, let count, let knownVersion, let countsVersion):
+            let isKnown = knownVersion == list.version &+ countsVersion
+            let page =
+                isKnown ? LivePage(version: list.version) : list.page(cursor: cursor, count: count)
+            step.signal(
+                RoomSignal.list(caller, page, countsVersion: countsVersion),
+                when: isKnown ? .now : .committed)
+        case nil: preconditionFailure("a call of another domain")
+        }
+    }
+
+    private mutating func serve(
+        _ action: RoomRequest.Action, _ name: RoomID, epoch: UInt64, _ step: inout ShardStep
+    ) {
+        // No copy of the room's row may be held while records change it, or its events are copied too.
+        let known = rooms.find(name)
+        let decision = Decision(
+            action, known.map { rooms[$0] } ?? RoomState(name, epoch: epoch), requests, step)
+        let position = known.map { rooms[$0].position } ?? StreamPosition(epoch: epoch, offset: 0)
+        var offset = position.offset
+        for (change, event) in decision.changes {
+            if !event.isEmpty { offset += 1 }
+            let record = RoomRecord(
+                room: name, epoch: position.epoch, offset: offset, event: event, change: change)
+            commit(RoomRecordType.changed.rawValue, &step, write: record.write)
+            if case .deleted(let id) = change {
+                unwrittenChat.removeAll { $0.id == id && $0.room == name }
+            }
+        }
+        if let (signal, time) = decision.signal { step.signal(signal, when: time) }
+        guard case .load(let token) = action else { return }
+        guard let slot = rooms.find(name) else {
+            // There is no space for the room. Viewers can chat in it all the same.
+            let unstored = RoomState(name, epoch: position.epoch)
+            return step.signal(RoomSignal.loaded(unstored, token: token))
+        }
+        touch(slot, step)
+        step.signal(RoomSignal.loaded(rooms[slot], token: token))
+    }
+
+    private mutating func writeChat(_ step: inout ShardStep) {
+        chatRetryMs = step.isDiskFull ? step.monotonicMs + 1_000 : .max
+        guard !step.isDiskFull else { return }
+        for chat in unwrittenChat { commit(RoomRecordType.chat.rawValue, &step, write: chat.write) }
+        unwrittenChat.removeAll(keepingCapacity: unwrittenChat.count == 1)
+        unwrittenBytes = 0
+    }
+
+    // MARK: Time
+
+    private mutating func touch(_ slot: Int, _ step: ShardStep) {
+        let keptMs =
+            !rooms[slot].pools.isEmpty
+            ? RoomTimes.attachedRoomMs
+            : rooms[slot].events.bytes > 0 ? RoomTimes.idleRoomMs : RoomTimes.emptyRoomMs
+        idle(slot, afterMs: keptMs, step)
+    }
+
+    private mutating func idle(_ slot: Int, afterMs: Int64, _ step: ShardStep) {
+        if idleness.isEmpty { idleness.start(atMs: step.monotonicMs) }
+        idleness.remove(UInt32(slot))
+        idleness.insert(UInt32(slot), deadlineMs: step.monotonicMs + afterMs)
+    }
+
+    public mutating func tick(_ step: inout ShardStep) {
+        if step.monotonicMs >= chatRetryMs { writeChat(&step) }
+        for _ in 0..<Self.idlingsPerTick {
+            guard let slot = idleness.popExpired(nowMs: step.monotonicMs).map(Int.init) else {
+                return
+            }
+            let room = rooms[slot]
+            let lastEndMs = max(room.mutes.lastEndMs ?? 0, room.bans.lastEndMs ?? 0)
+            let hasEnded = lastEndMs != 0 && lastEndMs <= step.timeMs
+            if !room.isKept || room.events.bytes > 0 || !room.pools.isEmpty || hasEnded {
+                let record = RoomRecord(
+                    room: room.name, epoch: room.epoch, offset: room.position.offset, event: [],
+                    change: .idled)
+                commit(RoomRecordType.changed.rawValue, &step, write: record.write)
+            }
+            if lastEndMs > step.timeMs { idle(slot, afterMs: lastEndMs - step.timeMs, step) }
+        }
+    }
+
+    public mutating func roleChanged(to role: ShardRole, _ step: inout ShardStep) {
+        idleness = TimingWheel()
+        if !unwrittenChat.isEmpty {
+            step.signal(RoomSignal.chatUnstored(unwrittenChat.count), when: .now)
+        }
+        (unwrittenChat, unwrittenBytes, chatRetryMs) = ([], 0, .max)
+        guard case .primary(let lost) = role else { return }
+        // The same offsets may be given out again.
+        if case .everything = lost, rooms.count > 0 {
+            let salt = step.timeMs
+            commit(RoomRecordType.renewed.rawValue, &step) { $0.put(salt) }
+        }
+        list.version = Hash64.keyed(step.sequence, salt: UInt64(clamping: step.timeMs))
+        for slot in rooms.slots { touch(slot, step) }
+    }
+
+    // MARK: Records
+
+    public mutating func apply(_ record: DomainRecord, _ step: inout ShardStep) -> Bool {
+        var reader = FieldReader(record.bytes)
+        switch RoomRecordType(rawValue: record.type) {
+        case .changed: return RoomRecord(record).map { apply($0, &step) } ?? false
+        case .chat: break
+        case .renewed:
+            let salt = reader.bits()
+            guard reader.isComplete else { return false }
+            for slot in rooms.slots {
+                rooms.update(slot) { $0.epoch = Hash64.keyed($0.epoch, salt: salt) | 1 }
+            }
+            step.signal(RoomSignal.renewed)
+        case .listed:
+            guard let room = reader.room(), let broadcast = Broadcast(reading: &reader),
+                reader.isComplete
+            else { return false }
+            list.add(room, broadcast, sequence: step.sequence)
+        case .unlisted:
+            guard let room = reader.room(), reader.isComplete else { return false }
+            list.remove(room, sequence: step.sequence)
+        case nil: return false
+        }
+        return true
+    }
+
+    private mutating func apply(_ record: RoomRecord, _ step: inout ShardStep) -> Bool {
+        let known = rooms.find(record.room)
+        let before =
+            known.map { rooms[$0].position } ?? StreamPosition(epoch: record.epoch, offset: 0)
+        guard before.epoch == record.epoch,
+            record.offset == before.offset + (record.event.isEmpty ? 0 : 1)
+        else { return false }
+        let slot = known ?? rooms.put(RoomState(record.room, epoch: record.epoch))
+        let version = rooms[slot].version
+        let (timeMs, sequence) = (step.timeMs, Int64(step.sequence))
+        rooms.update(slot) { $0.apply(record, timeMs: timeMs, sequence: sequence) }
+        step.signal(RoomSignal.changed(record, after: version, timeMs: timeMs, sequence: sequence))
+        switch record.change {
+        case .published(let key, let payloadHash, _) where key != 0:
+            requests.remember(
+                .init(
+                    key: key, payloadHash: payloadHash, result: Int64(record.offset), timeMs: timeMs
+                ))
+        case .opened(let broadcast), .retitled(let broadcast):
+            let listing = RoomRecordType.listed.make {
+                $0.put(record.room)
+                broadcast.write(to: &$0)
+            }
+            step.send(listing, to: LiveList.shard)
+            if case .opened = record.change {
+                tellHost(.opened, record.room, broadcast.host, &step)
+            }
+        case .closed(let broadcast):
+            step.send(RoomRecordType.unlisted.make { $0.put(record.room) }, to: LiveList.shard)
+            tellHost(.closed, record.room, broadcast.host, &step)
+        case .idled:
+            requests.forgetOld(nowMs: timeMs)
+            if !rooms[slot].isKept { rooms.remove(slot) }
+            return true
+        default: break
+        }
+        if step.isPrimary { touch(slot, step) }
+        return true
+    }
+
+    private func tellHost(
+        _ change: InboxDomain.RoomChange, _ room: RoomID, _ host: RoomUser, _ step: inout ShardStep
+    ) {
+        step.send(change.record(room, host: host), to: host.shard(of: step.shards))
+    }
+
+    // MARK: Snapshots
+
+    public func beginSnapshot() -> (any SnapshotSection)? {
+        if rooms.count == 0, list.rows.count == 0, requests.isEmpty { return nil }
+        return JoinedSections([
+            rooms.beginCountedSnapshot(), list.rows.beginCountedSnapshot(),
+            requests.beginSnapshot(),
+        ])
+    }
+
+    public mutating func load(_ reader: inout FieldReader) -> Bool {
+        rooms.load(&reader, row: RoomState.init(reading:)) && list.load(&reader)
+            && requests.load(&reader)
+    }
+}
+
+extension Domain {
+    /// It has no commands of its own: a `RoomCommand` reaches it through the room's home.
+    public static let rooms = Domain(
+        id: RoomRecordType.domain, name: "rooms", help: "", commands: [],
+        itemLimit: RoomLimits.storedRoomsPerCore, byteLimit: RoomLimits.storedBytesPerCore
+    ) { RoomMachine() }
+}

@@ -1,0 +1,208 @@
+import EdgeMachine
+import EdgeTypes
+import RoomTypes
+
+/// The types of the records of rooms. Numbers are never reused.
+enum RoomRecordType: UInt8 {
+    /// A `RoomRecord`.
+    case changed = 1
+    /// A `ChatRecord`, which only the store reads. It is empty if it was restored from the store.
+    case chat
+    /// After a loss, all rooms of the shard get new epochs: a salt.
+    case renewed
+    /// From a room's shard to that of the live list: a room and its `Broadcast`.
+    case listed
+    /// Likewise: a room.
+    case unlisted
+
+    static let domain = DomainID(rawValue: 4)
+
+    /// A record for another shard.
+    func make(_ write: (inout FieldWriter) -> Void) -> DomainRecord {
+        var fields = FieldWriter()
+        write(&fields)
+        return DomainRecord(domain: Self.domain, type: rawValue, bytes: fields.bytes)
+    }
+}
+
+/// Who is live in a room, or was last.
+public struct Broadcast: Hashable, Sendable {
+    public var host: RoomUser
+    public var title: String
+    public var cover: String
+    public var openedMs: UnixMs
+
+    var encodedBytes: Int { host.encodedBytes + 12 + title.utf8.count + cover.utf8.count }
+
+    func write(to fields: inout FieldWriter) {
+        fields.put(host)
+        fields.put(blob: Array(title.utf8))
+        fields.put(blob: Array(cover.utf8))
+        fields.put(openedMs)
+    }
+}
+
+extension Broadcast {
+    init?(reading reader: inout FieldReader) {
+        guard let host = reader.user() else { return nil }
+        self.init(
+            host: host, title: reader.string(), cover: reader.string(), openedMs: reader.integer())
+    }
+}
+
+extension PoolAnnouncement {
+    var encodedBytes: Int { 19 + pool.id.utf8.count }
+
+    func write(to fields: inout FieldWriter) {
+        fields.put(flag: pool.family == .rain)
+        fields.put(blob: Array(pool.id.utf8))
+        fields.put(Int64(state.rawValue))
+        fields.put(opensAtMs)
+    }
+
+    init?(reading reader: inout FieldReader) {
+        let pool = PoolName(reader.flag() ? .rain : .stock, reader.string())
+        guard let state = State(rawValue: UInt8(reader.integer(in: 0...255))) else { return nil }
+        self.init(pool: pool, state: state, opensAtMs: reader.integer(in: .min ... .max))
+    }
+}
+
+extension FieldReader {
+    mutating func string() -> String { String(decoding: blob(), as: UTF8.self) }
+}
+
+/// One change of one room.
+struct RoomRecord: Sendable {
+    enum Change: Sendable {
+        case created
+        /// With `keepsSize`, old events make room for the new one, because memory is short.
+        case published(requestKey: UInt64, payloadHash: UInt64, keepsSize: Bool)
+        case announced(PoolAnnouncement)
+        case detached(PoolAnnouncement)
+        case configured(slowMs: Int64, rate: Int64)
+        /// A time of 0 lifts it.
+        case muted(RoomUser, untilMs: UnixMs)
+        case banned(RoomUser, untilMs: UnixMs)
+        case deleted(id: String)
+        case opened(Broadcast)
+        /// A live room has another title or cover.
+        case retitled(Broadcast)
+        case closed(Broadcast)
+        /// The room has not been used for a while.
+        case idled
+    }
+
+    var room: RoomID
+    var epoch: UInt64
+    /// The room's offset after the record.
+    var offset: UInt64
+    /// What subscribers get in the event lane, or empty.
+    var event: [UInt8]
+    var change: Change
+
+    func write(to fields: inout FieldWriter) {
+        fields.put(room)
+        fields.put(bits: epoch)
+        fields.put(Int64(offset))
+        fields.put(blob: event)
+        fields.put(tag)
+        switch change {
+        case .created, .idled: break
+        case .published(let requestKey, let payloadHash, let keepsSize):
+            fields.put(bits: requestKey)
+            fields.put(bits: payloadHash)
+            fields.put(flag: keepsSize)
+        case .announced(let pool), .detached(let pool): pool.write(to: &fields)
+        case .configured(let slowMs, let rate):
+            fields.put(slowMs)
+            fields.put(rate)
+        case .muted(let user, let untilMs), .banned(let user, let untilMs):
+            fields.put(user)
+            fields.put(untilMs)
+        case .deleted(let id): fields.put(blob: Array(id.utf8))
+        case .opened(let broadcast), .retitled(let broadcast), .closed(let broadcast):
+            broadcast.write(to: &fields)
+        }
+    }
+
+    private var tag: Int64 {
+        switch change {
+        case .created: 1
+        case .published: 2
+        case .announced: 3
+        case .detached: 4
+        case .configured: 5
+        case .muted: 6
+        case .banned: 7
+        case .deleted: 8
+        case .opened: 9
+        case .closed: 10
+        case .idled: 11
+        case .retitled: 12
+        }
+    }
+}
+
+extension RoomRecord {
+    init?(_ record: DomainRecord) {
+        var reader = FieldReader(record.bytes)
+        let (room, epoch) = (reader.room(), reader.bits())
+        let (offset, event) = (UInt64(reader.integer()), reader.blob())
+        guard let room, let change = Self.change(&reader), reader.isComplete else { return nil }
+        self.init(room: room, epoch: epoch, offset: offset, event: event, change: change)
+    }
+
+    private static func change(_ reader: inout FieldReader) -> Change? {
+        switch reader.integer() {
+        case 1: .created
+        case 2:
+            .published(
+                requestKey: reader.bits(), payloadHash: reader.bits(), keepsSize: reader.flag())
+        case 3: PoolAnnouncement(reading: &reader).map(Change.announced)
+        case 4: PoolAnnouncement(reading: &reader).map(Change.detached)
+        case 5: .configured(slowMs: reader.integer(), rate: reader.integer(in: 0...1_000_000))
+        case 6: reader.user().map { .muted($0, untilMs: reader.integer(in: 0 ... .max)) }
+        case 7: reader.user().map { .banned($0, untilMs: reader.integer(in: 0 ... .max)) }
+        case 8: .deleted(id: reader.string())
+        case 9: Broadcast(reading: &reader).map(Change.opened)
+        case 10: Broadcast(reading: &reader).map(Change.closed)
+        case 11: .idled
+        case 12: Broadcast(reading: &reader).map(Change.retitled)
+        default: nil
+        }
+    }
+}
+
+/// An accepted chat message on its way to the store.
+struct ChatRecord: Sendable {
+    static let idDigits = 16
+
+    var room: RoomID
+    /// Ids sort by time.
+    var id: String
+    var user: RoomUser
+    var text: [UInt8]
+    var atMs: UnixMs
+
+    var encodedBytes: Int {
+        room.encodedBytes + Self.idDigits + user.encodedBytes + text.count + 12
+    }
+
+    func write(to fields: inout FieldWriter) {
+        fields.put(room)
+        fields.put(blob: Array(id.utf8))
+        fields.put(user)
+        fields.put(blob: text)
+        fields.put(atMs)
+    }
+}
+
+extension ChatRecord {
+    init?(_ record: DomainRecord) {
+        var reader = FieldReader(record.bytes)
+        let (room, id, user) = (reader.room(), reader.string(), reader.user())
+        guard let room, let user else { return nil }
+        self.init(room: room, id: id, user: user, text: reader.blob(), atMs: reader.integer())
+        guard reader.isComplete else { return nil }
+    }
+}

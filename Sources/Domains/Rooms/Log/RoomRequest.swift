@@ -1,0 +1,47 @@
+import EdgeTypes
+import RoomTypes
+
+/// The body of a `LocalCall` to the `RoomMachine` of a shard.
+enum RoomRequest: Sendable {
+    enum Action: Sendable {
+        /// Asks for `RoomSignal.loaded`.
+        case load(token: UInt64)
+        case publish(Caller, request: UInt64, data: [UInt8])
+        case attach(Caller, PoolAnnouncement)
+        /// An attached pool has another state.
+        case announce(PoolAnnouncement)
+        case edit(Caller, RoomEdit, by: Participant?)
+    }
+
+    /// A room that the log does not have yet is created with `epoch`.
+    case room(RoomID, epoch: UInt64, Action)
+    /// The room's home still uses it.
+    case touch(RoomID)
+    case chat(ChatRecord)
+    /// For the shard of the live list. The reply repeats `countsVersion`, which `knownVersion` includes.
+    case list(Caller, cursor: UInt64, count: Int, knownVersion: UInt64, countsVersion: UInt64)
+
+    var caller: Caller? {
+        switch self {
+        case .room(_, _, .publish(let caller, _, _)), .room(_, _, .attach(let caller, _)),
+            .room(_, _, .edit(let caller, _, _)), .list(let caller, _, _, _, _):
+            caller
+        case .room, .touch, .chat: nil
+        }
+    }
+}
+
+/// The body of a `Signal` from a `RoomMachine`.
+enum RoomSignal: Sendable {
+    case loaded(RoomState, token: UInt64)
+    /// The record follows the room's version `after`.
+    case changed(RoomRecord, after: Int64, timeMs: UnixMs, sequence: Int64)
+    /// All rooms of the shard have new epochs.
+    case renewed
+    case result(Caller, RoomResult)
+    /// A room has closed, and its host's shard knows.
+    case closed(Caller, host: RoomUser)
+    case list(Caller, LivePage, countsVersion: UInt64)
+    /// So many chat messages will never reach the store.
+    case chatUnstored(Int)
+}

@@ -1,0 +1,134 @@
+import EdgeMemory
+import RoomTypes
+
+// The form on the bus of what belongs to moderation, history, inboxes and the live list.
+
+extension RoomEdit: WireValue {
+    init(from reader: inout WireReader) throws {
+        switch try UInt8(from: &reader) {
+        case 1: self = try .open(host: reader.get(), title: reader.get(), cover: reader.get())
+        case 2: self = .close
+        case 3: self = try .set(slowMs: reader.get(), rate: reader.get())
+        case 4: self = try .mute(reader.get(), seconds: reader.get())
+        case 5: self = try .ban(reader.get(), seconds: reader.get())
+        case 6: self = try .unban(reader.get())
+        case 7: self = try .delete(id: reader.get())
+        default: throw MalformedRoomMessage()
+        }
+    }
+
+    func write(to sink: inout ByteSink) {
+        switch self {
+        case .open(let host, let title, let cover): sink.put(tag: 1, host, title, cover)
+        case .close: sink.put(tag: 2)
+        case .set(let slowMs, let rate): sink.put(tag: 3, slowMs, rate)
+        case .mute(let user, let seconds): sink.put(tag: 4, user, seconds)
+        case .ban(let user, let seconds): sink.put(tag: 5, user, seconds)
+        case .unban(let user): sink.put(tag: 6, user)
+        case .delete(let id): sink.put(tag: 7, id)
+        }
+    }
+}
+
+extension InboxTask: WireValue {
+    init(from reader: inout WireReader) throws {
+        switch try UInt8(from: &reader) {
+        case 1: self = try .acknowledge(seq: reader.get())
+        case 2: self = try .follow(host: reader.get(), isOn: reader.get())
+        case 3: self = try .block(reader.get(), isOn: reader.get())
+        case 4: self = .settle
+        case 5: self = try .history(with: reader.get(), reader.get(), found: reader.get())
+        default: throw MalformedRoomMessage()
+        }
+    }
+
+    func write(to sink: inout ByteSink) {
+        switch self {
+        case .acknowledge(let seq): sink.put(tag: 1, seq)
+        case .follow(let host, let isOn): sink.put(tag: 2, host, isOn)
+        case .block(let user, let isOn): sink.put(tag: 3, user, isOn)
+        case .settle: sink.put(tag: 4)
+        case .history(let with, let range, let found): sink.put(tag: 5, with, range, found)
+        }
+    }
+}
+
+extension Participant: WireValue {
+    init(from reader: inout WireReader) throws {
+        try self.init(user: reader.get(), isModerator: reader.get())
+    }
+
+    func write(to sink: inout ByteSink) { sink.put(user, isModerator) }
+}
+
+extension HistoryRange: WireValue {
+    init(from reader: inout WireReader) throws {
+        try self.init(before: reader.get(), count: reader.get())
+    }
+
+    func write(to sink: inout ByteSink) { sink.put(before, count) }
+}
+
+extension HistoryItem: WireValue {
+    init(from reader: inout WireReader) throws {
+        try self.init(id: reader.get(), json: reader.get())
+    }
+
+    func write(to sink: inout ByteSink) { sink.put(id, json) }
+}
+
+extension Broadcast: WireValue {
+    init(from reader: inout WireReader) throws {
+        try self.init(
+            host: reader.get(), title: reader.get(), cover: reader.get(), openedMs: reader.get())
+    }
+
+    func write(to sink: inout ByteSink) { sink.put(host, title, cover, openedMs) }
+}
+
+extension LiveRoom: WireValue {
+    init(from reader: inout WireReader) throws {
+        try self.init(room: reader.get(), broadcast: reader.get(), members: reader.get())
+    }
+
+    func write(to sink: inout ByteSink) { sink.put(room, broadcast, members) }
+}
+
+extension LivePage: WireValue {
+    init(from reader: inout WireReader) throws {
+        try self.init(version: reader.get(), cursor: reader.get(), rooms: reader.get())
+    }
+
+    func write(to sink: inout ByteSink) { sink.put(version, cursor, rooms) }
+}
+
+extension InboxDelivery: WireValue {
+    init(from reader: inout WireReader) throws {
+        try self.init(
+            after: reader.get(), last: reader.get(), items: reader.get(), isResend: reader.get())
+    }
+
+    func write(to sink: inout ByteSink) { sink.put(after, last, items, isResend) }
+}
+
+extension InboxDelivery.Item: WireValue {
+    init(from reader: inout WireReader) throws {
+        try self.init(seq: reader.get(), json: reader.get())
+    }
+
+    func write(to sink: inout ByteSink) { sink.put(seq, json) }
+}
+
+extension Sanctions.Entry: WireValue {
+    init(from reader: inout WireReader) throws {
+        try self.init(user: reader.get(), untilMs: reader.get())
+    }
+
+    func write(to sink: inout ByteSink) { sink.put(user, untilMs) }
+}
+
+extension Sanctions: WireValue {
+    init(from reader: inout WireReader) throws { try self.init([Entry](from: &reader)) }
+
+    func write(to sink: inout ByteSink) { sink.put(entries) }
+}

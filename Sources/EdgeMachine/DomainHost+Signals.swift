@@ -1,0 +1,83 @@
+public import EdgeMemory
+public import EdgeTypes
+
+/// A signal with `SignalTime.delivered`.
+struct UndeliveredSignal {
+    /// The last record that was on its way to each peer.
+    var marks: [DomainRecord.Origin]
+    var deadlineMs: Int64
+    var body: any Sendable
+}
+
+/// Calls from code on the same event loop, and the signals that go back to it.
+extension DomainHost {
+    private static let deliveryMs: Int64 = 1_000
+
+    /// Gives a call to its machine, or refuses it if this core may not act for the shard.
+    public mutating func serve(
+        _ call: LocalCall, _ log: inout ShardLog, into effects: inout EffectBuffer
+    ) {
+        guard let local = log.local(call.shard), log.isLocal(call.shard), log.isLeased(call.shard),
+            let place = place(of: call.domain)
+        else {
+            return effects.signals.append(
+                Signal(shard: call.shard, state: .refused, stream: 0, body: call.body))
+        }
+        let machine = machine(local, place)
+        if !machine.isPrimary { start(machine, local, place, .nothing, &log, into: &effects) }
+        counters[place].commands &+= 1
+        begin(local, place, log)
+        machine.serve(call.body, &step)
+        finish(machine, local, place, &log, into: &effects)
+    }
+
+    /// Moves the signals of a machine's call into the step's effects.
+    mutating func passSignals(
+        _ local: Int, _ log: borrowing ShardLog, into effects: inout EffectBuffer
+    ) {
+        for (time, body) in step.signals {
+            if time == .delivered, outboxes[local].count > 0 {
+                undelivered[local].append(
+                    UndeliveredSignal(
+                        marks: outboxes[local].marks,
+                        deadlineMs: step.monotonicMs + Self.deliveryMs, body: body))
+                if sending.last != local { sending.append(local) }
+            } else {
+                effects.signals.append(
+                    signal(body, time == .now ? .committed : .pending, local, log))
+            }
+        }
+        step.signals.removeAll(keepingCapacity: true)
+    }
+
+    /// Lets go the signals whose records have arrived, or whose time is up.
+    mutating func releaseDelivered(
+        _ local: Int, _ log: borrowing ShardLog, into effects: inout EffectBuffer
+    ) {
+        let nowMs = Int64(log.now.monotonicNs / 1_000_000)
+        while let first = undelivered[local].first,
+            first.deadlineMs <= nowMs || outboxes[local].hasDelivered(first.marks)
+        {
+            undelivered[local].removeFirst()
+            if undelivered[local].isEmpty { undelivered[local] = [] }
+            effects.signals.append(signal(first.body, .pending, local, log))
+        }
+    }
+
+    mutating func abandonUndelivered(
+        _ local: Int, _ log: borrowing ShardLog, into effects: inout EffectBuffer
+    ) {
+        for held in undelivered[local] {
+            effects.signals.append(signal(held.body, .lost, local, log))
+        }
+        undelivered[local] = []
+    }
+
+    private func signal(
+        _ body: any Sendable, _ state: Signal.State, _ local: Int, _ log: borrowing ShardLog
+    ) -> Signal {
+        Signal(
+            shard: log.shards[local].id, state: state,
+            stream: log.shards[local].stream | CommitStream.andDisk, body: body)
+    }
+}
