@@ -182,8 +182,8 @@ var targets: [Target] = [
     .testTarget(
         name: "EdgeCoreTests",
         dependencies: [
-            "EdgeCore", "Pools", "Timers", "EdgeMachine", "EdgeCluster", "EdgeWire", "EdgeMemory",
-            "EdgeTypes",
+            "EdgeCore", "Pools", "Timers", "Rooms", "RoomTypes", "EdgeMachine", "EdgeCluster",
+            "EdgeWire", "EdgeMemory", "EdgeTypes",
         ],
         swiftSettings: strict),
     .executableTarget(

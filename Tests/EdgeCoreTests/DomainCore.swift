@@ -12,11 +12,12 @@ final class DomainCore {
     var node: EdgeNode
     let configuration: NodeConfiguration
     var now = Instant(wallMs: DomainCore.startMs, monotonicNs: 1_000_000_000)
-    private(set) var journal: [(header: EntryHeader, entry: Entry)] = []
+    var journal: [(header: EntryHeader, entry: Entry)] = []
     /// By the number that `send` gave. An error is its code as text.
     private(set) var replies: [UInt32: Value] = [:]
     /// Messages that have left and were not delivered.
     var messages: [ShardMessage] = []
+    var signals: [Signal] = []
     var isStorageFull = false
     private var sent: UInt32 = 0
 
@@ -106,6 +107,7 @@ final class DomainCore {
             replies[reply.ticket.position] =
                 reply.shape == .error ? .text("\(reply.error)") : effects.bodies[Int(reply.body)]
         }
+        signals += effects.signals
         messages += effects.frames.map(\.frame)
     }
 }

@@ -99,6 +99,26 @@ struct OutboxTests {
         #expect(core.messages.isEmpty, "everything is acknowledged")
     }
 
+    @Test("later records arrive after either shard has lost its log", arguments: [true, false])
+    func afterLoss(senderLoses: Bool) throws {
+        let core = DomainCore(shards: 64, domains: [Relay.domain])
+        func send(_ number: Int) throws {
+            _ = try core.ask("relay.send from to \(number)")
+            for _ in 0..<4 {
+                let messages = core.messages
+                core.messages = []
+                core.step { $0.frames = messages }
+            }
+        }
+        for number in 0..<3 { try send(number) }
+        let sender = core.journal[0].header.shard
+        try #require(core.journal.contains { $0.header.shard != sender })
+        core.journal.removeAll { ($0.header.shard == sender) == senderLoses }
+        try core.restart(fromSnapshots: false)
+        try send(3)
+        #expect(try core.ask("relay.read to").parts.last == .integer(3))
+    }
+
     @Test("the state of an unknown domain stops a restart")
     func unknownDomain() throws {
         let core = DomainCore()

@@ -11,7 +11,9 @@ struct TimerTests {
 
     /// The data of the events so far.
     private func events(_ core: DomainCore) -> [String] {
-        core.records.compactMap { Projection.timers.project($0)?.event?.data }
+        core.records.compactMap {
+            Projection.timers.project($0, core.journal[0].header)?.event?.data
+        }
     }
 
     private func event(_ afterMs: Int64, _ data: String = "null") -> String {

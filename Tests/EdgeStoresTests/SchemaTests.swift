@@ -58,7 +58,10 @@ struct SchemaTests {
         let views = [
             "rains", "rain_totals", "claims", "orders", "stock_totals", "users", "payments",
         ]
-        for view in views + ["refunds", "stock_movements", "events", "timers"] {
+        let projected = [
+            "timers", "rooms", "room_events", "room_messages", "inbox_messages", "follows",
+        ]
+        for view in views + ["refunds", "stock_movements", "events"] + projected {
             try tamper(path, "DROP VIEW v1_\(view)")
         }
         try tamper(path, "ALTER TABLE claims DROP COLUMN request_hash")
@@ -67,7 +70,7 @@ struct SchemaTests {
         try tamper(path, "ALTER TABLE orders DROP COLUMN user_text")
         try tamper(path, "ALTER TABLE payments DROP COLUMN settled_fen")
         try tamper(path, "ALTER TABLE refunds DROP COLUMN payment")
-        try tamper(path, "DROP TABLE timers")
+        for table in projected + ["retention_horizons"] { try tamper(path, "DROP TABLE \(table)") }
         try tamper(path, "DROP TABLE log_entries")
         try tamper(path, "DROP TABLE retired_rains")
         try tamper(path, "DROP TABLE archived_slices")

@@ -1,4 +1,5 @@
 import EdgeTypes
+import RoomTypes
 import Rooms
 import Testing
 
@@ -23,13 +24,40 @@ struct RoomCoreTests {
         #expect(cluster.take(1) == [event("1", 1), event("2", 2)])
     }
 
-    @Test("a subscriber is told when its shard may have had another leader", arguments: [2, 3])
-    func epochs(epoch: Int) {
+    @Test("a subscriber keeps its place when its room gets another home")
+    func epochs() {
+        let cluster = TestCluster(nodes: 3)
+        cluster.join(1)
+        cluster.publish("1")
+        cluster.move(to: 2)
+        cluster.publish("2")
+        cluster.pass(ms: 1_500)
+        #expect(cluster.take(1) == [event("1", 1), event("2", 2)])
+    }
+
+    @Test("a ban that a link has lost still removes the viewer")
+    func lostBan() {
         let cluster = TestCluster(nodes: 2)
         cluster.join(1)
-        cluster.leader.epoch = UInt32(epoch)
-        cluster.pass(ms: 1_500)
-        #expect(cluster.take(1) == (epoch == 2 ? [] : [positionLost]))
+        cluster.cutOff = 1
+        cluster.call(
+            .edit(TestCluster.room, .ban(RoomUser(Array("u1".utf8))!, seconds: 0), by: nil))
+        cluster.cutOff = nil
+        cluster.pass(ms: 1_100)
+        #expect(cluster.take(1).contains { $0.contains(#""code":2000"#) })
+    }
+
+    @Test("a message never overtakes one that a link has lost, so no acknowledgement covers that")
+    func lostMessage() {
+        let cluster = TestCluster(nodes: 2)
+        cluster.join(1)
+        for (body, cutOff) in [("1", UInt16?.some(1)), ("2", nil)] {
+            cluster.cutOff = cutOff
+            let user = RoomUser(Array("u1".utf8))!
+            cluster.call(.deliver(from: nil, to: user, request: 0, body: Array(body.utf8)))
+        }
+        cluster.pass(ms: 100)
+        #expect(cluster.take(1).map { $0.contains(#""data":1,"#) } == [true, false])
     }
 
     @Test("a silent node leaves the counts within 5 s, and comes back with its viewers")
@@ -37,7 +65,7 @@ struct RoomCoreTests {
         let cluster = TestCluster(nodes: 2)
         func counted() -> [UInt64] {
             guard case .info(let info)? = cluster.call(.info(TestCluster.room)),
-                case .userInfo(let connections, _)? =
+                case .userInfo(let connections, _, _)? =
                     cluster.call(.userInfo(RoomUser(Array("u1".utf8))!))
             else { return [] }
             return [info.members, UInt64(connections)]
@@ -72,6 +100,11 @@ struct RoomCoreTests {
         #expect(read(#"{"info":"\#(String(repeating: #"\u7ea2"#, count: 170))"}"#) != nil)
         #expect(read(#"{"info":"\#(String(repeating: "a", count: 511))"}"#) == nil)
         #expect(read(#"{"rooms":null}"#)?.rooms == [])
+        #expect(read(#"{"mod":"*"}"#).map { $0.moderated == nil } == true)
+        #expect(read(#"{"mod":["a"]}"#)?.moderated == [TestCluster.room])
+        for other in ["true", "null", "1", #""a""#] {
+            #expect(read(#"{"mod":\#(other)}"#)?.moderated == [])
+        }
     }
 
     @Test("a slow reader loses chat first, then its subscription")

@@ -1,5 +1,8 @@
+import EdgeMachine
 import EdgeMemory
 import EdgeTypes
+import Inboxes
+import RoomTypes
 import Rooms
 import ViewerProtocol
 
@@ -17,6 +20,8 @@ final class TestCluster {
     static let room = RoomID("a".utf8)!
 
     private let nodes: [Node]
+    /// Stands for the replicated log of all nodes.
+    private let log = MemoryLog([.rooms, .inboxes(hasStore: false)], shards: 4)
     private var nowMs: Int64 = 1_000
     private var results: [RoomResult] = []
     private var lines: [[String]]
@@ -79,7 +84,7 @@ final class TestCluster {
     private func run(_ number: Int) {
         var effects = RoomEffects()
         let leader = leader
-        nodes[number].core.run(now: now) { _ in leader }
+        nodes[number].core.run(now: now, on: log) { _ in leader }
         nodes[number].core.takeEffects(into: &effects)
         results += effects.results.map(\.result)
         for outbound in effects.outbound where cutOff != outbound.node && cutOff != UInt16(number) {

@@ -44,6 +44,7 @@ struct RoomWorldTests {
         let report = try #require(world.roomReport)
         #expect(report.isFinished && report.events > 0 && report.chat > 0)
         #expect(report.recoveries > 0 && report.lostPositions > 0 && report.repeats > 0)
+        #expect(report.messages > 0 && report.liveNotices > 0 && report.storeReads > 0)
     }
 
     @Test("each defect fails its oracle", arguments: RoomDefect.allCases)
@@ -55,6 +56,9 @@ struct RoomWorldTests {
             case .ignoresRequestIDs: "room-request"
             case .skipsWrites: "room-gap"
             case .claimsRecovery: "room-recovery"
+            case .forgetsEvents: "room-epoch"
+            case .repeatsNotices: "inbox-once"
+            case .dropsNotices: "inbox-lost"
             case .mutesViewer: "room-last-event"
             case .undercountsMembers: "room-members"
             case .undercountsUsers: "room-users"

@@ -39,6 +39,7 @@ struct CheckedRecovery {
         let run = Run(options: options, directory: directory, losses: losses, log: log)
         var (recovery, report) = try run.recover(&parts, acceptsLoss: acceptsLoss)
         if !options.acceptsLoss { marks = reading?.wait(seconds: Self.storeSeconds.usual) }
+        if let marks { losses.judgeUnconfirmed(marks) }
         for one in losses.file.diverged {
             // Another store, or one that was restored: the comparison begins anew.
             if let marks, marks[one.shard].sequence != one.stored {

@@ -15,7 +15,9 @@ package final class LossBook: Sendable {
         /// Shards that a core was told to stop serving. Their entries are not shipped.
         var fenced: Set<ShardID> = []
         /// Shards that are served although the store has not confirmed their log: where it ended.
-        var unverified: [ShardID: EntryHeader] = [:]
+        var unverified: [ShardID: LossFile.Opening] = [:]
+        /// Those of them that must still be compared after a restart.
+        var unconfirmed: [ShardID: LossFile.Opening] = [:]
         var isSaved = true
     }
 
@@ -38,6 +40,9 @@ package final class LossBook: Sendable {
         state = Mutex(
             State(
                 diverged: byShard(atStart.diverged), reports: byShard(atStart.reports),
+                unconfirmed: Dictionary((atStart.unconfirmed ?? []).map { ($0.shard, $0) }) {
+                    first, _ in first
+                },
                 isSaved: atStart.waiting.isEmpty))
     }
 
@@ -48,6 +53,9 @@ package final class LossBook: Sendable {
         file.waiting = state.waiting.values.sorted { $0.shard < $1.shard }
         file.diverged = state.diverged.values.sorted { $0.shard < $1.shard }
         file.reports = state.reports.values.sorted { $0.shard < $1.shard }
+        if !state.unconfirmed.isEmpty {
+            file.unconfirmed = state.unconfirmed.values.sorted { $0.shard < $1.shard }
+        }
         return file
     }
 
@@ -132,22 +140,50 @@ package final class LossBook: Sendable {
 
     // MARK: Logs that the store has not confirmed
 
-    func serveUnverified(_ end: EntryHeader) { state.withLock { $0.unverified[end.shard] = end } }
+    /// - Parameter isKept: true if the file is to remember it. What the log gains from now on may hide
+    ///   the gap from a later start.
+    func serveUnverified(_ end: EntryHeader, isKept: Bool = false) {
+        state.withLock { state in
+            let opening =
+                state.unconfirmed[end.shard]
+                ?? LossFile.Opening(shard: end.shard, epoch: end.epoch, last: end.sequence)
+            state.unverified[end.shard] = opening
+            if isKept { (state.unconfirmed[end.shard], state.isSaved) = (opening, false) }
+        }
+    }
 
     /// The last sequence of a log when it was opened; nil once the store has confirmed it.
     func unverifiedEnd(of shard: ShardID) -> UInt64? {
-        state.withLock { $0.unverified[shard]?.sequence }
+        state.withLock { $0.unverified[shard]?.last }
     }
 
     /// Compares the unverified logs with the store, once.
     ///
-    /// - Returns: the ends of those of which the store has more entries from the same epochs.
-    func verify(_ marks: WatermarkTable) -> [EntryHeader] {
+    /// - Returns: the shards of which the store has more entries from the same epochs.
+    func verify(_ marks: WatermarkTable) -> [ShardID] {
         state.withLock { state in
             defer { state.unverified = [:] }
-            return state.unverified.values.filter {
-                marks[$0.shard].sequence > $0.sequence && marks[$0.shard].epoch <= $0.epoch
+            for opening in state.unverified.values where !opening.isContradicted(by: marks) {
+                if state.unconfirmed.removeValue(forKey: opening.shard) != nil {
+                    state.isSaved = false
+                }
             }
+            return state.unverified.values.filter { $0.isContradicted(by: marks) }.map(\.shard)
+        }
+    }
+
+    /// At a start with the store: the logs that an earlier process continued without it, and that the
+    /// store contradicts, count as diverged.
+    func judgeUnconfirmed(_ marks: WatermarkTable) {
+        guard atStart.unconfirmed != nil else { return }
+        change { state in
+            for opening in state.unconfirmed.values where opening.isContradicted(by: marks) {
+                let mark = marks[opening.shard]
+                state.diverged[opening.shard] = ShortShard(
+                    shard: opening.shard, reason: .storeAhead, entries: opening.last,
+                    stored: mark.sequence, sinceMs: mark.timeMs)
+            }
+            state.unconfirmed = [:]
         }
     }
 

@@ -56,6 +56,22 @@ public struct LossFile: Codable, Hashable, Sendable {
     /// Shards that are served and may have lost entries, until an operator dismisses the report.
     public var reports: [ShortShard] = []
 
+    /// Logs that a node with replicas has continued while the store was down; nil if there are none.
+    var unconfirmed: [Opening]?
+
+    /// Where a log ended when it was continued, and the last epoch before that.
+    struct Opening: Codable, Hashable, Sendable {
+        var shard: ShardID
+        var epoch: UInt32
+        var last: UInt64
+
+        /// True if the store has later entries of those epochs, so that the log was short.
+        func isContradicted(by marks: WatermarkTable) -> Bool {
+            Int(shard) < Limits.shards && marks[shard].sequence > last
+                && marks[shard].epoch <= epoch
+        }
+    }
+
     public static let name = "losses.json"
 
     public init() {}

@@ -119,7 +119,7 @@ struct LogWatch: Sendable {
         return StoreWitness(
             inspect: { found in
                 marks = found
-                var short = Set(losses.verify(found).map(\.shard))
+                var short = Set(losses.verify(found))
                 for (shard, last) in served() where found[shard].sequence > last {
                     short.insert(shard)
                 }

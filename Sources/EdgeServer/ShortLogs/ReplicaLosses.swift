@@ -103,7 +103,9 @@ final class ReplicaLosses: Sendable {
     func opened(_ row: ShardConfiguration, last: UInt64) {
         let known = max(last, facts.stored(row.shard).sequence)
         book.serveUnverified(
-            EntryHeader(shard: row.shard, epoch: row.epoch, sequence: known, timeMs: 0))
+            EntryHeader(shard: row.shard, epoch: row.epoch, sequence: known, timeMs: 0),
+            isKept: facts.marks == nil)
+        if facts.marks == nil { save() }
     }
 
     func opened(_ row: ShardConfiguration) {

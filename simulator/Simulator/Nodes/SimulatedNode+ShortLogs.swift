@@ -51,6 +51,12 @@ extension SimulatedNode {
         shortLogs = ShortLogShell(stored: try? store.watermarks())
         shortLogs.acceptsLoss = willAcceptLoss && shortLogs.stored != nil
         willAcceptLoss = false
+        if let marks = shortLogs.stored {
+            for (shard, opening) in notes.unverified
+            where marks[shard].epoch <= opening.epoch && marks[shard].sequence > opening.last {
+                notes.short.insert(shard)
+            }
+        }
         notes.boots.insert(UInt64(boot))
     }
 

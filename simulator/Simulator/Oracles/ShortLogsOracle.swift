@@ -24,6 +24,8 @@ final class ShortLogsOracle: Oracle {
         var isQuarantined = false
         /// Likewise: its primary came back on a backup that no witness can tell from its own disk.
         var isUnwitnessed = false
+        /// The node that served it last. After a leadership transfer, the arbiter names the next one.
+        var lastServer: Int?
         /// The latest epoch at which an operator has accepted a loss.
         var acceptedEpoch: UInt32 = 0
         /// How many of the store's entries have been checked.
@@ -86,8 +88,9 @@ final class ShortLogsOracle: Oracle {
             if node.shortLogs.acceptsLoss || node.notes.accepted.contains(row.shard) {
                 shards[Int(row.shard)].acceptedEpoch = row.epoch
             }
-            guard row.primary.node == UInt64(node.index),
-                node.notes.unfinished[row.primary.boot] != nil, !isKnownShort(row, on: node)
+            guard let member = row.members.first(where: { $0.node == UInt64(node.index) }),
+                row.primary == member || shards[Int(row.shard)].lastServer == node.index,
+                node.notes.unfinished[member.boot] != nil, !isKnownShort(row, on: node)
             else { continue }
             shards[Int(row.shard)].isUnwitnessed = true
         }
@@ -148,6 +151,7 @@ final class ShortLogsOracle: Oracle {
             if let before { judge(world, node, shard, frames, after: before) }
         }
         shards[place].logs.begin(epoch, with: frames, flushed: isNew ? last : before?.flushed ?? 0)
+        shards[place].lastServer = node.index
         shards[place].openings = [:]
         shards[place].isReported = false
         shards[place].isQuarantined = false
