@@ -86,11 +86,16 @@ def nchan(context: Context, members: int) -> Iterator[Broker]:
             server.stop(hard=False)
 
 
-@contextmanager
-def nats(context: Context, members: int) -> Iterator[Broker]:
+def nats_program() -> str:
     program = shutil.which("nats-server") or shutil.which("nats-server", path="/usr/sbin")
     if program is None:
         raise BenchError("nats-server is not installed")
+    return program
+
+
+@contextmanager
+def nats(context: Context, members: int) -> Iterator[Broker]:
+    program = nats_program()
     allow_connections(members)
     port = free_port()
 

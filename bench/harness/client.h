@@ -1,4 +1,4 @@
-// The part that crowd.c and grabs.c share: loopback connections under epoll, a WebSocket client
+// The part that the generators of rooms share: loopback connections under epoll, a WebSocket client
 // (RFC 6455, unfragmented messages only), and the dialogue with the harness.
 //
 // A generator opens its connections and prints `{}`. Each line on stdin is then the size of one
@@ -13,6 +13,7 @@
 #include <netinet/tcp.h>
 #include <stdarg.h>
 #include <stdbool.h>
+#include <stddef.h>
 #include <stdint.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -24,6 +25,7 @@
 
 enum { MAX_CONNECTIONS = 19000, MAX_LATENCIES = 50000000, INPUT_BYTES = 1 << 20, STALL_S = 30 };
 enum { TEXT = 1, BINARY = 2, CLOSE = 8, PING = 9, PONG = 10 };
+enum { FRAME_BYTES = 8 + 255 };
 static const uint64_t SECOND_NS = 1000000000;
 
 struct connection;
@@ -111,18 +113,25 @@ static void send_bytes(struct connection *one, const char *bytes, size_t length)
     }
 }
 
-static void send_frame(struct connection *one, int opcode, const char *payload, size_t length) {
+// Writes a masked frame of at most FRAME_BYTES and returns its length.
+static size_t encode_frame(unsigned char *frame, int opcode, const char *payload, size_t length) {
     static const unsigned char mask[4] = {0x5d, 0xc1, 0x27, 0x9a};
-    unsigned char frame[8 + 255] = {(unsigned char)(0x80 | opcode)};
     if (length > 255) fail("a frame of %zu bytes is too long to send", length);
     size_t at = length < 126 ? 2 : 4;
+    frame[0] = (unsigned char)(0x80 | opcode);
     frame[1] = (unsigned char)(0x80 | (length < 126 ? length : 126));
+    frame[2] = 0;
     frame[3] = (unsigned char)length;
     memcpy(frame + at, mask, 4);
     at += 4;
     for (size_t index = 0; index < length; index++)
         frame[at + index] = (unsigned char)payload[index] ^ mask[index % 4];
-    send_bytes(one, (const char *)frame, at + length);
+    return at + length;
+}
+
+static void send_frame(struct connection *one, int opcode, const char *payload, size_t length) {
+    unsigned char frame[FRAME_BYTES];
+    send_bytes(one, (const char *)frame, encode_frame(frame, opcode, payload, length));
 }
 
 static void on_frame(struct connection *one, int opcode, const char *from, const char *end) {

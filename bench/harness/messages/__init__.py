@@ -1,0 +1,1 @@
+"""The rows of bench/messages. bench/Rooms/README.md describes their method."""
