@@ -10,6 +10,7 @@ from node import eventually
 from raw_websocket import PATIENCE_SECONDS
 from resp import Failure
 
+PROTOCOL = 15
 SIGNED = {"DOWNPOUR_TOKEN_KEY": tokens.KEY}
 # No rate limits, and no pings while a test lasts: a Viewer answers them only while it is read.
 UNLIMITED = {**SIGNED, "DOWNPOUR_ROOM_CHAT_RATE": "0", "DOWNPOUR_ROOM_DM_RATE": "0",
@@ -57,6 +58,17 @@ def publish(node, room, data):
     return offset
 
 
+def send(node, user, data):
+    """Puts a notice into a user's inbox, and returns its id."""
+    outcome, identifier = command(node, "USER.SEND", user, "-", json.dumps(data))
+    assert outcome == "sent"
+    return identifier
+
+
+def unacknowledged(node, user):
+    return command(node, "USER.INFO", user)["unacknowledged"]
+
+
 def await_members(node, room, count):
     wait_for(lambda: command(node, "ROOM.INFO", room)["members"], count, f"the members of {room}")
 
@@ -88,5 +100,5 @@ def metric(node, name, label=""):
 def await_rooms(cluster):
     """Waits until every node knows that the cluster speaks the protocol of rooms."""
     for name in cluster.names:
-        eventually(lambda name=name: cluster.status(name).get("protocol", 0) >= 12,
-                   PATIENCE_SECONDS, f"protocol 12 on {name}")
+        eventually(lambda name=name: cluster.status(name).get("protocol", 0) >= PROTOCOL,
+                   PATIENCE_SECONDS, f"protocol {PROTOCOL} on {name}")

@@ -8,7 +8,6 @@ import pytest
 
 import rooms
 from cluster import NAMES
-from node import eventually
 from room_fixtures import start_cluster
 from rooms import command, wait_for
 from test_topology_apply import drained, topology
@@ -46,29 +45,24 @@ class Audience:
         users = [user for user in self.apps if user[:2] in names]
         for room in ROOMS:
             wait_for(lambda room=room: sorted(rooms.all_members(node, room)), users, "the roster")
-
-        def delivered():
-            # A room that gets a new home loses its recent events, and says so: publish again.
-            missing = {room for user in users for room in ROOMS if not any(
-                data.get("round") == self.round
-                for _, data in self.apps[user].received(self.subscriptions[user, room]))}
-            for room in missing:
-                command(node, "ROOM.PUBLISH", room, "-", json.dumps({"round": self.round}))
-            assert not missing, missing
-            return True
-        eventually(delivered, 30, "the events")
+        for room in ROOMS:
+            command(node, "ROOM.PUBLISH", room, f"r{self.round}", json.dumps({"round": self.round}))
+        for room in ROOMS:
+            for user in users:
+                self.apps[user].await_data(self.subscriptions[user, room], round=self.round)
         for user, app in self.apps.items():
             rooms.await_connections(node, user, int(user in users))
             if user in users:
                 _, identifier = command(node, "USER.SEND", user, f"r{self.round}", "{}")
                 app.await_data(app.client, type="notice", id=identifier)
 
-    def check_no_silent_gap(self):
-        """Offsets are consecutive, except where a subscribe reply said that recovery failed."""
+    def check_no_gap(self):
+        """Offsets are consecutive, and every subscription after the first has recovered."""
         for (user, room), subscription in self.subscriptions.items():
             expected = None
             for event, context in list(subscription.events.order):
                 if event == "subscribed" and not context.recovered:
+                    assert expected is None, f"{user} could not recover {room}"
                     expected = context.stream_position.offset + 1
                 elif event == "publication" and context.pub.offset:
                     assert context.pub.offset == expected, (user, room)
@@ -92,24 +86,18 @@ def test_counts_are_exact_after_a_kill_and_a_restart(directory, make_node, make_
     audience.await_counts(["n1", "n2"])
     print(f"the counts were exact {time.monotonic() - killed:.1f} s after the kill")
     audience.check(["n1", "n2"])
-    moved = [room for room, epoch in audience.epochs().items() if epoch != before[room]]
-    assert 0 < len(moved) < len(ROOMS)
-    for room in ROOMS:
-        seen = audience.subscriptions["n1-0", room].events.seen
-        lost = 2500 in [one.code for one in seen["subscribing"]]
-        assert lost == (room in moved), room
-        assert not any(one.recovered for one in seen["subscribed"])
+    assert audience.epochs() == before
     late = make_app(cluster.nodes["n2"], "late").connect()
-    for room in moved:
+    for room in ROOMS:
         subscription = late.subscribe(room)
         pools = subscription.events.wait("subscribed").data["pools"]
-        assert pools or late.await_data(subscription, type="rain"), "the rain is still attached"
+        assert [one["id"] for one in pools] == ["rain"]
     late.close()
     cluster.nodes["n3"].start()
     cluster.wait_linked()
     cluster.wait_settled()
     audience.check(NAMES)
-    audience.check_no_silent_gap()
+    audience.check_no_gap()
 
 
 def test_counts_are_exact_after_shards_move_and_after_a_stall(directory, make_node, make_app):
@@ -120,7 +108,7 @@ def test_counts_are_exact_after_shards_move_and_after_a_stall(directory, make_no
     result = topology(cluster, "apply", drained(cluster, "n3"))
     assert result.returncode == 0, result.stderr
     audience.check(NAMES)
-    assert audience.epochs() != before
+    assert audience.epochs() == before
     # To the others, a stopped process is a node behind a partition. Its viewers stay connected.
     cluster.nodes["n3"].signal(signal.SIGSTOP)
     try:
@@ -129,4 +117,4 @@ def test_counts_are_exact_after_shards_move_and_after_a_stall(directory, make_no
         cluster.nodes["n3"].signal(signal.SIGCONT)
     cluster.wait_linked()
     audience.check(NAMES)
-    audience.check_no_silent_gap()
+    audience.check_no_gap()

@@ -201,7 +201,7 @@ def test_direct_messages_go_only_to_the_nodes_that_hold_the_user(quiet, join, ro
         assert command(quiet[0], "USER.SEND", user, "r", "{}")[0] == "sent"
         assert sender.rpc("dm.send", to=user, text="hi", key=user)["outcome"] == "sent"
         assert [one["type"] for one in viewer.await_inbox(2)] == ["notice", "dm"]
-    assert command(quiet[0], "USER.SEND", f"{room}-away", "r", "{}") == ["offline", None]
+    assert command(quiet[0], "USER.SEND", f"{room}-away", "r", "{}")[0] == "sent"
     first, holder, third = growth(received, counters(quiet, name, RECEIVED))
     assert (first, third) == (0, 0)
     # Users whose directory is on their own node need no bus.

@@ -2,6 +2,7 @@
 
 import json
 import urllib.parse
+from unittest.mock import ANY
 
 import pytest
 import yaml
@@ -12,7 +13,8 @@ from node import downpour
 from rooms import command, error_code, metric, wait_for
 
 COMMANDS = ["ROOM.PUBLISH", "ROOM.ATTACH", "ROOM.INFO", "ROOM.MEMBERS", "ROOM.KICK", "USER.SEND",
-            "USER.INFO", "USER.DISCONNECT"]
+            "USER.INFO", "USER.DISCONNECT", "ROOM.OPEN", "ROOM.CLOSE", "ROOM.LIST", "ROOM.SET",
+            "ROOM.MUTE", "ROOM.BAN", "ROOM.UNBAN", "ROOM.DELETE", "USER.FOLLOW", "USER.UNFOLLOW"]
 
 
 def admin(node, method, path, body=None, headers=None):
@@ -61,6 +63,15 @@ def test_replies_keep_the_order_of_a_pipeline(trio, join, room):
     (["ROOM.MEMBERS", "a", "CURSOR", "?"], "BADARG ERR"),
     (["USER.SEND", "ann", "r", "{not json"], "BADARG"),
     (["USER.INFO", "u" * 129], "BADARG ERR"),
+    (["ROOM.OPEN", "a", "TITLE", "no host"], "BADARG"),
+    (["ROOM.OPEN", "a", "HOST", "ann", "TITLE", "two\nlines"], "BADARG"),
+    (["ROOM.OPEN", "a", "HOST", "ann", "COVER", "u" * 5000], "BADARG"),
+    (["ROOM.LIST", "COUNT", "0"], "BADARG"),
+    (["ROOM.SET", "a"], "BADARG"),
+    (["ROOM.SET", "a", "SLOW", "-1"], "BADARG"),
+    (["ROOM.MUTE", "a", "ann", "soon"], "BADARG"),
+    (["ROOM.DELETE", "a", "not-an-id"], "BADARG"),
+    (["USER.FOLLOW", "ann", "h" * 129], "BADARG"),
 ], ids=lambda value: None if isinstance(value, str) else value[0])
 def test_bad_arguments_get_an_error_and_the_connection_goes_on(solo, words, codes):
     with solo.resp() as connection:
@@ -76,6 +87,9 @@ def test_the_commands_are_documented(solo):
     assert {"/v1/rooms/{room}", "/v1/rooms/{room}/publish", "/v1/rooms/{room}/attach",
             "/v1/rooms/{room}/members", "/v1/rooms/{room}/kick", "/v1/users/{user}",
             "/v1/users/{user}/send", "/v1/users/{user}/disconnect"} <= set(paths)
+    assert {"/v1/rooms", "/v1/users/{user}/follow", "/v1/users/{user}/unfollow",
+            *(f"/v1/rooms/{{room}}/{verb}" for verb in (
+                "open", "close", "set", "mute", "ban", "unban", "delete"))} <= set(paths)
 
 
 def test_roles_and_admin_tokens(start_node, join, room):
@@ -95,6 +109,13 @@ def test_roles_and_admin_tokens(start_node, join, room):
         assert app.mapping("USER.INFO ann")["online"] == 1
         assert error_code(app, "ROOM.KICK", room, "ann") == "NOPERM"
         assert error_code(app, "USER.DISCONNECT ann") == "NOPERM"
+        for line in ("USER.FOLLOW ann host", "USER.UNFOLLOW ann host"):
+            assert app.call(line) == "OK"
+        assert app.call("ROOM.LIST") == ["0", []]
+        for line in ("ROOM.OPEN a HOST host", "ROOM.CLOSE a", "ROOM.SET a SLOW 1",
+                     "ROOM.MUTE a ann 1", "ROOM.BAN a ann", "ROOM.UNBAN a ann"):
+            assert error_code(app, line) == "NOPERM"
+            assert operator.call(line) == "OK"
         reader = tokens.bearer("read-secret")
         assert admin(node, "GET", f"/v1/rooms/{room}").status == 401
         assert admin(node, "GET", f"/v1/rooms/{room}", headers=reader).status == 200
@@ -130,7 +151,9 @@ def test_the_admin_api(trio, join, room):
     viewer.await_message(room, "stock", id=f"{room}-sku")
     assert call("GET", of_user)["connections"] == 1
     sent = call("POST", of_user + "/send", {"request": "r1", "data": {"won": 5}})
-    assert viewer.await_inbox(1) == [{"type": "notice", "id": sent["id"], "data": {"won": 5}}]
+    assert viewer.await_inbox(1) == [
+        {"type": "notice", "id": sent["id"], "data": {"won": 5}, "seq": ANY}]
+    assert call("GET", of_user)["unacknowledged"] == 1
     for path, body, status in [
             ("/publish", {}, 400), ("/publish", "{not json", 400), ("/kick", {}, 400),
             ("/attach", {"kind": "snow", "id": "x"}, 400),
@@ -198,7 +221,8 @@ def test_metrics_count_connections_rooms_and_deliveries(start_node, join, run_to
 
 @pytest.mark.parametrize("option, value", [
     ("--room-chat-rate", "fast"), ("--room-connections-per-user", "-1"),
-    ("--room-ping-interval", "soon"), ("--banned-words-action", "shout")])
+    ("--room-ping-interval", "soon"), ("--banned-words-action", "shout"),
+    ("--room-event-bytes", "30721"), ("--message-retention", "0s")])
 def test_a_bad_setting_is_named(option, value):
     result = downpour("node", "--check-config", f"{option}={value}")
     assert result.returncode in (64, 78) and option[2:] in result.stderr

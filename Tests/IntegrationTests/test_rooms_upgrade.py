@@ -1,4 +1,4 @@
-"""A rolling upgrade from the release before rooms: rooms and text users wait for the last node."""
+"""A rolling upgrade from a version without durable rooms: they wait for the last node."""
 
 import json
 import os
@@ -8,12 +8,14 @@ import pytest
 import rooms
 from cluster import NAMES, Cluster, Crowd
 from node import downpour, eventually
+from resp import Failure
 from rooms import command, error_code
 
 OPENID = "o6_bmjrPTlm6_2sgVt7hMZOPfL2M"
 
 
-@pytest.mark.parametrize("former", ["protocol-11", pytest.param("release", marks=pytest.mark.long)])
+@pytest.mark.parametrize("former", [
+    "14", *(pytest.param(one, marks=pytest.mark.long) for one in ("11", "release"))])
 def test_rooms_begin_once_all_nodes_are_upgraded(directory, make_node, make_app, former):
     cluster = Cluster(directory, make_node, replicas=2, env=rooms.SIGNED)
     for node in cluster.nodes.values():
@@ -21,7 +23,7 @@ def test_rooms_begin_once_all_nodes_are_upgraded(directory, make_node, make_app,
             node.binary = os.environ.get("DOWNPOUR_FORMER_BINARY")
             assert node.binary, "set DOWNPOUR_FORMER_BINARY, or use ./Tests/run --long"
         else:
-            node.env["DOWNPOUR_PROTOCOL"] = "11"
+            node.env["DOWNPOUR_PROTOCOL"] = former
     cluster.start().wait_settled()
     first = cluster.nodes["n1"]
     command(first, "RAIN.CREATE rain AMOUNT 100000000 COUNT 1000000 SLICES 12")
@@ -40,11 +42,16 @@ def test_rooms_begin_once_all_nodes_are_upgraded(directory, make_node, make_app,
     try:
         upgrade("n1")
         upgrade("n2")
-        assert {cluster.status(name)["protocol"] for name in NAMES} == {11}
+        protocol = 11 if former == "release" else int(former)
+        assert {cluster.status(name)["protocol"] for name in NAMES} == {protocol}
         with first.resp() as connection:
             for line in ("ROOM.PUBLISH hall - {}", "ROOM.INFO hall", "USER.INFO 42",
-                         f"RAIN.GRAB rain {OPENID}"):
-                assert error_code(connection, line) == "TRYAGAIN", line
+                         "ROOM.OPEN hall HOST 42", "ROOM.LIST", "USER.SEND 42 r {}",
+                         "USER.FOLLOW 42 7"):
+                with pytest.raises(Failure, match=f"^TRYAGAIN .*protocol {rooms.PROTOCOL}"):
+                    connection.call(line)
+            if protocol == 11:
+                assert error_code(connection, f"RAIN.GRAB rain {OPENID}") == "TRYAGAIN"
         app = make_app(first, OPENID).connect()
         subscription = app.start_subscription("hall")
         error = subscription.events.wait("error").error

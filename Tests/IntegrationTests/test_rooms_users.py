@@ -1,5 +1,7 @@
 """The router: direct messages, notices, kicks and disconnects reach all of a user's devices."""
 
+from unittest.mock import ANY
+
 import pytest
 
 import rooms
@@ -27,8 +29,9 @@ def test_a_notice_reaches_each_device_once(trio, devices, room):
     _, second = command(trio[1], "USER.SEND", user, "r2", '"text"')
     assert first != second
     for viewer in devices:
-        assert viewer.await_inbox(2) == [{"type": "notice", "id": first, "data": {"won": 5}},
-                                         {"type": "notice", "id": second, "data": "text"}]
+        assert viewer.await_inbox(2) == [
+            {"type": "notice", "id": first, "data": {"won": 5}, "seq": ANY},
+            {"type": "notice", "id": second, "data": "text", "seq": ANY}]
         assert not any(one.get("offset") for one in viewer.publications("inbox"))
 
 
@@ -53,16 +56,9 @@ def test_a_user_without_connections_is_offline(trio, join, room):
     rooms.await_connections(trio[1], user, 1)
     viewer.close()
     rooms.await_connections(trio[1], user, 0)
-    assert command(trio[1], "USER.INFO", user)["online"] == 0
-    assert command(trio[1], "USER.SEND", user, "r", "{}") == ["offline", None]
+    assert command(trio[1], "USER.INFO", user) == {
+        "online": 0, "connections": 0, "nodes": 0, "unacknowledged": 0}
     assert command(trio[1], "USER.DISCONNECT", user) == 0
-    bob = join(trio[2], f"{room}-bob")
-    assert bob.rpc("dm.send", to=user, text="hi", key="k") == {"outcome": "offline"}
-    # The request that found the user offline may be sent again.
-    back = join(trio[2], user)
-    rooms.await_connections(trio[1], user, 1)
-    assert command(trio[1], "USER.SEND", user, "r", "{}")[0] == "sent"
-    assert back.await_inbox(1)[0]["type"] == "notice"
 
 
 def test_leading_zeros_name_the_same_user(trio, join):

@@ -33,6 +33,18 @@ def refusal(action, *arguments, **fields):
     raise AssertionError(f"expected an error, got {result}")
 
 
+def insisting(action, *arguments, **fields):
+    """The result of an action, which is repeated after temporary errors as an SDK would."""
+    deadline = time.monotonic() + PATIENCE_SECONDS
+    while True:
+        try:
+            return action(*arguments, **fields)
+        except Refused as refused:
+            if not refused.temporary or time.monotonic() > deadline:
+                raise
+            time.sleep(0.05)
+
+
 def _varint(number):
     return bytes([number]) if number < 128 else bytes([number & 127 | 128]) + _varint(number >> 7)
 
@@ -172,9 +184,22 @@ class Viewer:
         return self.until(lambda: next(
             (one for one in self.messages(room, kind) if fields.items() <= one.items()), None))
 
+    def inbox(self):
+        """The inbox so far, in order of arrival and deduplicated by id as apps do."""
+        return list({one["data"]["id"]: one["data"] for one in self.publications("inbox")}.values())
+
     def await_inbox(self, count):
-        self.until(lambda: len(self.publications("inbox")) >= count)
-        return [one["data"] for one in self.publications("inbox")]
+        self.until(lambda: len(self.inbox()) >= count)
+        return self.inbox()
+
+    def inbox_through(self, identifier):
+        """The inbox once this message has come. An inbox is ordered, so no older one is due."""
+        self.until(lambda: any(one["id"] == identifier for one in self.inbox()))
+        return self.inbox()
+
+    def history(self, method, **data):
+        """One page of `room.messages` or `dm.history`."""
+        return insisting(self.rpc, method, **data)["messages"]
 
     def unsubscribe_codes(self, room):
         return [push["unsubscribe"]["code"] for push in self.pushes
