@@ -30,6 +30,11 @@ window.WebSocket = class extends WebSocket {
 };
 """
 
+DROP_ACKNOWLEDGEMENTS = """() => {
+  const send = lastSocket.send.bind(lastSocket);
+  lastSocket.send = (text) => send(text.replace("inbox.ack", "no.such.method"));
+}"""
+
 
 class Demo:
     """A running `downpour demo --serve`, as its JSON document describes it."""
@@ -97,7 +102,7 @@ def open_tab(browser):
     context.add_init_script(KEEP_SOCKET)
     problems = []
 
-    def open_one(demo):
+    def open_one(demo, query=""):
         def check_request(request):
             if not request.url.startswith(demo.url):
                 problems.append(request.url)
@@ -106,7 +111,7 @@ def open_tab(browser):
         tab.on("pageerror", lambda error: problems.append(error))
         tab.on("dialog", lambda dialog: (problems.append(dialog.message), dialog.dismiss()))
         tab.on("request", check_request)
-        tab.goto(demo.url)
+        tab.goto(demo.url + query)
         expect_status(tab, "live")
         return tab
 
@@ -130,6 +135,12 @@ def say(tab, text):
 
 def lines(tab, text):
     return tab.locator("#chat li", has_text=text)
+
+
+def write_to(tab, user):
+    tab.locator("#open-inbox").tap()
+    tab.locator("#dm-to").fill(user)
+    tab.locator("#dm-to").press("Enter")
 
 
 def tap_a_packet(tab):
@@ -217,6 +228,83 @@ def test_events_missed_while_offline_are_recovered_once_on_another_node(demo, op
     expect(lines(tab, "the break")).to_have_text(
         ["HostEvent before the break", "HostEvent during the break"]
     )
+
+
+def test_a_follower_is_told_of_a_new_room_and_finds_its_recent_chat(demo, open_tab):
+    title = "<img src=x onerror=alert(1)> Encore"
+    early = open_tab(demo, "?room=encore")
+    say(early, "Said before the show")
+    tab = open_tab(demo)
+    expect(tab.locator("#title")).to_have_text("Lantern Night")
+    tab.get_by_role("button", name="Rooms").tap()
+    expect(tab.locator("#rooms b")).to_have_text(["Lantern Night", "Tea House"])
+    follow = tab.locator("#rooms li", has_text="Tea House").get_by_role("button")
+    follow.tap()
+    expect(follow).to_have_text("Unfollow")
+    demo.admin("/v1/rooms/encore/open", {"host": "Bo", "title": title})
+    expect(tab.locator("#go-live")).to_contain_text("Bo is live")
+    tab.get_by_role("link", name="Watch", exact=True).tap()
+    for viewer in (tab, early):
+        expect(viewer.locator("#title")).to_have_text(title)
+    expect(lines(tab, "Said before the show")).to_have_count(1)
+
+
+def test_a_direct_message_is_shown_once_acknowledged_and_kept(demo, open_tab):
+    sender, reader = open_tab(demo), open_tab(demo)
+    markup = "<img src=x onerror=alert(1)> <b>psst</b>"
+    # The first acknowledgement is lost, so the node repeats the message at the next connect.
+    reader.evaluate(DROP_ACKNOWLEDGEMENTS)
+    write_to(sender, user_of(reader))
+    sender.locator("#dm-text").fill(markup)
+    sender.locator("#dm-text").press("Enter")
+    expect(sender.locator("#dms .own")).to_have_text([markup])
+    expect(reader.locator("#unread")).to_have_text("1")
+    path = f"/v1/users/{user_of(reader)}"
+    assert demo.admin(path)["unacknowledged"] == 1
+    reader.reload()
+    eventually(lambda: demo.admin(path)["unacknowledged"] == 0, 60, "the acknowledgement")
+    expect(reader.locator("#unread")).to_have_text("1")
+    reader.locator("#open-inbox").tap()
+    reader.locator("#peers button", has_text=user_of(sender)).tap()
+    expect(reader.locator("#dms li")).to_have_text([markup])
+    expect(reader.locator("#unread")).to_have_text("")
+    # Without the tab's own copy, the message comes from dm.history.
+    reader.evaluate("delete sessionStorage.saved")
+    reader.reload()
+    expect_status(reader, "live")
+
+    def history_has_it():
+        write_to(reader, user_of(sender))
+        expect(reader.locator("#dms li")).to_have_text([markup], timeout=2_000)
+        return True
+
+    eventually(history_has_it, 60, "the message in the history")
+
+
+def test_a_moderator_deletes_slows_mutes_and_bans(demo, open_tab):
+    viewer, moderator = open_tab(demo, "?room=strict"), open_tab(demo, "?room=strict&moderator")
+    expect(viewer.locator("#open-slow")).to_be_hidden()
+
+    def moderate(line, button):
+        lines(moderator, line).get_by_role("button").tap()
+        moderator.get_by_role("button", name=button, exact=True).tap()
+
+    moderator.get_by_role("button", name="Slow mode").tap()
+    moderator.get_by_role("button", name="30 s").tap()
+    expect(lines(viewer, "one message every 30 s")).to_have_count(1)
+    say(viewer, "Rude words")
+    expect(lines(viewer, "Rude words")).to_have_count(1)
+    say(viewer, "Too soon")
+    expect(viewer.locator("#toast")).to_contain_text("Slow mode: wait")
+    moderate("Rude words", "Mute 5 min")
+    expect(viewer.locator("#muted")).to_contain_text("A moderator has muted you until")
+    moderate("Rude words", "Delete message")
+    for tab in (viewer, moderator):
+        expect(lines(tab, "Rude words")).to_have_count(0)
+    moderate("was muted", "Ban")
+    expect(viewer.locator("#ended")).to_have_text("You are banned from this room")
+    viewer.reload()
+    expect(viewer.locator("#ended")).to_have_text("You are banned from this room")
 
 
 @pytest.mark.long

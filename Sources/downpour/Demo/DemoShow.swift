@@ -1,6 +1,7 @@
 import Foundation
 
 /// Keeps the room of `demo --serve` alive: a sale, a rain at intervals, and viewers who chat.
+/// It opens that room and a quiet second one, so that the live list offers a choice.
 /// It also restarts a node that has ended, so that a failover can be tried more than once.
 struct DemoShow {
     private let cluster: DemoCluster
@@ -55,9 +56,11 @@ struct DemoShow {
     mutating func run() async throws {
         var nextRain = ContinuousClock.now
         var remarks = 0
+        var areRoomsOpen = false
         while true {
             try restartEndedNodes()
             // A step that fails during a failover is tried again in the next round.
+            if !areRoomsOpen { areRoomsOpen = await openRooms() }
             if ContinuousClock.now >= nextRain, await startRain() {
                 nextRain = .now + .milliseconds(intervalMs)
             }
@@ -85,6 +88,14 @@ struct DemoShow {
             try node.launch()
             Console.note("\(node.name) was restarted with pid \(node.pid)")
         }
+    }
+
+    /// Puts both rooms on the live list. The main room opens last, so the list shows it first.
+    private func openRooms() async -> Bool {
+        let second: [String: Any] = ["host": "Bo", "title": "Tea House"]
+        let main: [String: Any] = ["host": "Lin", "title": "Lantern Night"]
+        guard await send("POST", "/v1/rooms/tea-house/open", second) != nil else { return false }
+        return await send("POST", Self.roomPath + "/open", main) != nil
     }
 
     /// Announces the next rain: a countdown for a quarter of the interval, then open for half.

@@ -11,13 +11,21 @@ struct DemoTokens: Sendable {
     private struct Claims: Encodable {
         let sub: String
         let exp: Int
-        let rooms: [String]
+        let rooms: [String]?
+        let mod: [String]?
     }
 
-    /// Returns a JSON Web Token (HS256) that admits `user` to `room` and to no other room.
-    func token(user: String, room: String) throws -> String {
+    /// Returns a JSON Web Token (HS256) for `user`.
+    ///
+    /// - Parameters:
+    ///   - room: the only room that the user may enter; nil for every room.
+    ///   - isModerator: whether the user moderates every room.
+    func token(user: String, room: String?, isModerator: Bool = false) throws -> String {
         let expiry = Int(Date().timeIntervalSince1970) + Self.lifetimeSeconds
-        let claims = try JSONEncoder().encode(Claims(sub: user, exp: expiry, rooms: [room]))
+        let rooms: [String]? = room.map { [$0] }
+        let mod: [String]? = isModerator ? ["*"] : nil
+        let claims = try JSONEncoder().encode(
+            Claims(sub: user, exp: expiry, rooms: rooms, mod: mod))
         let header = Data(#"{"alg":"HS256","typ":"JWT"}"#.utf8)
         let signed = Self.base64URL(header) + "." + Self.base64URL(claims)
         return signed + "." + Self.base64URL(Data(digest(of: signed)))

@@ -75,12 +75,16 @@ final class DemoWebServer: Sendable {
             router.get(path) { _, _ in Self.response(type, bytes) }
         }
         router.post("/session") { request, _ in try await self.session(for: request) }
+        // Any visitor of the demo may moderate. A real back end checks the user's role.
+        router.post("/moderator/session") { request, _ in
+            try await self.session(for: request, isModerator: true)
+        }
         return router
     }
 
     /// A real back end checks its own login here. The demo derives the user from a random secret
     /// that the tab keeps, so a visitor stays the same user and cannot choose to be another.
-    private func session(for request: Request) async throws -> Response {
+    private func session(for request: Request, isModerator: Bool = false) async throws -> Response {
         guard let venue = venue.withLock({ $0 }) else {
             throw HTTPError(.serviceUnavailable, message: "the nodes are starting; try again")
         }
@@ -101,9 +105,10 @@ final class DemoWebServer: Sendable {
                 name: DemoCluster.name(ofNode: index),
                 url: "ws://\(DemoAddress.authority(host, port))/v1/ws")
         }
+        // Without a `rooms` claim, the visitor can enter every room of the live list.
+        let token = try venue.tokens.token(user: user, room: nil, isModerator: isModerator)
         let session = Session(
-            user: user, token: try venue.tokens.token(user: user, room: venue.room),
-            room: venue.room, nodes: nodes, priceFen: DemoCommand.price,
+            user: user, token: token, room: venue.room, nodes: nodes, priceFen: DemoCommand.price,
             now: Int64(Date().timeIntervalSince1970 * 1_000))
         return Self.response("application/json", Array(try JSONEncoder().encode(session)))
     }

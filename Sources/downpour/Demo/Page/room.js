@@ -1,5 +1,6 @@
 // A small client for one Downpour room. It speaks Centrifugo's JSON protocol over a WebSocket,
 // moves to another node when the connection breaks, and recovers the events that it missed.
+// It also receives and acknowledges the messages of the user's inbox.
 
 const REPLY_TIMEOUT_MS = 8000;
 const ATTEMPTS = 40;
@@ -29,6 +30,8 @@ export class Room {
   // app.onPools(pools) gets the rains and sales that are attached, after each subscription.
   // app.onEvent(event) gets chat, counts, announcements and your back end's own events.
   // app.onGap() is called when missed events could not be recovered.
+  // app.onInbox(message) gets direct messages and notices. It may get the same id again, and must
+  // store the message before it returns, because the message is then acknowledged.
   constructor(app) {
     this.#app = app;
     this.#connect();
@@ -138,11 +141,24 @@ export class Room {
     if (message.id) return this.#pending.get(message.id)?.(message);
     if (!message.push) return this.#socket?.send("{}"); // An empty object is a ping, and its pong.
     const { channel, pub, unsubscribe } = message.push;
+    if (channel === "inbox" && pub) return this.#deliverInbox(pub.data);
     if (channel !== this.#channel) return;
     if (pub) this.#deliver(pub);
     // Codes from 2500 ask for a new subscription, for example after the room has failed over.
     if (unsubscribe?.code >= 2500) this.#subscribe();
-    else if (unsubscribe) this.#app.onStatus("ended", unsubscribe.reason);
+    else if (unsubscribe) this.#removed(unsubscribe.reason);
+  }
+
+  // A kick and a ban have the same code, and the ban's event may not arrive before it. Only a
+  // banned user is denied the room's history, with an error that says why.
+  async #removed(reason) {
+    const socket = this.#socket;
+    this.#app.onStatus("ended", reason);
+    try {
+      await this.rpcOnce("room.messages", { room: this.#session.room, count: 1 });
+    } catch ({ code, message }) {
+      if (code === 403 && socket === this.#socket) this.#app.onStatus("ended", message);
+    }
   }
 
   #connected(result) {
@@ -196,5 +212,11 @@ export class Room {
   #deliver({ offset, data }) {
     if (offset) this.#position.offset = offset;
     this.#app.onEvent(data);
+  }
+
+  // A lost acknowledgement needs no retry: the node sends the message again.
+  #deliverInbox(message) {
+    this.#app.onInbox(message);
+    this.rpcOnce("inbox.ack", { seq: message.seq }).catch(() => {});
   }
 }
