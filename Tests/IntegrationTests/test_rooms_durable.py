@@ -34,7 +34,7 @@ def recover(viewer, room, epoch, offset):
     return [(one["offset"], one["data"]) for one in reply.get("publications", [])]
 
 
-@pytest.mark.parametrize("how", ["kill", "stop"])
+@pytest.mark.parametrize("how", [pytest.param("kill", marks=pytest.mark.long), "stop"])
 def test_events_and_attached_pools_survive_a_restart(start_node, join, how):
     node = start_node(env=rooms.UNLIMITED)
     command(node, "RAIN.CREATE rain AMOUNT 100 COUNT 1")

@@ -116,10 +116,11 @@ def fill(node, join):
             (user, message["id"], message["seq"], "dm", "bob", TEXT, message["at"]))
     views["inbox_messages"].append(
         ("bob", rooms.send(node, "bob", [1]), ANY, "notice", "", "[1]", ANY))
+    wait_for(lambda: [[one["to"] for one in conversation(bob, user)] for user in LOOKALIKES],
+             [[user] for user in LOOKALIKES], "the conversations")
+    wait_for(lambda: [texts(bob, "hall"), texts(bob, "Hall")], [[TEXT] * len(LOOKALIKES), []],
+             "the chat")
     wait_for_lag([node])
-    for user in LOOKALIKES:
-        assert [one["to"] for one in conversation(bob, user)] == [user]
-    assert texts(bob, "hall") == [TEXT] * len(LOOKALIKES) and texts(bob, "Hall") == []
     return views
 
 
