@@ -91,6 +91,7 @@ def test_each_event_is_published_once_while_its_primary_is_killed(directory, mak
         viewer.await_message(room, "rain", state="soldout")
 
 
+@pytest.mark.long
 def test_the_largest_event_survives_a_kill(start_node, join):
     node = start_node("--room-event-bytes", 30_720, env=rooms.UNLIMITED)
     data = "x" * 30_718

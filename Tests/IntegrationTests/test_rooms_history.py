@@ -179,6 +179,7 @@ def test_mariadb_has_the_views_and_is_audited(maria, start_node, join):
     assert "that differ; first: room_messages " in finding
 
 
+@pytest.mark.long
 def test_retention_deletes_history_and_spares_messages_that_wait(start_node, join):
     node = start_node(env=rooms.UNLIMITED)
     bob = join(node, "bob", "hall")

@@ -120,6 +120,7 @@ def test_the_newest_thousand_wait_and_most_come_from_the_store(trio, join, room,
     assert unacknowledged(trio[1], ann) == 0
 
 
+@pytest.mark.long
 def test_without_a_store_all_messages_wait_and_there_is_no_history(start_node, join):
     node = start_node(env={**rooms.UNLIMITED, "DOWNPOUR_STORE_URL": "none"})
     sent = send_many(node, "ann", 100)

@@ -183,6 +183,7 @@ def test_the_notice_of_a_room_that_has_closed_is_not_delivered(trio, go_live, jo
     assert notices(trio[0], join(trio[2], fan), fan) == [f"{room}-stays", f"{room}-reopened"]
 
 
+@pytest.mark.long
 def test_follows_have_a_limit_and_survive_a_restart_with_the_list(start_node, join):
     node = start_node(env=rooms.UNLIMITED)
     for first in range(0, 2_000, 250):

@@ -193,6 +193,7 @@ def test_sanctions_survive_a_clean_restart(start_node, join):
     check_sanctions(node, join, ["hall"])
 
 
+@pytest.mark.long
 def test_sanctions_survive_a_failover(directory, make_node, join):
     nodes = list(start_cluster(directory, make_node).nodes.values())
     # So many that each node is the primary of some.
