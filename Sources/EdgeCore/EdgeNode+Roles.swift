@@ -87,7 +87,7 @@ extension EdgeNode {
         let shard = log.shards[local].id
         log.shards[local].isServing = false
         log.shards[local].leaseUntilNs = 0
-        log.owners[Int(shard)] = Self.nobody
+        log.owners[Int(shard)] = Self.noOwner
         if let told = replicas?.shards[local].configuration { log.learnOwner(told) }
         pools.stopServing(local, &log, into: &effects)
         domains.stopServing(local, &log, into: &effects)

@@ -20,7 +20,7 @@ public struct EdgeNode: ~Copyable {
     public internal(set) var configuration: NodeConfiguration
 
     /// A shard that no node serves, as far as this one knows.
-    public static let nobody = ShardLog.nobody
+    public static let noOwner = ShardLog.noOwner
 
     /// The first bytes of a core, which every grab reads: for a caller that prefetches many cores.
     public static let hotBytes = MemoryLayout<ShardLog>.stride + 128
@@ -109,7 +109,7 @@ public struct EdgeNode: ~Copyable {
     /// The primary of a shard; nil if no node serves it.
     public func leader(of shard: ShardID, now: Instant) -> ShardLeader? {
         let owner = log.owners[Int(shard)]
-        guard owner != Self.nobody else { return nil }
+        guard owner != Self.noOwner else { return nil }
         let isLeased =
             log.isLocal(shard)
             && now.monotonicNs < log.shards[placement.localIndex(of: shard)].leaseUntilNs
@@ -119,7 +119,7 @@ public struct EdgeNode: ~Copyable {
 
     /// Sets the node that serves a shard of a cluster without replicas. Call it before recovery.
     public mutating func setOwner(of shard: ShardID, to node: UInt16) {
-        precondition(Int(node) < log.nodes || node == Self.nobody)
+        precondition(Int(node) < log.nodes || node == Self.noOwner)
         if let local = log.local(shard) {
             precondition(log.shards[local].sequence == 0, "a shard that has entries cannot move")
         }

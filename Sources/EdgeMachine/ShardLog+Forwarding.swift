@@ -26,7 +26,7 @@ extension ShardLog {
     public func route(to shard: ShardID) -> Route? {
         let owner = owners[Int(shard)]
         if owner == UInt16(node) { return .core(placement.core(of: shard)) }
-        return owner == Self.nobody ? nil : .node(Int(owner))
+        return owner == Self.noOwner ? nil : .node(Int(owner))
     }
 
     /// Passes a request on to the shard's primary.

@@ -33,7 +33,7 @@ extension ShardLog {
     /// - Returns: the shard's local index.
     public func follow(_ header: EntryHeader, with entry: Entry? = nil) throws(ReplayError) -> Int {
         guard Int(header.shard) < placement.shards,
-            !isReplicated && owners[Int(header.shard)] != Self.nobody
+            !isReplicated && owners[Int(header.shard)] != Self.noOwner
                 ? isLocal(header.shard) : placement.core(of: header.shard) == core
         else { throw ReplayError(header: header, reason: "not a shard of this core") }
         guard header.hasSoundTime else {

@@ -28,7 +28,7 @@ public struct ShardLog: ~Copyable {
     public var regions: ClusterRegions?
     /// True while the journal has no room for new grants.
     public var isStorageFull = false
-    /// By shard of the cluster: the number of the node that serves it, or `ShardLog.nobody`.
+    /// By shard of the cluster: the number of the node that serves it, or `ShardLog.noOwner`.
     public var owners: PlainList<UInt16>
     /// By shard of the cluster: the epoch at which its owner was learned. Empty without replicas.
     public private(set) var epochs: [UInt32]
@@ -40,7 +40,7 @@ public struct ShardLog: ~Copyable {
     public internal(set) var moving: [MovingRequest] = []
 
     /// The owner of a shard that no node serves, as far as this node knows.
-    public static let nobody = UInt16.max
+    public static let noOwner = UInt16.max
 
     /// - Parameter isReplicated: if so, no shard is served until its replica says so.
     public init(placement: Placement, core: Int, node: Int, nodes: Int, isReplicated: Bool) {
@@ -58,7 +58,7 @@ public struct ShardLog: ~Copyable {
             let id = ShardID(local * placement.cores + core)
             shards.append(ShardState(id: id, isReplicated: isReplicated))
         }
-        for _ in 0..<placement.shards { owners.append(isReplicated ? Self.nobody : UInt16(node)) }
+        for _ in 0..<placement.shards { owners.append(isReplicated ? Self.noOwner : UInt16(node)) }
     }
 
     // MARK: Appending
@@ -132,7 +132,7 @@ public struct ShardLog: ~Copyable {
         // Not compared with `nodes`: other nodes may learn of a new node before this one does.
         guard Int(owner) < Limits.nodes else { return }
         if Int(owner) == node, let local = local(configuration.shard) {
-            owners[shard] = shards[local].isServing ? owner : Self.nobody
+            owners[shard] = shards[local].isServing ? owner : Self.noOwner
         } else {
             owners[shard] = owner
         }

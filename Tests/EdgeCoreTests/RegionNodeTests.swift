@@ -17,7 +17,7 @@ struct RegionNodeTests {
     private static func node(without: [ShardID] = []) -> EdgeNode {
         var node = EdgeNode(NodeConfiguration(shards: shards, node: 0, nodes: 4))
         for shard in 0..<ShardID(shards) { node.setOwner(of: shard, to: owner(of: shard)) }
-        for shard in without { node.setOwner(of: shard, to: EdgeNode.nobody) }
+        for shard in without { node.setOwner(of: shard, to: EdgeNode.noOwner) }
         return node
     }
 

@@ -125,7 +125,7 @@ extension PoolMachine {
     ) {
         let treasury = pools[pool].branches[Int(soldOut.part)]
         guard treasury >= 0, isServedHere(treasury, log) else { return }
-        treasuries[treasury].hear(soldOut)
+        treasuries[treasury].dropAsks(beyond: soldOut)
         tendBranch(treasury, &log, into: &effects)
     }
 

@@ -136,7 +136,7 @@ extension Treasury {
 
     /// Drops the asks for more units than the home's certificate says are left. The slices receive
     /// the certificate themselves and reject their own waiting requests.
-    public mutating func hear(_ soldOut: SoldOut) {
+    public mutating func dropAsks(beyond soldOut: SoldOut) {
         _ = dropHopeless(soldOut)
         uplink.asked = nil
     }

@@ -1,0 +1,174 @@
+import EdgeCluster
+import EdgeMachine
+import EdgeMemory
+import EdgeTypes
+import EdgeWire
+
+/// Creating a pool, and placing its treasury.
+extension PoolMachine {
+    mutating func create(
+        _ request: Request, _ wanted: PoolDefinition, _ actor: Text64, isFull: Bool,
+        _ log: inout ShardLog, into effects: inout EffectBuffer
+    ) {
+        var definition = wanted
+        if let known = pools.home(request.pool) {
+            definition.initial = wanted.initial.resolved(
+                from: treasuries[pools[known].treasury].createdMs)
+            guard
+                pools[known].definition.matches(definition, shards: placement.shards)
+                    || has(.createOverwrites)
+            else {
+                return rejectCreation(
+                    request, of: definition, pools[known].definition, &log, into: &effects)
+            }
+            return awaitSettled(request, pools[known].treasury, log)
+        }
+        if askIfRetired(request, .definition(wanted, actor: actor), &log, into: &effects) { return }
+        guard !pools.isMade(request.pool) else {
+            return effects.fail(
+                request.ticket, .exists,
+                "pool '\(wanted.name)' existed before its home was lost, and its units may still be "
+                    + "on other shards; use another id")
+        }
+        if isFull { return refuseFull(request.ticket, true, &log, into: &effects) }
+        if let problem = capacityProblem(wanted, home: placement.home(of: request.pool)) {
+            return effects.fail(request.ticket, .full, problem)
+        }
+        definition.initial = wanted.initial.resolved(
+            from: nextEntryTimeMs(placement.home(of: request.pool), log))
+        if definition.slices == 0 { definition.slices = automaticSlices(definition, log) }
+        if let problem = problem(definition, log) {
+            return effects.fail(request.ticket, .badArgument, problem)
+        }
+        do {
+            definition = try shareAmongRegions(definition, request.pool, &log)
+        } catch { return effects.fail(request.ticket, .tryAgain, error.text) }
+        let home = placement.home(of: request.pool)
+        let header = log.append(
+            .poolCreated(definition, actor: actor), to: home, into: &effects)
+        let treasury = addTreasury(definition, key: request.pool, createdMs: header.timeMs, log)
+        for allotment in treasuries[treasury].firstAllotments() {
+            log.append(.poolLeased(allotment), to: home, into: &effects)
+            treasuries[treasury].applyAllotment(allotment)
+        }
+        treasuries[treasury].awaitAllotments()
+        announce(treasury, log, into: &effects)
+        sendUnconfirmed(treasury, log, into: &effects)
+        awaitSettled(request, treasury, log)
+    }
+
+    /// The reason why a definition is invalid; nil if it is valid.
+    private func problem(_ definition: PoolDefinition, _ log: borrowing ShardLog) -> String? {
+        PoolRules.problem(definition, hasReplicas: configuration.isReplicated)
+            ?? unknownRegion(definition, log)
+    }
+
+    /// Chooses a slice count by the pool's size: at most four per node, and at least one per
+    /// region. A small pool gets one slice, so it is first come, first served to the last unit.
+    private func automaticSlices(_ definition: PoolDefinition, _ log: borrowing ShardLog) -> UInt32
+    {
+        let most = min(4 * log.nodes, Limits.slices)
+        let bySize = definition.units / Self.unitsPerSlice
+        return UInt32(max(1, definition.regions.count, Int(min(Int64(most), bySize))))
+    }
+
+    /// The units that a pool needs for each automatically chosen slice.
+    static let unitsPerSlice: Int64 = 10_000
+
+    /// Adds a treasury to this core and watches its closing time.
+    mutating func addTreasury(
+        _ definition: PoolDefinition, key: PoolKey, seat: UInt32 = 0, createdMs: UnixMs,
+        _ log: borrowing ShardLog
+    ) -> Int {
+        let treasury = Treasury(definition, pool: key, seat: seat, createdMs: createdMs)
+        let index = pools.add(definition, key: key, control: treasury.control)
+        place(treasury, index, log)
+        return pools[index][seat: seat]
+    }
+
+    /// Lets requests see a definition, unless another one of that name is served here.
+    mutating func show(_ pool: Int, _ log: borrowing ShardLog) {
+        guard !isTaken(pools[pool].key, from: pools[pool].definition, log) else { return }
+        pools.show(pool)
+        lastPoolIndex = -1
+    }
+
+    /// True if requests see another definition under this name, and this core serves one of that
+    /// definition's slices or treasuries.
+    func isTaken(_ key: PoolKey, from definition: PoolDefinition, _ log: borrowing ShardLog) -> Bool
+    {
+        guard let first = pools.find(key), pools[first].definition != definition else {
+            return false
+        }
+        return !pools[first].localSlices.isEmpty
+            || pools[first].treasuries.contains { isServedHere($0, log) }
+    }
+
+    /// Stores a treasury and links it to its pool.
+    mutating func place(
+        _ treasury: Treasury, _ pool: Int, watchesClosing: Bool = true, _ log: borrowing ShardLog
+    ) {
+        // A record in a log that was discarded may never reach the store.
+        pools[pool].recordedAt = 0
+        if let free = freeTreasuries.popLast() {
+            treasuries[free] = treasury
+            pools[pool][seat: treasury.seat] = free
+        } else {
+            treasuries.append(treasury)
+            pools[pool][seat: treasury.seat] = treasuries.count - 1
+        }
+        if watchesClosing, !treasury.isBranch { watchClosing(pools[pool].treasury, log) }
+    }
+
+    mutating func watchClosing(_ treasury: Int, _ log: borrowing ShardLog) {
+        let closesMs = treasuries[treasury].control.terms.closesMs
+        // Only the shard's primary watches closing times.
+        guard closesMs != 0, !treasuries[treasury].control.closing, isServedHere(treasury, log)
+        else {
+            return
+        }
+        var (low, high) = (0, closings.count)
+        while low < high {
+            let middle = (low + high) >> 1
+            if closings[middle].timeMs > closesMs { high = middle } else { low = middle + 1 }
+        }
+        closings.insert((timeMs: closesMs, pool: treasuries[treasury].pool), at: low)
+        holdsChanged = true
+        if closings.count > 2 * heldPools + 4_096 { dropStaleClosings() }
+    }
+
+    /// Drops the closing times of pools that were closed early or altered. O(closings).
+    private mutating func dropStaleClosings() {
+        var seen: Set<PoolKey> = []
+        closings = closings.filter { closing in
+            let control =
+                pools.home(closing.pool).map { treasuries[pools[$0].treasury].control }
+                ?? small.packed.find(closing.pool).map { small.packed.items[$0].control }
+            guard let control, !control.closing else { return false }
+            return control.terms.closesMs == closing.timeMs && seen.insert(closing.pool).inserted
+        }
+    }
+}
+
+extension PoolDefinition {
+    /// True if a CREATE of `wanted` repeats the one that made this pool.
+    func matches(_ wanted: PoolDefinition, shards: Int) -> Bool {
+        var wanted = wanted
+        if hasDefaultRegions, wanted.regions.isEmpty {
+            wanted.regions = regions
+            wanted.hasDefaultRegions = true
+        }
+        if wanted.slices == 0 || PoolMachine.isSame(self, slices: wanted.slices, shards: shards) {
+            wanted.slices = slices
+            wanted.sliceRegions = sliceRegions
+            wanted.hasBranches = hasBranches
+        }
+        if !wanted.seedWasGiven {
+            wanted.seed = seed
+            wanted.commitment = commitment
+            wanted.seedWasGiven = seedWasGiven
+        }
+        wanted.userSecret = userSecret
+        return wanted == self
+    }
+}

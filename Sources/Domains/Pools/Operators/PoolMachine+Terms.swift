@@ -1,0 +1,161 @@
+import EdgeCluster
+import EdgeMachine
+import EdgeMemory
+import EdgeTypes
+import EdgeWire
+
+/// Changing a pool's terms, closing it, and refilling it.
+extension PoolMachine {
+    mutating func alter(
+        _ request: Request, _ payload: Payload?, _ treasury: Int, _ log: inout ShardLog,
+        into effects: inout EffectBuffer
+    ) {
+        var control = treasuries[treasury].control
+        var actor = Text64()
+        if case .actor(let name) = payload { actor = name }
+        var fingerprint: Int64 = 0
+        switch request.operation {
+        case .poolAlter:
+            guard case .alteration(let opens, let closes, let limit, let sender) = payload else {
+                preconditionFailure("an alteration without values")
+            }
+            actor = sender
+            fingerprint = Self.fingerprint(opens, closes, limit)
+            if let seen = treasuries[treasury].request(request.requestHash) {
+                guard seen.value == fingerprint else {
+                    return fail(request, .mismatch, &log, into: &effects)
+                }
+                return awaitSettled(request, treasury, log)
+            }
+            control.terms.opensMs = opens ?? control.terms.opensMs
+            control.terms.closesMs = closes ?? control.terms.closesMs
+            control.terms.limit = limit ?? control.terms.limit
+            control.terms = control.terms.resolved(from: log.now.wallMs)
+            if let problem = PoolRules.problem(
+                control.terms, treasuries[treasury].definition.kind)
+            {
+                return effects.fail(request.ticket, .badArgument, problem)
+            }
+            if has(.openingNotMoved) {
+                control.terms.opensMs = treasuries[treasury].control.terms.opensMs
+            }
+        case .poolPause: control.paused = true
+        case .poolResume: control.paused = false
+        default: control.closing = true
+        }
+        if treasuries[treasury].control.closing {
+            if request.operation == .poolClose { return awaitSettled(request, treasury, log) }
+            return effects.fail(
+                request.ticket, .badArgument, PoolTexts.closed(name(of: treasury)))
+        }
+        // A command without a request id stores nothing, so a pool can always be closed.
+        guard
+            request.requestHash == 0
+                || treasuries[treasury].operatorRequests.count < Limits.operatorRequestsPerPool
+        else {
+            return effects.fail(
+                request.ticket, .full, PoolTexts.tooManyChanges(name(of: treasury)))
+        }
+        if control != treasuries[treasury].control || request.operation == .poolAlter {
+            change(
+                treasury, to: control, requestHash: request.requestHash, value: fingerprint,
+                actor: actor, &log, into: &effects)
+        }
+        awaitSettled(request, treasury, log)
+    }
+
+    func name(of treasury: Int) -> Text64 { treasuries[treasury].definition.name }
+
+    static func fingerprint(_ opens: UnixMs?, _ closes: UnixMs?, _ limit: UInt32?) -> Int64 {
+        var hash = Hash64.mix(UInt64(bitPattern: opens ?? -1), UInt64(bitPattern: closes ?? -1))
+        hash = Hash64.mix(hash, limit.map(UInt64.init) ?? .max)
+        return Int64(bitPattern: hash)
+    }
+
+    /// Journals a new control and sends it to the slices.
+    private mutating func change(
+        _ treasury: Int, to wanted: PoolControl, requestHash: UInt64, value: Int64,
+        actor: Text64, _ log: inout ShardLog, into effects: inout EffectBuffer
+    ) {
+        var control = wanted
+        control.version += 1
+        let key = treasuries[treasury].pool
+        if !has(.controlNotJournaled) {
+            log.append(
+                .poolControlled(
+                    key, control, requestHash: requestHash, value: value, actor: actor),
+                to: placement.home(of: key), into: &effects)
+        }
+        let closesMs = treasuries[treasury].control.terms.closesMs
+        treasuries[treasury].apply(control, requestHash: requestHash, value: value)
+        if control.terms.closesMs != closesMs { watchClosing(treasury, log) }
+        announce(treasury, log, into: &effects)
+        sendUnconfirmed(treasury, log, into: &effects)
+    }
+
+    /// Closes a pool whose closing time has come.
+    mutating func closeByItself(
+        _ key: PoolKey, at timeMs: UnixMs, _ log: inout ShardLog, into effects: inout EffectBuffer
+    ) {
+        unpack(key, log)
+        guard let pool = pools.home(key) else { return }
+        let treasury = pools[pool].treasury
+        var control = treasuries[treasury].control
+        guard !control.closing, control.terms.closesMs == timeMs || has(.closesAtFormerTime)
+        else { return }
+        control.closing = true
+        change(
+            treasury, to: control, requestHash: 0, value: 0, actor: "clock", &log, into: &effects)
+    }
+
+    mutating func refill(
+        _ request: Request, _ payload: Payload?, _ treasury: Int, _ log: inout ShardLog,
+        into effects: inout EffectBuffer
+    ) {
+        let definition = treasuries[treasury].definition
+        guard definition.kind == .stock else {
+            return effects.fail(
+                request.ticket, .badArgument,
+                "rain '\(definition.name)' cannot be refilled; create another")
+        }
+        if let seen = treasuries[treasury].request(request.requestHash), !has(.refillTwice) {
+            guard seen.value == request.quantity else {
+                return fail(request, .mismatch, &log, into: &effects)
+            }
+            return awaitSettled(request, treasury, log)
+        }
+        guard !treasuries[treasury].control.closing else {
+            return effects.fail(
+                request.ticket, .badArgument, PoolTexts.closed(name(of: treasury)))
+        }
+        guard request.quantity >= 1,
+            request.quantity <= Limits.unitsPerPool - treasuries[treasury].funded
+        else {
+            return effects.fail(
+                request.ticket, .badArgument,
+                "SKU '\(definition.name)' cannot take \(request.quantity) more units; a refill adds at "
+                    + "least 1, up to \(Limits.unitsPerPool) in all")
+        }
+        guard treasuries[treasury].operatorRequests.count < Limits.operatorRequestsPerPool else {
+            return effects.fail(
+                request.ticket, .full, PoolTexts.tooManyChanges(name(of: treasury)))
+        }
+        var actor = Text64()
+        if case .actor(let name) = payload { actor = name }
+        let home = placement.home(of: request.pool)
+        log.append(
+            .poolFunded(
+                request.pool, units: request.quantity, requestHash: request.requestHash,
+                actor: actor), to: home, into: &effects)
+        treasuries[treasury].applyFunding(request.quantity, requestHash: request.requestHash)
+        for allotment in treasuries[treasury].dueAllotments() {
+            log.append(.poolLeased(allotment), to: home, into: &effects)
+            treasuries[treasury].applyAllotment(allotment)
+        }
+        treasuries[treasury].awaitAllotments()
+        serveAll(treasury, &log, into: &effects)
+        sendUnconfirmed(treasury, log, into: &effects)
+        allotToBranches(treasury, &log, into: &effects)
+        awaitSettled(request, treasury, log)
+    }
+}
