@@ -260,11 +260,12 @@ public struct EntryBatch: Sendable {
             .branch(_, _, .leased(let transfer)), .branch(_, _, .tookBack(let transfer)):
             1 + transfer.ranges.count / 16
         case .claim, .orderReserved, .orderPaid, .orderCancelled, .orderExpired, .orderRefunded,
-            .paymentRefused, .orderWithdrawn, .orderNumbersSkipped, .poolCreated, .poolControlled,
-            .poolFunded,
-            .poolSoldOut, .poolResolved, .poolMoved, .poolClosed, .sliceOpened, .sliceControlled,
+            .paymentRefused, .orderWithdrawn, .orderNumbersSkipped, .poolControlled, .poolFunded,
+            .poolSoldOut, .poolResolved, .poolMoved, .sliceControlled,
             .sliceQuarantined, .sliceResolved, .branch:
             1
+        // Each has the store's writer hold the rows of a pool or a slice, which take kilobytes.
+        case .poolCreated, .sliceOpened, .poolClosed: 16
         // A store may index all of its claims: one at a time.
         case .sliceArchived: 65_536
         case .retirement: 8

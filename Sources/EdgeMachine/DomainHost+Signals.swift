@@ -35,7 +35,8 @@ extension DomainHost {
     mutating func passSignals(
         _ local: Int, _ log: borrowing ShardLog, into effects: inout EffectBuffer
     ) {
-        for (time, body) in step.signals {
+        for timed in step.signals {
+            let (time, body) = (timed.time, timed.body)
             if time == .delivered, outboxes[local].count > 0 {
                 undelivered[local].append(
                     UndeliveredSignal(

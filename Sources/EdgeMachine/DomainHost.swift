@@ -269,16 +269,16 @@ public struct DomainHost: ~Copyable {
         counters[place].records &+= UInt64(step.records.count)
         if !step.records.isEmpty { step.records.removeAll(keepingCapacity: true) }
         let stream = log.shards[local].stream | CommitStream.andDisk
-        for index in step.replies.indices {
-            let (ticket, error, body) = step.replies[index]
-            if let error, case .text(let text) = body {
+        if step.replies.count > 1 { step.replies.reverse() }
+        while let answer = step.replies.popLast() {
+            if let error = answer.error, case .text(let text) = answer.body {
                 log.counters.errors &+= 1
-                effects.fail(ticket, error, text, waits: false)
+                effects.fail(answer.ticket, error, text, waits: false)
             } else {
-                effects.answer(ticket, body, waits: domains[place].isDurable, stream: stream)
+                let waits = domains[place].isDurable
+                effects.answer(answer.ticket, answer.body, waits: waits, stream: stream)
             }
         }
-        step.replies.removeAll(keepingCapacity: true)
         enqueueMessages(local, isPrimary: machine.isPrimary, log)
         if !step.signals.isEmpty { passSignals(local, log, into: &effects) }
         recount(machine, place)

@@ -32,9 +32,21 @@ public struct ShardStep: Sendable {
     public var records: [DomainRecord] = []
     /// Holds the bytes of the last record, so that the next one needs no allocation.
     @usableFromInline var fields = FieldWriter()
-    var replies: [(ticket: Ticket, error: ErrorCode?, body: Value)] = []
+    var replies: [Answer] = []
     var messages: [(shard: ShardID, record: DomainRecord)] = []
-    var signals: [(time: SignalTime, body: any Sendable)] = []
+    var signals: [TimedSignal] = []
+
+    // Not tuples, which arrays copy and destroy through the runtime.
+    struct Answer {
+        var ticket: Ticket
+        var error: ErrorCode?
+        var body: Value
+    }
+
+    struct TimedSignal {
+        var time: SignalTime
+        var body: any Sendable
+    }
 
     /// When a signal may leave.
     public enum SignalTime: Sendable {
@@ -50,11 +62,11 @@ public struct ShardStep: Sendable {
     @inlinable public var monotonicMs: Int64 { Int64(monotonicNs / 1_000_000) }
 
     public mutating func reply(_ ticket: Ticket, _ body: Value) {
-        replies.append((ticket, nil, body))
+        replies.append(Answer(ticket: ticket, body: body))
     }
 
     public mutating func fail(_ ticket: Ticket, _ code: ErrorCode, _ text: String) {
-        replies.append((ticket, code, .text(text)))
+        replies.append(Answer(ticket: ticket, error: code, body: .text(text)))
     }
 
     /// Has a record applied exactly once on the shard that a routing key belongs to.
@@ -74,6 +86,6 @@ public struct ShardStep: Sendable {
 
     /// Tells the sender of `LocalCall`s something. It does nothing on a backup.
     public mutating func signal(_ body: some Sendable, when time: SignalTime = .committed) {
-        if isPrimary { signals.append((time, body)) }
+        if isPrimary { signals.append(TimedSignal(time: time, body: body)) }
     }
 }

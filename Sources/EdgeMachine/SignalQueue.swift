@@ -4,7 +4,12 @@ public import EdgeTypes
 ///
 /// It is as long as the calls that are in progress, which their senders limit.
 public struct SignalQueue: Sendable {
-    private var held: [(position: UInt64, signal: Signal)] = []
+    private struct Held {
+        var position: UInt64
+        var signal: Signal
+    }
+
+    private var held: [Held] = []
 
     public init() {}
 
@@ -12,7 +17,7 @@ public struct SignalQueue: Sendable {
 
     /// Takes the signals of a step that has ended at `CommitGate.stepEnd`.
     public mutating func add(_ signals: [Signal], position: UInt64) {
-        for signal in signals { held.append((position, signal)) }
+        for signal in signals { held.append(Held(position: position, signal: signal)) }
     }
 
     /// Marks the pending signals of a shard as lost; with nil, those of all shards.
@@ -26,19 +31,21 @@ public struct SignalQueue: Sendable {
 
     /// Passes on what may leave. A shard that waits holds up no other shard.
     public mutating func release(_ gate: CommitGate, to take: (Signal) -> Void) {
-        var blocked: Set<ShardID> = []
+        // One bit for each shard.
+        var blocked = InlineArray<256, UInt64>(repeating: 0)
         var kept = 0
         for index in held.indices {
-            var signal = held[index].signal
-            let position = held[index].position
-            let mustWait = signal.state == .pending && !gate.mayLeave(position, signal.stream)
-            if mustWait || (signal.state != .refused && blocked.contains(signal.shard)) {
-                blocked.insert(signal.shard)
+            let (shard, state) = (held[index].signal.shard, held[index].signal.state)
+            let (word, bit) = (Int(shard) / 64, UInt64(1) << UInt64(shard % 64))
+            let mustWait =
+                state == .pending && !gate.mayLeave(held[index].position, held[index].signal.stream)
+            if mustWait || (state != .refused && blocked[word] & bit != 0) {
+                blocked[word] |= bit
                 held.swapAt(kept, index)
                 kept += 1
             } else {
-                if signal.state == .pending { signal.state = .committed }
-                take(signal)
+                if state == .pending { held[index].signal.state = .committed }
+                take(held[index].signal)
             }
         }
         held.removeLast(held.count - kept)

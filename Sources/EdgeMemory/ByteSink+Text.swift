@@ -1,5 +1,6 @@
 /// Text and decimal digits, written without a `String` in between.
 extension ByteSink {
+    @inlinable
     public mutating func append(byte: UInt8) {
         extend(by: 1)[0] = byte
     }

@@ -15,9 +15,13 @@ public enum ServerFrame: UInt8, Sendable {
 
     public func encode(_ payload: UnsafeRawBufferPointer) -> ByteBuffer {
         var buffer = ByteBufferAllocator().buffer(capacity: payload.count + 10)
+        append(payload, to: &buffer)
+        return buffer
+    }
+
+    public func append(_ payload: UnsafeRawBufferPointer, to buffer: inout ByteBuffer) {
         header(length: payload.count) { buffer.writeInteger($0) }
         buffer.writeBytes(payload)
-        return buffer
     }
 
     /// A close frame. The reason is cut to the 123 bytes that fit, so it should be ASCII.

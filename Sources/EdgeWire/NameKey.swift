@@ -7,22 +7,31 @@ public struct NameKey: Hashable, Comparable, Sendable {
     /// - Returns: nil where the range is empty or longer than 16 bytes, or holds a zero byte.
     public init?(_ bytes: RawSpan, _ range: Range<Int>) {
         guard !range.isEmpty, range.count <= 16 else { return nil }
-        var low: UInt64 = 0
-        var high: UInt64 = 0
-        var shift: UInt64 = 0
-        for index in range {
-            var byte = bytes.byte(index)
-            guard byte != 0 else { return nil }
-            if byte >= 0x41 && byte <= 0x5a { byte |= 0x20 }
-            if shift < 64 {
-                low |= UInt64(byte) << shift
-            } else {
-                high |= UInt64(byte) << (shift - 64)
-            }
-            shift += 8
-        }
+        let middle = min(range.lowerBound + 8, range.upperBound)
+        guard let low = Self.word(bytes, range.lowerBound..<middle),
+            let high = Self.word(bytes, middle..<range.upperBound)
+        else { return nil }
         self.low = low
         self.high = high
+    }
+
+    /// Up to eight bytes with their letters in lower case; nil if one of them is zero.
+    @inline(__always)
+    private static func word(_ bytes: RawSpan, _ range: Range<Int>) -> UInt64? {
+        let ones: UInt64 = 0x0101_0101_0101_0101
+        let mask = ~(UInt64.max << UInt64(8 * range.count))
+        var word: UInt64 = 0
+        if bytes.byteCount - range.lowerBound >= 8 {
+            word = bytes.unsafeLoadUnaligned(fromByteOffset: range.lowerBound, as: UInt64.self)
+            word = UInt64(littleEndian: word) & mask
+        } else {
+            for index in range.reversed() { word = (word << 8) | UInt64(bytes.byte(index)) }
+        }
+        // In these sums, the top bit of a byte says that it has reached a bound.
+        let (low, tops) = (word & (0x7f * ones), 0x80 * ones)
+        guard ((low + 0x7f * ones) | word) & tops & mask == tops & mask else { return nil }
+        let upper = (low + (0x80 - 0x41) * ones) & ~(low + (0x80 - 0x5b) * ones) & ~word & tops
+        return word | (upper >> 2)
     }
 
     /// - Precondition: 1–16 bytes, none of them zero.

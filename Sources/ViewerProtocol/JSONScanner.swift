@@ -37,7 +37,9 @@ struct JSONScanner {
         return true
     }
 
+    @inline(__always)
     private mutating func skipSpace() {
+        if next > 0x20 { return }
         while next == 0x20 || next == 0x0a || next == 0x0d || next == 0x09 { offset += 1 }
     }
 
@@ -102,7 +104,9 @@ struct JSONScanner {
     private mutating func skipString() -> Bool {
         offset += 1
         let start = offset
-        var bits: UInt8 = 0
+        let plain = Self.plainCount(bytes, from: start)
+        var bits: UInt8 = plain.isASCII ? 0 : 0x80
+        offset += plain.count
         while next != UInt8(ascii: "\"") {
             let byte = next
             guard byte >= 0x20 else { return false }
@@ -113,6 +117,34 @@ struct JSONScanner {
         let content = UnsafeRawBufferPointer(rebasing: bytes[start..<offset])
         offset += 1
         return bits < 0x80 || UTF8Validator.isValid(content)
+    }
+
+    /// The number of bytes before the first quote, backslash or control character. `isASCII` may be
+    /// false because of the few bytes after them.
+    static func plainCount(
+        _ bytes: UnsafeRawBufferPointer, from start: Int
+    ) -> (count: Int, isASCII: Bool) {
+        let (ones, tops): (UInt64, UInt64) = (0x0101_0101_0101_0101, 0x8080_8080_8080_8080)
+        var (end, bits) = (start, UInt64(0))
+        while bytes.count - end >= 8 {
+            let word = UInt64(
+                littleEndian: bytes.loadUnaligned(fromByteOffset: end, as: UInt64.self))
+            bits |= word
+            // A subtraction sets the top bit of the first byte that is below the bound.
+            let below =
+                (word &- 0x20 * ones) | ((word ^ (0x22 * ones)) &- ones)
+                | ((word ^ (0x5c * ones)) &- ones)
+            let found = below & ~word & tops
+            if found != 0 {
+                return (end + found.trailingZeroBitCount / 8 - start, bits & tops == 0)
+            }
+            end += 8
+        }
+        while end < bytes.count, bytes[end] >= 0x20, bytes[end] != 0x22, bytes[end] != 0x5c {
+            bits |= UInt64(bytes[end])
+            end += 1
+        }
+        return (end - start, bits & tops == 0)
     }
 
     private mutating func skipEscape() -> Bool {

@@ -31,7 +31,8 @@ public struct JSONSlice {
     public var text: WireText? {
         guard bytes[0] == UInt8(ascii: "\"") else { return nil }
         let content = UnsafeRawBufferPointer(rebasing: bytes[1..<(bytes.count - 1)])
-        return WireText(content, isEscaped: content.contains(UInt8(ascii: "\\")))
+        let isEscaped = JSONScanner.plainCount(content, from: 0).count < content.count
+        return WireText(content, isEscaped: isEscaped)
     }
 
     /// A whole number that fits 64 bits, written as a number or as a string of digits.
@@ -94,9 +95,20 @@ public struct JSONSlice {
 
 extension ByteSink {
     /// Appends valid UTF-8 as a quoted JSON string.
+    @inlinable
     public mutating func append(jsonString text: some Sequence<UInt8>) {
+        let done: Void? = text.withContiguousStorageIfAvailable {
+            append(escaping: UnsafeRawBufferPointer($0))
+        }
+        if done == nil { Array(text).withUnsafeBytes { append(escaping: $0) } }
+    }
+
+    @usableFromInline
+    mutating func append(escaping text: UnsafeRawBufferPointer) {
         append(byte: UInt8(ascii: "\""))
-        for byte in text {
+        let plain = JSONScanner.plainCount(text, from: 0).count
+        append(UnsafeRawBufferPointer(rebasing: text[..<plain]))
+        for byte in text[plain...] {
             switch byte {
             case UInt8(ascii: "\""): append("\\\"")
             case UInt8(ascii: "\\"): append("\\\\")

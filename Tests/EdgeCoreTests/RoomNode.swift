@@ -67,7 +67,8 @@ final class RoomNode {
 
     func restart(fromSnapshots: Bool) throws {
         boots += 1
-        (rooms, slots) = (Self.makeRooms(boot: boots), 0)
+        rooms = Self.makeRooms(boot: boots)
+        slots = 0
         (log.messages, log.signals) = ([], [])
         try log.restart(fromSnapshots: fromSnapshots)
     }

@@ -65,7 +65,8 @@ struct RoomWorldTests {
             case .ignoresRemoteUsers: "user-info"
             case .keepsDeadNodes: "room-dead-node"
             }
-        #expect(try Self.crash(defect).failure?.oracle == oracle)
+        let found = try Self.crash(defect).failure?.oracle
+        #expect(found == oracle)
     }
 
     @Test("the same seed gives the same run")

@@ -34,6 +34,11 @@ struct RoomContext: ~Copyable {
         case node(UInt16, key: UInt16)
     }
 
+    struct Letter {
+        var address: Address
+        var message: RoomMessage
+    }
+
     let place: RoomPlace
     var settings: RoomSettings
     /// False until every node of the cluster speaks a protocol that has rooms.
@@ -41,7 +46,7 @@ struct RoomContext: ~Copyable {
     /// The monotonic clock.
     var nowMs: Int64 = 0
     var wallMs: UnixMs = 0
-    var outbox: [(to: Address, message: RoomMessage)] = []
+    var outbox: [Letter] = []
     var effects = RoomEffects()
     var counters = RoomCounters()
     var storeReads: [UInt64: StoreRead] = [:]
@@ -64,8 +69,8 @@ struct RoomContext: ~Copyable {
         return Hash64.keyed(draws, salt: Hash64.keyed(origin, salt: place.boot)) | 1
     }
 
-    mutating func send(_ message: RoomMessage, to address: Address) {
-        outbox.append((address, message))
+    mutating func send(_ message: consuming RoomMessage, to address: Address) {
+        outbox.append(Letter(address: address, message: message))
     }
 
     mutating func reply(_ result: RoomResult, to caller: Caller) {

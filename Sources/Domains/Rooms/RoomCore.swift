@@ -215,8 +215,9 @@ public struct RoomCore: ~Copyable {
         while !context.outbox.isEmpty {
             let sent = context.outbox
             context.outbox = []
-            for (address, message) in sent {
-                switch address {
+            for letter in sent {
+                let message = letter.message
+                switch letter.address {
                 case .node(let node, let key): route(message, node, key, leader)
                 case .leader(let shard):
                     if context.isEnabled, let node = leader(shard)?.node {

@@ -29,6 +29,8 @@ package final class RoomLoop {
     private var effects = RoomEffects()
     /// By the connection's slot.
     private var viewers: [ViewerConnection?] = []
+    /// The viewers that have gathered messages.
+    private var gathering: [ViewerConnection] = []
     private var waiters: [UInt64: Waiter] = [:]
     private var nextToken: UInt64 = 0
     private var poolQueries: [UInt32: PoolName] = [:]
@@ -188,6 +190,7 @@ package final class RoomLoop {
         loop.closeRun()
         for output in effects.outputs { perform(output) }
         effects.removeAll()
+        while let viewer = gathering.popLast() { viewer.writeGathered() }
     }
 
     private func perform(_ output: RoomEffects.Output) {
@@ -195,7 +198,7 @@ package final class RoomLoop {
         case .message(let slot, let range):
             guard let viewer = viewer(slot) else { return }
             let payload = UnsafeRawBufferPointer(rebasing: effects.encoder.sink.bytes[range])
-            viewer.reply(ServerFrame(viewer.format).encode(payload))
+            if viewer.gather(payload) { gathering.append(viewer) }
         case .fanOut(let payload, let format, let slots):
             let frame = payload.withUnsafeBytes(ServerFrame(format).encode)
             for index in slots { viewer(effects.recipients[index])?.write(frame) }

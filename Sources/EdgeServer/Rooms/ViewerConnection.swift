@@ -21,6 +21,8 @@ final class ViewerConnection: ClientConnection, ChannelInboundHandler {
     /// The command ids of pool calls, oldest first. Those before `answered` have their reply.
     private var commandIDs: [UInt32] = []
     private var answered = 0
+    /// The hub's messages of this turn, which leave in one write.
+    private var gathered: ByteBuffer?
     /// The frames of a message whose last frame has not come.
     private var fragmentBytes = 0
 
@@ -94,7 +96,25 @@ final class ViewerConnection: ClientConnection, ChannelInboundHandler {
 
     // MARK: Output
 
-    func write(_ frame: ByteBuffer) { context?.writeAndFlush(NIOAny(frame), promise: nil) }
+    func write(_ frame: ByteBuffer) {
+        if gathered != nil { writeGathered() }
+        context?.writeAndFlush(NIOAny(frame), promise: nil)
+    }
+
+    /// Adds a message of the hub to the next write.
+    ///
+    /// - Returns: true if it is the first, so that the caller owes a `writeGathered`.
+    func gather(_ payload: UnsafeRawBufferPointer) -> Bool {
+        guard var frames = gathered.take() else {
+            gathered = ServerFrame(format).encode(payload)
+            return true
+        }
+        ServerFrame(format).append(payload, to: &frames)
+        gathered = consume frames
+        return false
+    }
+
+    func writeGathered() { if let frames = gathered.take() { reply(frames) } }
 
     /// Writes a frame that is for this viewer alone, and stops reading if the socket is full.
     func reply(_ frame: consuming ByteBuffer) { transmit(&frame) }
@@ -102,6 +122,7 @@ final class ViewerConnection: ClientConnection, ChannelInboundHandler {
     /// Leaves the hub at once. The close frame follows the replies that are still to come.
     func close(_ code: UInt16, reason: String) {
         guard !isFinishing, context != nil else { return }
+        writeGathered()
         loop.rooms.remove(self)
         answer { sink in
             ServerFrame.closing(code, reason: reason).withUnsafeReadableBytes { sink.append($0) }

@@ -46,7 +46,6 @@ extension RoomHub {
         _ method: WireText, _ data: JSONSlice, _ user: RoomUser, _ slot: Int,
         _ context: inout RoomContext
     ) throws(ReplyError) -> RoomCall {
-        if let task = try Self.inboxTask(method, data) { return .inbox(user, task) }
         if method.equals("dm.send") {
             let recipient = try Self.user(data, "to")
             guard let text = Self.chatText(data) else { throw .http(400, Self.textRule) }
@@ -54,6 +53,7 @@ extension RoomHub {
                 from: user, to: recipient, request: try Self.requestHash(data),
                 text: try Self.filtered(text, &context))
         }
+        if let task = try Self.inboxTask(method, data) { return .inbox(user, task) }
         if method.equals("room.members") || method.equals("room.list") {
             let cursor = data["cursor"]?.text?.isEmpty == true ? 0 : try Self.number(data, "cursor")
             let count = try Self.number(data, "count", 1...UInt64(RoomLimits.pageEntries)) ?? 100

@@ -99,6 +99,8 @@ struct Decision {
             return .failure(.noPermission, "only moderators and the host may do this")
         }
         switch edit {
+        case .mute(participant.user, _):
+            return .failure(.noPermission, "you cannot change your own mute")
         case .mute(let user, 1...), .ban(let user, _):
             return room.isHost(user)
                 ? .failure(.noPermission, "the host cannot be muted or banned") : nil

@@ -17,6 +17,8 @@ final class InboxOracle {
     private var read: Set<Message> = []
     /// Rooms that were closed. A late retry of their opening opens them again.
     private var closed: Set<String> = []
+    /// A user whose inbox was not empty at the end.
+    private var waiting: String?
 
     init(_ world: World) { self.world = world }
 
@@ -26,6 +28,8 @@ final class InboxOracle {
         owed.insert(message)
         if let id { note(id, of: message) }
     }
+
+    func stillWaits(for user: String) { waiting = user }
 
     func closes(room: String) { closed.insert(room) }
 
@@ -45,8 +49,9 @@ final class InboxOracle {
         world.fail("inbox-once", "\(message.user) has \(message.name) as \(other) and as \(id)")
     }
 
-    /// After faults have healed, all that is owed has been read.
+    /// After faults have healed, all that is owed has been read, and every inbox is empty.
     func check() {
+        if let waiting { world.fail("inbox-lost", "messages still wait for \(waiting)") }
         let lost = owed.subtracting(read).filter { !closed.contains($0.name) }
         guard let first = lost.min() else { return }
         world.fail(

@@ -42,7 +42,7 @@ final class InboxTraffic {
     private func sendNext() {
         guard rooms.isBusy else { return }
         let name = rooms.viewers[Int(rooms.below(UInt64(rooms.viewers.count)))].user
-        for _ in 0..<(rooms.below(30) == 0 ? 40 : 1) { send(to: name) }
+        for _ in 0..<(messageCount == 0 || rooms.below(30) == 0 ? 40 : 1) { send(to: name) }
         after(ms: rooms.below(400)) { [unowned self] in sendNext() }
     }
 

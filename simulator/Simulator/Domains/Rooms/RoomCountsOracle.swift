@@ -105,7 +105,12 @@ final class RoomCountsOracle {
             let own = rooms.viewers.filter { $0.user == viewer.user }
             let expected = RoomResult.userInfo(
                 connections: UInt32(own.count), nodes: UInt32(nodes(own)), unacknowledged: 0)
-            ask(.userInfo(user), rooms) { [unowned world] result in
+            ask(.userInfo(user), rooms) { [unowned world, unowned rooms] result in
+                var result = result
+                if case .userInfo(let connections, let nodes, 1...) = result {
+                    rooms.inboxes.stillWaits(for: viewer.user)
+                    result = .userInfo(connections: connections, nodes: nodes, unacknowledged: 0)
+                }
                 guard result != expected else { return }
                 world.fail("user-info", "\(user) has \(expected), not \(result)")
             }

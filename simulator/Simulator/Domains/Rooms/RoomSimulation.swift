@@ -220,11 +220,11 @@ final class RoomSimulation {
         case .published(let first) where calmNs >= Self.healingNs + 3 * Self.second:
             order.check()
             for viewer in viewers { gaps.expect(viewer, toHaveRead: first + viewer.room) }
-            inboxes.check()
             stage = .queried
             traffic.checkList()
             counts.checkExactly(self)
         case .queried where counts.unanswered == 0 && traffic.hasCheckedList:
+            inboxes.check()
             report.isFinished = true
         case .healing, .published, .queried: break
         }
