@@ -244,3 +244,16 @@ def test_each_follower_gets_one_notice_although_a_node_is_killed(
     wait_for(lambda: sorted(subject for subject, in store_rows(
         survivor, "SELECT subject FROM outbox WHERE type = 'room.opened'")), sorted(names),
         "one event of each room")
+
+
+def test_a_follow_counts_for_an_opening_later_in_the_same_pipeline(trio, room):
+    names = [f"{room}-{number}" for number in range(20)]
+    commands = []
+    for name in names:
+        commands += [("USER.FOLLOW", f"{name}-fan", name), ("ROOM.OPEN", name, "HOST", name)]
+    try:
+        assert pipeline(trio[0], commands) == ["OK"] * len(commands)
+        for name in names:
+            wait_for(lambda name=name: unacknowledged(trio[1], f"{name}-fan"), 1, "the notice")
+    finally:
+        pipeline(trio[0], [("ROOM.CLOSE", name) for name in names])

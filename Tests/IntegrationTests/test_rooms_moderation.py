@@ -145,6 +145,8 @@ def test_the_host_moderates_while_the_room_is_live(trio, join, room, moderator):
     assert codes() == [None] * 4
     assert refusal(moderator.rpc, "room.mute", room=room, user=name, seconds=60) == 403
     assert refusal(moderator.rpc, "room.ban", room=room, user=name) == 403
+    command(trio[0], "ROOM.MUTE", room, name, 60)
+    assert refusal(host.rpc, "room.mute", room=room, user=name, seconds=0) == 403
     host.rpc("room.ban", room=room, user=f"{room}-mod")
     assert refusal(moderator.rpc, "room.unban", room=room, user=f"{room}-mod") == 403
     command(trio[2], "ROOM.CLOSE", room)

@@ -35,7 +35,7 @@ public enum RoomCommand: CaseIterable, Sendable {
         func follow(_ verb: String, help: String) -> CommandSpec {
             CommandSpec(
                 "user.\(verb)", [user, host], role: .app, reply: .ok,
-                route: .post("/v1/users/{user}/\(verb)"), effect: .keyed, help: help,
+                route: .post("/v1/users/{user}/\(verb)"), effect: .message, help: help,
                 replyHelp: "`OK`")
         }
         return switch self {
