@@ -265,7 +265,7 @@ public struct EntryBatch: Sendable {
             .sliceQuarantined, .sliceResolved, .branch:
             1
         // Each has the store's writer hold the rows of a pool or a slice, which take kilobytes.
-        case .poolCreated, .sliceOpened, .poolClosed: 16
+        case .poolCreated, .sliceOpened, .poolClosed: 4
         // A store may index all of its claims: one at a time.
         case .sliceArchived: 65_536
         case .retirement: 8

@@ -11,8 +11,9 @@ public struct DomainHost: ~Copyable {
     /// The most requests that wait in the machines of one core.
     public static let waitingLimit = 65_536
 
-    /// The value of `ShardStep.workLeft` at the start of a step's ticks.
-    private static let workPerStep = 1_024
+    /// `ShardStep.workLeft` is set to this once in `ShardStep.workMs`. Backups must apply what the work
+    /// appends before they see later grabs, so it is paced and not only cut into steps.
+    private static let workPerPeriod = 512
 
     let domains: [Domain]
     /// By `local * domains.count` plus the domain's place in `domains`.
@@ -30,6 +31,7 @@ public struct DomainHost: ~Copyable {
     /// False until the first machine is made.
     public internal(set) var isInUse = false
     private var waiting = 0
+    private var workRenewedMs: Int64 = 0
     /// No machine has work before these times.
     var wakeup: (timeMs: UnixMs, monotonicMs: Int64) = (.max, .max)
     /// The wall-clock time that stands for `wakeup.monotonicMs` in the step's deadline.
@@ -199,7 +201,9 @@ public struct DomainHost: ~Copyable {
         let (wallMs, monotonicMs) = (log.now.wallMs, Int64(log.now.monotonicNs / 1_000_000))
         if wallMs >= wakeup.timeMs || monotonicMs >= wakeup.monotonicMs {
             wakeup = (.max, .max)
-            step.workLeft = Self.workPerStep
+            if monotonicMs - workRenewedMs >= ShardStep.workMs {
+                (step.workLeft, workRenewedMs) = (Self.workPerPeriod, monotonicMs)
+            }
             for index in machines.indices { tick(index, &log, into: &effects) }
         }
         sendBatches(&log, into: &effects)

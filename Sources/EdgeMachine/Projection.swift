@@ -72,7 +72,7 @@ public struct Projection: Sendable {
             switch (left, right) {
             case (.null, .null): true
             case (.integer(let left), .integer(let right)): left == right
-            case (.text(let left), .text(let right)): left.utf8.elementsEqual(right.utf8)
+            case (.text(let left), .text(let right)): order(left, right) == 0
             default: false
             }
         }
@@ -81,9 +81,22 @@ public struct Projection: Sendable {
         public static func < (left: Cell, right: Cell) -> Bool {
             switch (left, right) {
             case (.integer(let left), .integer(let right)): left < right
-            case (.text(let left), .text(let right)):
-                left.utf8.lexicographicallyPrecedes(right.utf8)
+            case (.text(let left), .text(let right)): order(left, right) < 0
             default: false
+            }
+        }
+
+        /// Negative if `left` comes first, and 0 if both have the same bytes.
+        private static func order(_ left: String, _ right: String) -> Int {
+            var (left, right) = (left, right)
+            return left.withUTF8 { left in
+                right.withUTF8 { right in
+                    for index in 0..<min(left.count, right.count) where left[index] != right[index]
+                    {
+                        return Int(left[index]) - Int(right[index])
+                    }
+                    return left.count - right.count
+                }
             }
         }
 

@@ -19,8 +19,10 @@ public struct ShardStep: Sendable {
     /// False while the core holds `Domain.itemLimit` items or `Domain.byteLimit` bytes of the domain.
     public internal(set) var hasMemory = true
     public internal(set) var isDiskFull = false
-    /// The items that ticks may still work through in this step, shared by all machines of the core.
+    /// The items that ticks may still work through, shared by all machines of the core. Once it is
+    /// used up, a machine asks for its next tick in `workMs`.
     public var workLeft = 0
+    public static let workMs: Int64 = 4
     /// False while `DomainHost.waitingLimit` requests wait on the core.
     public internal(set) var mayWait = true
     /// False while the shard's outbox is full. Check it before committing a record that sends.

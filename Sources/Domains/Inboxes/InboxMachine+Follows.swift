@@ -53,7 +53,6 @@ extension InboxMachine {
             unfinished.removeFirst()
         }
         guard let id = unfinished.first else { return unfinished = [] }
-        noticesDueMs = step.mayGrow ? 0 : step.monotonicMs + 1_000
         guard step.mayGrow, step.workLeft > 0 else { return }
         commit(.notified, &step) {
             $0.put(id)

@@ -28,7 +28,8 @@ public struct InboxMachine: ShardStateMachine {
     // Only on the primary.
     /// The notices that some followers do not have yet, oldest first.
     var unfinished: ArraySlice<Int64> = []
-    var noticesDueMs: Int64 = 0
+    /// When the next batch of notices, or of a sweep, is due.
+    private var workDueMs: Int64 = 0
     /// Follows whose reply waits for the host's shard, by host.
     var waitingFollows: [RoomUser: [Caller]] = [:]
     var waitingFollowCount = 0
@@ -40,8 +41,8 @@ public struct InboxMachine: ShardStateMachine {
     public init(hasStore: Bool) { self.hasStore = hasStore }
 
     public var status: MachineStatus {
-        let dueMs = min(
-            sweepCursor == nil ? sweepDueMs : 0, unfinished.isEmpty ? .max : noticesDueMs)
+        let hasWork = sweepCursor != nil || !unfinished.isEmpty
+        let dueMs = hasWork ? workDueMs : sweepDueMs
         var status = MachineStatus(
             items: inboxes.count + relationCount + notices.count, monotonicMs: dueMs)
         status.bytes = inboxes.bytes + blocks.bytes + followers.bytes + audiences.bytes
@@ -181,6 +182,12 @@ public struct InboxMachine: ShardStateMachine {
 
     public mutating func tick(_ step: inout ShardStep) {
         notifyFollowers(&step)
+        continueSweep(&step)
+        let isStuck = !step.mayGrow && sweepCursor == nil
+        workDueMs = step.monotonicMs + (isStuck ? 1_000 : step.workLeft > 0 ? 0 : ShardStep.workMs)
+    }
+
+    private mutating func continueSweep(_ step: inout ShardStep) {
         if sweepCursor == nil, step.monotonicMs >= sweepDueMs {
             (sweepCursor, sweepDueMs) = (0, .max)
         }

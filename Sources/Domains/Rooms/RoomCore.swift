@@ -24,6 +24,8 @@ public struct RoomCore: ~Copyable {
     /// Messages from other event loops and nodes, until the next `run`.
     private var inbox: [RoomMessage] = []
     private var signals: [Signal] = []
+    /// The messages that `settle` is routing. It is kept for its capacity.
+    private var routing: [RoomContext.Letter] = []
     private var housekeptMs: Int64 = 0
 
     public init(place: RoomPlace, settings: RoomSettings) {
@@ -137,10 +139,9 @@ public struct RoomCore: ~Copyable {
         context.setTime(now)
         if context.nowMs - housekeptMs >= RoomTimes.housekeepingMs { housekeep(leader) }
         for message in takeovers.release(nowMs: context.nowMs) { dispatch(message, leader) }
-        if !signals.isEmpty {
-            let arrived = signals
-            signals = []
-            for signal in arrived { for message in take(signal) { dispatch(message, leader) } }
+        signals.reverse()
+        while let signal = signals.popLast() {
+            for message in take(signal) { dispatch(message, leader) }
         }
         if !inbox.isEmpty {
             let arrived = inbox
@@ -213,9 +214,9 @@ public struct RoomCore: ~Copyable {
     private mutating func settle(_ leader: (ShardID) -> ShardLeader?) {
         relays.reportChanges(&context)
         while !context.outbox.isEmpty {
-            let sent = context.outbox
-            context.outbox = []
-            for letter in sent {
+            swap(&routing, &context.outbox)
+            routing.reverse()
+            while let letter = routing.popLast() {
                 let message = letter.message
                 switch letter.address {
                 case .node(let node, let key): route(message, node, key, leader)

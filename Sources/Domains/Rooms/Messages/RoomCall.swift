@@ -16,7 +16,7 @@ public enum RoomCall: Hashable, Sendable {
     /// A viewer's `history`, `visit` or `messages`. A banned user is refused.
     indirect case asViewer(RoomUser, RoomCall)
     /// Without a participant it comes from a back end.
-    case edit(RoomID, RoomEdit, by: Participant?)
+    indirect case edit(RoomID, RoomEdit, by: Participant?)
     case messages(RoomID, HistoryRange)
     /// A page of the live list. Its rooms are left out if the list has `knownVersion`.
     case list(cursor: UInt64, count: UInt32, knownVersion: UInt64)
@@ -121,7 +121,7 @@ public enum RoomResult: Hashable, Sendable {
     case ok
     case failure(ErrorCode, String)
     case published(offset: UInt64, isRepeat: Bool)
-    case info(RoomInfo)
+    indirect case info(RoomInfo)
     case history(StreamPosition, [Publication])
     /// Cursor 0 ends the listing.
     case members(cursor: UInt64, [RoomUser])

@@ -6,13 +6,14 @@ import ViewerProtocol
 ///
 /// Between the event loops of one node, messages arrive once and in order. Between nodes they
 /// arrive in order but can be lost, so all state that crosses nodes is repeated until it is right.
+/// Large cases are `indirect`, so that the frequent ones are cheap to move.
 public enum RoomMessage: Hashable, Sendable {
     // MARK: Between nodes
 
     /// From a node's roster to the room's home.
-    case interest(Interest)
+    indirect case interest(Interest)
     /// The home's reply to an interest.
-    case status(RoomStatus)
+    indirect case status(RoomStatus)
     /// From the home to a node's roster.
     case batch(RoomBatch)
     /// From the home to a node's roster: all bans of the room, when the node has another version.
@@ -22,7 +23,7 @@ public enum RoomMessage: Hashable, Sendable {
     /// To a home or a directory.
     case call(Caller, RoomCall)
     /// From roster to roster; the last one replies to the caller.
-    case visit(Caller, RosterVisit)
+    indirect case visit(Caller, RosterVisit)
     case result(callID: UInt64, RoomResult)
     /// From a node to a directory: how many connections a user has there.
     case userCount(Origin, RoomUser, connections: UInt32, admit: Caller?)
@@ -38,11 +39,11 @@ public enum RoomMessage: Hashable, Sendable {
     // MARK: Within a node
 
     /// From a hub to the roster.
-    case join(RoomID, Joiner)
+    indirect case join(RoomID, Joiner)
     case leave(RoomID, ViewerRef, RoomUser?)
     case like(RoomID, count: UInt32)
     /// A call that the roster passes to the home after it has reported its latest counts.
-    case callAfterCounts(RoomID, Caller, RoomCall)
+    indirect case callAfterCounts(RoomID, Caller, RoomCall)
     /// From the roster to a hub.
     case joined(callID: UInt64, JoinResult)
     case fanOut(RoomBatch)
