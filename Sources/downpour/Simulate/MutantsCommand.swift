@@ -100,8 +100,14 @@ struct SimulateMutants: ParsableCommand {
         var caught = 0
         var clean: Set<Clean> = []
         var missed: [String] = []
+        var leftToTests = 0
         for line in text.split(separator: "\n") {
             let words = line.split(separator: " ").map(String.init)
+            if words.count == 4, words[1] == "unit", Mutant(rawValue: words[0]) != nil {
+                Console.say("\(words[0]) has no known seed; the unit test \(words[3]) catches it")
+                leftToTests += 1
+                continue
+            }
             let file = scenario.first { Self.name(of: $0) == words.dropFirst().first }
             guard words.count >= 3, let mutant = Mutant(rawValue: words[0]),
                 let seed = UInt64(words[2]), file != nil || words[1] == "-"
@@ -120,7 +126,7 @@ struct SimulateMutants: ParsableCommand {
                 missed.append(mutant.rawValue)
             }
         }
-        let all = Mutant.allCases.count - 1
+        let all = Mutant.allCases.count - 1 - leftToTests
         for name in missed {
             Console.say("\(name) is not caught by its recorded seed, or by another oracle")
         }

@@ -256,10 +256,16 @@ class Show:
         return sum((faults(one.expected, one.messages()) for one in self.viewers + self.absent),
                    Counter())
 
-    def unacknowledged(self) -> int:
+    def are_inboxes_empty(self) -> bool:
         node = self.cluster.nodes[NAMES[0]]
-        return sum(int(fields(node, "USER.INFO", one.user)["unacknowledged"])
-                   for one in self.viewers + self.absent)
+        try:
+            return not any(int(fields(node, "USER.INFO", one.user)["unacknowledged"])
+                           for one in self.viewers + self.absent)
+        except BenchError as problem:
+            # Shards may still be moving back to the node that restarted last.
+            if not str(problem).startswith(TEMPORARY):
+                raise
+            return False
 
     async def run(self, rounds: int) -> bool:
         began = time.monotonic()
@@ -275,7 +281,7 @@ class Show:
         await self.connect(self.absent)
         await self.reaches(lambda: not self.event_faults()["lost"]
                            and not self.message_faults()["lost"], DELIVERY_SECONDS)
-        await self.require(lambda: not self.unacknowledged(), "all inboxes to be empty")
+        await self.require(self.are_inboxes_empty, "all inboxes to be empty")
         print(f"kills: {rounds} rounds in {time.monotonic() - began:.0f} s, three nodes, "
               f"two copies, {len(self.viewers)} viewers in {ROOMS} rooms")
         return self.report()
