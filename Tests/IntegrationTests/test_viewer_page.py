@@ -172,7 +172,7 @@ def test_markup_in_chat_stays_text(demo, open_tab):
     markup = "<script>alert(1)</script><img src=x onerror=alert(2)> &amp; <b>bold</b>"
     say(sender, markup)
     for tab in (sender, reader):
-        expect(lines(tab, "bold")).to_have_text(user_of(sender) + markup)
+        expect(lines(tab, "<b>bold</b>")).to_have_text(user_of(sender) + markup)
         assert tab.locator("#chat script, #chat img, #chat b").count() == 0
 
 
