@@ -17,7 +17,10 @@ let strict: [SwiftSetting] = [
 let lifetimes: [SwiftSetting] = strict + [.enableExperimentalFeature("Lifetimes")]
 
 // Compiled into the executable: the viewer's page of `demo --serve`, and what `init --examples` writes.
-let pageFiles = ["index.html", "style.css", "room.js", "app.js", "stage.svg"]
+let pageFiles = [
+    "index.html", "style.css", "stage.svg", "room.js", "app.js", "feedback.js", "messages.js",
+    "pools.js", "session.js", "ui.js",
+]
 let exampleFiles = [
     "default.json", "arrivals.csv", "rain-10m-16384.yaml", "rain-10m-500.yaml", "rain-1m-50.yaml",
     "rain-journal-losses.yaml", "rain-recorded.yaml", "room-1m-50.yaml", "sold-out-50.yaml",

@@ -69,6 +69,11 @@ final class DemoWebServer: Sendable {
             ("/style.css", "text/css", PackageResources.style_css),
             ("/room.js", "text/javascript", PackageResources.room_js),
             ("/app.js", "text/javascript", PackageResources.app_js),
+            ("/feedback.js", "text/javascript", PackageResources.feedback_js),
+            ("/messages.js", "text/javascript", PackageResources.messages_js),
+            ("/pools.js", "text/javascript", PackageResources.pools_js),
+            ("/session.js", "text/javascript", PackageResources.session_js),
+            ("/ui.js", "text/javascript", PackageResources.ui_js),
             ("/stage.svg", "image/svg+xml", PackageResources.stage_svg),
         ]
         for (path, type, bytes) in files {
