@@ -57,15 +57,16 @@ var targets: [Target] = [
     .target(
         name: "EdgeCore",
         dependencies: [
-            "Pools", "Locks", "Timers", "RateLimits", "Rooms", "Inboxes", "EdgeMachine",
-            "EdgeCluster", "EdgeWire", "EdgeMemory", "EdgeTypes",
+            "Pools", "Locks", "Timers", "RateLimits", "Rooms", "Inboxes", "Wallets",
+            "EdgeMachine", "EdgeCluster", "EdgeWire", "EdgeMemory", "EdgeTypes",
         ],
         swiftSettings: strict),
     domain("Locks"),
     domain("Timers", uses: ["Quantities", "ViewerProtocol"]),
     domain("RateLimits"),
     domain("Inboxes", uses: ["RoomTypes"]),
-    // What rooms and inboxes both know: ids, and the messages between them.
+    domain("Wallets", uses: ["RoomTypes", "EdgeCluster", "Quantities", "ViewerProtocol"]),
+    // What rooms, inboxes and wallets all know: ids, and the messages between them.
     .target(
         name: "RoomTypes", dependencies: ["EdgeMachine", "EdgeWire", "EdgeMemory", "EdgeTypes"],
         swiftSettings: strict),
@@ -99,7 +100,8 @@ var targets: [Target] = [
     .target(
         name: "EdgeReconciler",
         dependencies: [
-            "Timers", "Rooms", "Inboxes", "EdgeMachine", "EdgeJournal", "EdgeLedger", "EdgeWire",
+            "Timers", "Rooms", "Inboxes", "Wallets", "EdgeMachine", "EdgeJournal", "EdgeLedger",
+            "EdgeWire",
             "EdgeMemory", "EdgeTypes",
         ],
         swiftSettings: strict),
@@ -118,7 +120,7 @@ var targets: [Target] = [
         dependencies: [
             "EdgeRecovery", "EdgeCore", "EdgeReconciler", "EdgeJournal", "EdgeLedger", "EdgeWire",
             "Pools", "EdgeCluster", "EdgeMemory", "EdgeTypes", "Rooms", "ViewerProtocol",
-            "EdgeMachine", "Locks", "Timers", "RateLimits", "Inboxes", "RoomTypes",
+            "EdgeMachine", "Locks", "Timers", "RateLimits", "Inboxes", "RoomTypes", "Wallets",
         ],
         path: "simulator/Simulator", exclude: ["Domains/Rooms/README.md"], swiftSettings: strict),
     .executableTarget(
@@ -185,7 +187,8 @@ var targets: [Target] = [
     .testTarget(
         name: "EdgeCoreTests",
         dependencies: [
-            "EdgeCore", "Pools", "Timers", "Rooms", "RoomTypes", "EdgeMachine", "EdgeCluster",
+            "EdgeCore", "Pools", "Timers", "Rooms", "RoomTypes", "Wallets", "EdgeMachine",
+            "EdgeCluster",
             "EdgeWire", "EdgeMemory", "EdgeTypes",
         ],
         swiftSettings: strict),
@@ -229,7 +232,8 @@ if !coreOnly {
             name: "EdgeStores",
             dependencies: [
                 "EdgeReconciler", "EdgeJournal", "EdgeLedger", "EdgeWire", "Pools",
-                "EdgeMachine", "EdgeMemory", "EdgeTypes", "CMariaDB", "CHiredis", "COpenSSL",
+                "Wallets", "EdgeMachine", "EdgeMemory", "EdgeTypes", "CMariaDB", "CHiredis",
+                "COpenSSL",
                 .product(name: "GRDB", package: "GRDB.swift"),
                 .product(name: "GRDBSQLite", package: "GRDB.swift"),
             ],
@@ -255,7 +259,7 @@ if !coreOnly {
                 "EdgeRecovery", "EdgeCore", "EdgeJournal", "EdgeReconciler", "EdgeStores",
                 "EdgeLedger", "EdgeWire", "Pools", "EdgeCluster", "EdgeMemory", "EdgeTypes",
                 "Rooms", "EdgeMachine", "ViewerProtocol", "WordFilter", "EdgeWebSocket", "COpenSSL",
-                "Quantities", "Timers", "RoomTypes",
+                "Quantities", "Timers", "RoomTypes", "Wallets",
                 .product(name: "NIOConcurrencyHelpers", package: "swift-nio"),
                 .product(name: "NIOCore", package: "swift-nio"),
                 .product(name: "NIOPosix", package: "swift-nio"),
@@ -288,7 +292,7 @@ if !coreOnly {
                 "EdgeJournal", "EdgeLedger", "EdgeWire", "Pools", "EdgeMemory", "EdgeTypes",
                 "COpenSSL", "ScenarioFiles", "CapacitySimulator", "Simulator", "TopologyFiles",
                 "StrictYAML", "Rooms", "EdgeMachine", "Quantities", "Timers", "ViewerProtocol",
-                "EdgeAdmin",
+                "EdgeAdmin", "Wallets",
                 .product(name: "ArgumentParser", package: "swift-argument-parser"),
                 .product(name: "NIOCore", package: "swift-nio"),
                 .product(name: "NIOPosix", package: "swift-nio"),

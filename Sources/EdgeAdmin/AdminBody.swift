@@ -105,6 +105,14 @@ struct AdminBody {
         return text
     }
 
+    func wallet(_ key: String) throws -> WalletName? {
+        guard let text = try text(key) else { return nil }
+        guard let name = WalletName(text), name.kind != .escrow else {
+            throw AdminProblem.badRequest("\(key) must be \(WalletName.rule)")
+        }
+        return name
+    }
+
     func text64(_ key: String) throws -> Text64? {
         guard let text = try text(key) else { return nil }
         guard let made = Text64(text.utf8), !made.isEmpty else {

@@ -28,7 +28,8 @@ enum AdminCommands {
             request, context in
             let given = try await arguments(of: spec, request, context)
             do {
-                return try response(await run(CommandArguments(spec, named: given)), spec.reply)
+                let answer = try await run(CommandArguments(spec, named: given))
+                return try AdminJSON.response(answer.named(as: spec.reply))
             } catch let error as ArgumentError {
                 throw AdminProblem.badRequest(error.description)
             }
@@ -87,17 +88,6 @@ enum AdminCommands {
         return given
     }
 
-    private static func response(_ answer: CoreAnswer, _ shape: CommandSpec.Reply) throws
-        -> Response
-    {
-        switch (answer, shape) {
-        case (.body(let value), .value(let name)): AdminJSON.response(.map([.init(name, value)]))
-        case (.body(.array(let values)), .array(let names)):
-            AdminJSON.response(.map(zip(names, values).map { .init($0, $1) }))
-        default: try AdminJSON.response(answer)
-        }
-    }
-
     // MARK: OpenAPI
 
     /// The entries under `paths`.
@@ -117,7 +107,7 @@ enum AdminCommands {
                 "      - {name: \(argument.name), in: \(place), schema: \(schema(argument))}")
         }
         if !inBody.isEmpty {
-            let required = inBody.filter { !$0.isOption && $0.kind != .request }.map(\.name)
+            let required = inBody.filter { $0.isRequired && $0.kind != .request }.map(\.name)
             lines += [
                 "    requestBody:", "      content:", "        application/json:",
                 "          schema:", "            type: object",

@@ -156,7 +156,7 @@ enum AdminContract {
             post:
               summary: Compare the journal with the store.
               responses: {"200": {$ref: "#/components/responses/done"}}
-        \(pool("rains", "id", "amount", "count", "seed: {type: string}"))
+        \(pool("rains", "id", "amount", "count", "seed: {type: string}, from: {type: string}"))
         \(pool("stock", "sku", "units", "price", "hold: " + quantity))
           /v1/stock/{id}/refill:
             post:
@@ -174,7 +174,7 @@ enum AdminContract {
               responses:
                 "200": {$ref: "#/components/responses/done"}
                 "404": {$ref: "#/components/responses/problem"}
-        \(order("pay", "payment: {type: string}, fen: {type: integer}"))
+        \(order("pay", "payment: {type: string}, fen: {type: integer}, wallet: {type: string}"))
         \(order("cancel", ""))
         \(order("refund", "request: {type: string}, fen: {type: integer}, restock: {type: integer}, payment: {type: string}"))
         \(AdminCommands.contract)

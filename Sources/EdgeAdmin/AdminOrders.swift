@@ -32,14 +32,17 @@ enum AdminOrders {
         _ request: Hummingbird.Request, _ context: BasicRequestContext, _ runner: NodeRunner
     ) async throws -> Response {
         let body = try await AdminBody(
-            request, keys: ["payment", "fen", "request", "restock"])
+            request, keys: ["payment", "fen", "request", "restock", "wallet"])
         switch try context.parameters.require("action") {
         case "pay":
             guard let payment = try body.text64("payment") else {
                 throw AdminProblem.badRequest("payment is required")
             }
             let core = try core(.orderPay, context, fen: try body.money("fen") ?? -1)
-            return try AdminJSON.response(await runner.ask(core, payload: .text(payment)))
+            let payload =
+                try body.wallet("wallet").map { Payload.walletPayment(payment, to: $0) }
+                ?? .text(payment)
+            return try AdminJSON.response(await runner.ask(core, payload: payload))
         case "cancel":
             return try AdminJSON.response(
                 await runner.ask(try core(.orderCancel, context), payload: nil))

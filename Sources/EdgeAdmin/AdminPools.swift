@@ -95,7 +95,7 @@ struct AdminPoolAPI: Sendable {
             keys: family == .rain
                 ? [
                     "id", "amount", "count", "kind", "min", "max", "opens", "closes", "limit",
-                    "slices", "seed", "durability", "regions", "dryRun",
+                    "slices", "seed", "durability", "regions", "from", "dryRun",
                 ]
                 : [
                     "sku", "units", "limit", "hold", "price", "opens", "closes", "slices",
@@ -146,6 +146,7 @@ struct AdminPoolAPI: Sendable {
         }
         draft.minFen = try body.money("min") ?? draft.minFen
         draft.maxFen = try body.money("max") ?? 0
+        draft.funder = try body.wallet("from")
         if let seed = try body.text("seed") { draft.seed = try Self.seed(seed) }
         try common(body, &draft)
         return draft

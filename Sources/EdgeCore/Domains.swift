@@ -4,12 +4,14 @@ import Locks
 import RateLimits
 import Rooms
 import Timers
+import Wallets
 
 extension Domain {
     /// The list of machines. The listeners, the admin API, the command line and the manual's
     /// reference take their commands from it.
     public static func all(
-        timeZones: any TimeZoneRules = OnlyUTC(), hasStore: Bool = false
+        timeZones: any TimeZoneRules = OnlyUTC(), hasStore: Bool = false,
+        wallets: WalletSettings = WalletSettings()
     ) -> [Domain] {
         [
             .locks,
@@ -17,6 +19,7 @@ extension Domain {
             .rateLimits,
             .rooms,
             .inboxes(hasStore: hasStore),
+            .wallets(wallets, hasStore: hasStore),
         ]
     }
 }

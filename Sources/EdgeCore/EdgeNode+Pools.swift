@@ -18,6 +18,12 @@ extension EdgeNode {
     /// Applies a claim without making an `Entry` of it.
     public mutating func replay(_ claim: Claim, _ header: EntryHeader) throws(ReplayError) {
         try pools.replay(claim, header, &log)
+        if !log.notices.isEmpty { domains.takeNotices(&log) }
+    }
+
+    /// Passes requests between the pools and the other machines: see `Clearance`.
+    mutating func exchange(into effects: inout EffectBuffer) {
+        domains.exchange(&log, into: &effects) { pools.resume(&$0, &$1, into: &$2) }
     }
 
     /// What the other cores of this node must know about the pools whose home is here.

@@ -17,6 +17,7 @@ extension EdgeNode {
             try domains.replay(record, header, &log)
         } else {
             try pools.replay(entry, header, &log)
+            if !log.notices.isEmpty { domains.takeNotices(&log) }
         }
     }
 

@@ -85,7 +85,7 @@ extension EdgeNode {
             log.isLocal(header.shard) || log.isReplicated
         else { throw SnapshotError(shard: header.shard, reason: "not an empty shard of this core") }
         try pools.adopt(&image.pools, header, log)
-        domains.adopt(&image.domains, local)
+        domains.adopt(&image.domains, local, &log)
         log.shards[local].epoch = header.epoch
         log.shards[local].sequence = header.sequence
         log.shards[local].stepStart = header.sequence

@@ -78,8 +78,12 @@ public struct EdgeNode: ~Copyable {
         log.counters.requests &+= UInt64(batch.requests.count)
         execute(batch, into: &effects)
         for call in batch.localCalls { domains.serve(call, &log, into: &effects) }
-        pools.tick(&log, into: &effects)
-        if domains.isInUse { domains.tick(&log, into: &effects) }
+        while true {
+            pools.tick(&log, into: &effects)
+            if domains.isInUse || !log.notices.isEmpty { domains.tick(&log, into: &effects) }
+            guard domains.hasClearedRequests else { break }
+            exchange(into: &effects)
+        }
         if log.isReplicated { replicate(batch, now: now, into: &effects) }
     }
 
@@ -98,6 +102,7 @@ public struct EdgeNode: ~Copyable {
             } else {
                 index = pools.execute(batch, from: index, &log, into: &effects)
             }
+            if !log.clearances.isEmpty { exchange(into: &effects) }
         }
     }
 

@@ -56,10 +56,16 @@ public enum FindingKind: UInt8, Sendable, CaseIterable {
     // What the nodes know about their own logs.
     case shardWaiting
     case possibleLoss
-    // The tables of rooms, inboxes and timers.
+    // The tables of rooms, inboxes, timers and wallets.
     case rowMissing
     case rowExtra
     case rowDiffers
+    // The books of wallets.
+    case moneySum
+    case transferUnbalanced
+    case walletDiffers
+    case walletOverdrawn
+    case rainMoney
 
     /// The kind in words.
     public var title: String {
@@ -106,9 +112,14 @@ public enum FindingKind: UInt8, Sendable, CaseIterable {
         case .archivedOpen: "slices archived that were not closed"
         case .shardWaiting: "shards that are not served because their log is short"
         case .possibleLoss: "shards that may have lost acknowledged entries"
-        case .rowMissing: "rows of rooms, messages, follows or timers missing in the store"
-        case .rowExtra: "rows of rooms, messages, follows or timers that the journal does not know"
-        case .rowDiffers: "rows of rooms, messages, follows or timers that differ"
+        case .rowMissing: "rows of rooms, messages, timers or wallets missing in the store"
+        case .rowExtra: "rows of rooms, messages, timers or wallets that the journal does not know"
+        case .rowDiffers: "rows of rooms, messages, timers or wallets that differ"
+        case .moneySum: "sums of balances, holds and money in transit that are not zero"
+        case .transferUnbalanced: "transfers whose postings do not add up to zero"
+        case .walletDiffers: "wallets that differ from their postings or holds"
+        case .walletOverdrawn: "wallets below zero"
+        case .rainMoney: "rains whose payouts and refund differ from their grants or funding"
         }
     }
 }
@@ -143,8 +154,15 @@ public struct AuditReport: Hashable, Sendable {
     public var refunds: Int64 = 0
     public var pools: Int64 = 0
     public var slices: Int64 = 0
-    /// Rows of the tables of rooms, inboxes and timers.
+    /// Rows of the tables of rooms, inboxes, timers and wallets.
     public var projectedRows: Int64 = 0
+    public var wallets: Int64 = 0
+    public var postings: Int64 = 0
+    public var transitFen: Fen = 0
+    /// True if credits were on their way, so that wallets could not be compared with their postings.
+    public var hasCreditsInTransit = false
+    /// Rains with money whose escrow is empty, and whose payouts were compared with their grants.
+    public var settledRains: Int64 = 0
     public var entries: Int64 = 0
     /// In Redis, where that was compared too. Slices that changed meanwhile are not counted.
     public var mirroredPools: Int64 = 0
@@ -227,7 +245,16 @@ extension AuditReport: CustomStringConvertible {
                 + "payments, \(refunds) refunds, \(pools) pools, \(slices) slices"
         ]
         if projectedRows > 0 {
-            lines.append("and \(projectedRows) rows of rooms, messages, follows and timers")
+            lines.append("and \(projectedRows) rows of rooms, messages, timers and wallets")
+        }
+        if wallets > 0 {
+            lines.append(
+                "added up \(wallets) wallets, \(postings) postings, \(transitFen) fen in transit "
+                    + "and \(settledRains) settled rains with money")
+        }
+        if hasCreditsInTransit {
+            lines.append(
+                "credits are on their way, so wallets were not compared with their postings")
         }
         if let older { lines.append(older) }
         if let missing { lines.append(missing) }

@@ -38,10 +38,9 @@ public struct CommandArguments: Sendable {
         word: (Int) -> Range<Int>, usage: () -> String
     ) throws(ArgumentError) {
         self.declared = declared
-        let required = declared.indices.count { !declared[$0].hasKeyword }
-        guard count >= required, (count - required) % 2 == 0 else {
-            throw ArgumentError("wrong number of arguments; use \(usage())")
-        }
+        let required = declared.indices.count { declared[$0].form == .positional }
+        var wrongCount: ArgumentError { .init("wrong number of arguments; use \(usage())") }
+        guard count >= required else { throw wrongCount }
         let size = (0..<required).reduce(0) { $0 + 5 + word($1).count }
         encoded = Array(unsafeUninitializedCapacity: size) { buffer, used in
             let target = UnsafeMutableRawBufferPointer(buffer)
@@ -56,12 +55,26 @@ public struct CommandArguments: Sendable {
             }
         }
         findValues()
-        for index in stride(from: required, to: count, by: 2) {
-            let keyword = String(decoding: bytes[word(index)].prefix(64), as: UTF8.self)
-            guard let place = place(of: keyword.lowercased()), range(place) == nil else {
-                throw ArgumentError("argument \(index + 1) is unknown or repeated; use \(usage())")
+        var index = required
+        func next() throws(ArgumentError) -> UnsafeRawBufferPointer {
+            guard index < count else { throw wrongCount }
+            index += 1
+            return UnsafeRawBufferPointer(rebasing: bytes[word(index - 1)])
+        }
+        while index < count {
+            let first = try next()
+            let keyword = String(decoding: first.prefix(64), as: UTF8.self).lowercased()
+            if let place = place(of: keyword), declared[place].hasKeyword, range(place) == nil {
+                append(place, try next())
+                let hasSecond = declared.dropFirst(place + 1).first?.form == .second
+                if hasSecond { append(place + 1, try next()) }
+            } else if index == required + 1, declared.dropFirst(required).first?.form == .optional {
+                append(required, first)
+            } else if index == count {
+                throw wrongCount
+            } else {
+                throw ArgumentError("argument \(index) is unknown or repeated; use \(usage())")
             }
-            append(place, UnsafeRawBufferPointer(rebasing: bytes[word(index + 1)]))
         }
     }
 
@@ -103,6 +116,17 @@ public struct CommandArguments: Sendable {
 
     /// An argument of the kind `id` or `label`; empty if it was left out.
     public func name(_ name: String) -> Text64 { place(of: name).map(text64) ?? Text64() }
+
+    /// Reads the argument at a place of the spec without copying it; nil if it was left out.
+    @inline(__always)
+    public func read<Result>(at place: Int, _ body: (UnsafeRawBufferPointer) -> Result?) -> Result?
+    {
+        guard let range = range(place) else { return nil }
+        return encoded.withUnsafeBytes { body(UnsafeRawBufferPointer(rebasing: $0[range])) }
+    }
+
+    /// The argument at a place of the spec, if it was given and is a whole number.
+    public func number(at place: Int) -> UInt64? { range(place).flatMap(number) }
 
     /// The routing key.
     var firstName: Text64 { text64(0) }
@@ -166,7 +190,7 @@ public struct CommandArguments: Sendable {
     func check() throws(ArgumentError) {
         for place in declared.indices {
             guard let range = range(place) else {
-                if declared[place].isOption || declared[place].kind == .request { continue }
+                if !declared[place].isRequired || declared[place].kind == .request { continue }
                 throw ArgumentError("\(declared[place].name) is required")
             }
             if let rule = brokenRule(declared[place].kind, range) {

@@ -10,7 +10,7 @@ extension CommandSpec.Argument {
 
     var syntax: String {
         switch form {
-        case .positional, .keyword: spelling
+        case .positional, .keyword, .second: spelling
         case .optional, .option: "[\(spelling)]"
         case .oneOrMore: "\(spelling) [\(spelling) ...]"
         case .zeroOrMore: "[\(spelling) ...]"
@@ -23,7 +23,12 @@ extension CommandSpec {
     public var title: String { name.uppercased().split(separator: "|").joined(separator: " ") }
 
     /// The arguments as they are written in RESP, such as `room [COUNT count]`.
-    public var syntax: String { arguments.map(\.syntax).joined(separator: " ") }
+    public var syntax: String {
+        arguments.reduce(into: "") { text, argument in
+            if argument.form == .second { return text = "\(text.dropLast()) \(argument.syntax)]" }
+            text += (text.isEmpty ? "" : " ") + argument.syntax
+        }
+    }
 
     public var usage: String { arguments.isEmpty ? title : "\(title) \(syntax)" }
 

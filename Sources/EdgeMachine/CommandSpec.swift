@@ -40,6 +40,8 @@ public struct CommandSpec: Sendable {
             case keyword
             /// `[NAME value]`
             case option
+            /// The second value of the option before it: `[NAME first value]`.
+            case second
         }
 
         public var name: String
@@ -122,6 +124,9 @@ public struct CommandSpec: Sendable {
         }
     }
 
+    public typealias Locator =
+        @Sendable (CommandArguments, _ shards: Int) throws(ArgumentError) -> ShardID
+
     /// In lower case: `group.verb`, one of Redis' names, or `command|subcommand`.
     public var name: String
     /// The first argument is the routing key: the primary of its shard runs the command. A command
@@ -141,6 +146,12 @@ public struct CommandSpec: Sendable {
     public var subcommands: [CommandSpec] = []
     /// The cluster protocol that every node must speak before a domain runs the command.
     public var protocolVersion = ProtocolVersion.envelopes
+    /// Finds the command's shard, where that is not the shard of the first argument as a name.
+    public var locate: Locator?
+    /// True if only the listeners send it, as one step of another command.
+    public var isInternal = false
+    /// True if the listener runs the command, in several steps or from the store.
+    public var runsInListener = false
     /// True if the command has no routing key, and the listener asks one shard after the other.
     public private(set) var isListing = false
 

@@ -17,6 +17,8 @@ public struct Domain: Sendable {
     public let itemLimit: Int
     /// The most bytes that one core takes, where items differ much in size.
     public let byteLimit: Int
+    /// True for the one domain that gets the pools' notices and clearances.
+    public var holdsMoney = false
     private(set) var makeMachine: @Sendable () -> AnyMachine
 
     public init<Machine: ShardStateMachine & ~Copyable & SendableMetatype>(
@@ -56,8 +58,10 @@ public final class DeclaredCommand: Sendable {
     public let role: RESPRole
     public let effect: CommandSpec.Effect
     public let isListing: Bool
+    public let runsInListener: Bool
     let arguments: [CommandSpec.Argument]
     let protocolVersion: UInt16
+    let locate: CommandSpec.Locator?
     private let arity: Int
     private let domain: DomainID
     private let verb: UInt8
@@ -66,6 +70,7 @@ public final class DeclaredCommand: Sendable {
         self.spec = spec
         (role, effect, isListing) = (spec.role, spec.effect, spec.isListing)
         (arguments, protocolVersion, arity) = (spec.arguments, spec.protocolVersion, spec.arity)
+        (locate, runsInListener) = (spec.locate, spec.runsInListener)
         self.domain = domain
         self.verb = verb
     }
@@ -81,7 +86,7 @@ public final class DeclaredCommand: Sendable {
         _ bytes: UnsafeRawBufferPointer, count: Int, word: (Int) -> Range<Int>
     ) throws(ArgumentError) -> CommandArguments {
         let read = try CommandArguments(arguments, bytes, count: count, word: word) { spec.usage }
-        if isListing { try read.check() }
+        if isListing || runsInListener { try read.check() }
         return read
     }
 

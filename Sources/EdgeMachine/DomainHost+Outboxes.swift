@@ -11,6 +11,7 @@ extension DomainHost {
         guard Int(batch.from) < log.placement.shards, let local = log.local(batch.to),
             log.isLocal(batch.to), log.isLeased(batch.to)
         else { return }
+        takeNotices(&log, into: &effects)
         for record in outboxes[local].progress(in: batch) where outboxes[local].apply(record) {
             log.append(.record(record), to: batch.to, into: &effects)
         }

@@ -1,5 +1,6 @@
 public import EdgeMemory
 public import EdgeTypes
+import EdgeWire
 
 /// A signal with `SignalTime.delivered`.
 struct UndeliveredSignal {
@@ -7,6 +8,12 @@ struct UndeliveredSignal {
     var marks: [DomainRecord.Origin]
     var deadlineMs: Int64
     var body: any Sendable
+}
+
+/// The body of a signal that stands for a reply to a client.
+struct DeliveredReply: Sendable {
+    var reply: Reply
+    var body: Value?
 }
 
 /// Calls from code on the same event loop, and the signals that go back to it.
@@ -23,6 +30,7 @@ extension DomainHost {
             return effects.signals.append(
                 Signal(shard: call.shard, state: .refused, stream: 0, body: call.body))
         }
+        takeNotices(&log, into: &effects)
         let machine = machine(local, place)
         if !machine.isPrimary { start(machine, local, place, .nothing, &log, into: &effects) }
         counters[place].commands &+= 1
@@ -44,8 +52,7 @@ extension DomainHost {
                         deadlineMs: step.monotonicMs + Self.deliveryMs, body: body))
                 if sending.last != local { sending.append(local) }
             } else {
-                effects.signals.append(
-                    signal(body, time == .now ? .committed : .pending, local, log))
+                pass(body, time == .now ? .committed : .pending, local, log, into: &effects)
             }
         }
         step.signals.removeAll(keepingCapacity: true)
@@ -61,7 +68,7 @@ extension DomainHost {
         {
             undelivered[local].removeFirst()
             if undelivered[local].isEmpty { undelivered[local] = [] }
-            effects.signals.append(signal(first.body, .pending, local, log))
+            pass(first.body, .pending, local, log, into: &effects)
         }
     }
 
@@ -69,16 +76,27 @@ extension DomainHost {
         _ local: Int, _ log: borrowing ShardLog, into effects: inout EffectBuffer
     ) {
         for held in undelivered[local] {
-            effects.signals.append(signal(held.body, .lost, local, log))
+            pass(held.body, .lost, local, log, into: &effects)
         }
         undelivered[local] = []
     }
 
-    private func signal(
-        _ body: any Sendable, _ state: Signal.State, _ local: Int, _ log: borrowing ShardLog
-    ) -> Signal {
-        Signal(
-            shard: log.shards[local].id, state: state,
-            stream: log.shards[local].stream | CommitStream.andDisk, body: body)
+    private func pass(
+        _ body: any Sendable, _ state: Signal.State, _ local: Int, _ log: borrowing ShardLog,
+        into effects: inout EffectBuffer
+    ) {
+        let stream = log.shards[local].stream | CommitStream.andDisk
+        guard type(of: body) == DeliveredReply.self, var held = body as? DeliveredReply else {
+            return effects.signals.append(
+                Signal(shard: log.shards[local].id, state: state, stream: stream, body: body))
+        }
+        if state == .lost {
+            effects.fail(held.reply.ticket, .unknown, ErrorCode.unknown.detail, waits: false)
+        } else if let value = held.body {
+            effects.answer(held.reply.ticket, value, stream: stream)
+        } else {
+            held.reply.stream = stream
+            effects.replies.append(held.reply)
+        }
     }
 }

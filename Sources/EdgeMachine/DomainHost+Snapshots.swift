@@ -39,16 +39,6 @@ public struct DomainSnapshot: Sendable {
     }
 }
 
-private struct ByteSection: SnapshotSection {
-    let bytes: [UInt8]
-    var totalBytes: Int { bytes.count }
-
-    func copy(bytes _: Int, into sink: inout ByteSink) -> Bool {
-        bytes.withUnsafeBytes { sink.append($0) }
-        return true
-    }
-}
-
 /// The domains' part of a snapshot: read and checked, but not part of a core yet.
 public struct DomainImage {
     fileprivate var machines: [(domain: DomainID, machine: AnyMachine)] = []
@@ -98,13 +88,14 @@ extension DomainHost {
     }
 
     /// Moves an image into a shard of which this core holds nothing. O(domains).
-    public mutating func adopt(_ image: inout DomainImage, _ local: Int) {
+    public mutating func adopt(_ image: inout DomainImage, _ local: Int, _ log: inout ShardLog) {
         discard(local)
         outboxes[local] = image.outbox
         for (id, machine) in image.machines {
             guard let place = place(of: id) else { preconditionFailure("another core's domain") }
             machines[index(local, place)] = machine
             recount(machine, place)
+            if place == moneyPlace { log.hasWallets = true }
         }
         if !image.machines.isEmpty || image.outbox.count > 0 { isInUse = true }
         image = DomainImage()

@@ -16,6 +16,8 @@ public struct DomainHost: ~Copyable {
     private static let workPerPeriod = 512
 
     let domains: [Domain]
+    /// The place of the domain with `Domain.holdsMoney`.
+    let moneyPlace: Int?
     /// By `local * domains.count` plus the domain's place in `domains`.
     var machines: [AnyMachine?]
     /// By local shard.
@@ -42,6 +44,7 @@ public struct DomainHost: ~Copyable {
     public init(_ domains: [Domain], shards: Int) {
         precondition(Set(domains.map(\.id)).count == domains.count)
         self.domains = domains
+        moneyPlace = domains.firstIndex(where: \.holdsMoney)
         machines = Array(repeating: nil, count: domains.count * shards)
         outboxes = Array(repeating: ShardOutbox(), count: shards)
         undelivered = Array(repeating: [], count: shards)
@@ -50,7 +53,8 @@ public struct DomainHost: ~Copyable {
 
     /// The requests that wait in machines. Allocates.
     public var waitingTickets: [Ticket] {
-        waiting == 0 ? [] : machines.flatMap { $0?.waitingTickets ?? [] }
+        let held = undelivered.joined().compactMap { ($0.body as? DeliveredReply)?.reply.ticket }
+        return held + (waiting == 0 ? [] : machines.flatMap { $0?.waitingTickets ?? [] })
     }
 
     // MARK: Commands
@@ -71,16 +75,23 @@ public struct DomainHost: ~Copyable {
                 + "node, and the cluster speaks \(log.spoken); finish the upgrade"
             return reject(request, .tryAgain, text, &effects)
         }
-        let shard =
+        var shard =
             request.user == 0 ? log.placement.home(of: request.pool) : ShardID(request.user - 1)
-        guard log.isLocal(shard) else {
+        if declared.locate == nil, !log.isLocal(shard) {
             return log.forward(request, .command(envelope), to: shard, into: &effects)
         }
-        guard log.isLeased(shard) else { return log.refuseUnleased(request.ticket, into: &effects) }
         let arguments: CommandArguments
         do {
             arguments = try CommandArguments(declared.arguments, encoded: envelope.arguments)
+            if let locate = declared.locate { shard = try locate(arguments, log.placement.shards) }
         } catch { return reject(request, .badArgument, error.description, &effects) }
+        guard log.isLocal(shard) else {
+            var request = request
+            request.user = UserID(shard) + 1
+            return log.forward(request, .command(envelope), to: shard, into: &effects)
+        }
+        guard log.isLeased(shard) else { return log.refuseUnleased(request.ticket, into: &effects) }
+        takeNotices(&log, into: &effects)
         let page = Command.Page(
             position: UInt32(truncatingIfNeeded: request.requestHash),
             count: Int(min(max(request.quantity, 1), 1_000)))
@@ -115,6 +126,7 @@ public struct DomainHost: ~Copyable {
         guard apply(record, local, header, log) else {
             throw ReplayError(header: header, reason: "a domain's record does not follow")
         }
+        if record.domain == moneyPlace.map({ domains[$0].id }) { log.hasWallets = true }
         log.advance(local, header)
     }
 
@@ -147,6 +159,7 @@ public struct DomainHost: ~Copyable {
     public mutating func startServing(
         _ local: Int, _ lost: LostEntries, _ log: inout ShardLog, into effects: inout EffectBuffer
     ) {
+        takeNotices(&log)
         for place in domains.indices {
             // After such a loss, even a domain without records here may have had some.
             let needsOne = lost == .everything && domains[place].isDurable
@@ -162,6 +175,7 @@ public struct DomainHost: ~Copyable {
     public mutating func stopServing(
         _ local: Int, _ log: inout ShardLog, into effects: inout EffectBuffer
     ) {
+        takeNotices(&log, into: &effects)
         abandonUndelivered(local, log, into: &effects)
         for place in domains.indices {
             guard let machine = machines[index(local, place)], machine.isPrimary else { continue }
@@ -198,6 +212,7 @@ public struct DomainHost: ~Copyable {
 
     /// Does what is due, and brings the step's deadline forward to the next thing that will be.
     public mutating func tick(_ log: inout ShardLog, into effects: inout EffectBuffer) {
+        takeNotices(&log, into: &effects)
         let (wallMs, monotonicMs) = (log.now.wallMs, Int64(log.now.monotonicNs / 1_000_000))
         if wallMs >= wakeup.timeMs || monotonicMs >= wakeup.monotonicMs {
             wakeup = (.max, .max)
@@ -271,6 +286,7 @@ public struct DomainHost: ~Copyable {
         let shard = log.shards[local].id
         for record in step.records { log.append(.record(record), to: shard, into: &effects) }
         counters[place].records &+= UInt64(step.records.count)
+        if place == moneyPlace { log.hasWallets = true }
         if !step.records.isEmpty { step.records.removeAll(keepingCapacity: true) }
         let stream = log.shards[local].stream | CommitStream.andDisk
         if step.replies.count > 1 { step.replies.reverse() }

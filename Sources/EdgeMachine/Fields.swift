@@ -17,6 +17,8 @@ public struct FieldWriter: Sendable {
     /// Takes one byte.
     public mutating func put(flag: Bool) { bytes.append(flag ? 1 : 0) }
 
+    public mutating func put(byte: UInt8) { bytes.append(byte) }
+
     /// Takes one byte more than the text has.
     public mutating func put(_ text: Text64) {
         bytes.append(text.count)
@@ -50,6 +52,9 @@ public struct FieldReader {
     /// True if no read has failed and every byte was read.
     public var isComplete: Bool { isIntact && offset == bytes.count }
 
+    /// Marks the bytes as malformed.
+    public mutating func fail() { isIntact = false }
+
     /// Fails if the value is outside `range`, and then gives the range's lower bound.
     public mutating func integer(in range: ClosedRange<Int64> = 0...(1 << 62)) -> Int64 {
         guard let field = take(8) else { return range.lowerBound }
@@ -64,6 +69,8 @@ public struct FieldReader {
     public mutating func bits() -> UInt64 { UInt64(bitPattern: integer(in: .min ... .max)) }
 
     public mutating func flag() -> Bool { take(1).map { bytes[$0.lowerBound] == 1 } ?? false }
+
+    public mutating func byte() -> UInt8 { take(1).map { bytes[$0.lowerBound] } ?? 0 }
 
     public mutating func text() -> Text64 {
         guard let head = take(1), let field = take(Int(bytes[head.lowerBound])),
@@ -80,6 +87,18 @@ public struct FieldReader {
             let field = take(Int(bytes[head]) | (Int(bytes[head + 1]) << 8))
         else { return [] }
         return field.isEmpty ? [] : Array(bytes[field])
+    }
+
+    /// Lets a type that was written to a `ByteSink` read itself.
+    public mutating func nested<Result>(
+        _ read: (inout SnapshotReader) throws -> Result
+    ) -> Result? {
+        let (result, used) = bytes[offset...].withUnsafeBytes { rest in
+            var reader = SnapshotReader(rest)
+            return (try? read(&reader), reader.offset)
+        }
+        if result == nil { isIntact = false } else { offset += used }
+        return result
     }
 
     private mutating func take(_ count: Int) -> Range<Int>? {

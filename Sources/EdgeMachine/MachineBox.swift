@@ -12,6 +12,7 @@ class AnyMachine {
     func execute(_ command: Command, _ step: inout ShardStep) { preconditionFailure("abstract") }
     func serve(_ call: any Sendable, _ step: inout ShardStep) { preconditionFailure("abstract") }
     func apply(_ record: DomainRecord, _ step: inout ShardStep) -> Bool { false }
+    func observe(_ notice: PoolNotice, _ step: inout ShardStep) { preconditionFailure("abstract") }
     func tick(_ step: inout ShardStep) { preconditionFailure("abstract") }
     func roleChanged(to role: ShardRole, _ step: inout ShardStep) {
         preconditionFailure("abstract")
@@ -38,6 +39,10 @@ final class MachineBox<Machine: ShardStateMachine & ~Copyable>: AnyMachine {
 
     override func apply(_ record: DomainRecord, _ step: inout ShardStep) -> Bool {
         machine.apply(record, &step)
+    }
+
+    override func observe(_ notice: PoolNotice, _ step: inout ShardStep) {
+        machine.observe(notice, &step)
     }
 
     override func tick(_ step: inout ShardStep) { machine.tick(&step) }

@@ -12,6 +12,8 @@ public struct Projection: Sendable {
             case id
             /// A user id: up to 128 bytes of UTF-8, compared byte by byte.
             case user
+            /// A wallet's name, compared byte by byte.
+            case wallet
             /// Up to 64 KB of UTF-8, or null.
             case text
             /// 64 bits, or null.
@@ -40,11 +42,13 @@ public struct Projection: Sendable {
         /// The columns of each further index.
         public let indexes: [[String]]
         public let expiry: Expiry?
+        /// True if a change adds its cells, which are integers, to those of the row.
+        public let isAdditive: Bool
 
         public init(
             _ name: String, schema: Int, keyColumns: Int = 1,
             _ columns: [(name: String, kind: Kind)], indexes: [[String]] = [],
-            expiry: Expiry? = nil
+            expiry: Expiry? = nil, isAdditive: Bool = false
         ) {
             precondition(columns.prefix(keyColumns).allSatisfy { $0.kind != .text })
             precondition(expiry == nil || expiry?.column == columns.last?.name)
@@ -54,6 +58,7 @@ public struct Projection: Sendable {
             self.keyColumns = keyColumns
             self.indexes = indexes + (expiry.map { [[$0.column]] } ?? [])
             self.expiry = expiry
+            self.isAdditive = isAdditive
         }
     }
 
@@ -75,6 +80,11 @@ public struct Projection: Sendable {
             case (.text(let left), .text(let right)): order(left, right) == 0
             default: false
             }
+        }
+
+        /// The cells of an additive table's row after a change.
+        public static func sum(_ row: [Cell], _ change: [Cell]) -> [Cell] {
+            zip(row, change).map { .integer(($0.number ?? 0) &+ ($1.number ?? 0)) }
         }
 
         /// Only cells of one kind have an order.

@@ -53,6 +53,9 @@ extension CommandSpec.Argument {
             Self(
                 "seed", .text, .option, value: "hex", default: "random",
                 help: "64 hexadecimal digits. Anyone who knows the seed knows all amounts."),
+            Self(
+                "from", .text, .option, value: "wallet", default: "none",
+                help: "The wallet that [pays for the rain](Wallets.md#rains-with-money)."),
         ]
         return own + terms + placement(durabilities: ["memory", "journal", "replicated"])
     }
@@ -150,10 +153,14 @@ extension RESPCommand {
         switch self {
         case .orderPay:
             return row(
-                [.order, .init("payment", .text), .init("fen", .text, .optional)], .take,
-                "Reports a captured payment.",
+                [
+                    .order, .init("payment", .text), .init("fen", .text, .optional),
+                    .init("wallet", .text, .option, value: "to"),
+                ], .take,
+                "Reports a captured payment, or pays from the buyer's wallet into WALLET.",
                 reply: "`[outcome]`: `paid`, `repeat`, `late` or `refund`; see "
-                    + "[payments](FlashSale.md#report-the-payment). "
+                    + "[payments](FlashSale.md#report-the-payment). With WALLET, `insufficient` or "
+                    + "`returned` take the place of `refund`. "
                     + "`-MISMATCH` if `fen` is not quantity × price.")
         case .orderCancel:
             return row(
@@ -168,7 +175,8 @@ extension RESPCommand {
                 ], .release,
                 "Records a refund. RESTOCK puts n units back on sale. "
                     + "PAYMENT names a payment that is due; by default it is the captured one.",
-                reply: "`[outcome]`: `refunded` or `repeat`.")
+                reply: "`[outcome]`: `refunded` or `repeat`; `insufficient` if the order was paid "
+                    + "into a wallet that cannot cover the refund.")
         case .orderInfo:
             return row(
                 [.order], .read, "Shows an order.",

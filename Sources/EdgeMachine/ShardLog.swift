@@ -38,6 +38,12 @@ public struct ShardLog: ~Copyable {
     public private(set) var awaitsDurability = false
     /// Requests for shards that no node serves at the moment, oldest first.
     public internal(set) var moving: [MovingRequest] = []
+    /// What the pools' latest entries mean for the wallets, which have not seen it yet.
+    public internal(set) var notices: [ShardNotice] = []
+    /// Requests that the pools pass to the wallets.
+    public var clearances: [Clearance] = []
+    /// False until some shard of this core has state of wallets.
+    public internal(set) var hasWallets = false
 
     /// The owner of a shard that no node serves, as far as this node knows.
     public static let noOwner = UInt16.max
@@ -75,6 +81,10 @@ public struct ShardLog: ~Copyable {
         shards[local].advance(header)
         JournalCodec.encode(entry, header: header, into: &effects.journal)
         return header
+    }
+
+    public mutating func notify(_ notice: PoolNotice, on shard: ShardID) {
+        notices.append(ShardNotice(local: placement.localIndex(of: shard), notice: notice))
     }
 
     /// Notes that a shard gets entries in this step. Call it before the first of them.

@@ -18,6 +18,10 @@ public protocol ShardStateMachine: ~Copyable {
     /// - Returns: false, with nothing changed, if the record cannot follow the present state.
     mutating func apply(_ record: DomainRecord, _ step: inout ShardStep) -> Bool
 
+    /// Applies what an entry of the pools means, under the rules of `apply` but without a time. Only
+    /// the domain with `Domain.holdsMoney` gets notices.
+    mutating func observe(_ notice: PoolNotice, _ step: inout ShardStep)
+
     /// Does a bounded amount of the work that is due. It is called when `wakeup` has come.
     mutating func tick(_ step: inout ShardStep)
 
@@ -42,6 +46,8 @@ extension ShardStateMachine where Self: ~Copyable {
     public var waitingTickets: [Ticket] { [] }
 
     public mutating func serve(_ call: any Sendable, _ step: inout ShardStep) {}
+
+    public mutating func observe(_ notice: PoolNotice, _ step: inout ShardStep) {}
 
     /// Appends a record to the shard's log, and applies it.
     @inlinable
@@ -90,6 +96,19 @@ public protocol SnapshotSection: Sendable {
     ///
     /// - Returns: true once everything has been appended.
     mutating func copy(bytes: Int, into sink: inout ByteSink) -> Bool
+}
+
+/// A section that is small enough to be encoded at once.
+public struct ByteSection: SnapshotSection {
+    private let bytes: [UInt8]
+    public var totalBytes: Int { bytes.count }
+
+    public init(bytes: [UInt8]) { self.bytes = bytes }
+
+    public func copy(bytes _: Int, into sink: inout ByteSink) -> Bool {
+        bytes.withUnsafeBytes { sink.append($0) }
+        return true
+    }
 }
 
 /// Several sections, one after the other.

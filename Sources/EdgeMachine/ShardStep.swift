@@ -37,6 +37,7 @@ public struct ShardStep: Sendable {
     var replies: [Answer] = []
     var messages: [(shard: ShardID, record: DomainRecord)] = []
     var signals: [TimedSignal] = []
+    var cleared: [ClearedRequest] = []
 
     // Not tuples, which arrays copy and destroy through the runtime.
     struct Answer {
@@ -65,6 +66,17 @@ public struct ShardStep: Sendable {
 
     public mutating func reply(_ ticket: Ticket, _ body: Value) {
         replies.append(Answer(ticket: ticket, body: body))
+    }
+
+    /// Replies as `SignalTime.delivered` says.
+    public mutating func reply(whenDelivered reply: Reply, body: Value? = nil) {
+        signal(DeliveredReply(reply: reply, body: body), when: .delivered)
+    }
+
+    /// Passes a request back to the pools, which execute it before the step ends. If its money is
+    /// secured, the machine is then served the `ClearedRequest`.
+    public mutating func resume(_ clearance: Clearance, _ verdict: Clearance.Verdict) {
+        cleared.append(ClearedRequest(clearance, verdict))
     }
 
     public mutating func fail(_ ticket: Ticket, _ code: ErrorCode, _ text: String) {

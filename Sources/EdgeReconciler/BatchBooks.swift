@@ -243,7 +243,9 @@ public final class BatchBooks {
         case .record(let record):
             guard let output = try Projection.output(of: record, header) else { break }
             projected += output.rows
-            if let event = EventRow(output, header) { events.append(event) }
+            if let event = EventRow(output, header), extraEvents.admits(event.type) {
+                events.append(event)
+            }
         case .retirement, .sliceArchived, .orderNumbersSkipped, .branch: break
         }
     }

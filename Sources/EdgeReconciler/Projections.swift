@@ -4,6 +4,7 @@ public import EdgeTypes
 import Inboxes
 import Rooms
 import Timers
+import Wallets
 
 extension Projection {
     /// The list of projections. A domain without tables and events needs none.
@@ -11,6 +12,7 @@ extension Projection {
         .timers,
         .rooms,
         .inboxes,
+        .wallets,
     ]
 
     /// What a record makes in the store; nil if its domain has no projection.

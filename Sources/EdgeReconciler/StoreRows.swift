@@ -130,11 +130,18 @@ public struct ExtraEvents: OptionSet, Sendable {
 
     /// `rain.claimed`: one for each packet that is granted.
     public static let rainClaimed = ExtraEvents(rawValue: 1)
+    /// `gift.sent`: one for each gift that is paid for.
+    public static let giftSent = ExtraEvents(rawValue: 2)
 
     /// By the type that events have.
     public static let byName: [(name: String, events: ExtraEvents)] = [
-        ("rain.claimed", .rainClaimed)
+        ("rain.claimed", .rainClaimed), ("gift.sent", .giftSent),
     ]
+
+    /// False if events of this type are made only on request, and are not in the set.
+    public func admits(_ type: String) -> Bool {
+        Self.byName.allSatisfy { $0.name != type || contains($0.events) }
+    }
 }
 
 /// An event for other systems, made by one entry.

@@ -104,6 +104,8 @@ public struct PoolDefinition: Hashable, Sendable {
     /// A rain's key for hashing text users, which unlike its seed is never revealed. nil: the seed
     /// is the key, as for SKUs, whose seed stays secret, and for rains made before protocol 12.
     public var userSecret: Bits256?
+    /// The wallet that pays for a rain. nil: its grants move no money.
+    public var funder: WalletName?
 
     public init(
         name: Text64, kind: PoolKind, units: Int64, amountFen: Fen, minFen: Fen, maxFen: Fen,

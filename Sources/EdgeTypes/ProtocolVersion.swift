@@ -54,7 +54,9 @@ public enum ProtocolVersion {
     public static let envelopes: UInt16 = 14
     /// Live rooms and inboxes: their messages between nodes, and their records.
     public static let rooms: UInt16 = 15
-    public static let newest: UInt16 = 15
+    /// Wallets, gifts, rains with a funder, payments from wallets, and corrections of sales.
+    public static let wallets: UInt16 = 16
+    public static let newest: UInt16 = 16
 }
 
 /// The protocol versions that a member speaks, both ends included.

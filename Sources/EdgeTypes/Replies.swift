@@ -14,6 +14,9 @@ public enum Outcome: UInt8, BitwiseCopyable, Sendable, CaseIterable {
     case refund
     case cancelled
     case refunded
+    case insufficient
+    /// An order could not be paid from a wallet, and the money is back.
+    case returned
 }
 
 /// Why a command was refused with an error.
@@ -32,6 +35,9 @@ public enum ErrorCode: UInt8, BitwiseCopyable, Sendable, CaseIterable {
     case throttled
     /// A disk or memory limit was reached; nothing was applied.
     case full
+    case insufficient
+    case noHold
+    case noGift
 }
 
 /// Which fields of a reply count.

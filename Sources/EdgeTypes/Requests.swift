@@ -89,6 +89,8 @@ public enum Payload: Sendable {
     case recalled(Text64, RecalledOrder)
     /// `orderRefund` that names its payment.
     case namedRefund(NamedRefund)
+    /// `orderPay` from the buyer's wallet: the payment id, and the wallet that is paid.
+    case walletPayment(Text64, to: WalletName)
     /// `reserve`, where its client is traced.
     case trace(TraceContext)
     /// `poolList`: names after this one; only pools in this state.
@@ -120,7 +122,8 @@ extension Operation {
             true
         case (.reserve, .trace), (.orderPay, .text), (.orderRefund, .text), (.orderPay, .recalled),
             (.orderRefund, .recalled), (.orderRefund, .namedRefund), (.poolCreate, .definition),
-            (.poolAlter, .alteration), (.poolList, .listing), (.domain, .command):
+            (.poolAlter, .alteration), (.poolList, .listing), (.domain, .command),
+            (.orderPay, .walletPayment):
             true
         case (.reserve, .user), (.grab, .user(_, nil)), (.claims, .user(_, nil)),
             (.orders, .user(_, nil)), (.orderCancel, .user(_, nil)), (.orderInfo, .user(_, nil)):

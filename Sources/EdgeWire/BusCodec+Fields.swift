@@ -40,6 +40,10 @@ extension BusCodec {
         case .command(let command):
             sink.integer(UInt8(13))
             EnvelopeCodec.write(command, to: &sink)
+        case .walletPayment(let payment, let payee):
+            sink.integer(UInt8(14))
+            sink.text(payment)
+            sink.wallet(payee)
         case .namedRefund(let refund):
             sink.integer(UInt8(12))
             sink.text(refund.request)
@@ -73,6 +77,9 @@ extension BusCodec {
             return readRecalled(&reader).map { .recalled(text, $0) }
         case 6: return .trace(JournalCodec.readTrace(&reader))
         case 7: return JournalCodec.readUser(&reader).map { .user($0.text, $0.trace) }
+        case 14:
+            let payment = reader.text()
+            return reader.wallet().map { .walletPayment(payment, to: $0) }
         case 13: return .command(EnvelopeCodec.readCommand(&reader))
         case 12:
             var refund = NamedRefund(request: reader.text(), payment: reader.text())

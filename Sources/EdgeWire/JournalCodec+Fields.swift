@@ -279,6 +279,8 @@ extension JournalCodec {
     private static let seedGivenFlag: UInt8 = 1
     /// The definition ends with its `userSecret`.
     private static let userSecretFlag: UInt8 = 2
+    /// Its `funder` follows that.
+    private static let funderFlag: UInt8 = 4
 
     static func write(
         _ definition: PoolDefinition, to sink: inout some JournalFieldSink
@@ -287,7 +289,8 @@ extension JournalCodec {
         sink.integer(definition.kind.rawValue)
         sink.integer(definition.durability.rawValue)
         let secretFlag = definition.userSecret == nil ? 0 : userSecretFlag
-        sink.integer((definition.seedWasGiven ? seedGivenFlag : 0) | secretFlag)
+        let moneyFlag = definition.funder == nil ? 0 : funderFlag
+        sink.integer((definition.seedWasGiven ? seedGivenFlag : 0) | secretFlag | moneyFlag)
         sink.integer(RegionsByte(definition).rawValue)
         for region in definition.regions {
             sink.text(region.name)
@@ -304,6 +307,7 @@ extension JournalCodec {
         write(definition.commitment, to: &sink)
         write(definition.initial, to: &sink)
         if let secret = definition.userSecret { write(secret, to: &sink) }
+        if let funder = definition.funder { sink.wallet(funder) }
     }
 
     static func readDefinition(_ reader: inout JournalFieldReader) -> PoolDefinition {
@@ -312,7 +316,7 @@ extension JournalCodec {
         let durability = Durability(rawValue: reader.integer())
         if kind == nil || durability == nil { reader.fail() }
         let flags = reader.integer(UInt8.self)
-        if flags > seedGivenFlag | userSecretFlag { reader.fail() }
+        if flags > seedGivenFlag | userSecretFlag | funderFlag { reader.fail() }
         let seedWasGiven = flags & seedGivenFlag != 0
         let head = RegionsByte(rawValue: reader.integer())
         if head.count > Limits.regions { reader.fail() }
@@ -344,6 +348,10 @@ extension JournalCodec {
         if flags & userSecretFlag != 0 {
             definition.userSecret = readBits(&reader)
             // A SKU's snapshot has no place for it.
+            if kind == .stock { reader.fail() }
+        }
+        if flags & funderFlag != 0 {
+            definition.funder = reader.wallet()
             if kind == .stock { reader.fail() }
         }
         if !definition.hasSoundSliceRegions { reader.fail() }

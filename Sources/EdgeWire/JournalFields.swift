@@ -8,6 +8,10 @@ protocol JournalFieldSink {
     mutating func blob(_ bytes: [UInt8])
 }
 
+extension JournalFieldSink {
+    mutating func wallet(_ name: WalletName) { blob(Array(name.description.utf8)) }
+}
+
 /// Counts bytes.
 struct JournalSizer: JournalFieldSink {
     private(set) var count = 0
@@ -119,6 +123,12 @@ struct JournalFieldReader {
         }
         offset += count
         return Array(UnsafeRawBufferPointer(rebasing: bytes[(offset - count)..<offset]))
+    }
+
+    mutating func wallet() -> WalletName? {
+        let name = blob().withUnsafeBytes { WalletName($0) }
+        if name == nil { failed = true }
+        return name
     }
 
     mutating func userText() -> UserText? {

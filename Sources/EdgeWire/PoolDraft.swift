@@ -19,6 +19,7 @@ public struct PoolDraft: Hashable, Sendable {
     /// nil: the node's default.
     public var durability: Durability?
     public var terms = PoolTerms()
+    public var funder: WalletName?
 
     public static let defaultHoldMs: Int64 = 1_800_000
 
@@ -99,6 +100,9 @@ public struct PoolDraft: Hashable, Sendable {
     }
 
     private var rainRefusal: String? {
+        guard funder == nil || durability ?? .journal == .journal else {
+            return "a rain with FROM needs DURABILITY journal"
+        }
         guard kind != .luck || units <= Limits.luckPackets else {
             return "a luck rain holds at most \(Limits.luckPackets) packets, not \(units); "
                 + "use KIND spread"

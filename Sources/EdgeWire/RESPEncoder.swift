@@ -103,6 +103,8 @@ public enum RESPEncoder {
         case .refund: put("$6\r\nrefund\r\n", into: region, &at)
         case .cancelled: put("$9\r\ncancelled\r\n", into: region, &at)
         case .refunded: put("$8\r\nrefunded\r\n", into: region, &at)
+        case .insufficient: put("$12\r\ninsufficient\r\n", into: region, &at)
+        case .returned: put("$8\r\nreturned\r\n", into: region, &at)
         }
     }
 
@@ -208,6 +210,9 @@ extension ErrorCode {
         case .unknown: "UNKNOWN"
         case .throttled: "THROTTLED"
         case .full: "FULL"
+        case .insufficient: "INSUFFICIENT"
+        case .noHold: "NOHOLD"
+        case .noGift: "NOGIFT"
         }
     }
 
@@ -225,6 +230,9 @@ extension ErrorCode {
         case .unknown: "the request may have been applied; send it again with the same request id"
         case .throttled: "1000"
         case .full: "a disk or memory limit was reached and nothing was applied; see the node's log"
+        case .insufficient: "the wallet does not cover the amount; nothing was applied"
+        case .noHold: "the hold does not exist; check its id"
+        case .noGift: "the gift does not exist; see GIFT.LIST"
         }
     }
 }
@@ -247,6 +255,8 @@ extension Outcome {
         case .refund: "refund"
         case .cancelled: "cancelled"
         case .refunded: "refunded"
+        case .insufficient: "insufficient"
+        case .returned: "returned"
         }
     }
 }

@@ -5,7 +5,7 @@ public import EdgeTypes
 extension RESPRequests {
     enum Keyword: UInt8, Sendable {
         case amount, count, kind, min, max, opens, closes, limit, slices, seed, durability
-        case regions, region, units, hold, price, cursor, state, restock, payment
+        case regions, region, units, hold, price, cursor, state, restock, payment, from, wallet
     }
 
     static let keywordTable = NameTable<Keyword>([
@@ -14,6 +14,7 @@ extension RESPRequests {
         ("seed", .seed), ("durability", .durability), ("regions", .regions),
         ("region", .region), ("units", .units), ("hold", .hold), ("price", .price),
         ("cursor", .cursor), ("state", .state), ("restock", .restock), ("payment", .payment),
+        ("from", .from), ("wallet", .wallet),
     ])
 
     /// Calls `each` with every keyword and where its value lies. No keyword may come twice.
@@ -45,6 +46,15 @@ extension RESPRequests {
             key = RegionKey.of(try name(bytes, value))
         }
         return key
+    }
+
+    static func wallet(
+        _ bytes: RawSpan, _ range: Range<Int>, _ what: String
+    ) throws(RESPRefusal) -> WalletName {
+        guard let name = bytes.extracting(range).withUnsafeBytes({ WalletName($0) }),
+            name.kind != .escrow
+        else { throw .argument("\(what) must be \(WalletName.rule)") }
+        return name
     }
 
     static func text(_ bytes: RawSpan, _ range: Range<Int>) -> Text64? {

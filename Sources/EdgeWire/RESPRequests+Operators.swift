@@ -31,6 +31,7 @@ extension RESPRequests {
             case .min: draft.minFen = try money(bytes, value, least: 1, "MIN")
             case .max: draft.maxFen = try money(bytes, value, least: 0, "MAX")
             case .seed: draft.seed = try seed(bytes, value)
+            case .from: draft.funder = try wallet(bytes, value, "FROM")
             default: try common(keyword, bytes, value, &draft)
             }
         }

@@ -239,14 +239,20 @@ public enum RESPRequests {
         switch command {
         case .orderCancel: request.operation = .orderCancel
         case .orderPay:
-            guard arguments.count <= 4 else { throw .syntax }
+            let hasWallet = arguments.count > 4
+            let positional = hasWallet ? arguments.count - 2 : arguments.count
+            guard positional <= 4,
+                !hasWallet || keywordTable[bytes, arguments.range(positional)] == .wallet
+            else { throw .syntax }
             request.operation = .orderPay
             let payment = try printable(bytes, arguments.range(2), "payment")
             request.requestHash = Hash64.text(payment)
-            if arguments.count == 4 {
+            if positional == 4 {
                 request.amountFen = try money(bytes, arguments.range(3), least: 0, "fen")
             }
-            return .payload(request, .text(payment))
+            guard hasWallet else { return .payload(request, .text(payment)) }
+            let payee = try wallet(bytes, arguments.range(positional + 1), "WALLET")
+            return .payload(request, .walletPayment(payment, to: payee))
         case .orderRefund:
             request.operation = .orderRefund
             let id = try refundID(bytes, arguments.range(2))

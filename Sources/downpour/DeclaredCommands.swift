@@ -5,11 +5,13 @@ import Foundation
 import Rooms
 import Timers
 import ViewerProtocol
+import Wallets
 
 /// The subcommands that are derived from `CommandSpec`s: `room`, `user`, and one for each domain.
 enum DeclaredCommands {
     static let specs =
-        RoomCommand.allCases.map(\.spec) + Domain.all().flatMap(\.commands).map(\.spec)
+        RoomCommand.allCases.map(\.spec)
+        + Domain.all().flatMap(\.commands).map(\.spec).filter { !$0.isInternal }
 
     fileprivate static let groups: [(name: String, help: String)] =
         [
@@ -102,7 +104,10 @@ private struct Declared<Index: TypeNumber>: AsyncParsableCommand {
             spec.isReadOnly ? "GET" : "POST", path, json: body, timeoutSeconds: 45)
         show(try options.client.checked(answer))
         // So that `downpour lock acquire … && job` does not run the job without the lock.
-        if ["busy", "lost", "limited"].contains(answer.string("outcome")) { throw ExitCode(1) }
+        if ["busy", "lost", "limited", "insufficient", "closed"].contains(answer.string("outcome"))
+        {
+            throw ExitCode(1)
+        }
     }
 
     private static func request(_ arguments: CommandArguments) throws -> (String, Data?) {

@@ -15,7 +15,8 @@ struct ManualCommands: ParsableCommand {
     private static let end = "<!-- end of generated table -->"
     /// The page's tables, each with the groups of commands that it lists.
     private static let tables = [
-        ["rain"], ["stock"], ["order"], ["room", "user"], ["lock", "timer", "rate"], ["cluster"],
+        ["rain"], ["stock"], ["order"], ["room", "user"], ["wallet", "gift"],
+        ["lock", "timer", "rate"], ["cluster"],
         ["transactions"],
         ["connection", "server"],
     ]

@@ -132,6 +132,7 @@ struct NodeSettings {
         try takeTokens(&options)
         try takeLimits(&options)
         try takeRooms(&options)
+        try takeWallets(&options)
         try takeCluster(&options)
         return options
     }
@@ -180,6 +181,7 @@ struct NodeSettings {
     private func takeSecrets(_ options: inout NodeOptions) throws {
         try take("token-key") { options.tokenKeys = $0 }
         try take("resp-users") { options.respUsers = $0 }
+        try take("payment-secrets") { options.paymentSecrets = $0 }
         try take("admin-token") { options.adminToken = $0 }
         try take("admin-read-token") { options.adminReadToken = $0 }
         try take("store-url") { options.storeURL = $0 }

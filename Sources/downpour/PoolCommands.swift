@@ -42,13 +42,14 @@ struct RainCommand: AsyncParsableCommand {
         @Option(help: "The smallest amount of a packet.") var min: String?
         @Option(help: "The largest amount of a packet.") var max: String?
         @Option(help: "64 hexadecimal digits; random by default.") var seed: String?
+        @Option(help: "The wallet that pays for it, such as merchant:7.") var from: String?
         @OptionGroup var pool: PoolOptions
         @OptionGroup var options: AdminOptions
 
         func run() async throws {
             let flags: [(String, String?)] = [
                 ("id", id), ("amount", amount), ("count", count), ("kind", kind), ("min", min),
-                ("max", max), ("seed", seed),
+                ("max", max), ("seed", seed), ("from", from),
             ]
             try await PoolValues(flags: flags + pool.flags).send("POST", "/v1/rains", options)
         }

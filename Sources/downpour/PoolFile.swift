@@ -46,7 +46,8 @@ enum PoolFile {
     private static func pool(_ item: StrictValue, _ family: String) throws(StrictYAMLError) -> Pool
     {
         let required = family == "rains" ? ["id", "amount", "count"] : ["sku", "units"]
-        let others = family == "rains" ? ["kind", "min", "max", "seed"] : ["price", "hold"]
+        let others =
+            family == "rains" ? ["kind", "min", "max", "seed", "from"] : ["price", "hold"]
         return try item.map { map throws(StrictYAMLError) -> Pool in
             var values = PoolValues()
             for key in required + others + common {

@@ -12,7 +12,8 @@ extension PoolMachine {
 
     /// Executes the batch's requests in order from `start` on. Consecutive grabs run as a group.
     ///
-    /// - Returns: the index of the first request that is for another domain, or the batch's count.
+    /// - Returns: the index of the first request that is for another domain or follows a
+    ///   `Clearance`, or the batch's count.
     package mutating func execute(
         _ batch: borrowing RequestBatch, from start: Int, _ log: inout ShardLog,
         into effects: inout EffectBuffer
@@ -29,6 +30,7 @@ extension PoolMachine {
                 dispatch(batch.requests[index], batch, &log, into: &effects)
                 settle(&log, into: &effects)
                 index += 1
+                if !log.clearances.isEmpty { break }
             }
         }
         return index
@@ -47,6 +49,7 @@ extension PoolMachine {
             }
             request.user = number(of: batch.userTexts[Int(request.userText)], in: request.pool)
         }
+        if rejectsWallet(request, payload, log, into: &effects) { return }
         let first = effects.replies.count
         defer { if configuration.isReplicated { mark(first, request, &effects, log) } }
         switch request.operation {

@@ -69,6 +69,8 @@ public struct PoolMachine: ~Copyable {
     var doors = Doors()
     /// Filters of the winners of local slices. See `PoolMachine+Winners.swift`.
     var told = ToldWinners()
+    /// Set while a request runs that the wallets have passed back. See `PoolMachine+Money.swift`.
+    var resumed: (ticket: Ticket, verdict: Clearance.Verdict, outcome: Outcome?)?
     var archive: Archive
     var small: SmallRains
     var retired: Retired

@@ -13,6 +13,8 @@ struct KnownPool: ~Copyable {
     let isMemory: Bool
     /// Commit stream flags that make replies wait for the disk even if the shard has backups.
     let streamFlags: UInt8
+    /// True if its grants are paid into wallets, from `escrow`.
+    let isFunded: Bool
     var isReplicated: Bool { definition.durability == .replicated }
     fileprivate(set) var isClosed = false
 
@@ -29,6 +31,7 @@ struct KnownPool: ~Copyable {
     /// Of stock: nothing.
     let amounts: PacketAmounts
     let definition: PoolDefinition
+    var escrow: WalletName? { isFunded ? WalletName(escrowOf: definition.name) : nil }
     /// The slices of each part, and the part's latest sold-out certificate from the home.
     let parts: [PartSlices]
     var soldOut: [SoldOut]
@@ -65,6 +68,7 @@ struct KnownPool: ~Copyable {
         map = SliceMap(definition, pool: key)
         userKey = UserKey(definition)
         amounts = PacketAmounts(definition)
+        isFunded = definition.funder != nil
         isMemory = definition.durability == .memory
         streamFlags = definition.durability == .journal ? CommitStream.andDisk : 0
         slots = PlainList(capacity: max(1, Int(definition.slices)))

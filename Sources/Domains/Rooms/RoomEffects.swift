@@ -17,12 +17,17 @@ public struct RoomEffects: ~Copyable {
         case verify(slot: UInt32, token: [UInt8])
     }
 
-    /// An rpc for the pools. The shell sends the reply to the viewer once it is durable.
+    /// An rpc for the pools or wallets. The shell sends the reply to the viewer once it is durable.
     public struct PoolCall: Sendable {
+        public enum Task: Sendable {
+            /// Complete but for its ticket and its user.
+            case request(Request)
+            case money(MoneyCall)
+        }
+
         public var slot: UInt32
         public var commandID: UInt32
-        /// Complete but for its ticket and its user.
-        public var request: Request
+        public var task: Task
         public var user: RoomUser
     }
 

@@ -45,35 +45,55 @@ extension ServerLoop {
     /// A connection slot that no connection ever has.
     static let askSlot = UInt32.max
     /// Questions that one loop keeps open at once.
-    static let askLimit = 4_096
+    static let askLimit = 65_536
 
     /// Asks the cores, whichever owns what is asked for. From any thread.
     ///
     /// - Parameter request: its ticket is set here.
     public final func ask(_ request: Request, payload: Payload?) async -> CoreAnswer {
-        precondition(request.operation.takes(payload))
-        return await withCheckedContinuation { continuation in
+        await withCheckedContinuation { continuation in
             eventLoop.execute { [unowned self] in
-                guard !isHalted else {
-                    return continuation.resume(returning: .error(.tryAgain, "the node stops"))
-                }
-                guard asks.count < Self.askLimit else {
-                    return continuation.resume(
-                        returning: .error(.tryAgain, "too many questions are open"))
-                }
-                while asks[nextAsk] != nil { nextAsk &+= 1 }
-                asks[nextAsk] = continuation
-                var request = request
-                request.ticket = Ticket(
-                    core: index, generation: 0, connection: Self.askSlot, position: nextAsk)
-                nextAsk &+= 1
-                if let payload {
-                    batch.append(request, payload: payload)
-                } else {
-                    batch.requests.append(request)
-                }
-                scheduleTick()
+                ask(request, payload: payload) { continuation.resume(returning: $0) }
             }
+        }
+    }
+
+    /// The same on this loop. `then` is called once, on this loop.
+    final func ask(_ request: Request, payload: Payload?, then: @escaping (CoreAnswer) -> Void) {
+        precondition(request.operation.takes(payload))
+        guard !isHalted else { return then(.error(.tryAgain, "the node stops")) }
+        guard asks.count < Self.askLimit else {
+            return then(.error(.tryAgain, "too many questions are open"))
+        }
+        while asks[nextAsk] != nil { nextAsk &+= 1 }
+        asks[nextAsk] = then
+        var request = request
+        request.ticket = Ticket(
+            core: index, generation: 0, connection: Self.askSlot, position: nextAsk)
+        nextAsk &+= 1
+        if let payload {
+            batch.append(request, payload: payload)
+        } else {
+            batch.requests.append(request)
+        }
+        scheduleTick()
+    }
+
+    /// Sends a connection an answer that has waited for its commit already.
+    final func deliver(_ answer: CoreAnswer, to ticket: Ticket) {
+        var (reply, body): (Reply, Value?) = (Reply(ticket: ticket, shape: .ok), nil)
+        switch answer {
+        case .ok: break
+        case .body(let value): (reply.shape, body) = (.body, value)
+        case .outcome(let outcome): (reply.shape, reply.outcome) = (.outcome, outcome)
+        case .error(let code, let text):
+            (reply.shape, reply.error, body) = (.error, code, .text(text))
+        case .grab, .reserve: preconditionFailure("the core replies to these itself")
+        }
+        // Later, because the caller may not have counted the request yet.
+        eventLoop.execute { [self, reply, body] in
+            deliver(reply, body: body, needs: .now)
+            closeRun()
         }
     }
 
@@ -81,10 +101,9 @@ extension ServerLoop {
     /// been applied.
     final func refuseAsks() {
         // In any order: each is told the same.
-        for (_, continuation) in asks {
-            continuation.resume(returning: .error(.unknown, "the node stops"))
-        }
+        let open = asks
         asks = [:]
+        for (_, then) in open { then(.error(.unknown, "the node stops")) }
     }
 
     final func answerAsk(_ reply: Reply, _ body: Value?, _ needs: Release) {
@@ -98,6 +117,6 @@ extension ServerLoop {
     }
 
     final func finishAsk(_ held: HeldAnswer) {
-        asks.removeValue(forKey: held.position)?.resume(returning: held.answer)
+        asks.removeValue(forKey: held.position)?(held.answer)
     }
 }

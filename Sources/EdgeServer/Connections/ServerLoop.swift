@@ -74,7 +74,7 @@ public class ServerLoop: @unchecked Sendable {
     final var incoming = Mail()
     final var forwardsInFlight = 0
     /// Questions of the admin plane, by position.
-    final var asks: [UInt32: CheckedContinuation<CoreAnswer, Never>] = [:]
+    final var asks: [UInt32: (CoreAnswer) -> Void] = [:]
     final var nextAsk: UInt32 = 0
     /// Listings of rains, of which the first is running.
     final var listings: [(ticket: Ticket, listing: RainListing)] = []
@@ -100,6 +100,8 @@ public class ServerLoop: @unchecked Sendable {
     final var httpUserBuckets: UserBuckets
     /// Of clients behind trusted proxies, whose connections carry many, by the hash of their address.
     final var httpClientBuckets: UserBuckets
+    /// Limits viewers' own red packets.
+    final lazy var rainBuckets = UserBuckets(Self.rainRate, users: 65_536)
     final let httpTexts: HTTPTexts
 
     /// - Parameter journal: nil where nothing is durable: then no answer waits.

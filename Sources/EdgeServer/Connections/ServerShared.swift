@@ -21,6 +21,7 @@ public final class ServerShared: Sendable {
         /// DNS names that the operator has given this node (see `LocalHosts`).
         public var hostNames: [String] = []
         public var rooms = RoomSettings()
+        public var paymentSecrets = PaymentSecrets()
         /// See `NodeOptions.trustedProxies`.
         public var trustedProxies: [IPNetwork] = []
         /// Who asks the store for what has left memory; nil: there is none.

@@ -20,6 +20,8 @@ extension RESPConnection {
             }
             if command.isListing {
                 loop.list(command, arguments, for: ticket)
+            } else if command.runsInListener {
+                loop.run(command, arguments) { [loop, ticket] in loop.deliver($0, to: ticket) }
             } else {
                 let (request, payload) = try command.request(arguments, ticket)
                 loop.batch.append(request, command: payload)

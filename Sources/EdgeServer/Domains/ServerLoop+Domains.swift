@@ -12,6 +12,13 @@ extension ServerLoop {
     ) async -> CoreAnswer {
         do throws(ArgumentError) {
             if command.isListing { return try await page(command, arguments) }
+            if command.runsInListener {
+                return await withCheckedContinuation { continuation in
+                    eventLoop.execute { [self] in
+                        run(command, arguments) { continuation.resume(returning: $0) }
+                    }
+                }
+            }
             let (request, payload) = try command.request(arguments, Self.noTicket)
             return await ask(request, payload: .command(payload))
         } catch {
@@ -59,5 +66,5 @@ extension ServerLoop {
     }
 
     /// `ask` sets the real one.
-    private static let noTicket = Ticket(core: 0, generation: 0, connection: 0, position: 0)
+    static let noTicket = Ticket(core: 0, generation: 0, connection: 0, position: 0)
 }

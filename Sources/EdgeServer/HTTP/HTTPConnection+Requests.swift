@@ -96,6 +96,7 @@ extension HTTPConnection {
             }
             return reply(.ok, "ready\n")
         case .webSocket: return upgrade()
+        case .payment(let provider): return takePayment(from: provider, body)
         default: break
         }
         // Guests may watch rooms, so they may find them.
@@ -192,7 +193,10 @@ extension HTTPConnection {
             request.family = .stock
             request.order = order
         case .rooms: return listRooms()
-        case .health, .ready, .webSocket, .unknown, .badID: preconditionFailure("served before")
+        case .wallet: return readWallet("wallet.info", of: caller)
+        case .walletHistory: return readWallet("wallet.history", of: caller)
+        case .health, .ready, .webSocket, .payment, .unknown, .badID:
+            preconditionFailure("served before")
         }
         guard let name = caller.text, let text = UserText(name) else { return send(request) }
         // A pool's state is the same for every user.

@@ -25,6 +25,7 @@ struct HTTPFields {
     var isForwarded = false
     /// `X-Forwarded-For`; several are joined.
     var forwardedFor: String?
+    var webhook = WebhookHeaders()
     var isJSON = false
     var hasUpgrade = false
     /// The complete head of a request that asks for another protocol.
@@ -75,6 +76,7 @@ struct HTTPFields {
                 expectsContinue = Self.equal(value, "100-continue")
             }
         case 7: if Self.equal(name, "upgrade") { hasUpgrade = true }
+        case 10: if Self.equal(name, "webhook-id") { webhook.id = value }
         case 11: if Self.equal(name, "traceparent") { trace = TraceContext(value) }
         case 9: if Self.equal(name, "forwarded") { isForwarded = true }
         case 12: if Self.equal(name, "content-type") { isJSON = Self.isJSON(value) }
@@ -94,6 +96,10 @@ struct HTTPFields {
         case 17:
             if Self.equal(name, "transfer-encoding"), !Self.equal(value, "chunked") {
                 unknownCoding = value
+            } else if Self.equal(name, "webhook-timestamp") {
+                webhook.timestamp = value
+            } else if Self.equal(name, "webhook-signature") {
+                webhook.signature = value
             }
         case 30:
             if Self.equal(name, "access-control-request-headers") {

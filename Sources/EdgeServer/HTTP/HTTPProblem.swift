@@ -36,6 +36,9 @@ package struct HTTPProblem: Error {
         case .unknown: self.init(.gatewayTimeout, "unknown", detail, retryAfterSeconds: 1)
         case .throttled: self.init(.tooManyRequests, "throttled", detail, retryAfterSeconds: 1)
         case .full: self.init(.unavailable, "full", detail, retryAfterSeconds: 5)
+        case .insufficient: self.init(.conflict, "insufficient", detail)
+        case .noHold: self.init(.notFound, "no-hold", detail)
+        case .noGift: self.init(.notFound, "no-gift", detail)
         }
     }
 }

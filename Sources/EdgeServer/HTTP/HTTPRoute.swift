@@ -13,6 +13,10 @@ enum HTTPRoute: Hashable {
     case order(OrderID)
     case cancel(OrderID)
     case rooms
+    case wallet
+    case walletHistory
+    /// A callback of the named provider.
+    case payment(Text64)
     case health
     case ready
     case webSocket
@@ -29,9 +33,9 @@ enum HTTPRoute: Hashable {
 
     var method: Method {
         switch self {
-        case .grab, .reserve, .cancel: .post
+        case .grab, .reserve, .cancel, .payment: .post
         case .rain, .claims, .stock, .orders, .order, .rooms, .health, .ready, .webSocket,
-            .unknown, .badID:
+            .wallet, .walletHistory, .unknown, .badID:
             .get
         }
     }
@@ -57,6 +61,12 @@ enum HTTPRoute: Hashable {
             self = Self.order(rest)
         } else if Self.equal(path, "/v1/rooms") {
             self = .rooms
+        } else if Self.equal(path, "/v1/wallet") {
+            self = .wallet
+        } else if Self.equal(path, "/v1/wallet/history") {
+            self = .walletHistory
+        } else if let rest = Self.after("/v1/payments/", path) {
+            self = Text64(rest).flatMap { PoolDraft.isName($0) ? .payment($0) : nil } ?? .unknown
         } else {
             let isSocket = Self.equal(path, "/v1/ws") || Self.equal(path, "/connection/websocket")
             self = isSocket ? .webSocket : .unknown

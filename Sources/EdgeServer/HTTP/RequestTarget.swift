@@ -45,3 +45,15 @@ package struct RequestTarget {
         }
     }
 }
+
+extension RequestTarget {
+    /// The query's pairs, without undoing percent escapes.
+    var parameters: [String: [UInt8]] {
+        var given: [String: [UInt8]] = [:]
+        for pair in query.dropFirst().split(separator: "&") {
+            let parts = pair.split(separator: "=", maxSplits: 1)
+            if parts.count == 2 { given[String(parts[0])] = Array(parts[1].utf8) }
+        }
+        return given
+    }
+}

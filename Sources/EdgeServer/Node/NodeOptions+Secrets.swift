@@ -54,6 +54,10 @@ extension NodeOptions {
             guard let token else { continue }
             found.append(Credential(name: "DOWNPOUR_" + name, bytes: Array(token.utf8)))
         }
+        for (provider, key) in paymentSecrets.flatMap({ try? PaymentSecrets($0) })?.keys ?? [] {
+            let name = "the secret of \(provider) in DOWNPOUR_PAYMENT_SECRETS"
+            found.append(Credential(name: name, bytes: key.bytes))
+        }
         if let key = clusterKeys?.first {
             let digits = key.bytes.map { String(format: "%02x", $0) }.joined()
             found.append(Credential(name: "DOWNPOUR_CLUSTER_KEY", bytes: Array(digits.utf8)))

@@ -2,6 +2,7 @@ public import EdgeReconciler
 public import EdgeStores
 public import EdgeTypes
 public import Rooms
+public import Wallets
 
 /// What one node is told at its start, checked.
 public struct NodeOptions: Sendable {
@@ -35,6 +36,8 @@ public struct NodeOptions: Sendable {
     public var tokenAudiences: [String] = []
     public var tokenIssuer: String?
     public var respUsers: String?
+    public var paymentSecrets: String?
+    public var wallets = WalletSettings()
     public var adminToken: String?
     public var adminReadToken: String?
     /// nil: `sqlite:` in the data directory.
@@ -122,6 +125,9 @@ public struct NodeOptions: Sendable {
             do { try body() } catch { found.append("\(name): \(error)") }
         }
         if let respUsers { check("DOWNPOUR_RESP_USERS") { _ = try RESPUser.parse(respUsers) } }
+        if let paymentSecrets {
+            check("DOWNPOUR_PAYMENT_SECRETS") { _ = try PaymentSecrets(paymentSecrets) }
+        }
         if let tokenKeys { check("DOWNPOUR_TOKEN_KEY") { _ = try TokenKeyRing(tokenKeys) } }
         if let tokenPublicKeys {
             check("DOWNPOUR_TOKEN_PUBLIC_KEYS") { _ = try IssuerKeys(tokenPublicKeys) }

@@ -201,6 +201,7 @@ public final class NodeRunner: Sendable {
         settings.corsOrigins = options.corsOrigins
         settings.trustedProxies = options.trustedProxies
         if let users = options.respUsers { settings.respUsers = try RESPUser.parse(users) }
+        if let secrets = options.paymentSecrets { settings.paymentSecrets = try .init(secrets) }
         settings.acceptsUserHeader = options.insecure && !options.hasTokenKeys
         return settings
     }

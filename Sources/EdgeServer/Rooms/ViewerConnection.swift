@@ -134,14 +134,17 @@ final class ViewerConnection: ClientConnection, ChannelInboundHandler {
         close(CloseCode.shutdown.rawValue, reason: CloseCode.shutdown.reason)
     }
 
-    // MARK: Rains and sales
+    // MARK: Rains, sales and money
 
     /// Appends an rpc to the loop's batch.
     func send(_ call: RoomEffects.PoolCall) {
         guard loop.limits.httpUserRate.isOff || isWithinUserRate(call) else { return }
-        var request = call.request
-        request.ticket = ticket
-        call.user.bytes.withUnsafeBytes { loop.enqueue(request, user: $0) }
+        switch call.task {
+        case .request(var request):
+            request.ticket = ticket
+            call.user.bytes.withUnsafeBytes { loop.enqueue(request, user: $0) }
+        case .money(let task): loop.serve(task, of: call.user, to: ticket)
+        }
         commandIDs.append(call.commandID)
         nextIn &+= 1
         loop.scheduleTick()

@@ -17,6 +17,7 @@ public enum PoolSeed {
         var durability = draft.durability ?? profile.durability
         // The node may run without a journal; what is sold is never held in memory alone.
         if draft.kind == .stock, durability == .memory { durability = .journal }
+        if draft.funder != nil { durability = .journal }
         if durability == .replicated, !profile.replicates {
             return .failure(
                 Refusal(text: "DURABILITY replicated needs a cluster with `arbiter: store`"))
@@ -29,6 +30,7 @@ public enum PoolSeed {
             seedWasGiven: draft.seed != nil, commitment: commitment(to: seed),
             durability: durability, initial: draft.terms)
         if draft.kind != .stock { definition.userSecret = random() }
+        definition.funder = draft.funder
         return .success(definition)
     }
 

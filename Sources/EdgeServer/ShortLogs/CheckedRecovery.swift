@@ -95,8 +95,9 @@ struct CheckedRecovery {
                         protocolAtStart: min(
                             options.newestProtocol, cluster == nil ? .max : directory.spoken)),
                     orderSalt: PoolSeed.random().words.0,
-                    configure: {
-                        $0.domains = Domain.all(timeZones: SystemTimeZones(), hasStore: $0.hasStore)
+                    configure: { [wallets = options.wallets] in
+                        $0.domains = Domain.all(
+                            timeZones: SystemTimeZones(), hasStore: $0.hasStore, wallets: wallets)
                     })
                 do {
                     return (recovery, try recovery.run(directory))

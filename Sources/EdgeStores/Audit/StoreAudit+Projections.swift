@@ -16,8 +16,11 @@ extension AuditPass {
         }
     }
 
-    /// A hash of the row's other cells, and its last cell if that is a number. Nil once it is deleted.
-    private typealias Expected = (hash: Int, lastNumber: Int64?)?
+    /// A hash of the row's other cells, its last cell if that is a number, and the cells of an
+    /// additive row. Nil once it is deleted.
+    private typealias Expected = (hash: Int, lastNumber: Int64?, sums: [Projection.Cell])?
+
+    private static let additive = Set(ProjectedTables.declared.filter(\.isAdditive).map(\.name))
 
     func compareProjections(_ progress: (Int64) -> Void) throws {
         let horizons = try MessageRetention.horizons(engine)
@@ -52,6 +55,7 @@ extension AuditPass {
         case nil where !isWhole: report.beyondJournal += 1
         case nil, .some(nil):
             report.add(.rowExtra, key.words, "row", expected: "none", found: "one")
+        case _ where !isWhole && Self.additive.contains(key.table): report.beyondJournal += 1
         case .some(let row?):
             report.projectedRows += 1
             guard row.hash != cells.hashValue else { return }
@@ -77,8 +81,13 @@ extension AuditPass {
                 for change in output.rows {
                     let key = RowKey(table: change.table, cells: change.key)
                     guard isInPart(key) else { continue }
-                    rows.updateValue(
-                        change.cells.map { ($0.hashValue, $0.last?.number) }, forKey: key)
+                    guard Self.additive.contains(change.table), var sums = change.cells else {
+                        rows.updateValue(
+                            change.cells.map { ($0.hashValue, $0.last?.number, []) }, forKey: key)
+                        continue
+                    }
+                    if case let row?? = rows[key] { sums = Projection.Cell.sum(row.sums, sums) }
+                    rows[key] = (sums.hashValue, nil, sums)
                 }
             }
         }

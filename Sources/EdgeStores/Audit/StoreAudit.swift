@@ -146,6 +146,7 @@ final class AuditPass {
         try compareSlices()
         if !isComplete { try compareTotals() }
         try checkUsers()
+        try checkWallets()
         try compareProjections(progress)
         report.merge(fold.checkEnd())
         return report

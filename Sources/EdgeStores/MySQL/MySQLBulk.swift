@@ -211,10 +211,11 @@ extension SQLTable {
 
     /// What follows the values: what becomes of a row that is there already.
     var insertTail: String {
-        guard conflict == .replace else { return "" }
+        guard conflict != .refuse else { return "" }
         // A table of keys alone: the row that is there is the same.
         let changed = columns.count == keyColumns ? columns[..<1] : columns[keyColumns...]
         return " ON DUPLICATE KEY UPDATE "
-            + changed.map { "`\($0)`=VALUES(`\($0)`)" }.joined(separator: ",")
+            + changed.map { "`\($0)`=\(conflict == .add ? "`\($0)`+" : "")VALUES(`\($0)`)" }.joined(
+                separator: ",")
     }
 }

@@ -9,7 +9,7 @@ enum ProjectedTables {
         let names = table.columns.map(\.name)
         return SQLTable(
             table.name, key: Array(names[..<table.keyColumns]), Array(names[table.keyColumns...]),
-            .replace)
+            table.isAdditive ? .add : .replace)
     }
 
     /// The schema versions that create tables. They continue the numbers of the other migrations.
@@ -57,6 +57,8 @@ enum ProjectedTables {
             case .id: "VARCHAR(64) CHARACTER SET ascii COLLATE ascii_bin NOT NULL"
             case .user:
                 "VARCHAR(128) CHARACTER SET utf8mb4 COLLATE \(MySQLMigration.exactCollation) NOT NULL"
+            case .wallet:
+                "VARCHAR(137) CHARACTER SET utf8mb4 COLLATE \(MySQLMigration.exactCollation) NOT NULL"
             case .text: "TEXT NULL"
             case .integer: "BIGINT NULL"
             }
@@ -96,31 +98,36 @@ enum ProjectedTables {
 
     // MARK: Rows
 
-    /// Writes the last change of each row, inside the batch's transaction and in key order.
+    /// Writes what a batch makes of each row, inside the batch's transaction and in key order.
     static func write(_ books: BatchBooks, to engine: any SQLEngine) throws {
         let changes = books.projected
-        for table in tables where !changes.isEmpty {
-            // The sort is stable, so the last change of a row stays last.
-            let sorted = changes.indices.filter { changes[$0].table == table.name }
+        var places: [String: [Int]] = [:]
+        for index in changes.indices { places[changes[index].table, default: []].append(index) }
+        for table in tables {
+            // The sort is stable, so the changes of a row stay in order.
+            let sorted = (places[table.name] ?? [])
                 .sorted { changes[$0].key.lexicographicallyPrecedes(changes[$1].key) }
-            var rows: [Int] = []
-            for (place, index) in sorted.enumerated() {
-                let change = changes[index]
-                if place + 1 < sorted.count, changes[sorted[place + 1]].key == change.key {
-                    continue
+            var rows: [Projection.Change] = []
+            for index in sorted {
+                var change = changes[index]
+                if rows.last?.key == change.key, let earlier = rows.removeLast().cells,
+                    table.conflict == .add
+                {
+                    change.cells = Projection.Cell.sum(earlier, change.cells ?? [])
                 }
-                guard change.cells == nil else {
-                    rows.append(index)
-                    continue
-                }
+                rows.append(change)
+            }
+            for row in rows where row.cells == nil {
                 let condition = table.columns.prefix(table.keyColumns).map { "`\($0)` = ?" }
                 try engine.run(
                     "DELETE FROM `\(table.name)` WHERE \(condition.joined(separator: " AND "))",
-                    change.key.map(SQLValue.init))
+                    row.key.map(SQLValue.init))
             }
+            rows.removeAll { $0.cells == nil }
+            if rows.isEmpty { continue }
             try engine.write(table, rows: rows.count) { place, sink in
-                for cell in changes[rows[place]].key { sink.put(cell) }
-                for cell in changes[rows[place]].cells ?? [] { sink.put(cell) }
+                for cell in rows[place].key { sink.put(cell) }
+                for cell in rows[place].cells ?? [] { sink.put(cell) }
             }
         }
     }

@@ -68,6 +68,8 @@ final class SQLTable: Sendable {
         case refuse
         /// The row takes the place of the one that is there.
         case replace
+        /// Its values, which are integers, are added to those of the row that is there.
+        case add
     }
 
     let name: String

@@ -126,9 +126,11 @@ final class SQLiteEngine: SQLEngine {
             "(" + Array(repeating: "?", count: table.columns.count).joined(separator: ",") + ")"
         var sql = "INSERT INTO \(table.name) (\(names)) VALUES "
         sql += Array(repeating: row, count: rows).joined(separator: ",")
-        guard table.conflict == .replace else { return sql }
+        guard table.conflict != .refuse else { return sql }
         let keys = table.columns[..<table.keyColumns].map { "`\($0)`" }.joined(separator: ", ")
-        let set = table.columns[table.keyColumns...].map { "`\($0)` = excluded.`\($0)`" }
+        let set = table.columns[table.keyColumns...].map {
+            "`\($0)` = \(table.conflict == .add ? "`\($0)` + " : "")excluded.`\($0)`"
+        }
         return sql + " ON CONFLICT (\(keys)) DO UPDATE SET " + set.joined(separator: ", ")
     }
 

@@ -98,6 +98,9 @@ enum SecretSection: SettingSection {
             `operator`.
             """),
         .secret(
+            "payment-secrets", for: "payment callbacks",
+            "`provider:whsec_…,…`; see [callbacks](Wallets.md#payment-callbacks)."),
+        .secret(
             "admin-token", for: "admin API",
             "A bearer token that allows everything on the admin API."),
         .secret(
@@ -262,6 +265,12 @@ enum JournalSection: SettingSection {
         .value(
             "archive-orders-after", "duration", default: "`30d`",
             "When a closed SKU's orders leave memory, or `off`."),
+        .value(
+            "wallet-retention", "duration", default: "`24h`",
+            "How long wallets remember request ids and ended holds, 1s to 365d."),
+        .value(
+            "wallet-requests", "n", default: "50000000",
+            "The most request ids of wallets on one event loop; each takes about 24 bytes."),
     ]
 }
 
@@ -270,7 +279,7 @@ enum EventSection: SettingSection {
     static let settings: [Setting] = [
         .value(
             "extra-events", "events",
-            "`rain.claimed` adds an [event](Store.md#events) for every claim."),
+            "`rain.claimed` and `gift.sent` add an [event](Store.md#events) for each."),
         .value(
             "event-stream-limit", "n", default: "1000000",
             "The most entries in `downpour:events`, 1,000 to 100,000,000."),

@@ -1,11 +1,21 @@
 import EdgeMachine
+import EdgeReconciler
 
 /// The tables of the domains' projections, in memory.
 struct ProjectedRows {
+    private static let additive = Set(
+        Projection.all.flatMap(\.tables).filter(\.isAdditive).map(\.name))
+
     private var tables: [String: [[Projection.Cell]: [Projection.Cell]]] = [:]
 
     mutating func apply(_ changes: [Projection.Change]) {
-        for change in changes { tables[change.table, default: [:]][change.key] = change.cells }
+        for change in changes {
+            var cells = change.cells
+            if Self.additive.contains(change.table), let row = tables[change.table]?[change.key] {
+                cells = Projection.Cell.sum(row, cells ?? [])
+            }
+            tables[change.table, default: [:]][change.key] = cells
+        }
     }
 
     /// O(rows of the table). The query's order must be unique among the rows that it selects.

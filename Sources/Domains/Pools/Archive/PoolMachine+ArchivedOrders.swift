@@ -218,6 +218,8 @@ extension PoolMachine {
             }
         switch decision {
         case .refund(let entry):
+            let payload = named.map(Payload.namedRefund) ?? .recalled(text, recalled)
+            guard isCleared(entry, request, payload, &log, into: &effects) else { return }
             apply(.orderRefunded(entry), local, &log, into: &effects)
             answer(request, .refunded, &log, into: &effects)
         case .answer(let outcome): answer(request, outcome, &log, into: &effects)

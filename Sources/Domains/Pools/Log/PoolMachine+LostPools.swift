@@ -45,6 +45,7 @@ extension PoolMachine {
             let header = log.append(
                 .poolCreated(definition, actor: "recovery"), to: shard, into: &effects)
             let treasury = addTreasury(definition, key: key, createdMs: header.timeMs, log)
+            notifyCreated(definition, key, &log)
             for allotment in treasuries[treasury].firstAllotments() {
                 log.append(.poolLeased(allotment), to: shard, into: &effects)
                 treasuries[treasury].applyAllotment(allotment)

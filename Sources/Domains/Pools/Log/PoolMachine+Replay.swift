@@ -38,6 +38,9 @@ extension PoolMachine {
             claim.user, hash: hash,
             requestHash: has(.replayForgetsRequests) ? 0 : claim.requestHash,
             packet: claim.packet, amountFen: claim.amountFen, timeMs: header.timeMs)
+        if pools[pool].isFunded {
+            notifyGranted(slot, claim.user, claim.userText, claim.amountFen, &log)
+        }
         log.advance(local, header)
     }
 
@@ -56,6 +59,7 @@ extension PoolMachine {
             guard apply(entry, header, ofBook: local, log) else {
                 throw ReplayError(header: header, reason: "an order entry does not follow")
             }
+            if log.hasWallets { notify(of: entry, &log) }
         case .poolCreated(let definition, _):
             let key = PoolKey.of(definition.kind.family, definition.name)
             let control = PoolControl(version: 1, terms: definition.initial)
@@ -63,6 +67,7 @@ extension PoolMachine {
                 throw ReplayError(header: header, reason: problem)
             }
             _ = addTreasury(definition, key: key, createdMs: header.timeMs, log)
+            notifyCreated(definition, key, &log)
         case .poolControlled, .poolFunded, .poolLeased, .poolTookBack, .poolSoldOut, .poolClosed,
             .poolResolved, .poolMoved:
             try replayHome(entry, header, log)
@@ -218,10 +223,12 @@ extension PoolMachine {
                 throw ReplayError(header: header, reason: "a return does not follow")
             }
             slices[slot].giveBack(transfer, header)
+            notifyIfSealed(slot, &log)
         case .sliceResolved(_, _, let resolution, _):
             guard slices[slot].canResolve(resolution) else {
                 throw ReplayError(header: header, reason: "a decision about nothing")
             }
+            notifyResolving(slot, resolution, &log)
             slices[slot].resolve(resolution)
         case .sliceArchived(_, _, let first):
             guard slices[slot].canArchive || has(.archivedUnsealed),

@@ -146,6 +146,9 @@ enum PoolInfo {
             fields.append(
                 .init("seed", state == .closed ? .text(definition.seed.hex) : .null))
         }
+        if let funder = definition.funder {
+            fields.append(.init("from", .text(funder.description)))
+        }
         return fields
     }
 }

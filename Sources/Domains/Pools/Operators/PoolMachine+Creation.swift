@@ -43,10 +43,12 @@ extension PoolMachine {
         do {
             definition = try shareAmongRegions(definition, request.pool, &log)
         } catch { return effects.fail(request.ticket, .tryAgain, error.text) }
+        guard isFunded(wanted, actor, request, &log, into: &effects) else { return }
         let home = placement.home(of: request.pool)
         let header = log.append(
             .poolCreated(definition, actor: actor), to: home, into: &effects)
         let treasury = addTreasury(definition, key: request.pool, createdMs: header.timeMs, log)
+        notifyCreated(definition, request.pool, &log)
         for allotment in treasuries[treasury].firstAllotments() {
             log.append(.poolLeased(allotment), to: home, into: &effects)
             treasuries[treasury].applyAllotment(allotment)

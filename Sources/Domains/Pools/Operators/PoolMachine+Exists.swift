@@ -30,6 +30,7 @@ extension PoolMachine {
                 [
                     "AMOUNT \(pool.amountFen)", "COUNT \(pool.units)", "KIND \(pool.kind)",
                     "MIN \(pool.minFen)", "MAX \(pool.maxFen)",
+                    pool.funder.map { "FROM \($0.description.debugDescription)" } ?? "no FROM",
                 ]
             }
         let shared: [String] = [

@@ -95,6 +95,10 @@ extension PoolMachine {
     }
 
     private func problem(_ decision: Decision, _ treasury: Int) -> String? {
+        if decision.resolution == .release, treasuries[treasury].definition.funder != nil {
+            return "rain '\(name(of: treasury))' pays into wallets, so its quarantined packets can "
+                + "only be returned; use RETURN"
+        }
         guard decision.resolution == .release, treasuries[treasury].control.closing else {
             return nil
         }
@@ -199,6 +203,7 @@ extension PoolMachine {
                 }
             }
             if !place.isStock {
+                notifyResolving(place.slot, told.resolution, &log)
                 slices[place.slot].resolve(
                     has(.retiredGranted) && !slices[place.slot].isSealed
                         ? .release : told.resolution)

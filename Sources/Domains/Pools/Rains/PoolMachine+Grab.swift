@@ -158,6 +158,10 @@ extension PoolMachine {
                     waitsForJournal: waits, stream: stream,
                     fen: amountFen,
                     packet: packet, timeMs: header.timeMs))
+            if pools[poolIndex].isFunded {
+                let text = batch.payload(of: batch.requests[index])?.userText
+                notifyGranted(slot, user, text, amountFen, &log)
+            }
             if hasEnded { ranLow(slot, &log, into: &effects) }
             return
         }

@@ -119,6 +119,9 @@ extension PoolMachine {
         }
         guard log.isLeased(shard) else { return log.refuseUnleased(request.ticket, into: &effects) }
         let local = placement.localIndex(of: shard)
+        if case .walletPayment(let payment, let payee) = payload {
+            return pay(request, payment, into: payee, local, &log, into: &effects)
+        }
         if books[local].place(of: request.order) == .archived {
             return archivedOrder(request, payload, local, &log, into: &effects)
         }
@@ -230,6 +233,8 @@ extension PoolMachine {
         if configuration.mutant != .none { decision = mutated(decision, request, local, log) }
         switch decision {
         case .refund(let entry):
+            guard isCleared(entry, request, .refund(id, payment: payment), &log, into: &effects)
+            else { return }
             apply(.orderRefunded(entry), local, &log, into: &effects)
             if has(.restockTwice), let slot = books[local].slot(of: request.order) {
                 books[local].conjure(Int64(entry.restock), slot: slot)
@@ -309,10 +314,11 @@ extension PoolMachine {
         let applied = books[local].apply(entry, header)
         holdsChanged = true
         precondition(applied, "an entry that was just decided does not apply")
+        if log.hasWallets { notify(of: entry, &log) }
     }
 
     /// Seals a closing slice once its last reservation has ended, which returns its units.
-    private mutating func sealIfDone(
+    mutating func sealIfDone(
         _ local: Int, _ order: OrderID, _ log: inout ShardLog, into effects: inout EffectBuffer
     ) {
         guard let slot = books[local].slot(of: order), books[local].canSeal(slot: slot) else {
@@ -326,6 +332,10 @@ extension PoolMachine {
         into effects: inout EffectBuffer
     ) {
         log.counters.orders[Int(outcome.rawValue)] &+= 1
+        if let resumed, resumed.ticket == request.ticket, resumed.verdict == .secured {
+            self.resumed?.outcome = outcome
+            return
+        }
         effects.replies.append(
             Reply(ticket: request.ticket, shape: .outcome, outcome: outcome))
     }
@@ -348,6 +358,7 @@ extension PoolMachine {
         case .unknown: detail = "perhaps applied; retry with the same request id"
         case .throttled: detail = "too many requests"
         case .full: detail = "a limit was reached; nothing was applied"
+        case .insufficient, .noHold, .noGift: detail = code.detail
         }
         effects.fail(request.ticket, code, detail)
     }

@@ -317,6 +317,7 @@ extension PoolMachine {
             let header = log.append(
                 .sliceReturned(transfer), to: slices[slot].shard, into: &effects)
             slices[slot].giveBack(transfer, header)
+            notifyIfSealed(slot, &log)
         }
         guard let transfer = slices[slot].unacknowledgedReturn else { return }
         unconfirmed.returned(transfer)

@@ -20,7 +20,11 @@ extension RoomHub {
         if var request = try Self.poolRequest(method, data) {
             request.region = self[slot].identity?.region ?? 0
             context.effects.poolCalls.append(
-                .init(slot: UInt32(slot), commandID: command.id, request: request, user: user))
+                .init(
+                    slot: UInt32(slot), commandID: command.id, task: .request(request), user: user))
+        } else if let call = try moneyCall(method, data, slot) {
+            context.effects.poolCalls.append(
+                .init(slot: UInt32(slot), commandID: command.id, task: .money(call), user: user))
         } else if method.equals("room.like") {
             let room = try room(in: data, slot)
             guard subscription(room, of: slot) != nil else {
@@ -73,7 +77,8 @@ extension RoomHub {
                 "no such method; there are rain.grab, stock.reserve, order.cancel, room.like, "
                     + "room.members, room.list, room.messages, room.mute, room.ban, room.unban, "
                     + "room.delete, room.slow, dm.send, dm.history, dm.block, dm.unblock, "
-                    + "inbox.ack, follow and unfollow")
+                    + "inbox.ack, follow, unfollow, wallet.info, gift.list, gift.send, gift.top and "
+                    + "rain.send")
         }
         let room = try room(in: data, slot)
         return .edit(room, edit, by: identity.participant(in: room))
@@ -145,7 +150,7 @@ extension RoomHub {
         return user
     }
 
-    private static func required(
+    static func required(
         _ data: JSONSlice, _ field: StaticString, _ range: ClosedRange<UInt64>
     ) throws(ReplyError) -> UInt64 {
         guard let number = try number(data, field, range) else {
@@ -154,7 +159,7 @@ extension RoomHub {
         return number
     }
 
-    private func room(in data: JSONSlice, _ slot: Int) throws(ReplyError) -> RoomID {
+    func room(in data: JSONSlice, _ slot: Int) throws(ReplyError) -> RoomID {
         guard let room = data["room"]?.idBytes.flatMap({ RoomID($0) }) else {
             throw .http(400, "room must be 1 to 64 of A-Z a-z 0-9 . _ : -")
         }
@@ -214,14 +219,14 @@ extension RoomHub {
     }
 
     /// The hash of `key`, as of an `Idempotency-Key`; 0 if there is none.
-    private static func requestHash(_ data: JSONSlice) throws(ReplyError) -> UInt64 {
+    static func requestHash(_ data: JSONSlice) throws(ReplyError) -> UInt64 {
         guard let key = data["key"] else { return 0 }
         let hash = key.text?.withBytes { RequestID.hash($0) }
         guard let hash else { throw .http(400, "key must be a string of \(RequestID.rule)") }
         return hash
     }
 
-    private static func number(
+    static func number(
         _ data: JSONSlice, _ field: StaticString, _ range: ClosedRange<UInt64> = 0 ... .max
     ) throws(ReplyError) -> UInt64? {
         guard let value = data[field] else { return nil }

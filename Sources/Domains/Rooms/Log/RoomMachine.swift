@@ -13,6 +13,7 @@ public struct RoomMachine: ShardStateMachine, ~Copyable {
     private var rooms = NamedTable<RoomState>()
     private var requests = RecentRequests()
     private var list = LiveList()
+    private var gifts = GiftBook()
     // Only on the primary.
     /// When each room counts as idle, by the monotonic clock.
     private var idleness = TimingWheel()
@@ -25,15 +26,33 @@ public struct RoomMachine: ShardStateMachine, ~Copyable {
 
     public var status: MachineStatus {
         var status = MachineStatus(
-            items: rooms.count, monotonicMs: min(idleness.nextDeadlineMs, chatRetryMs))
-        status.bytes = rooms.bytes + list.rows.bytes
+            items: rooms.count, timeMs: gifts.due.nextDeadlineMs,
+            monotonicMs: min(idleness.nextDeadlineMs, chatRetryMs))
+        status.bytes = rooms.bytes + list.rows.bytes + gifts.rooms.bytes
         return status
     }
 
     // MARK: Calls
 
     public mutating func execute(_ command: Command, _ step: inout ShardStep) {
-        preconditionFailure("rooms are reached through their homes")
+        let given = command.arguments
+        guard let name = RoomID(given.name("room").bytes) else {
+            preconditionFailure("the core has checked the id")
+        }
+        guard GiftCommand(rawValue: command.verb) == .host else {
+            let top = gifts.top(of: name, count: Int(given.number("count") ?? 10))
+            return step.reply(command.ticket, top)
+        }
+        let room = rooms.find(name).map { rooms[$0] }
+        if let viewer = given["viewer"].flatMap(RoomUser.init),
+            room?.bans.end(for: viewer, nowMs: step.timeMs) != nil
+        {
+            return step.fail(command.ticket, .noPermission, "you are banned from room \(name.name)")
+        }
+        guard room?.isLive == true, let live = room?.broadcast else {
+            return step.reply(command.ticket, .null)
+        }
+        step.reply(command.ticket, .array([.text(live.host.description), .integer(live.openedMs)]))
     }
 
     public mutating func serve(_ call: any Sendable, _ step: inout ShardStep) {
@@ -112,7 +131,23 @@ public struct RoomMachine: ShardStateMachine, ~Copyable {
         idleness.insert(UInt32(slot), deadlineMs: step.monotonicMs + afterMs)
     }
 
+    /// Gifts are paid for, so their events are written even while the disk is full.
+    private mutating func showGifts(_ step: inout ShardStep) {
+        for _ in 0..<Self.idlingsPerTick {
+            guard let (room, event) = gifts.nextEvent(nowMs: step.timeMs) else { return }
+            let epoch = Hash64.keyed(step.sequence, salt: room.requestKey(UInt64(step.timeMs))) | 1
+            let last =
+                rooms.find(room).map { rooms[$0].position }
+                ?? StreamPosition(epoch: epoch, offset: 0)
+            let record = RoomRecord(
+                room: room, epoch: last.epoch, offset: last.offset + 1, event: event,
+                change: .giftsShown)
+            commit(RoomRecordType.changed.rawValue, &step, write: record.write)
+        }
+    }
+
     public mutating func tick(_ step: inout ShardStep) {
+        showGifts(&step)
         if step.monotonicMs >= chatRetryMs { writeChat(&step) }
         for _ in 0..<Self.idlingsPerTick {
             guard let slot = idleness.popExpired(nowMs: step.monotonicMs).map(Int.init) else {
@@ -137,7 +172,10 @@ public struct RoomMachine: ShardStateMachine, ~Copyable {
             step.signal(RoomSignal.chatUnstored(unwrittenChat.count), when: .now)
         }
         (unwrittenChat, unwrittenBytes, chatRetryMs) = ([], 0, .max)
-        guard case .primary(let lost) = role else { return }
+        guard case .primary(let lost) = role else {
+            return gifts.roleChanged(isPrimary: false, step)
+        }
+        gifts.roleChanged(isPrimary: true, step)
         // The same offsets may be given out again.
         if case .everything = lost, rooms.count > 0 {
             let salt = step.timeMs
@@ -169,6 +207,16 @@ public struct RoomMachine: ShardStateMachine, ~Copyable {
         case .unlisted:
             guard let room = reader.room(), reader.isComplete else { return false }
             list.remove(room, sequence: step.sequence)
+        case .gifts:
+            var notes: [GiftNote] = []
+            while reader.hasMore {
+                guard let note = GiftNote(reading: &reader) else { return false }
+                notes.append(note)
+            }
+            for note in notes {
+                let openedMs = rooms.find(note.room).flatMap { rooms[$0].broadcast?.openedMs }
+                gifts.add(note, isRanked: openedMs == note.openedMs, step)
+            }
         case nil: return false
         }
         return true
@@ -185,6 +233,7 @@ public struct RoomMachine: ShardStateMachine, ~Copyable {
         let version = rooms[slot].version
         let (timeMs, sequence) = (step.timeMs, Int64(step.sequence))
         rooms.update(slot) { $0.apply(record, timeMs: timeMs, sequence: sequence) }
+        gifts.apply(record, isRemoved: false, timeMs: timeMs)
         step.signal(RoomSignal.changed(record, after: version, timeMs: timeMs, sequence: sequence))
         switch record.change {
         case .published(let key, let payloadHash, _) where key != 0:
@@ -206,7 +255,9 @@ public struct RoomMachine: ShardStateMachine, ~Copyable {
             tellHost(.closed, record.room, broadcast.host, &step)
         case .idled:
             requests.forgetOld(nowMs: timeMs)
-            if !rooms[slot].isKept { rooms.remove(slot) }
+            guard !rooms[slot].isKept else { return true }
+            rooms.remove(slot)
+            gifts.apply(record, isRemoved: true, timeMs: timeMs)
             return true
         default: break
         }
@@ -223,23 +274,28 @@ public struct RoomMachine: ShardStateMachine, ~Copyable {
     // MARK: Snapshots
 
     public func beginSnapshot() -> (any SnapshotSection)? {
-        if rooms.count == 0, list.rows.count == 0, requests.isEmpty { return nil }
-        return JoinedSections([
+        if rooms.count + list.rows.count + gifts.rooms.count == 0, requests.isEmpty { return nil }
+        let sections = [
             rooms.beginCountedSnapshot(), list.rows.beginCountedSnapshot(),
             requests.beginSnapshot(),
-        ])
+        ]
+        // Nodes before `ProtocolVersion.wallets` can read a snapshot without gifts.
+        return JoinedSections(
+            sections + (gifts.rooms.count > 0 ? [gifts.rooms.beginCountedSnapshot()] : []))
     }
 
     public mutating func load(_ reader: inout FieldReader) -> Bool {
         rooms.load(&reader, row: RoomState.init(reading:)) && list.load(&reader)
             && requests.load(&reader)
+            && (!reader.hasMore || gifts.rooms.load(&reader, row: RoomGifts.init(reading:)))
     }
 }
 
 extension Domain {
-    /// It has no commands of its own: a `RoomCommand` reaches it through the room's home.
+    /// Its own commands are those about gifts. A `RoomCommand` reaches it through the room's home.
     public static let rooms = Domain(
-        id: RoomRecordType.domain, name: "rooms", help: "", commands: [],
+        id: RoomRecordType.domain, name: "rooms", help: "Set, list, send and rank gifts.",
+        commands: GiftCommand.allCases.map(\.spec),
         itemLimit: RoomLimits.storedRoomsPerCore, byteLimit: RoomLimits.storedBytesPerCore
     ) { RoomMachine() }
 }

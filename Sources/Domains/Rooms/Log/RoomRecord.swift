@@ -14,8 +14,10 @@ enum RoomRecordType: UInt8 {
     case listed
     /// Likewise: a room.
     case unlisted
+    /// From the givers' shards: `GiftNote`s. It is `GiftNote.recordType`.
+    case gifts
 
-    static let domain = DomainID(rawValue: 4)
+    static let domain = GiftNote.domain
 
     /// A record for another shard.
     func make(_ write: (inout FieldWriter) -> Void) -> DomainRecord {
@@ -90,6 +92,8 @@ struct RoomRecord: Sendable {
         case closed(Broadcast)
         /// The room has not been used for a while.
         case idled
+        /// The event counts all gifts that were waiting.
+        case giftsShown
     }
 
     var room: RoomID
@@ -107,7 +111,7 @@ struct RoomRecord: Sendable {
         fields.put(blob: event)
         fields.put(tag)
         switch change {
-        case .created, .idled: break
+        case .created, .idled, .giftsShown: break
         case .published(let requestKey, let payloadHash, let keepsSize):
             fields.put(bits: requestKey)
             fields.put(bits: payloadHash)
@@ -139,6 +143,7 @@ struct RoomRecord: Sendable {
         case .closed: 10
         case .idled: 11
         case .retitled: 12
+        case .giftsShown: 13
         }
     }
 }
@@ -168,6 +173,7 @@ extension RoomRecord {
         case 10: Broadcast(reading: &reader).map(Change.closed)
         case 11: .idled
         case 12: Broadcast(reading: &reader).map(Change.retitled)
+        case 13: .giftsShown
         default: nil
         }
     }

@@ -41,7 +41,7 @@ struct RoomState: NamedRow {
         let bytesBefore = events.bytes
         if !record.event.isEmpty { events.append(record.event, nowMs: timeMs) }
         switch record.change {
-        case .created: break
+        case .created, .giftsShown: break
         case .published(_, _, let keepsSize):
             if keepsSize { events.trim(toBytes: bytesBefore, nowMs: timeMs) }
         case .announced(let told):

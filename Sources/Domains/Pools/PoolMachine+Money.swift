@@ -1,0 +1,181 @@
+import EdgeCluster
+import EdgeMachine
+import EdgeMemory
+import EdgeTypes
+
+/// Requests and entries that move money in wallets. `Clearance` describes the exchange.
+extension PoolMachine {
+    /// Executes a request that the wallets have passed back.
+    package mutating func resume(
+        _ cleared: inout ClearedRequest, _ log: inout ShardLog, into effects: inout EffectBuffer
+    ) {
+        var batch = RequestBatch(capacity: 1)
+        batch.storageIsFull = log.isStorageFull
+        batch.append(cleared.clearance.request, payload: cleared.clearance.payload)
+        resumed = (cleared.clearance.request.ticket, cleared.verdict, nil)
+        dispatch(batch.requests[0], batch, &log, into: &effects)
+        cleared.outcome = resumed?.outcome
+        resumed = nil
+        settle(&log, into: &effects)
+    }
+
+    /// True if the request's entry may be journaled now. Otherwise the request has been passed to
+    /// the wallets, or rejected.
+    private mutating func isCleared(
+        _ clearance: Clearance, _ log: inout ShardLog, into effects: inout EffectBuffer
+    ) -> Bool {
+        guard let resumed, resumed.ticket == clearance.request.ticket else {
+            log.clearances.append(clearance)
+            return false
+        }
+        guard resumed.verdict == .insufficient else { return true }
+        if case .rain(let name, let funder, let fen) = clearance.need {
+            effects.fail(
+                resumed.ticket, .insufficient,
+                "wallet \(funder.description.debugDescription) does not cover the \(fen) fen of "
+                    + "rain '\(name)'")
+        } else {
+            answer(clearance.request, .insufficient, &log, into: &effects)
+        }
+        return false
+    }
+
+    /// Rejects a request that names a wallet while some node could not read it.
+    func rejectsWallet(
+        _ request: Request, _ payload: Payload?, _ log: borrowing ShardLog,
+        into effects: inout EffectBuffer
+    ) -> Bool {
+        guard log.spoken < ProtocolVersion.wallets else { return false }
+        switch payload {
+        case .walletPayment: break
+        case .definition(let definition, _) where definition.funder != nil: break
+        default: return false
+        }
+        effects.fail(
+            request.ticket, .tryAgain,
+            "wallets need protocol \(ProtocolVersion.wallets) on every node; finish the upgrade",
+            waits: false)
+        return true
+    }
+
+    // MARK: Orders
+
+    private static func subject(_ order: OrderID, _ id: Text64, isRefund: Bool) -> UInt64 {
+        Hash64.text(id, salt: Hash64.keyed(order.rawValue, salt: isRefund ? 2 : 1))
+    }
+
+    /// Executes `ORDER.PAY … WALLET`. A payment that buys nothing leaves no entry, because no refund
+    /// is due. A late one takes only units that the slice holds, so that it never waits in a queue.
+    mutating func pay(
+        _ request: Request, _ payment: Text64, into payee: WalletName, _ local: Int,
+        _ log: inout ShardLog, into effects: inout EffectBuffer
+    ) {
+        func clearance(_ need: Clearance.Need) -> Clearance {
+            Clearance(
+                shard: request.order.shard,
+                subject: Self.subject(request.order, payment, isRefund: false), need: need,
+                request: request, payload: .walletPayment(payment, to: payee))
+        }
+        if books[local].place(of: request.order) == .archived {
+            return log.clearances.append(clearance(.archivedPayment(request.order)))
+        }
+        guard let buyer = books[local].userName(of: request.order) else {
+            return fail(request, .noOrder, &log, into: &effects)
+        }
+        let nowMs = max(log.now.wallMs, log.shards[local].timeMs)
+        switch books[local].decidePay(
+            order: request.order, payment: payment, amountFen: request.amountFen, nowMs: nowMs)
+        {
+        case .pay(let entry):
+            let need = Clearance.Need.payment(
+                request.order, buyer: WalletName(user: buyer), payee: payee, entry.amountFen)
+            guard isCleared(clearance(need), &log, into: &effects) else { return }
+            apply(.orderPaid(entry), local, &log, into: &effects)
+            answer(request, entry.late ? .late : .paid, &log, into: &effects)
+            sealIfDone(local, request.order, &log, into: &effects)
+        case .answer(.repeat): answer(request, .repeat, &log, into: &effects)
+        case .answer, .refuse, .needsUnits: answer(request, .returned, &log, into: &effects)
+        case .error(let code):
+            let errors = OrderErrors(request, books[local].info(request.order))
+            fail(request, code, errors?.ofPayment(code), &log, into: &effects)
+        }
+    }
+
+    /// True if a refund that was just decided may be journaled now.
+    mutating func isCleared(
+        _ refund: OrderRefunded, _ request: Request, _ payload: Payload, _ log: inout ShardLog,
+        into effects: inout EffectBuffer
+    ) -> Bool {
+        guard log.hasWallets, refund.settles == nil, refund.amountFen > 0 else { return true }
+        let clearance = Clearance(
+            shard: refund.order.shard,
+            subject: Self.subject(refund.order, refund.request, isRefund: true),
+            need: .refund(refund.order, refund.amountFen), request: request, payload: payload)
+        return isCleared(clearance, &log, into: &effects)
+    }
+
+    /// Tells the wallets of an order's entry that has been applied.
+    func notify(of entry: Entry, _ log: inout ShardLog) {
+        let (order, subject): (OrderID, UInt64)
+        switch entry {
+        case .orderPaid(let paid):
+            (order, subject) = (paid.order, Self.subject(paid.order, paid.payment, isRefund: false))
+        case .orderRefunded(let refund) where refund.settles == nil:
+            order = refund.order
+            subject = Self.subject(order, refund.request, isRefund: true)
+        default: return
+        }
+        log.notify(.applied(subject: subject, slices: 0), on: order.shard)
+    }
+
+    // MARK: Rains
+
+    /// True if a rain that passed all checks may be created now.
+    mutating func isFunded(
+        _ wanted: PoolDefinition, _ actor: Text64, _ request: Request, _ log: inout ShardLog,
+        into effects: inout EffectBuffer
+    ) -> Bool {
+        guard let funder = wanted.funder else { return true }
+        let clearance = Clearance(
+            shard: placement.home(of: request.pool), subject: request.pool.rawValue,
+            need: .rain(wanted.name, funder: funder, wanted.amountFen), request: request,
+            payload: .definition(wanted, actor: actor))
+        return isCleared(clearance, &log, into: &effects)
+    }
+
+    func notifyCreated(_ definition: PoolDefinition, _ key: PoolKey, _ log: inout ShardLog) {
+        guard definition.funder != nil else { return }
+        log.notify(
+            .applied(subject: key.rawValue, slices: definition.slices), on: placement.home(of: key))
+    }
+
+    @inline(never)
+    func notifyGranted(
+        _ slot: Int, _ user: UserID, _ text: UserText?, _ fen: Fen, _ log: inout ShardLog
+    ) {
+        guard let escrow = pools[slices[slot].poolIndex].escrow else { return }
+        let user = WalletName(user: text.map(UserName.text) ?? .number(user))
+        log.notify(.granted(escrow: escrow, user: user, fen), on: slices[slot].shard)
+    }
+
+    /// Call it after a slice's return has been applied.
+    func notifyIfSealed(_ slot: Int, _ log: inout ShardLog) {
+        guard slices[slot].isSealed, let escrow = pools[slices[slot].poolIndex].escrow else {
+            return
+        }
+        log.notify(
+            .sealed(escrow: escrow, quarantinedFen: slices[slot].books.quarantinedFen),
+            on: slices[slot].shard)
+    }
+
+    /// Call it before an operator's decision is applied to a slice.
+    func notifyResolving(_ slot: Int, _ resolution: Resolution, _ log: inout ShardLog) {
+        guard resolution == .retire, let escrow = pools[slices[slot].poolIndex].escrow else {
+            return
+        }
+        log.notify(
+            .returned(
+                escrow: escrow, slices[slot].books.quarantinedFen, isSealed: slices[slot].isSealed),
+            on: slices[slot].shard)
+    }
+}

@@ -1,0 +1,41 @@
+import EdgeMachine
+import EdgeTypes
+import EdgeWire
+import RoomTypes
+
+/// The commands about gifts that a room's shard runs. A case's place is its number on the bus.
+public enum GiftCommand: UInt8, CaseIterable, Sendable {
+    case top
+    /// The first step of `GIFT.SEND`.
+    case host
+
+    public var spec: CommandSpec {
+        let room = CommandSpec.Argument("room", .id, help: "The room's id.")
+        var spec =
+            switch self {
+            case .top:
+                CommandSpec(
+                    "gift.top",
+                    [
+                        room,
+                        .init(
+                            "count", .number(1...UInt64(RoomGifts.topLimit)), .option, value: "n",
+                            default: "10", help: "How many users to list."),
+                    ], role: .app, reply: .value("top"), route: .get("/v1/rooms/{room}/top"),
+                    help: "Lists who has given the most in a room's latest broadcast.",
+                    replyHelp: "An array of `[user, fen]`, the most generous first.")
+            case .host:
+                CommandSpec(
+                    "gift.host", [room, .init("viewer", .user, .option)], role: .pay,
+                    reply: .custom,
+                    route: .custom, effect: .read, help: "",
+                    replyHelp:
+                        "`[host, opened-ms]`; null if the room is not live. `-NOPERM` if the "
+                        + "viewer is banned.")
+            }
+        spec.protocolVersion = ProtocolVersion.wallets
+        spec.isInternal = self == .host
+        spec.locate = { given, shards in RoomID(given.name("room").bytes)?.shard(of: shards) ?? 0 }
+        return spec
+    }
+}

@@ -1,0 +1,80 @@
+import EdgeMachine
+import EdgeTypes
+
+/// The balances of one shard's wallets, and what the shard has put into transit.
+struct Accounts: Books {
+    /// An amount of 0 has no row.
+    struct Row: NamedRow {
+        let name: WalletName
+        var fen: Fen
+
+        var encodedBytes: Int { name.encodedBytes + 8 }
+
+        func write(to fields: inout FieldWriter) {
+            fields.put(name)
+            fields.put(fen)
+        }
+    }
+
+    private var balances = NamedTable<Row>()
+    private var holds = NamedTable<Row>()
+    /// The sum of the negative balances, as a positive number.
+    private(set) var debtFen: Fen = 0
+    var transit = Transit()
+
+    var count: Int { balances.count + holds.count }
+
+    func balance(of wallet: WalletName) -> Fen {
+        balances.find(wallet).map { balances[$0].fen } ?? 0
+    }
+    func held(in wallet: WalletName) -> Fen { holds.find(wallet).map { holds[$0].fen } ?? 0 }
+
+    mutating func change(_ wallet: WalletName, balance: Fen, held: Fen) {
+        if held != 0 { _ = Self.add(held, to: wallet, in: &holds) }
+        guard balance != 0 else { return }
+        let after = Self.add(balance, to: wallet, in: &balances)
+        debtFen += min(0, after - balance) - min(0, after)
+    }
+
+    private static func add(_ fen: Fen, to wallet: WalletName, in table: inout NamedTable<Row>)
+        -> Fen
+    {
+        guard let slot = table.find(wallet) else {
+            table.put(Row(name: wallet, fen: fen))
+            return fen
+        }
+        let after = table.update(slot) { row in
+            row.fen += fen
+            return row.fen
+        }
+        if after == 0 { table.remove(slot) }
+        return after
+    }
+
+    func post(
+        _: Fen, from: WalletName, to: WalletName, _: PostingKind, memo: @autoclosure () -> [UInt8]
+    ) {}
+
+    mutating func credit(_ wallet: WalletName, _ fen: Fen) { transit.add(.credit(wallet, fen)) }
+
+    // MARK: Snapshots
+
+    func beginSnapshot() -> [any SnapshotSection] {
+        [
+            balances.beginCountedSnapshot(), holds.beginCountedSnapshot(),
+            ByteSection(bytes: transit.encoded),
+        ]
+    }
+
+    mutating func load(_ reader: inout FieldReader) -> Bool {
+        var debtFen: Fen = 0
+        let isLoaded = balances.load(&reader) {
+            let row = Row(name: $0.wallet(), fen: $0.fen())
+            debtFen &-= min(0, row.fen)
+            return row
+        }
+        self.debtFen = debtFen
+        return isLoaded && holds.load(&reader) { Row(name: $0.wallet(), fen: $0.fen()) }
+            && transit.load(&reader)
+    }
+}

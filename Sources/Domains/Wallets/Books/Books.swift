@@ -1,0 +1,42 @@
+import EdgeTypes
+
+/// What a record does to money. A record describes that once, for memory and for the store.
+protocol Books {
+    /// Changes a wallet of this shard.
+    mutating func change(_ wallet: WalletName, balance: Fen, held: Fen)
+    /// Notes that money belongs to another wallet from now on.
+    mutating func post(
+        _ fen: Fen, from: WalletName, to: WalletName, _ kind: PostingKind,
+        memo: @autoclosure () -> [UInt8])
+    /// Puts a change of any wallet's balance into transit.
+    mutating func credit(_ wallet: WalletName, _ fen: Fen)
+}
+
+extension Books {
+    /// Posts money that has left `from`, and sends it to `to`.
+    mutating func pay(
+        _ fen: Fen, from: WalletName, to: WalletName, _ kind: PostingKind,
+        memo: @autoclosure () -> [UInt8] = []
+    ) {
+        guard fen != 0 else { return }
+        post(fen, from: from, to: to, kind, memo: memo())
+        credit(to, fen)
+    }
+}
+
+/// The `kind` of a posting in the store.
+enum PostingKind: String {
+    case transfer
+    case capture
+    case fee
+    case topUp = "top_up"
+    case order
+    case refund
+    case gift
+    case giftShare = "gift_share"
+    case rainFunding = "rain_funding"
+    case rainPayout = "rain_payout"
+    case rainReturn = "rain_return"
+    /// The funding of a rain that could not be created, on its way back.
+    case rainCancelled = "rain_cancelled"
+}

@@ -1,0 +1,94 @@
+import EdgeMachine
+import EdgeTypes
+import RoomTypes
+
+/// What a shard owes to other shards and has not put into its outbox yet.
+///
+/// A busy shard gathers for up to 100 ms and then sends one record to each shard, with the credits
+/// of one wallet merged. A wallet that all shards pay therefore costs its own shard one change for
+/// each of them, however many transfers there were.
+struct Transit: Sendable {
+    /// This many of the largest items fit into a record.
+    private static let itemsPerRecord = 100
+    /// How many of a record's last parcels are searched for a credit to the same wallet.
+    private static let mergeWindow = 4
+
+    private var parcels: [Parcel] = []
+    private var gifts: [GiftNote] = []
+
+    var count: Int { parcels.count + gifts.count }
+
+    mutating func add(_ parcel: Parcel) { parcels.append(parcel) }
+    mutating func add(_ gift: GiftNote) { gifts.append(gift) }
+
+    /// Moves everything into the outbox, in order for each shard. O(count · log count).
+    mutating func flush(_ step: inout ShardStep) {
+        var merged: [Parcel] = []
+        var fields = FieldWriter(capacity: 1_024)
+        Self.group(parcels.map { $0.addressee.shard(of: step.shards) }) { shard, places in
+            merged.removeAll(keepingCapacity: true)
+            for place in places { Self.merge(parcels[place], into: &merged) }
+            for start in stride(from: 0, to: merged.count, by: Self.itemsPerRecord) {
+                fields.removeAll()
+                for parcel in merged[start...].prefix(Self.itemsPerRecord) {
+                    parcel.write(to: &fields)
+                }
+                step.send(WalletRecordType.parcels.record(fields.bytes.map(\.self)), to: shard)
+            }
+        }
+        Self.group(gifts.map { $0.room.shard(of: step.shards) }) { shard, places in
+            for start in stride(from: 0, to: places.count, by: Self.itemsPerRecord) {
+                let some = places[start...].prefix(Self.itemsPerRecord).map { gifts[$0] }
+                step.send(GiftNote.record(some), to: shard)
+            }
+        }
+        parcels.removeAll(keepingCapacity: parcels.capacity <= 4_096)
+        gifts = []
+    }
+
+    /// Calls `body` with each shard and the places at which it occurs, in ascending order.
+    private static func group(_ shards: [ShardID], _ body: (ShardID, [Int]) -> Void) {
+        var keys = shards.indices.map { (Int(shards[$0]) << 32) | $0 }
+        keys.sort()
+        var places: [Int] = []
+        for (index, key) in keys.enumerated() {
+            places.append(key & 0xffff_ffff)
+            if index + 1 < keys.count, (keys[index + 1] >> 32) == (key >> 32) { continue }
+            body(ShardID(key >> 32), places)
+            places.removeAll(keepingCapacity: true)
+        }
+    }
+
+    private static func merge(_ parcel: Parcel, into parcels: inout [Parcel]) {
+        if case .credit(let wallet, let fen) = parcel {
+            for index in parcels.indices.suffix(mergeWindow) {
+                guard case .credit(wallet, let earlier) = parcels[index] else { continue }
+                return parcels[index] = .credit(wallet, earlier + fen)
+            }
+        }
+        parcels.append(parcel)
+    }
+
+    // MARK: Snapshots
+
+    var encoded: [UInt8] {
+        var fields = FieldWriter()
+        fields.put(Int64(parcels.count))
+        for parcel in parcels { parcel.write(to: &fields) }
+        fields.put(Int64(gifts.count))
+        for gift in gifts { gift.write(to: &fields) }
+        return fields.bytes
+    }
+
+    mutating func load(_ reader: inout FieldReader) -> Bool {
+        for _ in 0..<reader.integer() {
+            parcels.append(Parcel(reading: &reader))
+            guard reader.isIntact else { return false }
+        }
+        for _ in 0..<reader.integer() {
+            guard let gift = GiftNote(reading: &reader) else { return false }
+            gifts.append(gift)
+        }
+        return reader.isIntact
+    }
+}

@@ -1,0 +1,117 @@
+import EdgeMachine
+import EdgeMemory
+import EdgeTypes
+
+/// Money that a request to the pools needs from a wallet: see `Clearance`.
+///
+/// The shard of the order or rain drives it. It asks the payer's shard, which decides and answers.
+/// For an order the money is then in a hold, which the driver has captured or voided. For a rain it
+/// comes along with the answer into escrow, and the driver keeps it there or sends it back.
+struct Charge: NamedRow {
+    enum Kind: UInt8, Sendable {
+        case payment = 1
+        case refund
+        case rain
+    }
+
+    enum State: UInt8, Sendable {
+        case asked = 1
+        case secured
+        case declined
+        case captured
+        case voided
+    }
+
+    var kind: Kind
+    var state = State.asked
+    var driver: ShardID
+    /// 0 for a rain.
+    var order: OrderID
+    /// Its request's key is the clearance's subject.
+    var hold: Hold
+
+    var name: Int64 { Int64(bitPattern: hold.request.key) }
+
+    func with(_ state: State) -> Charge {
+        var charge = self
+        charge.state = state
+        return charge
+    }
+
+    /// The end of an order's hold, once the state is `captured` or `voided`.
+    var end: HoldEnd {
+        state == .captured
+            ? HoldEnd(hold: hold, state: .captured, capturedFen: hold.fen)
+            : HoldEnd(hold: hold, state: .voided)
+    }
+
+    /// What the record of one step does on the shard whose log has it.
+    func enter(_ step: WalletRecordType, in books: inout some Books) {
+        switch (step, kind) {
+        case (.chargeDecided, .rain) where state == .secured:
+            books.change(hold.from, balance: -hold.fen, held: 0)
+            books.post(hold.fen, from: hold.from, to: hold.to, .rainFunding, memo: [])
+        case (.chargeDecided, _) where state == .secured: hold.enter(in: &books)
+        case (.chargeAnswered, .rain) where state == .secured:
+            books.change(hold.to, balance: hold.fen, held: 0)
+        case (.chargeAbandoned, .rain):
+            books.change(hold.to, balance: -hold.fen, held: 0)
+            books.pay(hold.fen, from: hold.to, to: hold.from, .rainCancelled)
+        case (.chargeEnded, _):
+            end.enter(in: &books, as: kind == .refund ? .refund : .order, memo: order.text)
+        default: break
+        }
+    }
+}
+
+extension Charge: RecordBody {
+    init(reading reader: inout FieldReader) {
+        self.init(
+            kind: reader.choice(or: .payment), state: reader.choice(or: .asked),
+            driver: ShardID(reader.integer(in: 0...Int64(Limits.shards - 1))),
+            order: OrderID(rawValue: reader.bits()), hold: Hold(reading: &reader))
+    }
+
+    func write(to fields: inout FieldWriter) {
+        fields.put(byte: kind.rawValue)
+        fields.put(byte: state.rawValue)
+        fields.put(Int64(driver))
+        fields.put(bits: order.rawValue)
+        hold.write(to: &fields)
+    }
+}
+
+/// An order that was paid from a wallet. It is kept until all of it is refunded.
+struct Purchase: NamedRow {
+    /// The order's id.
+    var name: Int64
+    /// The subject of its payment.
+    var subject: UInt64
+    var buyer: WalletName
+    var payee: WalletName
+    var refundableFen: Fen
+}
+
+extension Purchase: RecordBody {
+    init(reading reader: inout FieldReader) {
+        self.init(
+            name: Int64(bitPattern: reader.bits()), subject: reader.bits(), buyer: reader.wallet(),
+            payee: reader.wallet(), refundableFen: reader.fen())
+    }
+
+    func write(to fields: inout FieldWriter) {
+        fields.put(name)
+        fields.put(bits: subject)
+        fields.put(buyer)
+        fields.put(payee)
+        fields.put(refundableFen)
+    }
+}
+
+extension OrderID {
+    fileprivate var text: [UInt8] {
+        var bytes = [UInt8](repeating: 0, count: Self.textBytes)
+        bytes.withUnsafeMutableBytes { write(into: $0) }
+        return bytes
+    }
+}

@@ -1,0 +1,85 @@
+import EdgeMachine
+import EdgeTypes
+
+/// The types of the wallets' records. A number is never reused.
+enum WalletRecordType: UInt8 {
+    /// A `Transfer`.
+    case transferred = 1
+    /// Empty: the shard's `Transit` moves into its outbox.
+    case flushed
+    /// `Parcel`s from a shard's `Transit`.
+    case parcels
+    /// The number of request ids that are forgotten, oldest first.
+    case requestsForgotten
+    /// A `Hold`.
+    case held
+    /// A `HoldEnd`.
+    case holdEnded
+    /// The key of a hold that has ended.
+    case holdForgotten
+    /// A `Gift`. The catalogue's shard sends it on to all others.
+    case giftSet
+    /// A `PaidGift`.
+    case giftPaid
+    /// A `ProviderPayment`.
+    case paymentTaken
+    /// The name of a `ProviderPayment` that only the store has from now on.
+    case paymentForgotten
+    // A `Charge`, in the order in which it takes these steps.
+    case chargeBegun
+    case chargeAsked
+    case chargeDecided
+    case chargeAnswered
+    case chargeAbandoned
+    case chargeEnded
+    /// An `EscrowReturn`.
+    case escrowReturned
+
+    static let domain = DomainID(rawValue: 6)
+
+    func record(_ bytes: [UInt8]) -> DomainRecord {
+        DomainRecord(domain: Self.domain, type: rawValue, bytes: bytes)
+    }
+
+    /// A record for another shard.
+    func record(_ body: some RecordBody) -> DomainRecord {
+        var fields = FieldWriter()
+        body.write(to: &fields)
+        return record(fields.bytes)
+    }
+}
+
+/// The contents of a record.
+protocol RecordBody {
+    /// The result means nothing unless the reader is intact afterwards.
+    init?(reading reader: inout FieldReader)
+    func write(to fields: inout FieldWriter)
+}
+
+extension RecordBody {
+    /// Nil if the record is malformed.
+    init?(_ record: DomainRecord) {
+        var reader = FieldReader(record.bytes)
+        self.init(reading: &reader)
+        guard reader.isComplete else { return nil }
+    }
+
+    var encodedBytes: Int {
+        var fields = FieldWriter(capacity: 128)
+        write(to: &fields)
+        return fields.bytes.count
+    }
+}
+
+/// The parcels of one record.
+struct Parcels {
+    private(set) var items: [Parcel] = []
+
+    /// Nil if the record is malformed.
+    init?(_ record: DomainRecord) {
+        var reader = FieldReader(record.bytes)
+        items.reserveCapacity(record.bytes.count / 25)
+        while reader.hasMore { items.append(Parcel(reading: &reader)) }
+        guard reader.isComplete else { return nil }
+    }
+}

@@ -1,0 +1,215 @@
+import EdgeMachine
+import EdgeMemory
+import EdgeTypes
+import RoomTypes
+import ViewerProtocol
+
+extension Projection {
+    /// The tables of money, and the events `wallet.topped_up` and `gift.sent`.
+    public static let wallets = Projection(
+        domain: WalletRecordType.domain,
+        tables: [
+            Table(
+                "wallets", schema: 12,
+                [("wallet", .wallet), ("balance", .integer), ("held", .integer)], isAdditive: true),
+            postings,
+            Table(
+                "holds", schema: 12,
+                [
+                    ("hold", .id), ("wallet", .wallet), ("payee", .wallet), ("fen", .integer),
+                    ("state", .id), ("captured", .integer), ("created_at", .integer),
+                    ("expires_at", .integer), ("ended_at", .integer),
+                ]),
+            Table(
+                "gifts", schema: 12,
+                [
+                    ("id", .id), ("room", .id), ("sender", .user), ("host", .user), ("gift", .id),
+                    ("count", .integer), ("fen", .integer), ("host_fen", .integer),
+                    ("sent_at", .integer),
+                ]),
+            providerPayments,
+            Table(
+                "wallet_transit", schema: 12,
+                [("shard", .integer), ("fen", .integer), ("checksum", .integer)], isAdditive: true),
+        ],
+        project: { record, header in
+            var rows = WalletRows(header)
+            return rows.add(record) ? rows.finish() : nil
+        })
+
+    static let postings = Table(
+        "postings", schema: 12, keyColumns: 2,
+        [
+            ("wallet", .wallet), ("transfer", .id), ("peer", .wallet), ("fen", .integer),
+            ("kind", .id), ("memo", .text), ("posted_at", .integer),
+        ])
+
+    static let providerPayments = Table(
+        "provider_payments", schema: 12, keyColumns: 2,
+        [
+            ("provider", .id), ("payment", .user), ("wallet", .text), ("order_id", .text),
+            ("fen", .integer), ("received_at", .integer),
+        ])
+}
+
+/// `wallet_transit` has a row for each shard. Its `fen` is the opposite of all changes of the shard's
+/// wallets, so the sum of the column is the money in transit. The sum of `checksum` is a multiple of
+/// this prime if every posted amount has reached its wallet.
+public enum TransitChecksum {
+    public static let modulus: Int64 = 1_048_573
+
+    static func of(_ wallet: WalletName, _ fen: Fen) -> Int64 {
+        (fen % modulus) * Int64(1 + wallet.key % UInt64(modulus - 1)) % modulus
+    }
+}
+
+/// The rows and the event of one record.
+private struct WalletRows: Books {
+    private typealias Cell = Projection.Cell
+
+    private let header: EntryHeader
+    private var output = Projection.Output()
+    private var transfers: UInt64 = 0
+    private var (transitFen, checksum): (Fen, Int64) = (0, 0)
+
+    init(_ header: EntryHeader) { self.header = header }
+
+    /// - Returns: false if the record is malformed.
+    mutating func add(_ record: DomainRecord) -> Bool {
+        guard let type = WalletRecordType(rawValue: record.type) else { return false }
+        let added: Void? =
+            switch type {
+            case .transferred: Transfer(record)?.enter(in: &self)
+            case .parcels:
+                Parcels(record).map { for parcel in $0.items { parcel.enter(in: &self) } }
+            case .held: Hold(record).map { add($0) }
+            case .holdEnded: HoldEnd(record).map { add($0) }
+            case .giftPaid: PaidGift(record).map { add($0) }
+            case .paymentTaken: ProviderPayment(record).map { add($0) }
+            case .chargeDecided, .chargeAnswered, .chargeAbandoned, .chargeEnded:
+                Charge(record).map { add($0, step: type) }
+            case .escrowReturned: EscrowReturn(record)?.enter(in: &self)
+            case .flushed, .requestsForgotten, .holdForgotten, .giftSet, .paymentForgotten,
+                .chargeBegun, .chargeAsked:
+                ()
+            }
+        return added != nil
+    }
+
+    consuming func finish() -> Projection.Output {
+        guard transitFen != 0 || checksum != 0 else { return output }
+        let cells: [Cell] = [.integer(transitFen), .integer(checksum % TransitChecksum.modulus)]
+        output.rows.append(("wallet_transit", [.integer(Int64(header.shard))], cells))
+        return output
+    }
+
+    // MARK: Books
+
+    mutating func change(_ wallet: WalletName, balance: Fen, held: Fen) {
+        output.rows.append(
+            ("wallets", [.text(wallet.description)], [.integer(balance), .integer(held)]))
+        transitFen -= balance + held
+        checksum += TransitChecksum.of(wallet, balance + held)
+    }
+
+    mutating func post(
+        _ fen: Fen, from: WalletName, to: WalletName, _ kind: PostingKind,
+        memo: @autoclosure () -> [UInt8]
+    ) {
+        // A wallet that pays itself, such as a host's in their own room, has nothing to post.
+        guard from != to else { return }
+        let (id, text) = (Cell.text(nextID()), memo())
+        let memo = text.isEmpty ? Cell.null : Cell(utf8: text)
+        let (payer, payee) = (Cell.text(from.description), Cell.text(to.description))
+        let (kind, time) = (Cell.text(kind.rawValue), Cell.integer(header.timeMs))
+        output.rows.append(("postings", [payer, id], [payee, .integer(-fen), kind, memo, time]))
+        output.rows.append(("postings", [payee, id], [payer, .integer(fen), kind, memo, time]))
+        checksum += TransitChecksum.of(from, fen) - TransitChecksum.of(to, fen)
+    }
+
+    func credit(_ wallet: WalletName, _ fen: Fen) {}
+
+    /// Ids sort by time.
+    private mutating func nextID() -> String {
+        transfers += 1
+        return sortableID(
+            (UInt64(header.timeMs), 11), (UInt64(header.shard), 4), (header.sequence, 12),
+            (transfers, 2))
+    }
+
+    // MARK: Other tables
+
+    private mutating func add(_ hold: Hold) {
+        hold.enter(in: &self)
+        addRow(hold, nil)
+    }
+
+    private mutating func add(_ end: HoldEnd) {
+        let id = end.hold.id(on: header.shard)
+        end.enter(in: &self, as: .capture, memo: Array(id.description.utf8))
+        addRow(end.hold, end)
+    }
+
+    private mutating func add(_ charge: Charge, step: WalletRecordType) {
+        charge.enter(step, in: &self)
+        guard charge.kind != .rain else { return }
+        if step == .chargeDecided, charge.state == .secured { addRow(charge.hold, nil) }
+        if step == .chargeEnded { addRow(charge.hold, charge.end) }
+    }
+
+    private mutating func addRow(_ hold: Hold, _ end: HoldEnd?) {
+        let cells: [Cell] = [
+            .text(hold.from.description), .text(hold.to.description), .integer(hold.fen),
+            .text(end.map { "\($0.state)" } ?? "held"), .integer(end?.capturedFen ?? 0),
+            .integer(hold.createdMs), hold.expiresMs == 0 ? .null : .integer(hold.expiresMs),
+            end == nil ? .null : .integer(header.timeMs),
+        ]
+        output.rows.append(("holds", [.text(hold.id(on: header.shard).description)], cells))
+    }
+
+    private mutating func add(_ paid: PaidGift) {
+        let (note, id) = (paid.note, nextID())
+        paid.enter(in: &self)
+        let fields: [(String, Cell)] = [
+            ("room", .text(note.room.name)), ("user", Cell(utf8: note.user.bytes)),
+            ("host", Cell(utf8: paid.host.id)), ("gift", .text(note.gift.description)),
+            ("count", .integer(note.count)), ("fen", .integer(note.fen)),
+            ("hostFen", .integer(paid.hostFen)),
+        ]
+        output.rows.append(("gifts", [.text(id)], fields.map(\.1) + [.integer(header.timeMs)]))
+        output.event = ("gift.sent", Text64(note.room.name), Self.json(fields))
+    }
+
+    private mutating func add(_ payment: ProviderPayment) {
+        payment.enter(in: &self)
+        let key = [payment.name.provider, payment.name.payment].map { Cell.text($0.description) }
+        var (wallet, order, fen) = (Cell.null, Cell.null, Cell.integer(payment.fen))
+        switch payment.purpose {
+        case .order(let id): order = .text(id.description)
+        case .topUp(let name):
+            wallet = .text(name.description)
+            let fields = [
+                ("provider", key[0]), ("payment", key[1]), ("wallet", wallet), ("fen", fen),
+            ]
+            output.event = ("wallet.topped_up", payment.name.payment, Self.json(fields))
+        }
+        output.rows.append(
+            ("provider_payments", key, [wallet, order, fen, .integer(header.timeMs)]))
+    }
+
+    private static func json(_ fields: [(String, Cell)]) -> String {
+        var sink = ByteSink(capacity: 256)
+        for (key, value) in fields {
+            sink.append(sink.count == 0 ? "{" : ",")
+            sink.append(jsonString: key.utf8)
+            sink.append(":")
+            if let text = value.text {
+                sink.append(jsonString: text.utf8)
+            } else {
+                sink.append(decimal: value.number ?? 0)
+            }
+        }
+        sink.append("}")
+        return String(decoding: sink.bytes, as: UTF8.self)
+    }
+}

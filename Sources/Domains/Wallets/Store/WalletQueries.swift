@@ -1,0 +1,63 @@
+import EdgeMachine
+import EdgeTypes
+
+/// `WALLET.HISTORY`: its query of the store, and its reply.
+public struct HistoryQuery: Sendable {
+    public let query: RowQuery
+
+    public init(_ given: CommandArguments) throws(ArgumentError) {
+        let wallet = try given.wallet(at: 0, "wallet", mayBeEscrow: true)
+        var query = RowQuery(
+            Projection.postings, where: [("wallet", .equal, .text(wallet.description))],
+            order: "transfer", isDescending: true, limit: Int(given.number("count") ?? 100) + 1)
+        if let cursor = given.text("cursor"), cursor != "0" {
+            guard cursor.utf8.count == 29, cursor.allSatisfy(\.isHexDigit) else {
+                throw ArgumentError("CURSOR \(cursor) is not from this listing; begin with 0")
+            }
+            query.conditions.append(("transfer", .below, .text(cursor)))
+        }
+        self.query = query
+    }
+
+    public func reply(_ rows: [[Projection.Cell]]) -> Value {
+        let page = rows.prefix(query.limit - 1)
+        let postings = page.map { row in
+            Value.map(
+                zip(["transfer", "peer", "fen", "kind", "memo", "at"], row.dropFirst()).map {
+                    .init($0, $1.text.map(Value.text) ?? $1.number.map(Value.integer) ?? .null)
+                })
+        }
+        let cursor = rows.count > page.count ? page.last?[1].text : nil
+        return .array([.text(cursor ?? "0"), .array(postings)])
+    }
+}
+
+/// Looks up a provider's payment that has left memory.
+public enum PaymentQuery {
+    /// - Parameter seen: as `payment.take` has replied.
+    public static func query(
+        provider: Text64, payment: Text64, seen: (shard: ShardID, sequence: UInt64)
+    ) -> RowQuery {
+        var query = RowQuery(
+            Projection.providerPayments,
+            where: [
+                ("provider", .equal, .text(provider.description)),
+                ("payment", .equal, .text(payment.description)),
+            ], order: "payment", isDescending: false, limit: 1)
+        query.seen = seen
+        return query
+    }
+
+    /// True if a row of the query has these values.
+    public static func matches(
+        _ row: [Projection.Cell], wallet: WalletName?, order: String?, fen: Fen
+    ) -> Bool {
+        row[2] == wallet.map { .text($0.description) } ?? .null && row[3].text == order
+            && row[4].number == fen
+    }
+
+    public static func mismatch(_ payment: Text64) -> String {
+        "payment \(payment.description.debugDescription) was reported before with another wallet, "
+            + "order or amount"
+    }
+}

@@ -1,0 +1,190 @@
+import EdgeMachine
+import EdgeTypes
+import EdgeWire
+
+/// The commands of wallets. A case's place is its number on the bus: add at the end.
+public enum WalletCommand: UInt8, CaseIterable, Sendable {
+    case transfer, hold, capture, void, info, history
+    case giftSet, giftList, giftSend
+    /// The second step of `GIFT.SEND`, once the listener knows the room's host.
+    case giftPay
+    /// Counts a provider's callback.
+    case paymentTake
+
+    private typealias Argument = CommandSpec.Argument
+
+    public var spec: CommandSpec {
+        var spec = declaration
+        spec.protocolVersion = ProtocolVersion.wallets
+        spec.isInternal = self == .giftPay || self == .paymentTake
+        spec.runsInListener = self == .history || self == .giftSend
+        switch self {
+        case .transfer, .hold, .info, .history, .giftPay:
+            spec.locate = { given, shards throws(ArgumentError) in
+                try given.wallet(at: 0, "the first argument", mayBeEscrow: true).shard(of: shards)
+            }
+        case .capture, .void:
+            // Any shard can say that an id is not that of a hold.
+            spec.locate = { given, shards in
+                ShardID(Int(given["hold"].flatMap(HoldID.init)?.shard ?? 0) % shards)
+            }
+        case .giftSet, .giftList, .giftSend: spec.locate = { _, _ in Gift.catalogueShard }
+        case .paymentTake: spec.locate = { given, shards in given.paymentName.shard(of: shards) }
+        }
+        return spec
+    }
+
+    private static let request = Argument(
+        "request", .request, help: "An id that makes a retry safe. It is scoped to the payer.")
+    private static let payment: [Argument] = [
+        .init("from", .text, help: "The wallet that pays, such as user:42."),
+        .init("to", .text, help: "The wallet that is paid."),
+        .init("fen", .text, help: "The amount."), request,
+    ]
+    private static let holdID = Argument("hold", .id, help: "The id that WALLET.HOLD gave.")
+    private static let wallet = Argument("wallet", .text, help: "A wallet, such as user:42.")
+    private static let gift = Argument("gift", .id, help: "The gift's id.")
+    private static let room = Argument("room", .id, help: "The room's id.")
+    private static let count = Argument(
+        "count", .number(1...WalletLimits.giftCount), help: "How many of the gift.")
+    private static let points = Argument.Kind.number(0...10_000)
+
+    private var declaration: CommandSpec {
+        switch self {
+        case .transfer:
+            CommandSpec(
+                "wallet.transfer",
+                Self.payment + [
+                    .init(
+                        "memo", .text, .option, value: "text",
+                        help: "Up to \(WalletLimits.memoBytes) bytes for the postings.")
+                ], role: .pay, reply: .array(["outcome", "balance"]),
+                route: .post("/v1/transfers"), effect: .keyed,
+                help:
+                    "Moves money. The debit is durable at the reply, and the credit follows once.",
+                replyHelp:
+                    "`[outcome, balance of from]`: `transferred`, `repeat` or `insufficient`.")
+        case .hold:
+            CommandSpec(
+                "wallet.hold",
+                Self.payment + [
+                    .init(
+                        "ttl", .number(1...WalletLimits.holdSeconds), .keyword, value: "seconds",
+                        help: "When the hold is voided, unless it was captured.")
+                ], role: .pay, reply: .array(["outcome", "hold"]),
+                route: .post("/v1/holds"), effect: .keyed,
+                help: "Sets money aside for a later capture.",
+                replyHelp: "`[outcome, hold]`: `held`, `repeat` or `insufficient`.")
+        case .capture:
+            CommandSpec(
+                "wallet.capture",
+                [
+                    Self.holdID,
+                    .init("fen", .text, .optional, help: "The part to pay; all by default."),
+                    .init(
+                        "fee", .text, .option, value: "wallet", help: "The wallet that gets a fee."),
+                    .init(
+                        "points", Self.points, .second, value: "basis-points",
+                        help: "The fee, in 10,000ths of the captured amount."),
+                ], role: .pay, reply: .array(["outcome"]), route: .post("/v1/holds/{hold}/capture"),
+                effect: .keyed, help: "Pays a hold, or a part of it. The rest goes back.",
+                replyHelp: "`[outcome]`: `captured`, `repeat`, or `voided` if that came first.")
+        case .void:
+            CommandSpec(
+                "wallet.void", [Self.holdID], role: .pay, reply: .array(["outcome"]),
+                route: .post("/v1/holds/{hold}/void"), effect: .keyed,
+                help: "Gives a hold's money back.",
+                replyHelp: "`[outcome]`: `voided`, `repeat`, or `captured` if that came first.")
+        case .info:
+            CommandSpec(
+                "wallet.info", [Self.wallet], role: .app, reply: .map(["balance", "held"]),
+                route: .get("/v1/wallets/{wallet}"), help: "Shows a wallet.",
+                replyHelp: "A map: `balance`, which can be spent, and `held`, which is not in it.")
+        case .history:
+            CommandSpec(
+                "wallet.history",
+                [
+                    Self.wallet,
+                    .init(
+                        "cursor", .id, .option, value: "c",
+                        help: "The cursor of the last page; 0 begins and ends."),
+                    .init(
+                        "count", .number(1...WalletLimits.historyPage), .option, value: "n",
+                        default: "100", help: "The size of the page."),
+                ], role: .app, reply: .array(["cursor", "postings"]),
+                route: .get("/v1/wallets/{wallet}/history"),
+                help: "Lists a wallet's postings from the store, newest first.",
+                replyHelp: "`[cursor, postings]`. A posting is a map: `transfer`, `peer`, `fen` "
+                    + "(negative if the wallet paid), `kind`, `memo`, `at`.")
+        case .giftSet, .giftList, .giftSend, .giftPay: giftDeclaration
+        case .paymentTake:
+            CommandSpec(
+                "payment.take",
+                [
+                    .init("provider", .id), .init("payment", .label), .init("fen", .text),
+                    .init("wallet", .text, .option), .init("order", .id, .option),
+                    .init("checked", .number(0 ... .max), .option),
+                ], role: .pay, reply: .custom, route: .custom, help: "",
+                replyHelp:
+                    "`[taken|repeat]`, or `[check, shard, sequence]`: look the payment up in a "
+                    + "store that has this entry, then ask again with CHECKED sequence.")
+        }
+    }
+
+    private var giftDeclaration: CommandSpec {
+        switch self {
+        case .giftSet:
+            CommandSpec(
+                "gift.set",
+                [
+                    Self.gift,
+                    .init("price", .text, .keyword, value: "fen", help: "The price of one."),
+                    .init(
+                        "name", .text, .option, value: "text", default: "the id",
+                        help: "What viewers see, in up to \(WalletLimits.giftNameBytes) bytes."),
+                    .init(
+                        "share", Self.points, .option, value: "basis-points", default: "5000",
+                        help: "The host's share, in 10,000ths. The rest goes to platform:gifts."),
+                ], role: .operator, reply: .ok, route: .post("/v1/gifts/{gift}/set"),
+                effect: .control,
+                help: "Adds a gift to the catalogue, or changes it.", replyHelp: "`OK`")
+        case .giftList:
+            CommandSpec(
+                "gift.list", [], role: .app, reply: .value("gifts"), route: .get("/v1/gifts"),
+                help: "Lists the catalogue, cheapest first.",
+                replyHelp: "An array of maps: `id`, `name`, `price`, `share`.")
+        case .giftSend:
+            CommandSpec(
+                "gift.send",
+                [
+                    Self.room, .init("user", .user, help: "The user who pays."), Self.gift,
+                    Self.count, Self.request,
+                ], role: .pay, reply: .array(["outcome", "balance"]),
+                route: .post("/v1/rooms/{room}/gifts"), effect: .message,
+                help: "Pays for a gift from a user's wallet, and shows it in the room.",
+                replyHelp: "`[outcome, balance]`: `sent`, `repeat`, `insufficient` or `closed`.")
+        default:
+            CommandSpec(
+                "gift.pay",
+                [
+                    Self.wallet, Self.room, Self.gift, Self.request, Self.count,
+                    .init("host", .user, .option), .init("opened", .number(0...(1 << 62)), .option),
+                ], role: .pay, reply: .custom, route: .custom, help: "",
+                replyHelp: "As GIFT.SEND. Without HOST the room is closed.")
+        }
+    }
+}
+
+extension Domain {
+    /// - Parameter hasStore: without a store, providers' payments stay in memory for good.
+    public static func wallets(_ settings: WalletSettings, hasStore: Bool) -> Domain {
+        var domain = Domain(
+            id: WalletRecordType.domain, name: "wallets",
+            help: "Move and hold money, and show wallets.",
+            commands: WalletCommand.allCases.map(\.spec), itemLimit: WalletLimits.itemsPerCore,
+            byteLimit: settings.requestLimit * RequestLog.bytesPerRequest
+        ) { WalletMachine(settings, hasStore: hasStore) }
+        domain.holdsMoney = true
+        return domain
+    }
+}

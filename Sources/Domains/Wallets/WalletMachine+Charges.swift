@@ -1,0 +1,185 @@
+import EdgeMachine
+import EdgeTypes
+
+/// Securing money for the pools: `Clearance` and `Charge` describe the steps.
+extension WalletMachine {
+    public mutating func serve(_ call: any Sendable, _ step: inout ShardStep) {
+        if let cleared = call as? ClearedRequest { return finish(cleared, &step) }
+        guard let clearance = call as? Clearance else {
+            preconditionFailure("another domain's call")
+        }
+        do { try clear(clearance, &step) } catch {
+            step.fail(clearance.request.ticket, error.code, error.text)
+        }
+    }
+
+    // MARK: On the driver's shard
+
+    private mutating func clear(_ clearance: Clearance, _ step: inout ShardStep) throws(WalletError)
+    {
+        if case .archivedPayment(let order) = clearance.need {
+            let isRetry = charges.purchase(of: order)?.subject == clearance.subject
+            let reply = Reply(
+                ticket: clearance.request.ticket, shape: .outcome,
+                outcome: isRetry ? .repeat : .returned)
+            return step.reply(whenDelivered: reply)
+        }
+        guard let wanted = charge(for: clearance, step) else {
+            return step.resume(clearance, .unneeded)
+        }
+        guard step.mayWait else {
+            throw WalletError(.tryAgain, "too many payments are under way; try again")
+        }
+        // A retry joins the charge of its first attempt, so that it never competes with its own hold.
+        if let known = charges.find(clearance.subject)?.hold {
+            guard
+                (known.from, known.to, known.fen) == (
+                    wanted.hold.from, wanted.hold.to, wanted.hold.fen
+                )
+            else {
+                throw WalletError(
+                    .tryAgain, "the same id is being paid with other values; try again")
+            }
+        } else {
+            try checkRoom(step)
+            commit(.chargeBegun, wanted, &step)
+        }
+        parked.add(clearance, nowMs: step.monotonicMs)
+    }
+
+    /// Nil if the request moves no money in wallets.
+    private func charge(for clearance: Clearance, _ step: ShardStep) -> Charge? {
+        func make(_ kind: Charge.Kind, _ from: WalletName, _ to: WalletName, _ fen: Fen) -> Charge?
+        {
+            let hold = Hold(
+                request: RequestMark(key: clearance.subject, values: 0), from: from, to: to,
+                fen: fen,
+                createdMs: step.timeMs, expiresMs: 0)
+            return fen == 0
+                ? nil
+                : Charge(kind: kind, driver: step.shard, order: clearance.request.order, hold: hold)
+        }
+        return switch clearance.need {
+        case .rain(let name, let funder, let fen):
+            make(.rain, funder, WalletName(escrowOf: name), fen)
+        case .payment(_, let buyer, let payee, let fen): make(.payment, buyer, payee, fen)
+        case .refund(let order, let fen):
+            charges.purchase(of: order).flatMap { make(.refund, $0.payee, $0.buyer, fen) }
+        case .archivedPayment: nil
+        }
+    }
+
+    /// Passes the requests of answered charges back to the pools.
+    mutating func continueCharges(_ step: inout ShardStep) {
+        let due = dueCharges
+        dueCharges = []
+        for (subject, isSecured) in due {
+            let waiting = parked.take(subject)
+            for clearance in waiting {
+                step.resume(clearance, isSecured ? .secured : .insufficient)
+            }
+            guard isSecured else { continue }
+            if waiting.isEmpty {
+                abandon(subject, &step)
+            } else {
+                parked.resuming[subject] = waiting.count
+            }
+        }
+        while let overdue = parked.takeOverdue(nowMs: step.monotonicMs) {
+            for clearance in overdue {
+                step.fail(
+                    clearance.request.ticket, .tryAgain,
+                    "the paying wallet's shard does not reply, and nothing was paid; try again")
+            }
+        }
+    }
+
+    /// The pools have executed a request whose money was secured.
+    private mutating func finish(_ cleared: ClearedRequest, _ step: inout ShardStep) {
+        let subject = cleared.clearance.subject
+        let left = (parked.resuming[subject] ?? 1) - 1
+        parked.resuming[subject] = left > 0 ? left : nil
+        if left == 0 { abandon(subject, &step) }
+        guard let outcome = cleared.outcome else { return }
+        let ticket = cleared.clearance.request.ticket
+        step.reply(whenDelivered: Reply(ticket: ticket, shape: .outcome, outcome: outcome))
+    }
+
+    /// Gives a charge's money back, unless its entry has settled it.
+    private mutating func abandon(_ subject: UInt64, _ step: inout ShardStep) {
+        guard let charge = charges.find(subject), charge.state == .secured else { return }
+        commit(.chargeAbandoned, charge, &step)
+    }
+
+    public mutating func observe(_ notice: PoolNotice, _ step: inout ShardStep) {
+        switch notice {
+        case .granted(let escrow, let user, let fen):
+            accounts.transit.add(.payout(escrow: escrow, user: user, fen))
+        case .sealed(let escrow, let fen):
+            accounts.transit.add(.sealed(escrow: escrow, quarantinedFen: fen))
+        case .returned(let escrow, let fen, let isSealed):
+            accounts.transit.add(.returned(escrow: escrow, fen, isSealed: isSealed))
+        case .applied(let subject, let slices):
+            guard let charge = charges.find(subject), charge.state == .secured else { return }
+            charges.remove(charge)
+            if charge.kind == .rain {
+                escrows.put(
+                    Escrow(
+                        name: charge.hold.to, funder: charge.hold.from, openSlices: Int64(slices)))
+            } else {
+                charges.book(charge)
+                tellPayer(.chargeEnded, charge.with(.captured), &step)
+            }
+        }
+    }
+
+    private func tellPayer(_ type: WalletRecordType, _ charge: Charge, _ step: inout ShardStep) {
+        step.send(type.record(charge), to: charge.hold.from.shard(of: step.shards))
+    }
+
+    // MARK: On the payer's shard
+
+    /// The decision is a record of its own, so that the store learns it without knowing the balance.
+    mutating func decideAsks(_ step: inout ShardStep) {
+        for _ in 0..<Self.workPerTick {
+            guard let ask = charges.asks.first else { return }
+            let (payer, fen) = (ask.hold.from, ask.hold.fen)
+            let isCovered = covers(
+                fen, payer, balance: accounts.balance(of: payer), shards: step.shards)
+            commit(.chargeDecided, ask.with(isCovered ? .secured : .declined), &step)
+        }
+    }
+
+    // MARK: Records
+
+    mutating func apply(_ type: WalletRecordType, _ charge: Charge, _ step: inout ShardStep) -> Bool
+    {
+        guard Int(charge.driver) < step.shards,
+            type != .chargeDecided || charges.asks.first?.name == charge.name
+        else { return false }
+        charge.enter(type, in: &accounts)
+        switch type {
+        case .chargeBegun:
+            charges.driven.put(charge)
+            tellPayer(.chargeAsked, charge, &step)
+        case .chargeAsked: charges.asks.append(charge)
+        case .chargeDecided:
+            charges.asks.removeFirst()
+            if charges.asks.isEmpty { charges.asks = [] }
+            step.send(WalletRecordType.chargeAnswered.record(charge), to: charge.driver)
+        case .chargeAnswered:
+            let isSecured = charge.state == .secured
+            if isSecured { charges.driven.put(charge) } else { charges.remove(charge) }
+            if isPrimary { dueCharges.append((charge.hold.request.key, isSecured)) }
+        case .chargeAbandoned where charge.kind != .rain:
+            charges.remove(charge)
+            tellPayer(.chargeEnded, charge.with(.voided), &step)
+        case .chargeAbandoned:
+            charges.remove(charge)
+            // The money must be back before the charge of a retry arrives.
+            accounts.transit.flush(&step)
+        default: accounts.transit.flush(&step)
+        }
+        return true
+    }
+}

@@ -1,0 +1,91 @@
+import EdgeMachine
+import EdgeMemory
+import EdgeTypes
+import RoomTypes
+
+/// The catalogue, of which every shard has a copy, and paying for gifts.
+extension WalletMachine {
+    mutating func setGift(_ command: Command, _ step: inout ShardStep) throws {
+        let given = command.arguments
+        let id = given.name("gift")
+        let title = try given.text(at: 2, "NAME", mostBytes: WalletLimits.giftNameBytes)
+        let gift = Gift(
+            name: id, title: title.isEmpty ? id.bytes : title,
+            priceFen: try given.fen(at: 1, "PRICE", in: 1...WalletLimits.giftPriceFen),
+            share: Int64(given.number("share") ?? 5_000))
+        guard gifts.find(id) != nil || gifts.count < WalletLimits.gifts else {
+            throw WalletError(.full, "the catalogue has \(WalletLimits.gifts) gifts; reuse an id")
+        }
+        try checkRoom(step)
+        commit(.giftSet, gift, &step)
+        step.reply(whenDelivered: Reply(ticket: command.ticket, shape: .ok))
+    }
+
+    var catalogue: Value {
+        let sorted = gifts.slots.map { gifts[$0] }.sorted {
+            ($0.priceFen, $0.name.description) < ($1.priceFen, $1.name.description)
+        }
+        return .array(
+            sorted.map {
+                .map([
+                    .init("id", .text($0.name.description)),
+                    .init("name", .text(String(decoding: $0.title, as: UTF8.self))),
+                    .init("price", .integer($0.priceFen)), .init("share", .integer($0.share)),
+                ])
+            })
+    }
+
+    mutating func payGift(_ command: Command, _ step: inout ShardStep) throws {
+        let given = command.arguments
+        let giver = try given.wallet(at: 0, "user")
+        let (id, count) = (given.name("gift"), given.number(at: 4) ?? 0)
+        guard let room = given["room"].flatMap({ RoomID($0) }), let user = RoomUser(giver.id) else {
+            throw ArgumentError("a gift needs a room and a user")
+        }
+        let request = try given.request(
+            at: 3, of: giver, values: Hash64.text(id, salt: room.requestKey(count)))
+        func reply(_ outcome: String) {
+            step.reply(
+                command.ticket, .array([.text(outcome), .integer(accounts.balance(of: giver))]))
+        }
+        guard try earlier(request, giver) == nil else { return reply("repeat") }
+        guard let gift = gifts.find(id).map({ gifts[$0] }) else {
+            throw WalletError(.noGift, "there is no gift \(id); see GIFT.LIST")
+        }
+        guard let host = given.read(at: 5, { WalletName(.user, id: $0) }) else {
+            return reply("closed")
+        }
+        let fen = gift.priceFen * Fen(count)
+        guard try mayDebit(fen, giver, balance: accounts.balance(of: giver), step) else {
+            return reply("insufficient")
+        }
+        let note = GiftNote(
+            room: room, openedMs: UnixMs(given.number(at: 6) ?? 0), user: user, gift: id,
+            count: Int64(count), fen: fen)
+        let paid = PaidGift(
+            request: request, note: note, giver: giver, host: host,
+            hostFen: fen.share(basisPoints: gift.share))
+        commit(.giftPaid, paid, &step)
+        reply("sent")
+    }
+
+    mutating func applyGift(
+        _ type: WalletRecordType, _ record: DomainRecord, _ step: inout ShardStep
+    ) -> Bool {
+        guard type == .giftSet else {
+            guard let paid = PaidGift(record) else { return false }
+            remember(paid.request, timeMs: step.timeMs)
+            paid.enter(in: &accounts)
+            accounts.transit.add(paid.note)
+            return true
+        }
+        guard let gift = Gift(record) else { return false }
+        gifts.put(gift)
+        guard record.origin == nil else { return true }
+        let copy = type.record(gift)
+        for shard in 0..<step.shards where shard != Int(step.shard) {
+            step.send(copy, to: ShardID(shard))
+        }
+        return true
+    }
+}

@@ -1,0 +1,142 @@
+import EdgeMachine
+import EdgeMemory
+import EdgeTypes
+
+/// Holds: made, captured, voided, expired and forgotten.
+extension WalletMachine {
+    mutating func hold(_ command: Command, _ step: inout ShardStep) throws {
+        let given = command.arguments
+        let (from, to, fen) = try Self.parties(given)
+        let seconds = given.number(at: 4) ?? 0
+        let request = try given.request(
+            at: 3, of: from,
+            values: Hash64.keyed(seconds, salt: Hash64.keyed(UInt64(fen), salt: ~to.key)))
+        var (outcome, id): (String, HoldID?) = ("repeat", nil)
+        if let slot = holds.find(Int64(bitPattern: request.key)) {
+            // A hold can outlast the memory of its request id.
+            guard holds[slot].hold.request == request else { throw Self.mismatch(from) }
+            id = holds[slot].hold.id(on: step.shard)
+        } else if let known = try earlier(request, from) {
+            id = HoldID(shard: step.shard, key: known.key, seconds: known.seconds)
+        } else if try mayDebit(fen, from, balance: accounts.balance(of: from), step) {
+            let hold = Hold(
+                request: request, from: from, to: to, fen: fen, createdMs: step.timeMs,
+                expiresMs: step.timeMs + 1_000 * Int64(seconds))
+            commit(.held, hold, &step)
+            (outcome, id) = ("held", hold.id(on: step.shard))
+        } else {
+            outcome = "insufficient"
+        }
+        step.reply(
+            command.ticket, .array([.text(outcome), id.map { .text($0.description) } ?? .null]))
+    }
+
+    mutating func capture(_ command: Command, _ step: inout ShardStep) throws {
+        let given = command.arguments
+        let row = try row(of: given, &step)
+        var wanted = HoldEnd(hold: row.hold, state: .captured, capturedFen: row.hold.fen)
+        if given["fen"] != nil {
+            wanted.capturedFen = try given.fen(at: 1, "fen", in: 1...row.hold.fen)
+        }
+        if given["fee"] != nil || given["points"] != nil {
+            guard let points = given.number("points") else {
+                throw ArgumentError("a fee needs a wallet and its basis points")
+            }
+            wanted.fee = (
+                try given.wallet(at: 2, "FEE"), wanted.capturedFen.share(basisPoints: Int64(points))
+            )
+        }
+        guard let end = row.end?.how else {
+            commit(.holdEnded, wanted, &step)
+            return step.reply(command.ticket, .array([.text("captured")]))
+        }
+        guard end.state == .captured else {
+            return step.reply(command.ticket, .array([.text("voided")]))
+        }
+        guard end.capturedFen == wanted.capturedFen, end.fee?.wallet == wanted.fee?.wallet,
+            end.fee?.fen == wanted.fee?.fen
+        else {
+            throw WalletError(
+                .mismatch,
+                "hold \(row.hold.id(on: step.shard)) was captured with \(end.capturedFen) fen and a "
+                    + "fee of \(end.fee?.fen ?? 0) fen; a hold is captured only once")
+        }
+        step.reply(command.ticket, .array([.text("repeat")]))
+    }
+
+    mutating func void(_ command: Command, _ step: inout ShardStep) throws {
+        let row = try row(of: command.arguments, &step)
+        if row.end == nil { commit(.holdEnded, HoldEnd(hold: row.hold, state: .voided), &step) }
+        let outcome =
+            switch row.end?.how.state {
+            case nil, .expired: "voided"
+            case .voided: "repeat"
+            case .captured: "captured"
+            }
+        step.reply(command.ticket, .array([.text(outcome)]))
+    }
+
+    /// Finds a command's hold, and expires it first if its time is over.
+    private mutating func row(
+        of given: CommandArguments, _ step: inout ShardStep
+    ) throws(WalletError) -> HoldRow {
+        guard let id = given["hold"].flatMap(HoldID.init),
+            let slot = holds.find(Int64(bitPattern: id.key)),
+            holds[slot].hold.id(on: step.shard) == id
+        else {
+            throw WalletError(
+                .noHold,
+                "there is no hold \(given.name("hold")), or it ended more than "
+                    + "\(settings.retentionMs / 1_000) s ago; the store's table holds has all")
+        }
+        if holds[slot].end == nil, holds[slot].hold.expiresMs <= step.timeMs {
+            commit(.holdEnded, HoldEnd(hold: holds[slot].hold, state: .expired), &step)
+        }
+        return holds[slot]
+    }
+
+    mutating func expireHolds(_ step: inout ShardStep) {
+        for _ in 0..<Self.workPerTick {
+            guard let slot = holdTimes.nextExpired(nowMs: step.timeMs) else { return }
+            let row = holds[Int(slot)]
+            if row.end == nil {
+                commit(.holdEnded, HoldEnd(hold: row.hold, state: .expired), &step)
+            } else {
+                commit(WalletRecordType.holdForgotten.rawValue, &step) { $0.put(row.name) }
+            }
+        }
+    }
+
+    mutating func watchHold(_ slot: Int, _ step: ShardStep) {
+        guard isPrimary else { return }
+        let row = holds[slot]
+        let dueMs = row.end.map { $0.timeMs + settings.retentionMs } ?? row.hold.expiresMs
+        holdTimes.set(slot, to: dueMs, nowMs: step.timeMs)
+    }
+
+    mutating func applyHold(_ type: WalletRecordType, _ record: DomainRecord, _ step: ShardStep)
+        -> Bool
+    {
+        if type == .held {
+            guard let hold = Hold(record) else { return false }
+            remember(hold.request, timeMs: hold.createdMs)
+            hold.enter(in: &accounts)
+            watchHold(holds.put(HoldRow(hold)), step)
+        } else if type == .holdEnded {
+            guard let end = HoldEnd(record), let slot = holds.find(HoldRow(end.hold).name),
+                holds[slot].end == nil
+            else { return false }
+            holds[slot].end = (end, step.timeMs)
+            end.enter(in: &accounts, as: .capture, memo: [])
+            watchHold(slot, step)
+        } else {
+            var reader = FieldReader(record.bytes)
+            guard let slot = holds.find(Int64(bitPattern: reader.bits())), reader.isComplete,
+                holds[slot].end != nil
+            else { return false }
+            holdTimes.remove(UInt32(slot))
+            holds.remove(slot)
+        }
+        return true
+    }
+}

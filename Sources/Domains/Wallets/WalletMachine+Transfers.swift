@@ -1,0 +1,100 @@
+import EdgeMachine
+import EdgeMemory
+import EdgeTypes
+
+/// Transfers, and the checks that every debit passes.
+extension WalletMachine {
+    mutating func transfer(_ command: Command, _ step: inout ShardStep) throws {
+        let given = command.arguments
+        let (from, to, fen) = try Self.parties(given)
+        let memo = try given.text(at: 4, "MEMO", mostBytes: WalletLimits.memoBytes)
+        let terms = Hash64.keyed(UInt64(fen), salt: to.key)
+        let request = try given.request(
+            at: 3, of: from, values: memo.withUnsafeBytes { Hash64.bytes($0, salt: terms) })
+        var balance = accounts.balance(of: from)
+        let outcome: String
+        if try earlier(request, from) != nil {
+            outcome = "repeat"
+        } else if try mayDebit(fen, from, balance: balance, step) {
+            let transfer = Transfer(request: request, from: from, to: to, fen: fen, memo: memo)
+            commit(.transferred, transfer, &step)
+            (outcome, balance) = ("transferred", balance - fen)
+        } else {
+            outcome = "insufficient"
+        }
+        step.reply(command.ticket, .array([.text(outcome), .integer(balance)]))
+    }
+
+    func info(_ command: Command, _ step: inout ShardStep) throws {
+        let wallet = try command.arguments.wallet(at: 0, "wallet", mayBeEscrow: true)
+        step.reply(
+            command.ticket,
+            .map([
+                .init("balance", .integer(accounts.balance(of: wallet))),
+                .init("held", .integer(accounts.held(in: wallet))),
+            ]))
+    }
+
+    /// The first three arguments of a transfer or a hold.
+    static func parties(
+        _ given: CommandArguments
+    ) throws(ArgumentError) -> (from: WalletName, to: WalletName, fen: Fen) {
+        let (from, to) = (try given.wallet(at: 0, "from"), try given.wallet(at: 1, "to"))
+        guard from != to else { throw ArgumentError("from and to are both \(from.quoted)") }
+        return (from, to, try given.fen(at: 2, "fen"))
+    }
+
+    /// The request that this one repeats; nil if it is new.
+    func earlier(_ request: RequestMark, _ payer: WalletName) throws(WalletError) -> RequestLog
+        .Entry?
+    {
+        guard let known = requests.find(request.key) else { return nil }
+        guard known.values == request.values else { throw Self.mismatch(payer) }
+        return known
+    }
+
+    static func mismatch(_ payer: WalletName) -> WalletError {
+        WalletError(
+            .mismatch,
+            "wallet \(payer.quoted) has used this request id with other values; use a new one")
+    }
+
+    func covers(_ fen: Fen, _ wallet: WalletName, balance: Fen, shards: Int) -> Bool {
+        guard wallet.kind == .external else { return fen <= balance }
+        return fen - max(0, balance) <= WalletLimits.issuedFen(shards: shards) - accounts.debtFen
+    }
+
+    /// False if the wallet does not cover the amount.
+    ///
+    /// - Throws: if a limit stands in the way.
+    func mayDebit(
+        _ fen: Fen, _ wallet: WalletName, balance: Fen, _ step: borrowing ShardStep
+    ) throws(WalletError) -> Bool {
+        guard covers(fen, wallet, balance: balance, shards: step.shards) else {
+            guard wallet.kind == .external else { return false }
+            throw WalletError(
+                .full,
+                "wallet \(wallet.quoted) cannot pay \(fen) fen: the external wallets of a shard may "
+                    + "owe \(WalletLimits.issuedFen(shards: step.shards)) fen in all")
+        }
+        try checkRoom(step)
+        return true
+    }
+
+    /// Throws unless the shard may take on more money.
+    func checkRoom(_ step: borrowing ShardStep) throws(WalletError) {
+        guard !step.isDiskFull else {
+            throw WalletError(.full, "the journal's disk is full; free some space, then try again")
+        }
+        guard step.hasMemory else {
+            throw WalletError(
+                .full,
+                "this event loop holds \(settings.requestLimit) request ids or "
+                    + "\(WalletLimits.itemsPerCore) wallets; see --wallet-requests and "
+                    + "--wallet-retention, or add nodes")
+        }
+        guard step.maySend else {
+            throw WalletError(.tryAgain, "too many credits wait for another node; try again")
+        }
+    }
+}

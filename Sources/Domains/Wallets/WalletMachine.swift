@@ -1,0 +1,210 @@
+import EdgeMachine
+import EdgeMemory
+import EdgeTypes
+
+/// The wallets of one shard, and the money of its rains and orders.
+///
+/// A debit is decided on the shard of the wallet that pays, so no race can overdraw it. The credit
+/// goes through `Transit` and the outbox, and nothing can make it fail.
+public struct WalletMachine: ShardStateMachine, ~Copyable {
+    /// The most records of one kind that a tick commits.
+    static let workPerTick = 256
+    private static let longestGatherMs = 100
+    private static let requestsPerForgetting = 4_096
+
+    let settings: WalletSettings
+    let hasStore: Bool
+    var accounts = Accounts()
+    var requests = RequestLog()
+    var holds = NamedTable<HoldRow>()
+    var gifts = NamedTable<Gift>()
+    var payments = Payments()
+    var charges = Charges()
+    var escrows = NamedTable<Escrow>()
+
+    // Only on the primary.
+    var isPrimary = false
+    /// When each hold expires, or is forgotten.
+    var holdTimes = TimingWheel()
+    var paymentTimes = TimingWheel()
+    var parked = ParkedRequests()
+    /// The charges that have been answered, and the escrows that may owe their funder something.
+    var dueCharges: [(subject: UInt64, isSecured: Bool)] = []
+    var dueEscrows: [WalletName] = []
+    private var nextFlushMs: Int64 = 0
+    private var nextForgettingMs = UnixMs.max
+
+    public init(_ settings: WalletSettings, hasStore: Bool) {
+        self.settings = settings
+        self.hasStore = hasStore
+    }
+
+    public var status: MachineStatus {
+        var status = MachineStatus(
+            items: accounts.count + holds.count + payments.rows.count + charges.count
+                + escrows.count, waiting: parked.count)
+        status.bytes = requests.count * RequestLog.bytesPerRequest
+        guard isPrimary else { return status }
+        let hasWork = !charges.asks.isEmpty || !dueCharges.isEmpty || !dueEscrows.isEmpty
+        status.wakeup = (
+            min(holdTimes.nextDeadlineMs, paymentTimes.nextDeadlineMs, nextForgettingMs),
+            hasWork ? 0 : min(accounts.transit.count > 0 ? nextFlushMs : .max, parked.deadlineMs)
+        )
+        return status
+    }
+
+    public var waitingTickets: [Ticket] { parked.tickets }
+
+    // MARK: Commands
+
+    public mutating func execute(_ command: Command, _ step: inout ShardStep) {
+        do {
+            switch WalletCommand(rawValue: command.verb) {
+            case .transfer: try transfer(command, &step)
+            case .hold: try hold(command, &step)
+            case .capture: try capture(command, &step)
+            case .void: try void(command, &step)
+            case .info: try info(command, &step)
+            case .giftSet: try setGift(command, &step)
+            case .giftList: step.reply(command.ticket, catalogue)
+            case .giftPay: try payGift(command, &step)
+            case .paymentTake: try takePayment(command, &step)
+            case .history, .giftSend, nil: throw ArgumentError("a listener must run this command")
+            }
+        } catch let error as WalletError {
+            step.fail(command.ticket, error.code, error.text)
+        } catch {
+            step.fail(command.ticket, .badArgument, String(describing: error))
+        }
+    }
+
+    mutating func commit(_ type: WalletRecordType, _ body: some RecordBody, _ step: inout ShardStep)
+    {
+        commit(type.rawValue, &step) { body.write(to: &$0) }
+    }
+
+    // MARK: Time
+
+    public mutating func tick(_ step: inout ShardStep) {
+        decideAsks(&step)
+        continueCharges(&step)
+        returnEscrows(&step)
+        expireHolds(&step)
+        forgetPayments(&step)
+        if step.timeMs >= nextForgettingMs { forgetRequests(&step) }
+        guard accounts.transit.count > 0, step.monotonicMs >= nextFlushMs else { return }
+        // A quiet shard sends at once. One with more than an item a millisecond gathers ever longer.
+        nextFlushMs = step.monotonicMs + Int64(min(accounts.transit.count, Self.longestGatherMs))
+        commit(WalletRecordType.flushed.rawValue, &step) { _ in }
+    }
+
+    private mutating func forgetRequests(_ step: inout ShardStep) {
+        var count = 0
+        while count < min(requests.count, Self.requestsPerForgetting),
+            forgettingMs(of: count) <= step.timeMs
+        {
+            count += 1
+        }
+        if count > 0 {
+            commit(WalletRecordType.requestsForgotten.rawValue, &step) { $0.put(Int64(count)) }
+        }
+        nextForgettingMs = forgettingMs(of: 0)
+    }
+
+    /// When a request, counted from the oldest, may be forgotten.
+    private func forgettingMs(of number: Int) -> UnixMs {
+        guard number < requests.count else { return .max }
+        return (Int64(requests.seconds(at: number)) + 1) * 1_000 + settings.retentionMs
+    }
+
+    mutating func remember(_ request: RequestMark, timeMs: UnixMs) {
+        requests.add(
+            .init(
+                key: request.key, values: request.values, seconds: UInt32(clamping: timeMs / 1_000))
+        )
+        if requests.count == 1 { nextForgettingMs = forgettingMs(of: 0) }
+    }
+
+    public mutating func roleChanged(to role: ShardRole, _ step: inout ShardStep) {
+        for ticket in parked.tickets {
+            step.fail(ticket, .tryAgain, "the shard has moved and nothing was paid; try again")
+        }
+        parked = ParkedRequests()
+        holdTimes = TimingWheel()
+        paymentTimes = TimingWheel()
+        (dueCharges, dueEscrows, isPrimary) = ([], [], false)
+        guard case .primary = role else { return }
+        isPrimary = true
+        nextForgettingMs = forgettingMs(of: 0)
+        for slot in holds.slots { watchHold(slot, step) }
+        for slot in payments.rows.slots { watchPayment(slot, step) }
+        dueCharges = charges.secured.map { ($0, true) }
+        for slot in escrows.slots where owesFunder(escrows[slot]) {
+            dueEscrows.append(escrows[slot].name)
+        }
+    }
+
+    // MARK: Records
+
+    public mutating func apply(_ record: DomainRecord, _ step: inout ShardStep) -> Bool {
+        guard let type = WalletRecordType(rawValue: record.type) else { return false }
+        switch type {
+        case .transferred:
+            guard let transfer = Transfer(record) else { return false }
+            remember(transfer.request, timeMs: step.timeMs)
+            transfer.enter(in: &accounts)
+        case .flushed: accounts.transit.flush(&step)
+        case .parcels:
+            guard let parcels = Parcels(record) else { return false }
+            for parcel in parcels.items {
+                parcel.enter(in: &accounts)
+                noteForEscrow(parcel)
+            }
+        case .requestsForgotten:
+            var reader = FieldReader(record.bytes)
+            let count = reader.integer(in: 0...Int64(requests.count))
+            guard reader.isComplete else { return false }
+            requests.forget(Int(count))
+        case .held, .holdEnded, .holdForgotten: return applyHold(type, record, step)
+        case .giftSet, .giftPaid: return applyGift(type, record, &step)
+        case .paymentTaken, .paymentForgotten: return applyPayment(type, record, &step)
+        case .chargeBegun, .chargeAsked, .chargeDecided, .chargeAnswered, .chargeAbandoned,
+            .chargeEnded:
+            return Charge(record).map { apply(type, $0, &step) } ?? false
+        case .escrowReturned: return EscrowReturn(record).map { apply($0) } ?? false
+        }
+        return true
+    }
+
+    // MARK: Snapshots
+
+    public func beginSnapshot() -> (any SnapshotSection)? {
+        let isEmpty =
+            status.items + requests.count + gifts.count + accounts.transit.count == 0
+            && payments.isUnused
+        guard !isEmpty else { return nil }
+        let own = [
+            requests.beginSnapshot(), holds.beginCountedSnapshot(), gifts.beginCountedSnapshot(),
+            escrows.beginCountedSnapshot(),
+        ]
+        return JoinedSections(
+            accounts.beginSnapshot() + own + payments.beginSnapshot() + charges.beginSnapshot())
+    }
+
+    public mutating func load(_ reader: inout FieldReader) -> Bool {
+        accounts.load(&reader) && requests.load(&reader)
+            && holds.load(&reader, row: HoldRow.init(reading:))
+            && gifts.load(&reader, row: Gift.init(reading:))
+            && escrows.load(&reader, row: Escrow.init(reading:)) && payments.load(&reader)
+            && charges.load(&reader)
+    }
+}
+
+extension TimingWheel {
+    /// Gives a table's slot a deadline, in place of the one that it had.
+    mutating func set(_ slot: Int, to deadlineMs: UnixMs, nowMs: UnixMs) {
+        remove(UInt32(slot))
+        if isEmpty { start(atMs: nowMs) }
+        insert(UInt32(slot), deadlineMs: deadlineMs)
+    }
+}

@@ -1,0 +1,62 @@
+import EdgeCluster
+import EdgeMachine
+import EdgeMemory
+import EdgeTypes
+
+extension WalletName: TableKey {
+    /// Receives the platform's share of gifts.
+    static let gifts = named("platform:gifts")
+
+    private static func named(_ text: String) -> WalletName {
+        guard let name = WalletName(text) else { preconditionFailure("not a wallet: \(text)") }
+        return name
+    }
+
+    /// The same on every node. It places the wallet, but is not an identity.
+    var key: UInt64 {
+        guard let long else { return Hash64.keyed(low, salt: high) }
+        return long.withUnsafeBytes { Hash64.bytes($0, salt: high) }
+    }
+
+    public var tableHash: UInt32 { UInt32(truncatingIfNeeded: key) }
+
+    /// An escrow wallet lies on its rain's home shard.
+    public func shard(of shards: Int) -> ShardID {
+        guard kind == .escrow else { return ShardID(Hash64.reduce(key, below: UInt64(shards))) }
+        let rain = id.withUnsafeBytes { PoolKey.of(.rain, bytes: $0) }
+        return Placement(shards: shards, cores: 1).home(of: rain)
+    }
+
+    var encodedBytes: Int { long.map { 10 + $0.count } ?? 16 }
+
+    /// For an error message.
+    var quoted: String { description.debugDescription }
+}
+
+extension FieldWriter {
+    mutating func put(_ wallet: WalletName) {
+        put(bits: wallet.high)
+        if let long = wallet.long { put(blob: long) } else { put(bits: wallet.low) }
+    }
+}
+
+extension FieldReader {
+    /// After a failed read, the name means nothing and `isIntact` is false.
+    mutating func wallet() -> WalletName {
+        let high = bits()
+        let name =
+            WalletName.isLong(high: high)
+            ? WalletName(low: 0, high: high, long: blob())
+            : WalletName(low: bits(), high: high, long: nil)
+        if name == nil { fail() }
+        return name ?? WalletName(user: 0)
+    }
+
+    mutating func fen() -> Fen { integer(in: -(1 << 62)...(1 << 62)) }
+
+    mutating func choice<Choice: RawRepresentable<UInt8>>(or fallback: Choice) -> Choice {
+        let choice = Choice(rawValue: byte())
+        if choice == nil { fail() }
+        return choice ?? fallback
+    }
+}

@@ -1,0 +1,63 @@
+/// A request to the pools that may take effect only once its money is secured.
+///
+/// The pools check the request and pass it to the wallets of the same shard, which secure the money
+/// and pass it back with a `Verdict`. If the pools then journal the request's entry, a
+/// `PoolNotice.applied` settles the money. If they do not, the wallets give it back.
+public struct Clearance: Sendable {
+    public enum Need: Sendable {
+        case rain(Text64, funder: WalletName, Fen)
+        case payment(OrderID, buyer: WalletName, payee: WalletName, Fen)
+        /// It needs money only if the order was paid from a wallet.
+        case refund(OrderID, Fen)
+        /// A payment from a wallet for an order that has left memory. It can only be a retry.
+        case archivedPayment(OrderID)
+    }
+
+    public enum Verdict: Sendable {
+        case secured
+        case insufficient
+        /// No money of a wallet is involved.
+        case unneeded
+    }
+
+    public var shard: ShardID
+    /// The same for a request, its retries and its entry, and different for all others.
+    public var subject: UInt64
+    public var need: Need
+    public var request: Request
+    public var payload: Payload
+
+    public init(shard: ShardID, subject: UInt64, need: Need, request: Request, payload: Payload) {
+        self.shard = shard
+        self.subject = subject
+        self.need = need
+        self.request = request
+        self.payload = payload
+    }
+}
+
+/// A `Clearance` on its way back to the pools, and then their reply to the wallets.
+public struct ClearedRequest: Sendable {
+    public var clearance: Clearance
+    public var verdict: Clearance.Verdict
+    /// The outcome of a secured payment or refund, which the wallets must send to the client.
+    public var outcome: Outcome?
+
+    public init(_ clearance: Clearance, _ verdict: Clearance.Verdict) {
+        self.clearance = clearance
+        self.verdict = verdict
+    }
+}
+
+/// What an entry of the pools means for the wallets of its shard.
+///
+/// Every replica derives it from the entry, so it is as durable as the entry itself.
+public enum PoolNotice: Sendable {
+    /// The entry of a `Clearance`. `slices` is a new rain's number of slices.
+    case applied(subject: UInt64, slices: UInt32)
+    case granted(escrow: WalletName, user: WalletName, Fen)
+    /// A slice will grant no more. What is quarantined there stays in escrow.
+    case sealed(escrow: WalletName, quarantinedFen: Fen)
+    /// An operator has returned a slice's quarantined packets.
+    case returned(escrow: WalletName, Fen, isSealed: Bool)
+}

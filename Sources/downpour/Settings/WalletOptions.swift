@@ -1,0 +1,16 @@
+import EdgeServer
+import Wallets
+
+extension NodeSettings {
+    func takeWallets(_ options: inout NodeOptions) throws {
+        try take("wallet-retention") {
+            options.wallets.retentionMs = try Self.durationMs($0)
+            guard (1_000...365 * 86_400_000).contains(options.wallets.retentionMs) else {
+                throw Complaint("expected 1s to 365d")
+            }
+        }
+        try take("wallet-requests") {
+            options.wallets.requestLimit = try Self.integer($0, 1...1_000_000_000)
+        }
+    }
+}
