@@ -168,7 +168,7 @@ static size_t parse_frames(struct connection *one, const char *bytes, size_t len
 }
 
 // Blocks until the handshake is complete. Frames behind the response stay in the socket.
-static void open_websocket(struct connection *one, uint16_t port, const char *path) {
+static inline void open_websocket(struct connection *one, uint16_t port, const char *path) {
     char text[2048];
     dial(one, port, parse_frames);
     int length = snprintf(
@@ -189,7 +189,7 @@ static void open_websocket(struct connection *one, uint16_t port, const char *pa
 }
 
 // Centrifugo's `connect`, as a node that runs with --insecure accepts it. Users count from 1.
-static void sign_in(struct connection *one) {
+static inline void sign_in(struct connection *one) {
     char text[96];
     int length = snprintf(text, sizeof text, "{\"id\":1,\"connect\":{\"data\":{\"user\":\"%td\"}}}",
                           one - connections + 1);
@@ -197,7 +197,7 @@ static void sign_in(struct connection *one) {
 }
 
 // Replies if the line is Centrifugo's ping, and returns whether it was.
-static bool reply_to_ping(struct connection *one, const char *line, size_t length) {
+static inline bool reply_to_ping(struct connection *one, const char *line, size_t length) {
     if (length != 2 || memcmp(line, "{}", 2)) return false;
     send_frame(one, TEXT, "{}", 2);
     return true;

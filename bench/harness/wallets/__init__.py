@@ -1,0 +1,1 @@
+"""The parts of bench/wallets. bench/README.md describes their method."""
