@@ -5,6 +5,7 @@ import os
 import random
 import sqlite3
 import subprocess
+import sys
 import threading
 import time
 from argparse import Namespace
@@ -132,8 +133,12 @@ def kill_rounds(cluster: Trio, senders: list[Sender], rounds: int) -> None:
                 # Every third node restarts at once, which may be before its shards fail over.
                 if number % 3 != 2:
                     progress()
+                restarted = time.monotonic()
                 cluster.start(name)
                 cluster.wait_healthy()
+                print(f"round {number + 1}: the cluster was healthy "
+                      f"{time.monotonic() - restarted:.1f} s after {name} restarted",
+                      file=sys.stderr)
             progress()
         finally:
             stop.set()
