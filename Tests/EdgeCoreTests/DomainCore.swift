@@ -52,6 +52,21 @@ final class DomainCore {
         return sent
     }
 
+    /// Sends a request to the pools.
+    func send(_ request: Request, _ payload: Payload? = nil) -> UInt32 {
+        sent += 1
+        var request = request
+        request.ticket = Ticket(core: 0, generation: 0, connection: 0, position: sent)
+        step {
+            if let payload {
+                $0.append(request, payload: payload)
+            } else {
+                $0.requests.append(request)
+            }
+        }
+        return sent
+    }
+
     /// Lets time pass in steps of at most `strideMs`.
     func pass(ms: Int64, strideMs: Int64 = 100) {
         for done in stride(from: 0, to: ms, by: Int(strideMs)) {
@@ -105,7 +120,14 @@ final class DomainCore {
         for index in 0..<effects.replies.count {
             let reply = effects.replies[index]
             replies[reply.ticket.position] =
-                reply.shape == .error ? .text("\(reply.error)") : effects.bodies[Int(reply.body)]
+                switch reply.shape {
+                case .error: .text("\(reply.error)")
+                case .body, .archived: effects.bodies[Int(reply.body)]
+                case .ok: .text("ok")
+                case .outcome: .text(reply.outcome.text)
+                case .grab: .integer(reply.fen)
+                case .reserve: .integer(Int64(bitPattern: reply.order.rawValue))
+                }
         }
         signals += effects.signals
         messages += effects.frames.map(\.frame)

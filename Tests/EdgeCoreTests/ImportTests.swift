@@ -25,7 +25,11 @@ struct ImportTests {
         "Domains/Inboxes": ["EdgeTypes", "EdgeMemory", "EdgeMachine", "RoomTypes"],
         "EdgeCore": [
             "EdgeTypes", "EdgeMemory", "EdgeCluster", "EdgeWire", "EdgeMachine", "Pools", "Locks",
-            "Timers", "RateLimits", "Rooms", "Inboxes",
+            "Timers", "RateLimits", "Rooms", "Inboxes", "Wallets",
+        ],
+        "Domains/Wallets": [
+            "EdgeTypes", "EdgeMemory", "EdgeCluster", "EdgeWire", "EdgeMachine", "RoomTypes",
+            "Quantities", "ViewerProtocol",
         ],
         "Domains/Locks": ["EdgeTypes", "EdgeMemory", "EdgeWire", "EdgeMachine"],
         "Domains/RateLimits": ["EdgeTypes", "EdgeMemory", "EdgeWire", "EdgeMachine"],
