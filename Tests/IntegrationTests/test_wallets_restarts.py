@@ -1,0 +1,135 @@
+"""Money across restarts, the loss of a node and an upgrade."""
+
+import pytest
+
+import wallets
+from coordination import admin, insist, pipeline, restart, start_together
+from node import downpour
+from resp import Failure
+from room_fixtures import start_cluster
+from rooms import command, wait_for
+from servers import wait_for_lag
+from viewer import Refused
+from wallets import (
+    at_once, await_balances, callback, fund, hold, info, phone, post_callback, rejection, reserve,
+    retried)
+
+LONG_NAME = "张三" * 20
+
+
+@pytest.mark.parametrize("how", ["kill", "stop"])
+def test_a_restart_keeps_money_requests_and_what_is_under_way(start_node, how):
+    node, ann = start_node(env=wallets.SETTINGS), f"user:{LONG_NAME}"
+    top_up = {"payment": "p", "fen": 10_000, "wallet": ann}
+    assert callback(node, top_up) == "credited"
+    kept, ended = hold(node, ann, "merchant:h", 300, "h1"), hold(node, ann, "merchant:h", 50, "h2")
+    for line in ("GIFT.SET rose PRICE 10 NAME 玫瑰", "ROOM.OPEN hall HOST 9",
+                 f"WALLET.VOID {ended}",
+                 f"GIFT.SEND hall {LONG_NAME} rose 2 g1", "STOCK.CREATE sku UNITS 1 PRICE 400",
+                 f"RAIN.CREATE rain AMOUNT 1000 COUNT 10 KIND equal SLICES 3 FROM {ann}"):
+        command(node, line)
+    order = reserve(node, "sku", LONG_NAME)
+    assert command(node, f"ORDER.PAY {order} p WALLET merchant:o") == ["paid"]
+    wait_for(lambda: command(node, "GIFT.TOP hall"), [[LONG_NAME, 20]], "the leaderboard")
+    hold(node, ann, "merchant:h", 7, "brief", seconds=1)
+    # The credits of these are still in transit when the node ends.
+    last = [f"WALLET.TRANSFER {ann} user:1 5 t", f"GIFT.SEND hall {LONG_NAME} rose 4 g2",
+            "RAIN.GRAB rain 李四", "RAIN.GRAB rain 2"]
+    assert [reply[0] for reply in retried(node, last)] == [
+        "transferred", "sent", "granted", "granted"]
+
+    restart(node, how)
+    left = 10_000 - 300 - 60 - 1000 - 400 - 5
+    wait_for(lambda: info(node, ann), (left, 300), "the expiry of the brief hold")
+    assert [reply[0] for reply in retried(node, last)] == ["repeat"] * 4
+    assert rejection(node, f"WALLET.TRANSFER {ann} user:1 6 t") == "MISMATCH"
+    assert callback(node, top_up) == "repeat"
+    assert command(node, "GIFT.LIST") == [
+        {"id": "rose", "name": "玫瑰", "price": 10, "share": 5000}]
+    wait_for(lambda: command(node, "GIFT.TOP hall"), [[LONG_NAME, 60]], "the leaderboard")
+    assert command(node, "WALLET.CAPTURE", ended) == ["voided"]
+    assert command(node, "WALLET.CAPTURE", kept) == ["captured"]
+    assert command(node, f"ORDER.PAY {order} p WALLET merchant:o") == ["repeat"]
+    assert command(node, f"ORDER.REFUND {order} a 150") == ["refunded"]
+    assert command(node, "RAIN.GRAB rain 3")[:2] == ["granted", 100]
+    command(node, "RAIN.CLOSE rain")
+    await_balances(node, {
+        ann: left + 150 + 700, "user:1": 5, "user:9": 30, "platform:gifts": 30, "user:李四": 100,
+        "user:2": 100, "user:3": 100, "merchant:h": 300, "merchant:o": 250, "escrow:rain": 0,
+        "external:acme": -10_000})
+    assert node.stop() == 0
+    result = downpour("audit", "--data", node.data)
+    assert result.returncode == 0, result.stdout + result.stderr
+
+
+def test_money_waits_for_its_protocol(start_node, join):
+    node = start_node("--protocol", wallets.PROTOCOL - 1, env=wallets.SETTINGS)
+    command(node, "STOCK.CREATE sku UNITS 1 PRICE 5")
+    command(node, "ROOM.OPEN hall HOST 9")
+    lines = [
+        "WALLET.TRANSFER external:a user:1 5 a", "WALLET.HOLD external:a user:1 5 b TTL 60",
+        "WALLET.CAPTURE h", "WALLET.VOID h", "WALLET.INFO user:1", "GIFT.SET rose PRICE 1",
+        "GIFT.LIST", "GIFT.SEND hall 1 rose 1 c", "GIFT.TOP hall",
+        "RAIN.CREATE rain AMOUNT 5 COUNT 1 FROM external:b",
+        f"ORDER.PAY {reserve(node, 'sku', 1)} p WALLET merchant:a"]
+    for line, reply in zip(lines, pipeline(node, lines)):
+        assert isinstance(reply, Failure) and reply.code == "TRYAGAIN", (line, reply)
+        assert f"protocol {wallets.PROTOCOL}" in reply.text, (line, reply)
+    top_up = {"payment": "p", "fen": 100, "wallet": "user:1"}
+    assert post_callback(node, top_up).status == 503
+    assert admin(node, "GET", "/v1/wallets/user:1").status == 503
+    viewer = join(node, "1")
+    for method in ("wallet.info", "gift.send", "rain.send"):
+        with pytest.raises(Refused) as caught:
+            viewer.rpc(method, room="hall", gift="rose", amount=1, count=1, key="a")
+        assert caught.value.code == 503, method
+
+    node.kill()
+    del node.options[-2:]
+    start_together([node])
+    assert callback(node, top_up) == "credited"
+    assert phone(node, "1", "/v1/wallet").json()["balance"] == 100
+    assert command(node, lines[0]) == ["transferred", -5]
+    assert [command(node, line) for line in lines[-2:]] == ["OK", ["paid"]]
+
+
+@pytest.mark.long
+def test_no_fen_is_lost_or_doubled_when_a_node_is_killed(directory, make_node):
+    cluster = start_cluster(directory, make_node)
+    nodes, turns = list(cluster.nodes.values()), 40
+    users = [f"用户{number}" for number in range(8)]
+    fund(nodes[0], 10_000, *(f"user:{user}" for user in users))
+    for line in ("GIFT.SET rose PRICE 10", "ROOM.OPEN hall HOST 9",
+                 "STOCK.CREATE sku UNITS 9000 PRICE 20 LIMIT 99 SLICES 8",
+                 "RAIN.CREATE rain AMOUNT 9000 COUNT 3000 KIND equal LIMIT 99 SLICES 8 "
+                 "FROM external:rain"):
+        command(nodes[0], line)
+
+    def spend(_, number):
+        user = users[number]
+        for turn in range(turns):
+            if (number, turn) == (0, turns // 2):
+                nodes[2].kill()
+            order = insist(nodes, f"STOCK.RESERVE sku {user} 1 {turn}")[1]
+            for first, line in (
+                    ("transferred", f"WALLET.TRANSFER user:{user} merchant:t 1 t{turn}"),
+                    ("sent", f"GIFT.SEND hall {user} rose 1 g{turn}"),
+                    ("granted", f"RAIN.GRAB rain {user} {turn}"),
+                    ("paid", f"ORDER.PAY {order} p WALLET merchant:o")):
+                assert insist(nodes, line)[0] in (first, "repeat"), line
+    at_once(nodes, len(users), spend)
+    nodes[2].start()
+    cluster.wait_settled()
+    insist(nodes, "RAIN.CLOSE rain")
+    count = turns * len(users)
+    await_balances(nodes[2], {
+        **{f"user:{user}": 10_000 - turns * (1 + 10 + 20 - 3) for user in users},
+        "merchant:t": count, "merchant:o": 20 * count, "user:9": 5 * count, "escrow:rain": 0,
+        "external:rain": -3 * count})
+    wait_for(lambda: sorted(command(nodes[0], "GIFT.TOP hall")),
+             [[user, 10 * turns] for user in users], "the leaderboard")
+    wait_for_lag(nodes)
+    assert [node.stop() for node in nodes] == [0] * 3
+    data = [word for node in nodes for word in ("--data", node.data)]
+    result = downpour("audit", *data, "--store", cluster.env["DOWNPOUR_STORE_URL"], timeout=120)
+    assert result.returncode == 0, result.stdout + result.stderr
