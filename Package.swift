@@ -19,7 +19,7 @@ let lifetimes: [SwiftSetting] = strict + [.enableExperimentalFeature("Lifetimes"
 // Compiled into the executable: the viewer's page of `demo --serve`, and what `init --examples` writes.
 let pageFiles = [
     "index.html", "style.css", "stage.svg", "room.js", "app.js", "feedback.js", "messages.js",
-    "pools.js", "session.js", "ui.js",
+    "pools.js", "session.js", "ui.js", "wallet.js", "gifts.js", "gifts.svg",
 ]
 let exampleFiles = [
     "default.json", "arrivals.csv", "rain-10m-16384.yaml", "rain-10m-500.yaml", "rain-1m-50.yaml",

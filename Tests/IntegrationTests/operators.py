@@ -36,4 +36,7 @@ def demo(*options):
     assert sum(one["grants"] for one in report["shares"]) == report["granted"]
     assert sum(one["fen"] for one in report["shares"]) == report["fen"]
     assert report["audit"]["claims"] == report["granted"]
+    wallets = report["wallets"]
+    assert (wallets["credited"], wallets["paidFen"]) == (report["granted"], report["fen"])
+    assert wallets["paidFen"] + wallets["returnedFen"] == 1000000
     return report

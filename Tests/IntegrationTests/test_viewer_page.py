@@ -13,6 +13,7 @@ import tempfile
 import urllib.error
 import urllib.request
 from pathlib import Path
+from urllib.parse import quote
 
 import pytest
 from playwright.sync_api import expect, sync_playwright
@@ -20,6 +21,7 @@ from playwright.sync_api import expect, sync_playwright
 from node import BINARY, clean_environment, downpour, eventually
 from resp import Connection
 
+PLAY_MONEY_FEN = 10_000
 WAIT_MS = 60_000
 expect.set_options(timeout=WAIT_MS)
 
@@ -143,6 +145,10 @@ def write_to(tab, user):
     tab.locator("#dm-to").press("Enter")
 
 
+def expect_balance(tab, fen):
+    expect(tab.locator("#balance")).to_have_text(f"¥{fen / 100:.2f}")
+
+
 def tap_a_packet(tab):
     """Touches the screen where a falling packet is."""
     for box in tab.evaluate(
@@ -185,14 +191,58 @@ def test_a_tapped_packet_shows_the_amount_that_the_node_granted(demo, open_tab):
     with demo.resp() as back_end:
 
         def page_agrees():
-            newest = max(int(id_[5:]) for id_ in back_end.call("RAIN.LIST COUNT 1000")[1])
+            rains = back_end.call("RAIN.LIST COUNT 1000")[1]
+            newest = max(int(id_[5:]) for id_ in rains if id_.startswith("rain-"))
             claims = back_end.call("RAIN.CLAIMS", f"rain-{newest}", user_of(tab))
             if not claims:
                 tap_a_packet(tab)
             fen = sum(claim[1] for claim in claims)
-            return won.text_content() == f"You won ¥{fen / 100:.2f}"
+            return won.text_content() == f"You won ¥{fen / 100:.2f}" and fen
 
-        eventually(page_agrees, 60, "the same total on the page and on the node")
+        won_fen = eventually(page_agrees, 60, "the same total on the page and on the node")
+    eventually(
+        lambda: round(100 * float(tab.locator("#balance").text_content()[1:]))
+        >= PLAY_MONEY_FEN + won_fen,
+        60,
+        "the win in the page's balance",
+    )
+
+
+def test_gifts_are_paid_once_shown_as_text_and_ranked(demo, open_tab):
+    markup = "<img src=x onerror=alert(1)>"
+    giver, reader = open_tab(demo, "?room=tea-house"), open_tab(demo, "?room=tea-house")
+    reader.get_by_role("button", name="Top fans").tap()
+    expect_balance(giver, PLAY_MONEY_FEN)
+    giver.get_by_role("button", name="Gifts").tap()
+    rocket = giver.get_by_role("button", name="Rocket ¥66.00")
+    rocket.tap()
+    expect(reader.locator("#gift-feed li")).to_have_text([f"{user_of(giver)}sent Rocket×1"])
+    expect_balance(giver, 3_400)
+    rocket.tap()
+    expect(giver.locator("#toast")).to_contain_text("Not enough money")
+    with demo.resp() as back_end:
+        back_end.call("WALLET.TRANSFER", "external:test", f"user:{markup}", 300, "top-up")
+        eventually(lambda: demo.admin(f"/v1/wallets/user:{quote(markup)}")["balance"])
+        assert back_end.call("GIFT.SEND", "tea-house", markup, "rose", 3, "roses")[0] == "sent"
+    expect(reader.locator("#gift-feed li").last).to_have_text(f"{markup}sent Rose×3")
+    expect(reader.locator("#top li")).to_have_text([f"{user_of(giver)}¥66.00", f"{markup}¥3.00"])
+    # Signing in again brings no more play money.
+    giver.reload()
+    expect_balance(giver, 3_400)
+
+
+@pytest.mark.long
+def test_a_red_packet_moves_money_from_one_visitor_to_another(demo, open_tab):
+    sender, reader = open_tab(demo, "?room=tea-house"), open_tab(demo, "?room=tea-house")
+    expect_balance(sender, PLAY_MONEY_FEN)
+    sender.get_by_role("button", name="Gifts").tap()
+    sender.get_by_role("button", name="Send a red packet").tap()
+    expect_balance(sender, PLAY_MONEY_FEN - 888)
+    reader.locator("#red-packet").tap()
+    fen = round(100 * float(reader.locator("#toast .win").text_content().removeprefix("+¥")))
+    expect_balance(reader, PLAY_MONEY_FEN + fen)
+    expect(reader.locator("#red-packet")).to_be_hidden()
+    assert demo.admin(f"/v1/wallets/user:{user_of(reader)}")["balance"] == PLAY_MONEY_FEN + fen
 
 
 def test_a_reservation_holds_a_unit_until_it_is_cancelled(demo, open_tab):

@@ -17,10 +17,11 @@ struct DemoCommand: AsyncParsableCommand {
         discussion: """
             With several nodes, each shard has two copies; one node is killed with kill -9 when half \
             of the users have come, and the others take over. Some of the users are viewers in a live room: they \
-            chat, see the rain announced, grab over their WebSocket, and reconnect after the crash.
+            chat, see the rain announced, grab over their WebSocket, and reconnect after the crash. The \
+            rain is paid from a sponsor's wallet into the winners' wallets.
 
             With --serve there is no crowd and no audit. The nodes keep running until Ctrl-C, and a \
-            web page shows the room with its chat, a sale and a new rain at intervals.
+            web page shows the room with its chat, gifts, a sale and a new rain at intervals.
             """)
 
     @Option(help: "Nodes, one cluster where there are several: 1 to 9.") var nodes = 3
@@ -111,11 +112,12 @@ struct DemoCommand: AsyncParsableCommand {
         var result: DemoResult
         do {
             if let page {
-                web.admit(to: cluster.venue(room: DemoRoom.id))
+                let bank = try await DemoBank(cluster)
+                web.admit(to: cluster.venue(room: DemoRoom.id), bank: bank)
                 if keep { Console.note("the data is kept in \(place.path)") }
                 var show = DemoShow(
-                    cluster, viewers: viewers ?? 12, units: units, rainEverySeconds: rainEvery ?? 30
-                )
+                    cluster, bank: bank, viewers: viewers ?? 12, units: units,
+                    rainEverySeconds: rainEvery ?? 30)
                 try show.announce(page, json: json)
                 return try await show.run()
             }
@@ -182,9 +184,16 @@ struct DemoCommand: AsyncParsableCommand {
         let first = cluster.nodes[0].client
         // Enough for every node to get its part, as far as there are packets for them.
         let slices = nodes == 1 ? 1 : min(packets, Int64(16 * nodes))
-        _ = try await first.require(
-            "POST", "/v1/rains",
-            ["id": "demo-rain", "amount": amount, "count": packets, "slices": slices])
+        var draft: [String: Any] = [
+            "id": "demo-rain", "amount": amount, "count": packets, "slices": slices,
+        ]
+        let usesWallets = amount <= DemoSponsor.limitFen
+        if usesWallets {
+            try await DemoSponsor.fund(amount, first)
+            draft["from"] = DemoSponsor.wallet
+            draft["durability"] = "journal"
+        }
+        try await first.retrying("POST", "/v1/rains", draft)
         _ = try await first.require(
             "POST", "/v1/stock", ["sku": "demo-sku", "units": units, "price": Self.price])
         Console.note("\(users) users are coming for \(packets) packets and \(units) units …")
@@ -210,6 +219,7 @@ struct DemoCommand: AsyncParsableCommand {
         Console.note("closing the rain; the store catches up …")
         _ = try await first.require("POST", "/v1/rains/demo-rain/close")
         let rain = try await first.require("GET", "/v1/rains/demo-rain")
+        let payout = usesWallets ? try await DemoSponsor.payout(of: amount, cluster) : nil
         let shares = try await drain(cluster, claims: rain.integer("granted") ?? 0)
         let sale = try await first.require("GET", "/v1/stock/demo-sku")
         if let room, let before = seen { seen = try await room.close(before) }
@@ -218,7 +228,7 @@ struct DemoCommand: AsyncParsableCommand {
         return DemoResult(
             users: users, packets: packets, amountFen: amount, units: units, price: Self.price,
             wanted: wanted(slices, crowd: users - watching), load: load, rain: rain, sale: sale,
-            verdict: verdict,
+            verdict: verdict, payout: payout,
             shares: shares, crash: crashed, room: seen)
     }
 

@@ -24,6 +24,8 @@ struct DemoResult {
     let rain: AdminClient.Answer
     let sale: AdminClient.Answer
     let verdict: RainVerify.Verdict
+    /// nil if the rain ran without wallets.
+    let payout: DemoSponsor.Payout?
     let shares: [Share]
     /// nil: nobody was killed.
     let crash: String?
@@ -47,7 +49,18 @@ struct DemoResult {
     private var wrongRetries: Int { load["wrongRetries"] as? Int ?? -1 }
 
     /// Everything that must be so.
-    var checks: [(name: String, holds: Bool)] { poolChecks + (room?.checks ?? []) }
+    var checks: [(name: String, holds: Bool)] { poolChecks + walletChecks + (room?.checks ?? []) }
+
+    private var walletChecks: [(name: String, holds: Bool)] {
+        guard let payout else { return [] }
+        return [
+            (
+                "every grant reached a wallet, and the sponsor got the rest back",
+                payout.paidFen == fen && payout.returnedFen == amountFen - fen
+                    && audit?.settledRains == 1
+            )
+        ]
+    }
 
     private var poolChecks: [(name: String, holds: Bool)] {
         let sold = sale.integer("sold") ?? -1
@@ -93,6 +106,9 @@ struct DemoResult {
                 ["node": $0.node, "shards": $0.shards, "grants": $0.grants, "fen": $0.fen]
             },
             "crash": crash.map { ["node": $0] as [String: Any] } ?? NSNull(),
+            "wallets": payout.map {
+                ["credited": $0.wallets, "paidFen": $0.paidFen, "returnedFen": $0.returnedFen]
+            } ?? NSNull(),
             "room": room?.document ?? NSNull(),
             "checks": Dictionary(uniqueKeysWithValues: checks.map { ($0.name, $0.holds) }),
         ]
@@ -109,7 +125,7 @@ struct DemoResult {
     // MARK: For people
 
     var text: String {
-        var lines = rainLines
+        var lines = rainLines + walletLines
         lines += ["", "Amounts"] + plot
         lines += latencyLines
         lines += ["", "Flash sale: \(Figures.grouped(units)) units at \(Figures.yuan(price))"]
@@ -142,6 +158,15 @@ struct DemoResult {
         ] + viewers + Self.outcomes(counts("outcomes")) + [
             "  paid out  \(Figures.yuan(fen)), returned "
                 + Figures.yuan(rain.integer("returnedFen") ?? 0)
+        ]
+    }
+
+    private var walletLines: [String] {
+        guard let payout else { return [] }
+        return [
+            "  wallets   \(Figures.yuan(payout.paidFen)) paid into "
+                + "\(Figures.grouped(payout.wallets)) wallets, "
+                + "\(Figures.yuan(payout.returnedFen)) returned to \(DemoSponsor.wallet)"
         ]
     }
 

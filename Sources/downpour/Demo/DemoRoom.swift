@@ -108,7 +108,7 @@ struct DemoRoom: Sendable {
 extension AdminClient {
     /// Like `require`, but repeats the request for up to 30 s while the node asks for a retry.
     @discardableResult
-    fileprivate func retrying(
+    func retrying(
         _ method: String, _ path: String, _ body: [String: Any]? = nil
     ) async throws -> Answer {
         let deadline = ContinuousClock.now + .seconds(30)

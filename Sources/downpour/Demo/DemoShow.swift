@@ -1,10 +1,11 @@
 import Foundation
 
-/// Keeps the room of `demo --serve` alive: a sale, a rain at intervals, and viewers who chat.
-/// It opens that room and a quiet second one, so that the live list offers a choice.
+/// Keeps the room of `demo --serve` alive: a sale, a rain at intervals, and viewers who chat and
+/// send gifts. It opens that room and a quiet second one, so that the live list offers a choice.
 /// It also restarts a node that has ended, so that a failover can be tried more than once.
 struct DemoShow {
     private let cluster: DemoCluster
+    private let bank: DemoBank
     private let units: Int64
     private let intervalMs: Int64
     private let audience: DemoAudience
@@ -16,8 +17,10 @@ struct DemoShow {
     private static let restartDelay = Duration.seconds(10)
     private static let roomPath = "/v1/rooms/\(DemoRoom.id)"
 
-    init(_ cluster: DemoCluster, viewers: Int, units: Int64, rainEverySeconds: Int) {
+    init(_ cluster: DemoCluster, bank: DemoBank, viewers: Int, units: Int64, rainEverySeconds: Int)
+    {
         self.cluster = cluster
+        self.bank = bank
         self.units = units
         intervalMs = Int64(rainEverySeconds) * 1_000
         audience = DemoAudience(count: viewers, venue: cluster.venue(room: DemoRoom.id)) { _ in
@@ -71,7 +74,19 @@ struct DemoShow {
                     Task { [remarks] in await viewer.say(DemoAudience.remark(remarks)) }
                 }
             }
+            if areRoomsOpen, Int.random(in: 0..<8) == 0 { sendGift() }
             try await Task.sleep(for: .milliseconds(500))
+        }
+    }
+
+    /// Lets a random viewer send a gift: mostly a few of the cheapest, rarely the dearest.
+    private func sendGift() {
+        guard let viewer = audience.viewers.randomElement() else { return }
+        let rank = (0..<3).map { _ in Int.random(in: DemoBank.gifts.indices) }.min() ?? 0
+        let count = rank == 0 ? Int.random(in: 1...5) : 1
+        Task { [bank] in
+            await bank.welcome(viewer.user)
+            await viewer.send(gift: DemoBank.gifts[rank].id, count: count)
         }
     }
 
@@ -114,7 +129,8 @@ struct DemoShow {
         let packets = 100 + audience.viewers.count
         let rain: [String: Any] = [
             "id": id, "count": packets, "amount": packets * 888, "limit": 5, "slices": 1,
-            "opens": opensMs, "closes": opensMs + intervalMs / 2,
+            "opens": opensMs, "closes": opensMs + intervalMs / 2, "from": DemoSponsor.wallet,
+            "durability": "journal",
         ]
         guard await send("POST", "/v1/rains", rain) != nil else { return false }
         return await send("POST", Self.roomPath + "/attach", ["kind": "rain", "id": id]) != nil

@@ -46,6 +46,8 @@ actor DemoViewer {
 
     private static let replyTimeout = Duration.seconds(15)
     private static let attempts = 300
+    /// How the id of a rain from `rain.send` begins.
+    private static let redPacketPrefix = "rp-"
     private var channel: String { "room:" + venue.room }
 
     init(user: String, firstNode: Int, reaction: Duration?, venue: Venue) {
@@ -161,6 +163,10 @@ actor DemoViewer {
     private func see(_ event: ViewerMessage.Event) {
         if event.type == "chat" { state.chatReceived += 1 }
         guard event.type == "rain" else { return }
+        if let id = event.id, id.hasPrefix(Self.redPacketPrefix) {
+            if event.state == "open" { Task { await open(redPacket: id) } }
+            return
+        }
         if event.id != state.rain {
             (state.rain, state.grab, state.repeatedGrab) = (event.id, nil, nil)
         }
@@ -177,6 +183,12 @@ actor DemoViewer {
         try? await Task.sleep(for: delay)
         let result = await requestGrab(rain)
         if state.rain == rain { state.grab = result }
+    }
+
+    /// Grabs from a visitor's red packet, late enough for other visitors to come first.
+    private func open(redPacket id: String) async {
+        try? await Task.sleep(for: .milliseconds(Int.random(in: 8_000...15_000)))
+        _ = await requestGrab(id)
     }
 
     /// Sends a winning grab again, as an app does that has lost the reply.
@@ -206,6 +218,15 @@ actor DemoViewer {
             let reply = await call("publish", ["channel": channel, "data": ["text": text]])
         else { return }
         if reply.error == nil { state.chatSent += 1 }
+    }
+
+    /// Tries once. A viewer who cannot pay sends nothing.
+    func send(gift: String, count: Int) async {
+        guard state.node != nil else { return }
+        let data: [String: any Sendable] = [
+            "room": venue.room, "gift": gift, "count": count, "key": UUID().uuidString,
+        ]
+        _ = await call("rpc", ["method": "gift.send", "data": data])
     }
 
     func like(times: Int) async {

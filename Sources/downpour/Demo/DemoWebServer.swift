@@ -22,7 +22,7 @@ final class DemoWebServer: Sendable {
         let url: String
     }
 
-    private let venue = Mutex<DemoViewer.Venue?>(nil)
+    private let backEnd = Mutex<(venue: DemoViewer.Venue, bank: DemoBank)?>(nil)
 
     private static let secretBytes = 16...128
     private static let adjectives = [
@@ -33,7 +33,9 @@ final class DemoWebServer: Sendable {
     ]
 
     /// Starts signing visitors in. Until then, `POST /session` replies 503.
-    func admit(to venue: DemoViewer.Venue) { self.venue.withLock { $0 = venue } }
+    func admit(to venue: DemoViewer.Venue, bank: DemoBank) {
+        backEnd.withLock { $0 = (venue, bank) }
+    }
 
     /// Serves until the process ends, and returns the address with the port that was bound.
     func listen(on address: DemoAddress) async throws -> DemoAddress {
@@ -74,6 +76,9 @@ final class DemoWebServer: Sendable {
             ("/pools.js", "text/javascript", PackageResources.pools_js),
             ("/session.js", "text/javascript", PackageResources.session_js),
             ("/ui.js", "text/javascript", PackageResources.ui_js),
+            ("/wallet.js", "text/javascript", PackageResources.wallet_js),
+            ("/gifts.js", "text/javascript", PackageResources.gifts_js),
+            ("/gifts.svg", "image/svg+xml", PackageResources.gifts_svg),
             ("/stage.svg", "image/svg+xml", PackageResources.stage_svg),
         ]
         for (path, type, bytes) in files {
@@ -90,7 +95,7 @@ final class DemoWebServer: Sendable {
     /// A real back end checks its own login here. The demo derives the user from a random secret
     /// that the tab keeps, so a visitor stays the same user and cannot choose to be another.
     private func session(for request: Request, isModerator: Bool = false) async throws -> Response {
-        guard let venue = venue.withLock({ $0 }) else {
+        guard let (venue, bank) = backEnd.withLock({ $0 }) else {
             throw HTTPError(.serviceUnavailable, message: "the nodes are starting; try again")
         }
         guard let secret = try? await request.body.collect(upTo: Self.secretBytes.upperBound),
@@ -102,6 +107,9 @@ final class DemoWebServer: Sendable {
         let user =
             Self.adjectives[digest[0] % Self.adjectives.count]
             + Self.animals[digest[1] % Self.animals.count] + "\((digest[2] << 8) | digest[3])"
+        guard await bank.welcome(user) else {
+            throw HTTPError(.serviceUnavailable, message: "the wallets are unavailable; try again")
+        }
         // The nodes are on this machine, so the visitor reaches them under the page's host name.
         let named = URLComponents(string: "http://" + (request.head.authority ?? ""))?.host
         let host = named?.trimmingCharacters(in: ["[", "]"]) ?? venue.host

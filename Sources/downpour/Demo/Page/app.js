@@ -3,10 +3,12 @@
 // Text from other users reaches the page only as text nodes, never as HTML.
 
 import { showError, showMute } from "./feedback.js";
+import { closeDetachedPackets, isRedPacket, loadGifts, onGifts, onRedPacket } from "./gifts.js";
 import { keepMessage, openConversation } from "./messages.js";
 import { closeDetachedRain, onRain, onSale } from "./pools.js";
 import { addressOf, connect, isModerator, room, save, saved, serverNow, session } from "./session.js";
 import { $, closeSheets, make, openSheet, spawn } from "./ui.js";
+import { readBalance } from "./wallet.js";
 
 const CHAT_LINES = 60;
 const RECENT_CHAT = 30;
@@ -23,6 +25,8 @@ connect({
     $("ended").textContent = status === "ended" && detail ? sentence(detail) : "";
     if (status !== "live") return;
     countMembers();
+    readBalance();
+    loadGifts().catch(() => {});
     loadRooms().catch(() => {});
     // The history lags, so the first read may lack what was said just before the subscription.
     loadRecentChat();
@@ -30,6 +34,7 @@ connect({
   },
   onPools(pools) {
     closeDetachedRain(pools);
+    closeDetachedPackets(pools);
     pools.forEach(onEvent);
   },
   onEvent,
@@ -46,7 +51,8 @@ function onEvent(event) {
     case "chat": return onChat(event);
     case "host": return addLine("host", "Host", event.text);
     case "stats": return showCounts(event);
-    case "rain": return onRain(event);
+    case "rain": return isRedPacket(event) ? onRedPacket(event) : onRain(event);
+    case "gifts": return onGifts(event);
     case "stock": return onSale(event);
     case "room": return onRoom(event);
     case "delete": return onDelete(event);

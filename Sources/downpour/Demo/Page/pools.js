@@ -3,6 +3,7 @@
 import { showError, toast } from "./feedback.js";
 import { randomKey, room, serverNow, setClock } from "./session.js";
 import { $, spawn, yuan } from "./ui.js";
+import { expectCredit } from "./wallet.js";
 
 const FALLING_PACKETS = 24;
 
@@ -50,6 +51,7 @@ async function grab(from) {
   const { outcome, amount } = await room.rpc("rain.grab", { id: from.id, key: randomKey() });
   if (outcome === "granted") {
     from.wonFen += amount;
+    expectCredit();
     return toast(`+${yuan(amount)}`, "win");
   }
   if (outcome === "limit") from.atLimit = true;
