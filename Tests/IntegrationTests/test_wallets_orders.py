@@ -93,7 +93,8 @@ def test_an_expired_order_is_paid_late_or_the_money_is_returned(node, name, buye
         orders[case] = reserve(node, f"{name}-{case}", buyer)
     assert command(node, "ORDER.CANCEL", orders["cancelled"]) == ["cancelled"]
     wait_for(lambda: {state(node, orders[one]) for one in ("late", "taken")}, {"expired"}, "expiry")
-    assert command(node, "ORDER.PAY", reserve(node, f"{name}-taken", 2), "card") in (["paid"], ["late"])
+    other = reserve(node, f"{name}-taken", 2)
+    assert command(node, "ORDER.PAY", other, "card") in (["paid"], ["late"])
     assert {case: pay(node, order, "p", shop) for case, order in orders.items()} == {
         "late": "late", "taken": "returned", "cancelled": "returned"}
     await_money(node, buyer, 700, shop, 300)
