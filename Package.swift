@@ -14,6 +14,12 @@ let strict: [SwiftSetting] = [
     .enableUpcomingFeature("ExistentialAny"),
     .enableUpcomingFeature("MemberImportVisibility"),
 ]
+// For the library that other packages depend on: a newer compiler's warning must not break them.
+let lenient: [SwiftSetting] = [
+    .swiftLanguageMode(.v6),
+    .enableUpcomingFeature("ExistentialAny"),
+    .enableUpcomingFeature("MemberImportVisibility"),
+]
 let lifetimes: [SwiftSetting] = strict + [.enableExperimentalFeature("Lifetimes")]
 
 // Compiled into the executable: the viewer's page of `demo --serve`, and what `init --examples` writes.
@@ -220,8 +226,33 @@ if !coreOnly {
         .package(url: "https://github.com/groue/GRDB.swift", from: "7.10.0"),
         .package(url: "https://github.com/HdrHistogram/hdrhistogram-swift", from: "0.2.0"),
     ]
-    products = [.executable(name: "downpour", targets: ["downpour"])]
+    products = [
+        .executable(name: "downpour", targets: ["downpour"]),
+        .library(name: "DownpourClient", targets: ["DownpourClient"]),
+    ]
     targets += [
+        // The library for back ends. It imports no other target of this package.
+        .target(
+            name: "DownpourClient",
+            dependencies: [
+                .product(name: "NIOCore", package: "swift-nio"),
+                .product(name: "NIOPosix", package: "swift-nio"),
+                .product(name: "NIOSSL", package: "swift-nio-ssl"),
+            ],
+            swiftSettings: lenient),
+        .testTarget(
+            name: "DownpourClientTests",
+            dependencies: [
+                "DownpourClient",
+                .product(name: "NIOCore", package: "swift-nio"),
+                .product(name: "NIOPosix", package: "swift-nio"),
+                .product(name: "NIOSSL", package: "swift-nio-ssl"),
+            ],
+            swiftSettings: strict),
+        .executableTarget(
+            name: "downpour-client-bench", dependencies: ["DownpourClient"], path: "bench/Client",
+            swiftSettings: strict),
+
         .systemLibrary(
             name: "CMariaDB", pkgConfig: "libmariadb", providers: [.apt(["libmariadb-dev"])]),
         .systemLibrary(

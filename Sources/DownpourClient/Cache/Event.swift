@@ -1,0 +1,76 @@
+/// One of Downpour's CloudEvents. Decode it from its JSON, or create it from a row of `outbox`.
+public struct Event: Decodable, Hashable, Sendable {
+    /// The same whenever this event is delivered again.
+    public let id: String
+    /// For example `order.paid`.
+    public let type: String
+    /// The id of the order, rain, room or timer.
+    public let subject: String
+    /// In the format of RFC 3339.
+    public let time: String?
+    public let data: JSON?
+
+    public init(
+        id: String = "", type: String, subject: String, time: String? = nil, data: JSON? = nil
+    ) {
+        self.id = id
+        self.type = type
+        self.subject = subject
+        self.time = time
+        self.data = data
+    }
+
+    /// The cached results that this event makes stale. Where `data` does not name the SKU or the
+    /// wallet, that is every SKU or wallet.
+    var staleKeys: [CacheKey] {
+        switch type.prefix(while: { $0 != "." }) {
+        case "order": [CacheKey(.order, subject), CacheKey(.stock, data?["sku"]?.text)]
+        case "refund": [CacheKey(.order, subject)]
+        case "rain": [CacheKey(.rain, subject)]
+        case "stock": [CacheKey(.stock, subject)]
+        case "room": [CacheKey(.room, subject)]
+        case "timer": [CacheKey(.timer, subject)]
+        case "wallet": [CacheKey(.wallet, data?["wallet"]?.text)]
+        case "gift": [CacheKey(all: .wallet)]
+        default: []
+        }
+    }
+}
+
+/// A JSON value, as in an event's `data`.
+public enum JSON: Decodable, Hashable, Sendable {
+    case null
+    case bool(Bool)
+    case integer(Int64)
+    case number(Double)
+    case text(String)
+    case array([JSON])
+    case object([String: JSON])
+
+    public init(from decoder: any Decoder) throws {
+        let value = try decoder.singleValueContainer()
+        if value.decodeNil() {
+            self = .null
+        } else if let text = try? value.decode(String.self) {
+            self = .text(text)
+        } else if let integer = try? value.decode(Int64.self) {
+            self = .integer(integer)
+        } else if let number = try? value.decode(Double.self) {
+            self = .number(number)
+        } else if let bool = try? value.decode(Bool.self) {
+            self = .bool(bool)
+        } else if let items = try? value.decode([JSON].self) {
+            self = .array(items)
+        } else {
+            self = .object(try value.decode([String: JSON].self))
+        }
+    }
+
+    /// An object's field.
+    public subscript(field: String) -> JSON? {
+        if case .object(let fields) = self { fields[field] } else { nil }
+    }
+
+    public var text: String? { if case .text(let value) = self { value } else { nil } }
+    public var integer: Int64? { if case .integer(let value) = self { value } else { nil } }
+}

@@ -1,0 +1,105 @@
+/// Names a rain or a SKU, for the commands that both have.
+public enum Pool: Hashable, Sendable {
+    case rain(String)
+    case stock(String)
+
+    public typealias State = Word<Pool>
+
+    var family: String { if case .rain = self { "RAIN" } else { "STOCK" } }
+
+    var id: String {
+        switch self {
+        case .rain(let id), .stock(let id): id
+        }
+    }
+
+    var cacheKey: CacheKey {
+        if case .rain = self { CacheKey(.rain, id) } else { CacheKey(.stock, id) }
+    }
+
+    func request(_ verb: String) -> Request { Request("\(family).\(verb)", .idempotent).with(id) }
+}
+
+extension Word<Pool> {
+    public static let scheduled = Self("scheduled")
+    /// A sold-out pool is still open.
+    public static let open = Self("open")
+    public static let paused = Self("paused")
+    public static let closing = Self("closing")
+    public static let closed = Self("closed")
+}
+
+/// What an acknowledgement of a pool's command means.
+public enum Durability: String, Sendable { case memory, journal, replicated }
+
+/// What happens to quarantined units.
+public enum Resolution: String, Sendable {
+    /// They go on sale again.
+    case release = "RELEASE"
+    /// They go back to the funder.
+    case `return` = "RETURN"
+}
+
+/// The options that both rains and SKUs are created with. Nil leaves the node's default.
+public struct PoolOptions: Sendable {
+    public var opensMs: Int64?
+    public var closesMs: Int64?
+    /// The most packets or units for one user; 1 by default.
+    public var limit: Int?
+    public var slices: Int?
+    public var durability: Durability?
+    /// Each region's share.
+    public var regions: [String: Int]?
+
+    public init(
+        opensMs: Int64? = nil, closesMs: Int64? = nil, limit: Int? = nil, slices: Int? = nil,
+        durability: Durability? = nil, regions: [String: Int]? = nil
+    ) {
+        self.opensMs = opensMs
+        self.closesMs = closesMs
+        self.limit = limit
+        self.slices = slices
+        self.durability = durability
+        self.regions = regions
+    }
+}
+
+extension Request {
+    consuming func options(_ options: PoolOptions) -> Request {
+        let regions = options.regions?.map { "\($0)=\($1)" }.sorted().joined(separator: ",")
+        return option("OPENS", options.opensMs).option("CLOSES", options.closesMs)
+            .option("LIMIT", options.limit).option("SLICES", options.slices)
+            .option("DURABILITY", options.durability?.rawValue).option("REGIONS", regions)
+    }
+}
+
+extension Command<Void> {
+    /// `RAIN.WARM` or `STOCK.WARM`: allocates every slice. The node may take 30 s longer to reply.
+    public static func warm(_ pool: Pool) -> Self {
+        Self(pool.request("WARM").waiting(.seconds(30)), changes: [pool.cacheKey])
+    }
+
+    /// `RAIN.PAUSE` or `STOCK.PAUSE`.
+    public static func pause(_ pool: Pool) -> Self {
+        Self(pool.request("PAUSE"), changes: [pool.cacheKey])
+    }
+
+    /// `RAIN.RESUME` or `STOCK.RESUME`: ends a pause.
+    public static func resume(_ pool: Pool) -> Self {
+        Self(pool.request("RESUME"), changes: [pool.cacheKey])
+    }
+
+    /// `RAIN.CLOSE` or `STOCK.CLOSE`: closes the pool for good.
+    public static func close(_ pool: Pool) -> Self {
+        Self(pool.request("CLOSE"), changes: [pool.cacheKey])
+    }
+
+    /// `RAIN.RESOLVE` or `STOCK.RESOLVE`: releases or returns quarantined units.
+    public static func resolve(
+        _ pool: Pool, _ resolution: Resolution, request: String? = nil
+    ) -> Self {
+        Self(
+            pool.request("RESOLVE").requestID(request).with(resolution.rawValue),
+            changes: [pool.cacheKey])
+    }
+}

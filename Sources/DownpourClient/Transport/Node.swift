@@ -1,0 +1,37 @@
+import NIOCore
+
+/// One address of the configuration, with its connections and its circuit breaker.
+final class Node {
+    let address: String
+    let host: String
+    let port: Int
+    var breaker: CircuitBreaker
+    /// Open connections, and those that are still connecting.
+    var connections: [Connection] = []
+    /// After a failure, no connection is opened before this time.
+    var reconnectAt = NIODeadline.distantPast
+
+    init(_ address: String, breakerThreshold: Int) throws(DownpourError) {
+        let colon = address.lastIndex(of: ":") ?? address.endIndex
+        var host = address[..<colon]
+        let isBracketed = host.hasPrefix("[") && host.hasSuffix("]")
+        if isBracketed { host = host.dropFirst().dropLast() }
+        guard let port = UInt16(address[colon...].dropFirst()), port > 0, !host.isEmpty,
+            isBracketed || !host.contains(where: { $0 == ":" })
+        else {
+            throw DownpourError(
+                .invalidConfiguration,
+                "the address '\(address)' is not host:port, such as 127.0.0.1:7601 or [::1]:7601")
+        }
+        self.address = address
+        self.host = String(host)
+        self.port = Int(port)
+        breaker = CircuitBreaker(threshold: breakerThreshold)
+    }
+
+    var isAvailable: Bool { breaker.state == .closed }
+
+    func count(of purpose: Connection.Purpose) -> Int {
+        connections.count { $0.purpose == purpose }
+    }
+}

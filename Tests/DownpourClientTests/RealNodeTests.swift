@@ -1,0 +1,196 @@
+import NIOCore
+import NIOSSL
+import Testing
+
+@testable import DownpourClient
+
+@Suite(.timeLimit(.minutes(3))) struct ClientRealNodeTests {
+    /// Commands that exist so that Redis clients can connect. `AUTH` is part of the handshake.
+    private static let forRedisClients: Set = [
+        "auth", "client", "cluster", "command", "config", "dbsize", "discard", "echo", "exec",
+        "hello", "multi", "quit", "readonly", "readwrite", "reset", "role", "select", "unwatch",
+        "watch",
+    ]
+
+    @Test("every command of the node has a typed call that works, over TLS and with AUTH")
+    func everyCommand() async throws {
+        let node = try await RealNode()
+        defer { withExtendedLifetime(node) {} }
+        let tour = Tour(client: try DownpourClient(node.configuration))
+        try await tour.wallets()
+        try await tour.rains()
+        try await tour.sale()
+        try await tour.rooms()
+        try await tour.coordination()
+        try await tour.cluster(address: node.address)
+        let listed = try await tour.client.call(.raw(["COMMAND", "LIST"])).array()
+        let expected = Set(try listed.map { try $0.text() }).subtracting(Self.forRedisClients)
+        #expect(tour.names.symmetricDifference(expected) == [])
+        await tour.client.close()
+        try await checkRejections(by: node)
+    }
+
+    private func checkRejections(by node: RealNode) async throws {
+        func code(_ adjust: (inout DownpourClient.Configuration) -> Void) async -> DownpourError? {
+            var configuration = node.configuration
+            adjust(&configuration)
+            return await failure {
+                try await DownpourClient(configuration).call(.pause(.rain("r")))
+            }
+        }
+        #expect(await code { $0.password = "wrong" }?.code == .wrongPassword)
+        #expect(await code { $0.password = nil }?.code == .noAuth)
+        let shop = await code { ($0.username, $0.password) = ("shop", "the-password-of-shop") }
+        #expect(shop?.code == .noPermission)
+
+        // An untrusted certificate fails the handshake, which opens the breaker.
+        var configuration = node.configuration
+        configuration.breakerThreshold = 1
+        configuration.tls?.trustRoots = .certificates([])
+        let client = try DownpourClient(configuration)
+        let call = Task { try await client.call(.ping()) }
+        try await until { await client.breakers()[node.address] != .closed }
+        let error = await failure { try await client.call(.ping()) }
+        #expect(error?.code == .circuitOpen && error?.message.contains("handshakeFailed") == true)
+        call.cancel()
+    }
+}
+
+/// Runs every typed call, and records the names of the commands.
+private final class Tour {
+    let client: DownpourClient
+    private(set) var names: Set<String> = []
+    private let future: Int64 = 4_000_000_000_000
+
+    init(client: DownpourClient) { self.client = client }
+
+    @discardableResult
+    func run<Value>(_ command: Command<Value>) async throws -> Value {
+        var (buffer, words) = (ByteBuffer(), [Reply]())
+        command.request.write(to: &buffer)
+        try ReplyParser.parse(&buffer, into: &words)
+        names.insert(try words[0][0].text().lowercased())
+        return try await client.call(command)
+    }
+
+    func wallets() async throws {
+        let topUp = Command.walletTransfer(from: "external:x", to: "user:u", fen: 900, memo: "红包")
+        #expect(try await run(topUp).balanceFen == -900)
+        #expect(try await run(topUp).outcome == .repeated)
+        try await until { try await run(.walletInfo("user:u")).balanceFen == 900 }
+        func hold() async throws -> String {
+            let held = try await run(
+                .walletHold(from: "user:u", to: "merchant:m", fen: 100, ttl: .seconds(600)))
+            return try #require(held.id)
+        }
+        let (first, second) = try await (hold(), hold())
+        #expect(try await run(.walletInfo("user:u")).heldFen == 200)
+        let capture = Command.walletCapture(first, fen: 50, fee: ("platform:fees", 1_000))
+        #expect(try await run(capture) == .captured)
+        #expect(try await run(.walletVoid(second)) == .voided)
+        try await until {
+            try await run(.walletHistory("user:u", count: 9)).items.last?.memo == "红包"
+        }
+    }
+
+    func rains() async throws {
+        let options = PoolOptions(closesMs: future, limit: 2, slices: 1, durability: .journal)
+        let seed = String(repeating: "ab", count: 32)
+        try await run(
+            .rainCreate(
+                "r", fen: 100, count: 10, kind: .luck, minFen: 2, maxFen: 50, seed: seed,
+                from: "external:x", options: options))
+        let grab = try await run(.rainGrab("r", user: "张三"))
+        #expect(grab.outcome == .granted && grab.packet == 0)
+        #expect(try await run(.rainClaims("r", user: "张三")).map(\.fen) == [grab.fen])
+        try await run(.rainAlter("r", limit: 3))
+        #expect(try await run(.rainList(state: .open, count: 1_000)).items == ["r"])
+        try await control(.rain("r"))
+        let info = try await run(.rainInfo("r"))
+        #expect(info.grantedFen == grab.fen && info.limit == 3 && info.closesMs == future)
+        #expect(await failure { try await run(.rainInfo("none")) }?.code == .noRain)
+    }
+
+    private func control(_ pool: Pool) async throws {
+        for command in [Command.warm(pool), .pause(pool), .resume(pool)] { try await run(command) }
+        let error = await failure { try await run(.resolve(pool, .return)) }
+        #expect(error?.message.contains("nothing is quarantined") == true)
+        try await run(.close(pool))
+    }
+
+    func sale() async throws {
+        try await run(.stockCreate("s", units: 10, priceFen: 5, hold: .seconds(600)))
+        try await run(.stockAlter("s", limit: 5))
+        try await run(.stockRefill("s", units: 2))
+        let order = try #require(try await run(.stockReserve("s", user: "u", quantity: 2)).order)
+        let other = try #require(try await run(.stockReserve("s", user: "v")).order)
+        #expect(try await run(.stockOrders("s", user: "u")).map(\.quantity) == [2])
+        #expect(try await run(.orderCancel(other)) == .cancelled)
+        #expect(try await run(.orderPay(order, payment: "p", toWallet: "merchant:m")) == .paid)
+        #expect(try await run(.orderPay(order, payment: "twice", fen: 10)) == .refund)
+        #expect(try await run(.orderInfo(order)).due.map(\.payment) == ["twice"])
+        #expect(try await run(.orderRefund(order, fen: 10, payment: "twice")) == .refunded)
+        let info = try await run(.stockInfo("s"))
+        #expect(info.units == 12 && info.sold == 2 && info.holdSeconds == 600)
+        #expect(try await run(.stockList()).items == ["s"])
+        try await control(.stock("s"))
+    }
+
+    func rooms() async throws {
+        try await run(.userFollow("u", host: "h"))
+        try await run(.userUnfollow("u", host: "h"))
+        try await run(.roomOpen("m", host: "h", title: "晚会", cover: "cover.png"))
+        try await run(.roomSet("m", slow: .seconds(2), rate: 10))
+        try await run(.roomAttach("m", .stock("s")))
+        #expect(try await run(.roomPublish("m", json: #"{"a":1}"#)).outcome == .published)
+        try await run(.roomMute("m", user: "v", for: .seconds(60)))
+        try await run(.roomBan("m", user: "v", for: .seconds(60)))
+        try await run(.roomUnban("m", user: "v"))
+        try await run(.roomDelete("m", message: "0123456789abcdef"))
+        #expect(try await run(.roomKick("m", user: "v")) == 0)
+        #expect(try await run(.roomMembers("m")).next == nil)
+        try await until { try await run(.roomList()).items == ["m"] }
+        let info = try await run(.roomInfo("m"))
+        #expect(info.state == .live && info.title == "晚会" && info.slowMs == 2_000)
+
+        try await run(.giftSet("rose", priceFen: 3, name: "玫瑰", shareBasisPoints: 6_000))
+        #expect(try await run(.giftList()).map(\.shareBasisPoints) == [6_000])
+        #expect(try await run(.giftSend("rose", room: "m", user: "u", count: 2)).outcome == .sent)
+        try await until { try await run(.giftTop("m", count: 3)).map(\.fen) == [6] }
+        try await run(.roomClose("m"))
+
+        #expect(try await run(.userSend("w", json: "{}")).outcome == .sent)
+        #expect(try await run(.userInfo("w")).unacknowledged == 1)
+        #expect(try await run(.userDisconnect("w")) == 0)
+    }
+
+    func coordination() async throws {
+        let ttl = Duration.seconds(600)
+        let token = try #require(try await run(.lockAcquire("l", owner: "a", ttl: ttl)).token)
+        let busy = try await run(.lockAcquire("l", owner: "b", ttl: ttl, wait: .milliseconds(1)))
+        #expect(busy.outcome == .busy && busy.token == nil)
+        #expect(
+            try await run(.lockRenew("l", owner: "a", token: token, ttl: ttl)).outcome == .renewed)
+        #expect(try await run(.lockInfo("l")).owner == "a")
+        #expect(try await run(.lockRelease("l", owner: "a", token: token)) == .released)
+        #expect(try await run(.lockBreak("l")) == false)
+
+        #expect(try await run(.timerSet("t", .at(ms: future))) == future)
+        try await run(.timerSet("t", .cron("0 0 1 1 *", zone: "UTC"), json: "1", missed: .skip))
+        #expect(try await run(.timerInfo("t")).cron == "0 0 1 1 *")
+        #expect(try await run(.timerList()).items == ["t"])
+        #expect(try await run(.timerCancel("t")))
+
+        let take = Command.rateTake("k", count: 1, per: .seconds(3_600), burst: 2, cost: 2)
+        #expect(try await [run(take).outcome, run(take).outcome] == [.allowed, .limited])
+    }
+
+    func cluster(address: String) async throws {
+        try await run(.ping())
+        #expect(try await run(.info(section: "server")).contains("downpour_version"))
+        #expect((1_700_000_000_000..<future).contains(try await run(.timeMs())))
+        #expect(try await run(.nodes()).map(\.resp) == [address])
+        #expect(try await run(.shards()).map(\.shard) == [0, 1, 2, 3])
+        #expect(try await run(.shard(of: "r", user: "u")).resp == address)
+    }
+}
