@@ -118,7 +118,7 @@ public struct CommandArguments: Sendable {
     public func name(_ name: String) -> Text64 { place(of: name).map(text64) ?? Text64() }
 
     /// Reads the argument at a place of the spec without copying it; nil if it was left out.
-    @inline(__always)
+    @inlinable @inline(__always)
     public func read<Result>(at place: Int, _ body: (UnsafeRawBufferPointer) -> Result?) -> Result?
     {
         guard let range = range(place) else { return nil }
@@ -145,7 +145,8 @@ public struct CommandArguments: Sendable {
         declared.indices.first { declared[$0].name == name }
     }
 
-    private func range(_ place: Int) -> Range<Int>? {
+    @usableFromInline
+    func range(_ place: Int) -> Range<Int>? {
         starts[place] == 0 ? nil : Int(starts[place])..<Int(ends[place])
     }
 

@@ -37,10 +37,14 @@ struct ShardOutbox: Sendable {
         /// How many records of `queue` are on their way.
         var sent = 0
         var owesAcknowledgement = false
+        /// True if the peer is in `pending`.
+        var isPending = false
     }
 
     /// Sorted by shard.
     private var peers: [Peer] = []
+    /// The peers that may have unsent records or be owed an acknowledgement.
+    private var pending: [ShardID] = []
     /// The number of unacknowledged records.
     private(set) var count = 0
 
@@ -53,11 +57,18 @@ struct ShardOutbox: Sendable {
         record.origin = DomainRecord.Origin(shard: from, number: number)
         peers[index].queue.append(record)
         count += 1
+        markPending(index)
+    }
+
+    private mutating func markPending(_ index: Int) {
+        guard !peers[index].isPending else { return }
+        peers[index].isPending = true
+        pending.append(peers[index].shard)
     }
 
     /// True if this is the next record of its sender.
     func expects(_ origin: DomainRecord.Origin) -> Bool {
-        origin.number == (peer(origin.shard)?.received ?? 0) + 1
+        origin.number == numbers(origin.shard).received + 1
     }
 
     mutating func didReceive(_ origin: DomainRecord.Origin) {
@@ -66,7 +77,9 @@ struct ShardOutbox: Sendable {
 
     /// Notes that a peer has sent records, new or not. It is told again how many have arrived.
     mutating func oweAcknowledgement(to shard: ShardID) {
-        peers[add(shard)].owesAcknowledgement = true
+        let index = add(shard)
+        peers[index].owesAcknowledgement = true
+        markPending(index)
     }
 
     /// The number of the last record for each peer that has unacknowledged ones. O(peers).
@@ -77,24 +90,26 @@ struct ShardOutbox: Sendable {
     }
 
     func hasDelivered(_ marks: [DomainRecord.Origin]) -> Bool {
-        marks.allSatisfy { peer($0.shard)?.acknowledged ?? 0 >= $0.number }
+        marks.allSatisfy { numbers($0.shard).acknowledged >= $0.number }
     }
 
     /// The records that take note of what is new in a batch's numbers.
     func progress(in batch: OutboxBatch) -> [DomainRecord] {
-        let peer = peer(batch.from) ?? Peer(shard: batch.from)
-        var news: [(Progress, UInt64)] = []
-        if batch.acknowledged > peer.acknowledged {
-            let isKnown = batch.acknowledged - peer.acknowledged <= UInt64(peer.queue.count)
-            news.append((isKnown ? .acknowledged : .renumbered, batch.acknowledged))
-        }
-        if batch.forgotten > peer.received { news.append((.skipped, batch.forgotten)) }
-        return news.map { type, number in
+        let known = numbers(batch.from)
+        var records: [DomainRecord] = []
+        func note(_ type: Progress, _ number: UInt64) {
             var fields = FieldWriter(capacity: 16)
             fields.put(Int64(batch.from))
             fields.put(Int64(clamping: number))
-            return DomainRecord(domain: Self.domain, type: type.rawValue, bytes: fields.bytes)
+            records.append(
+                DomainRecord(domain: Self.domain, type: type.rawValue, bytes: fields.bytes))
         }
+        if batch.acknowledged > known.acknowledged {
+            let isKnown = batch.acknowledged - known.acknowledged <= known.queued
+            note(isKnown ? .acknowledged : .renumbered, batch.acknowledged)
+        }
+        if batch.forgotten > known.received { note(.skipped, batch.forgotten) }
+        return records
     }
 
     /// Applies what `progress(in:)` made. O(the peer's queue).
@@ -115,6 +130,7 @@ struct ShardOutbox: Sendable {
         case .skipped: peers[index].received = number
         case .renumbered:
             (peers[index].acknowledged, peers[index].sent) = (number, 0)
+            markPending(index)
             for place in peers[index].queue.indices {
                 peers[index].queue[place].origin?.number = number + UInt64(place) + 1
             }
@@ -123,20 +139,30 @@ struct ShardOutbox: Sendable {
     }
 
     /// Makes the next `takeBatches` begin with each peer's first unacknowledged record.
-    mutating func sendAgain() { for index in peers.indices { peers[index].sent = 0 } }
+    mutating func sendAgain() {
+        for index in peers.indices where !peers[index].queue.isEmpty {
+            peers[index].sent = 0
+            markPending(index)
+        }
+    }
 
-    /// One batch for each peer that has unsent records or is owed an acknowledgement. O(peers).
+    /// One batch for each peer that has unsent records or is owed an acknowledgement. O(those peers).
     mutating func takeBatches(from shard: ShardID) -> [OutboxBatch] {
+        guard !pending.isEmpty else { return [] }
         var batches: [OutboxBatch] = []
-        for index in peers.indices {
+        let due = pending.sorted()
+        pending.removeAll(keepingCapacity: true)
+        for index in due.map(place) {
             var room = Self.batchBytes
             let records = Array(
                 peers[index].queue[peers[index].sent...].prefix(OutboxBatch.recordLimit).prefix {
                     room -= $0.bytes.count
                     return room >= 0
                 })
-            guard !records.isEmpty || peers[index].owesAcknowledgement else { continue }
             peers[index].sent += records.count
+            peers[index].isPending = false
+            if peers[index].sent < peers[index].queue.count { markPending(index) }
+            guard !records.isEmpty || peers[index].owesAcknowledgement else { continue }
             peers[index].owesAcknowledgement = false
             batches.append(
                 OutboxBatch(
@@ -148,8 +174,8 @@ struct ShardOutbox: Sendable {
     }
 
     private func isNew(_ number: UInt64, from shard: ShardID) -> Bool {
-        guard let peer = peer(shard) else { return false }
-        return number > peer.acknowledged && number - peer.acknowledged <= UInt64(peer.queue.count)
+        let known = numbers(shard)
+        return number > known.acknowledged && number - known.acknowledged <= known.queued
     }
 
     private func place(_ shard: ShardID) -> Int {
@@ -161,14 +187,23 @@ struct ShardOutbox: Sendable {
         return low
     }
 
-    private func peer(_ shard: ShardID) -> Peer? {
+    private func find(_ shard: ShardID) -> Int? {
         let index = place(shard)
-        return index < peers.count && peers[index].shard == shard ? peers[index] : nil
+        return index < peers.count && peers[index].shard == shard ? index : nil
+    }
+
+    /// A peer's numbers, without a copy of its queue.
+    private func numbers(
+        _ shard: ShardID
+    ) -> (received: UInt64, acknowledged: UInt64, queued: UInt64) {
+        guard let index = find(shard) else { return (0, 0, 0) }
+        return (peers[index].received, peers[index].acknowledged, UInt64(peers[index].queue.count))
     }
 
     private mutating func add(_ shard: ShardID) -> Int {
+        if let index = find(shard) { return index }
         let index = place(shard)
-        if peer(shard) == nil { peers.insert(Peer(shard: shard), at: index) }
+        peers.insert(Peer(shard: shard), at: index)
         return index
     }
 
@@ -192,7 +227,7 @@ struct ShardOutbox: Sendable {
     init?(reading reader: inout FieldReader, of own: ShardID, shards: Int) {
         while reader.hasMore {
             let shard = Self.shard(&reader)
-            guard Int(shard) < shards, peer(shard) == nil else { return nil }
+            guard Int(shard) < shards, find(shard) == nil else { return nil }
             let index = add(shard)
             peers[index].received = UInt64(reader.integer())
             peers[index].acknowledged = UInt64(reader.integer())

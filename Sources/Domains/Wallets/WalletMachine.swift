@@ -93,8 +93,9 @@ public struct WalletMachine: ShardStateMachine, ~Copyable {
         forgetPayments(&step)
         if step.timeMs >= nextForgettingMs { forgetRequests(&step) }
         guard accounts.transit.count > 0, step.monotonicMs >= nextFlushMs else { return }
-        // A quiet shard sends at once. One with more than an item a millisecond gathers ever longer.
-        nextFlushMs = step.monotonicMs + Int64(min(accounts.transit.count, Self.longestGatherMs))
+        // A quiet shard sends at once. One with more than an item in 4 ms gathers ever longer.
+        let gatherMs = min(4 * (accounts.transit.count - 1), Self.longestGatherMs)
+        nextFlushMs = step.monotonicMs + Int64(max(1, gatherMs))
         commit(WalletRecordType.flushed.rawValue, &step) { _ in }
     }
 

@@ -22,7 +22,7 @@ extension RequestMark {
     }
 }
 
-/// The request ids of a shard, oldest first, with an index. An id takes 21 to 27 bytes.
+/// The request ids of a shard, oldest first, with an index. An id takes 23 to 30 bytes.
 ///
 /// Nothing is forgotten by itself, because a forgotten id could be paid twice.
 struct RequestLog: Sendable {
@@ -36,15 +36,15 @@ struct RequestLog: Sendable {
     static let bytesPerRequest = 24
     private static let pageBits = 10
     private static let pageMask = (1 << pageBits) - 1
-    /// Positions count on for ever. The index holds their low 31 bits, and this bit in a used place.
-    private static let used: UInt32 = 1 << 31
 
     /// Copy-on-write pages, which a snapshot shares. The first one holds position `first`.
     private var pages: [[Entry]] = []
     private var first = 0
     private(set) var count = 0
-    /// Open addressing with linear probing.
+    /// Open addressing with linear probing. A place holds the low 32 bits of a position.
     private var index = [UInt32](repeating: 0, count: 8)
+    /// For each place: 0 if it is free, or a byte of its key, so that a probe seldom reads an entry.
+    private var tags = [UInt8](repeating: 0, count: 8)
 
     /// When the request with this number, counted from the oldest, was made.
     func seconds(at number: Int) -> UInt32 { entry(at: first + number).seconds }
@@ -81,15 +81,19 @@ struct RequestLog: Sendable {
     }
 
     private func entry(indexed value: UInt32) -> Entry {
-        entry(at: first + Int((value &- UInt32(truncatingIfNeeded: first)) & ~Self.used))
+        entry(at: first + Int(value &- UInt32(truncatingIfNeeded: first)))
     }
 
     private func home(_ key: UInt64) -> Int { Int(truncatingIfNeeded: key) & (index.count - 1) }
 
+    private static func tag(_ key: UInt64) -> UInt8 { max(1, UInt8(key >> 56)) }
+
     private func place(of key: UInt64) -> Int? {
         var place = home(key)
-        while index[place] != 0 {
-            if entry(indexed: index[place]).key == key { return place }
+        while tags[place] != 0 {
+            if tags[place] == Self.tag(key), entry(indexed: index[place]).key == key {
+                return place
+            }
             place = (place + 1) & (index.count - 1)
         }
         return nil
@@ -97,24 +101,26 @@ struct RequestLog: Sendable {
 
     private mutating func insert(_ key: UInt64, _ position: Int) {
         var place = home(key)
-        while index[place] != 0 { place = (place + 1) & (index.count - 1) }
-        index[place] = UInt32(truncatingIfNeeded: position) | Self.used
+        while tags[place] != 0 { place = (place + 1) & (index.count - 1) }
+        (index[place], tags[place]) = (UInt32(truncatingIfNeeded: position), Self.tag(key))
     }
 
     /// Closes the gap by moving later keys back (Knuth, volume 3, algorithm 6.4R).
     private mutating func remove(_ removed: Int) {
         let mask = index.count - 1
         var (gap, place) = (removed, (removed + 1) & mask)
-        while index[place] != 0 {
+        while tags[place] != 0 {
             let distance = (place - home(entry(indexed: index[place]).key)) & mask
-            if distance >= (place - gap) & mask { (index[gap], gap) = (index[place], place) }
+            if distance >= (place - gap) & mask {
+                (index[gap], tags[gap], gap) = (index[place], tags[place], place)
+            }
             place = (place + 1) & mask
         }
-        index[gap] = 0
+        tags[gap] = 0
     }
 
     private mutating func reindex(size: Int) {
-        index = Array(repeating: 0, count: size)
+        (index, tags) = (Array(repeating: 0, count: size), Array(repeating: 0, count: size))
         for position in first..<(first + count) { insert(entry(at: position).key, position) }
     }
 
