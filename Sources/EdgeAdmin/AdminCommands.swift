@@ -98,9 +98,10 @@ enum AdminCommands {
     private static func path(of spec: CommandSpec) -> String {
         var lines = [
             "\(spec.route.path):", "  \(spec.isReadOnly ? "get" : "post"):",
-            "    summary: \"\(spec.help)\"", "    parameters:",
+            "    summary: \"\(spec.help)\"",
         ]
         let inBody = spec.arguments.filter { !spec.isReadOnly && !spec.isInPath($0) }
+        if inBody.count < spec.arguments.count { lines.append("    parameters:") }
         for argument in spec.arguments where spec.isReadOnly || spec.isInPath(argument) {
             let place = spec.isInPath(argument) ? "path, required: true" : "query"
             lines.append(

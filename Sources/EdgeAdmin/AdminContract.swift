@@ -156,7 +156,7 @@ enum AdminContract {
             post:
               summary: Compare the journal with the store.
               responses: {"200": {$ref: "#/components/responses/done"}}
-        \(pool("rains", "id", "amount", "count", "seed: {type: string}, from: {type: string}"))
+        \(pool("rains", "id", "amount", "count", "seed: {type: string}", "from: {type: string}"))
         \(pool("stock", "sku", "units", "price", "hold: " + quantity))
           /v1/stock/{id}/refill:
             post:
@@ -204,8 +204,9 @@ enum AdminContract {
     }
 
     private static func pool(
-        _ path: String, _ id: String, _ first: String, _ second: String, _ more: String
+        _ path: String, _ id: String, _ first: String, _ second: String, _ more: String...
     ) -> String {
+        let more = more.joined(separator: "\n" + String(repeating: " ", count: 16))
         var text = """
               /v1/\(path):
                 get:

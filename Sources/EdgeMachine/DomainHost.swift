@@ -71,7 +71,8 @@ public struct DomainHost: ~Copyable {
         let declared = domains[place].commands[Int(envelope.verb)]
         guard log.spoken >= declared.protocolVersion else {
             let text =
-                "\(declared.spec.title) needs protocol \(declared.spec.protocolVersion) on every "
+                "\(declared.spec.isInternal ? "this request" : declared.spec.title) needs protocol "
+                + "\(declared.spec.protocolVersion) on every "
                 + "node, and the cluster speaks \(log.spoken); finish the upgrade"
             return reject(request, .tryAgain, text, &effects)
         }

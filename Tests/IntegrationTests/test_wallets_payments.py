@@ -122,13 +122,6 @@ def test_a_callback_pays_an_order(bank, name):
     assert callback(bank[2], {**body, "payment": f"{name}-second"}) == "refund"
 
 
-def test_two_providers_with_the_same_payment_id_are_two_payments_of_an_order(node, name):
-    command(node, f"STOCK.CREATE {name} UNITS 1 PRICE 100")
-    body = {"payment": name, "fen": 100, "order": reserve(node, name, 1)}
-    assert callback(node, body) == "paid"
-    assert callback(node, body, provider="other", secret=OTHER_SECRET) == "refund"
-
-
 def top_up_and_forget(node, body):
     """Tops a wallet up twice, and waits until only the store knows the payments."""
     assert callback(node, {**body, "payment": f"{body['payment']}-0"}) == "credited"

@@ -171,7 +171,7 @@ def reject_for_a_full_room(node, room, viewer):
     retried(node, [f"RAIN.CREATE {rain} AMOUNT 1 COUNT 1" for rain in rains])
     assert retried(node, [f"ROOM.ATTACH {room} RAIN {rain}" for rain in rains])[-1].code == "FULL"
     packet = {"room": room, "amount": 60, "count": 2, "key": "a"}
-    with pytest.raises(Refused, match="16 pools"):
+    with pytest.raises(Refused, match="no place"):
         viewer.rpc("rain.send", **packet)
     wait_for(lambda: info(node, f"user:{room}"), (100, 0), "the return")
     return packet
@@ -190,3 +190,11 @@ def test_the_retry_of_a_returned_red_packet_is_sent_only_if_it_is_paid(node, roo
     viewer.await_message(room, "rain", id=f"{room}-0", state="closed")
     reply = send_rain(viewer, **packet)
     assert info(node, f"user:{room}") == (100 if isinstance(reply, int) else 40, 0), reply
+
+
+def test_a_viewers_red_packet_makes_way_for_the_hosts_rain(node, room, join):
+    fund(node, 100, f"user:{room}")
+    send_rain(join(node, room, room), room=room, amount=1, count=1, key="a")
+    rains = [f"{room}-{number}" for number in range(16)]
+    retried(node, [f"RAIN.CREATE {rain} AMOUNT 1 COUNT 1" for rain in rains])
+    assert retried(node, [f"ROOM.ATTACH {room} RAIN {rain}" for rain in rains]) == ["OK"] * 16

@@ -20,8 +20,9 @@ public enum WalletCommand: UInt8, CaseIterable, Sendable {
         spec.runsInListener = self == .history || self == .giftSend
         switch self {
         case .transfer, .hold, .info, .history, .giftPay:
+            let what: StaticString = self == .transfer || self == .hold ? "from" : "wallet"
             spec.locate = { given, shards throws(ArgumentError) in
-                try given.wallet(at: 0, "the first argument", mayBeEscrow: true).shard(of: shards)
+                try given.wallet(at: 0, what, mayBeEscrow: true).shard(of: shards)
             }
         case .capture, .void:
             // Any shard can say that an id is not that of a hold.

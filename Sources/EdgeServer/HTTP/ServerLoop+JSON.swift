@@ -95,7 +95,8 @@ extension ServerLoop {
                 fields: zip(["cursor", "rooms"], values).map { .init($0, $1) }, to: &body)
         case (_, .map(let fields)) where !fields.isEmpty:
             body.append("{")
-            JSONWriter.append(fields: fields, to: &body)
+            // Users do not learn which wallet pays for a rain.
+            JSONWriter.append(fields: fields.filter { $0.key != "from" }, to: &body)
         default:
             body.append("{\"value\":")
             JSONWriter.append(value, to: &body)

@@ -13,6 +13,9 @@ extension ServerLoop {
     /// A user's own red packets, counted on each event loop.
     static let rainRate = RateLimit(perSecond: 1, burst: 1)
     private static let rainLifeMs: Int64 = 24 * 3_600_000
+    private static let returned = CoreAnswer.error(
+        .exists,
+        "this red packet is closed and its money goes back; the room may have no place for it")
 
     final func serve(_ call: MoneyCall, of user: RoomUser, to ticket: Ticket) {
         func run(_ name: String, _ given: NamedArguments) {
@@ -52,7 +55,8 @@ extension ServerLoop {
         let input = [UInt8(user.bytes.count)] + user.bytes + key
         var digest = [UInt8](repeating: 0, count: 32)
         _ = SHA256(input, input.count, &digest)
-        return Text64("rp-" + digest.prefix(16).map { sortableID((UInt64($0), 2)) }.joined())
+        return Text64(
+            MoneyCall.rainPrefix + digest.prefix(16).map { sortableID((UInt64($0), 2)) }.joined())
     }
 
     /// Creates the rain and attaches it. A retry repeats both steps, which changes nothing.
@@ -67,7 +71,13 @@ extension ServerLoop {
         case .success(let made): definition = made
         case .failure(let refusal): return .error(.badArgument, refusal.text)
         }
-        if waitMs > 0, case .error = await ask(request(.poolInfo), payload: nil) {
+        let earlier = await ask(request(.poolInfo), payload: nil)
+        if case .body(.map(let fields)) = earlier {
+            let isClosed = ["closing", "closed"].contains {
+                fields.contains(.init("state", .text($0)))
+            }
+            if isClosed, fields.contains(.init("granted", .integer(0))) { return Self.returned }
+        } else if waitMs > 0 {
             return .error(.throttled, "you may send one red packet a second; wait \(waitMs) ms")
         }
         let inRoom: NamedArguments = ["room": Array(room.name.utf8), "viewer": user.bytes]
@@ -82,7 +92,8 @@ extension ServerLoop {
         guard case .ok = created else { return created }
         let attached = await attach(draft.name, to: room)
         if case .error(.full, _) = attached {
-            _ = await ask(request(.poolClose), payload: .actor("viewer"))
+            let closed = await ask(request(.poolClose), payload: .actor("viewer"))
+            if case .ok = closed { return Self.returned } else { return closed }
         } else if case .error(_, let text) = attached {
             return .error(.unknown, "the red packet is paid for but not announced (\(text)); retry")
         }

@@ -11,6 +11,8 @@ public enum MoneyCall: Sendable {
     case sendGift(RoomID, gift: [UInt8], count: UInt64, key: [UInt8])
     case sendRain(RoomID, Fen, count: Int64, key: [UInt8])
 
+    /// How the id of a viewer's own rain begins.
+    public static let rainPrefix = "rp-"
     /// The most packets of a viewer's own rain.
     static let mostPackets: UInt64 = 500
 }

@@ -79,7 +79,11 @@ struct Decision {
         guard !room.pools.contains(where: { $0.pool == told.pool }) else { return .ok }
         guard !step.isDiskFull else { return Self.diskFull }
         if room.pools.count == RoomLimits.poolsPerRoom {
-            guard let spent = room.pools.first(where: { $0.state == .soldout }) else {
+            // Viewers must not be able to take all places. Their rains can still be grabbed by id.
+            let spent =
+                room.pools.first { $0.state == .soldout }
+                ?? room.pools.first { $0.pool.id.utf8.starts(with: MoneyCall.rainPrefix.utf8) }
+            guard let spent else {
                 let limit = RoomLimits.poolsPerRoom
                 return .failure(.full, "room \(room.name.name) has \(limit) pools; close one")
             }
