@@ -3,6 +3,7 @@ import EdgeTypes
 import Testing
 
 @testable import EdgeCore
+@testable import EdgeMachine
 @testable import Pools
 
 /// On what frames wait in a cluster with replicas, before they leave.
@@ -18,6 +19,26 @@ import Testing
         #expect(node.pools.stream(of: 0, .ask(asked), node.log) & CommitStream.andDisk != 0)
         let recall = Recall(pool: .of(.rain, "r"), part: 0, round: 1, after: 0)
         #expect(node.pools.stream(of: 0, .recall(recall), node.log) & CommitStream.andDisk == 0)
+    }
+
+    @Test(
+        "a repeated payment or refund waits for the disk once wallets are in use",
+        arguments: [false, true])
+    func repeats(hasWallets: Bool) {
+        var node = made()
+        node.log.hasWallets = hasWallets
+        node.log.shards[0].stream = CommitStream.all
+        let ticket = Ticket(core: 0, generation: 0, connection: 0, position: 0)
+        for request in [
+            Request(ticket: ticket, operation: .orderPay),
+            Request(ticket: ticket, operation: .orderRefund),
+        ] {
+            var effects = EffectBuffer(capacity: 1)
+            effects.replies.append(Reply(ticket: ticket, shape: .outcome, outcome: .repeat))
+            node.pools.mark(0, request, &effects, node.log)
+            let needsDisk = CommitStream.needsDisk(effects.replies[0].stream)
+            #expect(needsDisk == hasWallets)
+        }
     }
 
     @Test("a sweep waits for all replicas, and for the disk where a slice is over for good")

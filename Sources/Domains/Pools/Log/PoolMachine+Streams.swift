@@ -24,6 +24,12 @@ extension PoolMachine {
         for index in first..<effects.replies.count
         where effects.replies[index].ticket == request.ticket {
             effects.replies[index].stream = stream
+            // A repeat can report money that has moved in wallets, whatever the SKU's durability.
+            if log.hasWallets, effects.replies[index].shape == .outcome,
+                effects.replies[index].outcome == .repeat
+            {
+                effects.replies[index].stream |= CommitStream.andDisk
+            }
         }
     }
 
