@@ -1,9 +1,10 @@
 import Simulator
 import Testing
 
-@Suite("Locks, timers and rate limits in simulated worlds")
+@Suite("Locks, timers, rate limits and wallets in simulated worlds")
 struct DomainWorldTests {
-    private func run(_ domains: [String], faulty: String?) -> Failure? {
+    private func run(_ domains: [String], faulty: String?, defect: WalletDefect? = nil) -> Failure?
+    {
         var scenario = Scenario()
         scenario.isCluster = true
         scenario.nodes = 2
@@ -18,6 +19,7 @@ struct DomainWorldTests {
         scenario.domains = domains
         let world = World(scenario, seed: 1)
         world.faultyDomain = faulty
+        world.walletDefect = defect
         world.run()
         return world.failure
     }
@@ -27,4 +29,19 @@ struct DomainWorldTests {
 
     @Test("each oracle finds its domain's bug", arguments: DomainWorkloads.names)
     func finds(domain: String) { #expect(run([domain], faulty: domain)?.oracle == domain) }
+
+    @Test(
+        "the oracle of wallets finds money that is doubled or not paid",
+        arguments: [WalletDefect.doubledCredit, .unpaidGrant, .unpaidOrder])
+    func findsMoney(defect: WalletDefect) {
+        #expect(run(["wallets"], faulty: nil, defect: defect)?.oracle == "wallets")
+    }
+
+    @Test(
+        "the oracle of wallets finds a gift that is not counted once",
+        arguments: [WalletDefect.lostGift, .doubledGift])
+    func findsGift(defect: WalletDefect) throws {
+        let failure = try #require(run(["wallets"], faulty: nil, defect: defect))
+        #expect(failure.detail.contains("the payments exceed the events"), "\(failure.detail)")
+    }
 }

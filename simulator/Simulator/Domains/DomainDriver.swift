@@ -1,5 +1,4 @@
 import EdgeCore
-import EdgeMachine
 import EdgeMemory
 import EdgeTypes
 
@@ -9,14 +8,19 @@ import EdgeTypes
 final class DomainDriver {
     /// The connection slot of its tickets; `position` is the number of the call.
     static let slot = UInt32.max - 2
-    private static let commands = Domain.all().flatMap(\.commands)
+
+    private struct Call {
+        let watcher: (any CallWatcher)?
+        /// What is to be done with the reply; nil once that has been done.
+        var done: ((CallResult?) -> Void)?
+    }
 
     unowned let world: World
     private(set) var workloads: [any DomainWorkload] = []
     /// Counts new primaries.
     var takeovers = 0
-    /// By number: what is to be done with the reply; nil once that has been done.
-    private var calls: [((Value?) -> Void)?] = []
+    /// By number.
+    private var calls: [Call] = []
     private var draws: UInt64 = 0
 
     init(_ world: World, _ names: [String]) {
@@ -44,18 +48,25 @@ final class DomainDriver {
     ///
     /// - Parameter done: gets the reply; nil after an error, or if none has come in time.
     func call(_ words: [String], timeoutMs: UInt64 = 2_000, done: @escaping (Value?) -> Void) {
-        guard let command = Self.commands.first(where: { $0.spec.name == words[0] }),
-            let arguments = try? CommandArguments(
-                command.spec, words: words.dropFirst().map { Array($0.utf8) })
-        else { preconditionFailure("a workload wrote what is no command: \(words)") }
+        send(words, timeoutMs: timeoutMs, watcher: nil) { done($0?.value) }
+    }
+
+    /// Sends a command of a domain or of the pools once.
+    ///
+    /// - Parameter done: gets the reply; nil if none has come in time.
+    func send(
+        _ words: [String], timeoutMs: UInt64 = 2_000, watcher: (any CallWatcher)?,
+        done: @escaping (CallResult?) -> Void
+    ) {
+        let (request, payload) = DomainCall.parse(words, world)
         let number = calls.count
-        calls.append(done)
+        calls.append(Call(watcher: watcher, done: done))
         world.note("call \(number): \(words.joined(separator: " "))")
-        after(ms: below(4)) { [unowned self] in deliver(command, arguments, number) }
+        after(ms: below(4)) { [unowned self] in deliver(request, payload, number, copy: 0) }
         if below(20) == 0 {
-            after(ms: below(300)) { [unowned self] in deliver(command, arguments, number) }
+            after(ms: below(300)) { [unowned self] in deliver(request, payload, number, copy: 1) }
         }
-        after(ms: timeoutMs) { [unowned self] in calls[number].take()?(nil) }
+        after(ms: timeoutMs) { [unowned self] in calls[number].done.take()?(nil) }
     }
 
     /// Sends a command again and again until it has a reply.
@@ -66,27 +77,34 @@ final class DomainDriver {
         }
     }
 
-    private func deliver(_ command: DeclaredCommand, _ arguments: CommandArguments, _ number: Int) {
+    private func deliver(_ parsed: Request, _ payload: Payload?, _ number: Int, copy: UInt16) {
         let node = world.nodes[Int(below(UInt64(world.nodes.count)))]
         guard node.isRunning, node.acceptsConnections else { return }
         let core = Int(below(UInt64(node.cores.count)))
-        let ticket = Ticket(
-            core: UInt16(core), generation: 0, connection: Self.slot, position: UInt32(number))
-        guard !node.cores[core].isHeldBack,
-            let (request, payload) = try? command.request(arguments, ticket)
-        else { return }
-        node.cores[core].batch.append(request, command: payload)
+        guard !node.cores[core].isHeldBack else { return }
+        var request = parsed
+        // The pools tell waiting requests apart by their tickets.
+        request.ticket = Ticket(
+            core: UInt16(core), generation: request.operation == .domain ? 0 : copy,
+            connection: Self.slot, position: UInt32(number))
+        switch payload {
+        case .command(let command): node.cores[core].batch.append(request, command: command)
+        case let payload?: node.cores[core].batch.append(request, payload: payload)
+        case nil: node.cores[core].batch.requests.append(request)
+        }
+        calls[number].watcher?.delivered()
         node.scheduleTick(core)
     }
 
     /// A node lets a reply go.
     func reply(_ reply: Reply, _ body: Value?) {
-        let number = Int(reply.ticket.position)
-        world.note("reply to call \(number): \(body ?? .null)")
+        let (number, result) = (Int(reply.ticket.position), CallResult(reply, body))
+        world.note("reply to call \(number): \(result)")
+        calls[number].watcher?.replied(result)
         guard below(30) != 0 else { return }
         after(ms: below(4)) { [unowned self] in
-            if reply.shape == .body { world.progressed(1) }
-            calls[number].take()?(reply.shape == .body ? body : nil)
+            if result.value != nil { world.progressed(1) }
+            calls[number].done.take()?(result)
         }
     }
 }
@@ -107,4 +125,5 @@ extension Value {
     }
 
     var number: Int64? { if case .integer(let number) = self { number } else { nil } }
+    var text: String? { if case .text(let text) = self { text } else { nil } }
 }

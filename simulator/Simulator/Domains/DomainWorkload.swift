@@ -13,8 +13,16 @@ protocol DomainWorkload: AnyObject {
 
     /// True once the clients have nothing more to do.
     var isFinished: Bool { get }
+    /// Called after the last power loss, each time the store has caught up. It may send commands.
+    ///
+    /// - Returns: true if the run may end.
+    func audit() -> Bool
     /// Called when everything has settled and the store has caught up.
     func ended()
+}
+
+extension DomainWorkload {
+    func audit() -> Bool { true }
 }
 
 /// The list of the simulator's workloads.
@@ -23,6 +31,7 @@ public enum DomainWorkloads {
         LockWorkload.self,
         TimerWorkload.self,
         RateWorkload.self,
+        WalletWorkload.self,
     ]
 
     public static var names: [String] { all.map { $0.name } }
@@ -38,14 +47,18 @@ public enum DomainWorkloads {
         guard !scenario.isUpgraded, !scenario.checksLogs, !scenario.allows(.storeRestored) else {
             return "domains cannot be combined with upgrade, check-logs or storeRestored"
         }
+        if scenario.hasWallets, scenario.rooms != nil || scenario.isArchiving {
+            return "wallets cannot be combined with rooms or with archiving"
+        }
         let jumps = scenario.allows(.clockForward) || scenario.allows(.clockBack)
         return domains.contains(TimerWorkload.name) && jumps
             ? "timers need faults without clockForward and clockBack" : nil
     }
 
     /// The machines of a simulated core. `faulty` names the domain that gets a bug.
-    static func domains(faulty: String?) -> [Domain] {
+    static func domains(faulty: String?, walletDefect: WalletDefect?) -> [Domain] {
         Domain.all(hasStore: true).map { domain in
+            if let walletDefect { return walletDefect.wrap(domain) }
             guard domain.name == faulty else { return domain }
             return all.first { $0.name == faulty }?.faulty(domain) ?? domain
         }

@@ -3,11 +3,19 @@ import EdgeTypes
 
 /// Adds a bug to a domain's machine, to prove that the domain's oracle can fail.
 struct FaultyMachine<Inner: ShardStateMachine & ~Copyable>: ShardStateMachine, ~Copyable {
-    enum Defect {
+    enum Defect: Equatable {
         /// The machine's monotonic clock runs four times as fast.
         case fastClock
         /// Each record of a tick is appended twice.
         case repeatedRecords
+        /// Some records of this type are acknowledged to the shard that sent them, but not applied.
+        case lostMessages(type: UInt8)
+        /// Some records of this type that another shard has sent are applied twice.
+        case doubledMessages(type: UInt8)
+        /// The machine does not learn that a rain has granted a packet.
+        case missedGrants
+        /// The machine does not learn that an order was paid or refunded.
+        case missedOrders
     }
 
     var inner: Inner
@@ -40,7 +48,24 @@ struct FaultyMachine<Inner: ShardStateMachine & ~Copyable>: ShardStateMachine, ~
     }
 
     mutating func apply(_ record: DomainRecord, _ step: inout ShardStep) -> Bool {
-        inner.apply(record, &step)
+        // The sequence chooses the records, so that all replicas have the same state.
+        if record.origin != nil, step.sequence % 3 == 0 {
+            if defect == .lostMessages(type: record.type) { return true }
+            if defect == .doubledMessages(type: record.type) { _ = inner.apply(record, &step) }
+        }
+        return inner.apply(record, &step)
+    }
+
+    mutating func serve(_ call: any Sendable, _ step: inout ShardStep) {
+        distort(&step)
+        inner.serve(call, &step)
+    }
+
+    mutating func observe(_ notice: PoolNotice, _ step: inout ShardStep) {
+        switch (defect, notice) {
+        case (.missedGrants, .granted), (.missedOrders, .applied(_, slices: 0)): break
+        default: inner.observe(notice, &step)
+        }
     }
 
     func beginSnapshot() -> (any SnapshotSection)? { inner.beginSnapshot() }

@@ -295,6 +295,8 @@ extension SimulatedNode {
 
     /// Whether a reply tells of something that replicas hold in memory, and disks may not.
     private func isHeldInMemory(_ reply: Reply) -> Bool {
+        // The reply to a repeated payment or refund can report money that has moved in wallets.
+        if reply.shape == .outcome, reply.outcome == .repeat { return world.scenario.hasWallets }
         let slot = Int(reply.ticket.connection)
         guard reply.outcome == .granted || reply.outcome == .reserved, slot < connections.count,
             let connection = connections[slot]

@@ -205,7 +205,8 @@ final class SimulatedNode {
             mutant: world.mutant,
             configure: {
                 $0.poolWrapper = FaultyPools(world.mutant)
-                $0.domains = DomainWorkloads.domains(faulty: world.faultyDomain)
+                $0.domains = DomainWorkloads.domains(
+                    faulty: world.faultyDomain, walletDefect: world.walletDefect)
             })
     }
 

@@ -18,6 +18,12 @@ struct ProjectedRows {
         }
     }
 
+    /// All rows of a table, sorted by their keys.
+    func rows(of table: String) -> [[Projection.Cell]] {
+        (tables[table] ?? [:]).sorted { $0.key.lexicographicallyPrecedes($1.key) }
+            .map { $0.key + $0.value }
+    }
+
     /// O(rows of the table). The query's order must be unique among the rows that it selects.
     func rows(_ query: RowQuery) -> [[Projection.Cell]] {
         func place(_ name: String) -> Int {

@@ -64,6 +64,7 @@ public struct Scenario: Sendable, Hashable, Codable {
     public var rooms: RoomWorkload?
     /// The domains whose workloads run beside the pools: see `DomainWorkloads`.
     public var domains: [String]?
+    var hasWallets: Bool { domains?.contains(WalletWorkload.name) ?? false }
 
     /// Whether nodes check their logs against the arbiter, each other and the store before they serve,
     /// as servers do. It changes what a seed means, so it is off unless a scenario asks for it.

@@ -49,6 +49,7 @@ extension World {
             clients.closePools()
         case .closing:
             guard clients.isIdle, misplaced == nil, nodes.allSatisfy(isSettled) else { return }
+            guard domains?.workloads.allSatisfy({ $0.audit() }) ?? true else { return }
             if scenario.isArchiving { return enter(.archiving) }
             finish()
         case .archiving:

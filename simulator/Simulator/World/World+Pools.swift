@@ -9,13 +9,18 @@ extension World {
     ///
     /// - Parameters operation, attempt: whose command it is.
     func definition(of draft: PoolDraft, _ operation: Int, _ attempt: Int) -> PoolDefinition {
-        let seed = draft.seed ?? drawSeed(operation, attempt)
-        return PoolDefinition(
+        definition(of: draft, seed: draft.seed ?? drawSeed(operation, attempt))
+    }
+
+    func definition(of draft: PoolDraft, seed: Bits256) -> PoolDefinition {
+        var definition = PoolDefinition(
             name: draft.name, kind: draft.kind, units: draft.units, amountFen: draft.amountFen,
             minFen: draft.minFen, maxFen: draft.maxFen, holdMs: draft.holdMs,
             slices: draft.slices, regions: draft.regions, seed: seed,
             seedWasGiven: draft.seed != nil, commitment: PoolPlan.commitment(to: seed),
             durability: draft.durability ?? .journal, initial: draft.terms)
+        definition.funder = draft.funder
+        return definition
     }
 
     private func drawSeed(_ operation: Int, _ attempt: Int) -> Bits256 {

@@ -24,10 +24,12 @@ public final class World {
     var domains: DomainDriver?
     /// The name of a domain whose machines get a bug. Set it before `run`.
     public var faultyDomain: String?
+    /// A bug for the oracle of wallets to find. Set it before `run`.
+    public var walletDefect: WalletDefect?
     /// A bug to wrap around every room core. Set it before `run`.
     public var roomDefect: RoomDefect?
     /// Nil if the scenario has no rooms.
-    public var roomReport: RoomReport? { rooms?.report }
+    public var roomReport: RoomReport? { scenario.rooms == nil ? nil : rooms?.report }
     /// Of the events of each Redis.
     var consumers: [EventConsumers] = []
     /// Something has its turn within that of another: not deeper.
@@ -152,7 +154,10 @@ public final class World {
             move = TopologyMove(from: topology.members, to: wanted.members)
         }
         clients = Clients(world: self, users: users ?? Array(0..<scenario.users))
-        rooms = scenario.rooms.map { RoomSimulation(self, $0) }
+        // Gifts need room cores that open their rooms, but no viewers.
+        let roomWorkload =
+            scenario.rooms ?? (scenario.hasWallets ? RoomWorkload(rooms: 0, viewers: 0) : nil)
+        rooms = roomWorkload.map { RoomSimulation(self, $0) }
     }
 
     // MARK: The loop
@@ -177,7 +182,7 @@ public final class World {
             schedule(fault.endNs, .faultEnds(index))
         }
         clients.start()
-        rooms?.start()
+        if scenario.rooms != nil { rooms?.start() }
         domains = scenario.domains.map { DomainDriver(self, $0) }
         for consumer in consumers { consumer.start() }
         if let wanted = scenario.topology?.move { schedule(wanted.atNs, .decideMove) }

@@ -1,0 +1,81 @@
+import EdgeLedger
+import EdgeMachine
+import EdgeTypes
+import Rooms
+import Wallets
+
+/// What the store holds about money at one moment.
+struct StoredWallets {
+    /// A row of a projection's table.
+    struct Row {
+        fileprivate let columns: [String]
+        fileprivate let cells: [Projection.Cell]
+
+        func text(_ column: String) -> String { cell(column).text ?? "" }
+        /// Null counts as 0.
+        func number(_ column: String) -> Int64 { cell(column).number ?? 0 }
+
+        private func cell(_ column: String) -> Projection.Cell {
+            guard let place = columns.firstIndex(of: column) else {
+                preconditionFailure("there is no column \(column)")
+            }
+            return cells[place]
+        }
+    }
+
+    struct Posting {
+        var wallet: String
+        var peer: String
+        var fen: Fen
+        var memo: String
+    }
+
+    let fold: LedgerFold
+    let payments: [StoreModel.Payment]
+    let wallets: [Row]
+    let holds: [Row]
+    let gifts: [Row]
+    let transit: [Row]
+    let roomEvents: [Row]
+    /// The sum of each wallet's postings.
+    private(set) var postedFen: [String: Fen] = [:]
+    /// The payee's row of each posting, by kind.
+    private var credits: [String: [Posting]] = [:]
+
+    init(_ store: StoreModel) {
+        func rows(_ name: String) -> [Row] {
+            let tables = Projection.wallets.tables + Projection.rooms.tables
+            guard let columns = tables.first(where: { $0.name == name })?.columns.map(\.name) else {
+                preconditionFailure("there is no table \(name)")
+            }
+            return store.projected.rows(of: name).map { Row(columns: columns, cells: $0) }
+        }
+        (fold, payments) = (store.fold, store.payments)
+        (wallets, holds, gifts) = (rows("wallets"), rows("holds"), rows("gifts"))
+        (transit, roomEvents) = (rows("wallet_transit"), rows("room_events"))
+        for row in rows("postings") {
+            let posting = Posting(
+                wallet: row.text("wallet"), peer: row.text("peer"), fen: row.number("fen"),
+                memo: row.text("memo"))
+            postedFen[posting.wallet, default: 0] += posting.fen
+            if posting.fen > 0 { credits[row.text("kind"), default: []].append(posting) }
+        }
+    }
+
+    func credits(_ kind: String) -> [Posting] { credits[kind] ?? [] }
+
+    /// The sum of the postings of a kind that match.
+    func creditedFen(_ kind: String, where matches: (Posting) -> Bool) -> Fen {
+        credits(kind).filter(matches).reduce(0) { $0 + $1.fen }
+    }
+
+    /// The rains with a funder that were created.
+    var fundedRains: [LedgerFold.Pool] {
+        fold.pools.filter { $0.created && $0.definition.funder != nil }
+    }
+
+    /// The packets that a user has of a rain.
+    func grants(of user: String, in rain: PoolKey) -> LedgerFold.UserTotal? {
+        (UserID(user) ?? UserText(user)?.storedNumber).flatMap { fold.user($0, of: rain) }
+    }
+}

@@ -1,0 +1,41 @@
+import EdgeMachine
+import RoomTypes
+import Rooms
+import Wallets
+
+/// A bug in the machines of wallets or rooms that the oracle of wallets must find.
+public enum WalletDefect: CaseIterable, Sendable {
+    case lostCredit
+    case doubledCredit
+    case lostGift
+    case doubledGift
+    /// A rain's packets are granted, and their money goes back to the funder.
+    case unpaidGrant
+    /// An order is paid, and its hold is voided.
+    case unpaidOrder
+
+    /// The type of the record that carries credits to another shard.
+    private static let credits: UInt8 = 3
+
+    func wrap(_ domain: Domain) -> Domain {
+        func wallets(_ defect: FaultyMachine<WalletMachine>.Defect) -> Domain {
+            guard domain.holdsMoney else { return domain }
+            return domain.with {
+                FaultyMachine(
+                    inner: WalletMachine(WalletSettings(), hasStore: true), defect: defect)
+            }
+        }
+        func rooms(_ defect: FaultyMachine<Rooms.RoomMachine>.Defect) -> Domain {
+            guard domain.id == GiftNote.domain else { return domain }
+            return domain.with { FaultyMachine(inner: Rooms.RoomMachine(), defect: defect) }
+        }
+        return switch self {
+        case .lostCredit: wallets(.lostMessages(type: Self.credits))
+        case .doubledCredit: wallets(.doubledMessages(type: Self.credits))
+        case .lostGift: rooms(.lostMessages(type: GiftNote.recordType))
+        case .doubledGift: rooms(.doubledMessages(type: GiftNote.recordType))
+        case .unpaidGrant: wallets(.missedGrants)
+        case .unpaidOrder: wallets(.missedOrders)
+        }
+    }
+}

@@ -1,0 +1,150 @@
+import EdgeLedger
+import EdgeMachine
+import EdgeMemory
+import EdgeTypes
+import Wallets
+
+/// Balances, holds and money in transit add up to zero, and every paid gift is counted in exactly
+/// one event of its room.
+///
+/// It compares three accounts: the clients' requests and replies, the store's rows, and the
+/// balances in the nodes' memory. Each check returns what does not hold, or nil.
+struct WalletOracle {
+    /// The least time between two `gifts` events of a room.
+    private static let giftEventMs: Int64 = 250
+
+    let requests: [WalletRequest]
+    let users: [String]
+    let store: StoredWallets
+    /// The reply to `WALLET.INFO` for every wallet that the clients have used.
+    let memory: [(wallet: String, info: Value)]
+
+    var problem: String? {
+        let checks = [requestProblem, orderProblem, rainProblem, openMoney, balanceProblem]
+        return checks.lazy.compactMap { $0() }.first ?? giftProblem()
+    }
+
+    private func requestProblem() -> String? {
+        requests.lazy.compactMap { $0.problem(effects: $0.stored(store)) }.first
+    }
+
+    /// An order is paid or refunded if and only if the money has moved.
+    private func orderProblem() -> String? {
+        for order in store.fold.orders
+        where store.fold.name(order.pool).hasPrefix(WalletWorkload.skuPrefix) {
+            let id = order.order.text
+            let paid = store.creditedFen("order") { $0.memo == id }
+            let refunded = store.creditedFen("refund") { $0.memo == id }
+            guard (paid, refunded) != (order.paidFen, order.refundedFen) else { continue }
+            return "order \(id) was paid \(order.paidFen) fen and refunded \(order.refundedFen), "
+                + "but the wallets moved \(paid) and \(refunded)"
+        }
+        return nil
+    }
+
+    /// A rain pays each user what it granted, and returns the rest.
+    private func rainProblem() -> String? {
+        for rain in store.fundedRains {
+            let escrow = "escrow:\(rain.definition.name)"
+            var restFen = rain.definition.amountFen
+            for user in users {
+                let granted = store.grants(of: user, in: rain.key)?.fen ?? 0
+                let paid = store.creditedFen("rain_payout") {
+                    $0.peer == escrow && $0.wallet == "user:\(user)"
+                }
+                guard paid == granted else {
+                    return "\(escrow) paid \(paid) fen to user \(user), who was granted \(granted)"
+                }
+                restFen -= granted
+            }
+            let returned = store.creditedFen("rain_return") { $0.peer == escrow }
+            if returned != restFen { return "\(escrow) returned \(returned) of \(restFen) fen" }
+        }
+        return nil
+    }
+
+    private func openMoney() -> String? {
+        if let hold = store.holds.first(where: { $0.text("state") == "held" }) {
+            return "hold \(hold.text("hold")) of \(hold.number("fen")) fen has not ended"
+        }
+        let fen = store.transit.reduce(0) { $0 + $1.number("fen") }
+        guard fen == 0 else { return "\(fen) fen are in transit" }
+        let checksum = store.transit.reduce(0) { $0 + $1.number("checksum") }
+        return checksum % TransitChecksum.modulus == 0 ? nil : "a credit reached another wallet"
+    }
+
+    /// The balances that follow from the requests that took effect. They add up to zero.
+    private var impliedFen: [String: Fen] {
+        var moves = requests.filter { $0.stored(store) == 1 }.flatMap(\.moves)
+        for rain in store.fundedRains {
+            let funder = rain.definition.funder?.description ?? ""
+            for user in users {
+                let fen = store.grants(of: user, in: rain.key)?.fen ?? 0
+                moves.append(.init(from: funder, to: "user:\(user)", fen: fen))
+            }
+        }
+        var balances: [String: Fen] = [:]
+        for move in moves {
+            balances[move.from, default: 0] -= move.fen
+            balances[move.to, default: 0] += move.fen
+        }
+        return balances
+    }
+
+    private func balanceProblem() -> String? {
+        let implied = impliedFen
+        for (wallet, info) in memory {
+            let row = store.wallets.first { $0.text("wallet") == wallet }
+            let balances = [
+                info["balance"].number ?? 0, row?.number("balance") ?? 0,
+                store.postedFen[wallet] ?? 0, implied[wallet] ?? 0,
+            ]
+            guard balances.allSatisfy({ $0 == balances[0] }) else {
+                return "\(wallet) has \(balances[0]) fen in memory, \(balances[1]) in the store, "
+                    + "\(balances[2]) by its postings and \(balances[3]) by the clients' history"
+            }
+            let held = (memory: info["held"].number ?? 0, store: row?.number("held") ?? 0)
+            guard held == (0, 0) else { return "\(wallet) still has money on hold: \(held)" }
+        }
+        let sums = (
+            memory: memory.reduce(0) { $0 + ($1.info["balance"].number ?? 0) },
+            store: store.wallets.reduce(0) { $0 + $1.number("balance") }
+        )
+        return sums == (0, 0) ? nil : "the balances add up to \(sums)"
+    }
+
+    // MARK: Gifts
+
+    private func giftProblem() -> String? {
+        // By room, user and gift: what was paid, less what the events have counted.
+        var open: [String: (count: Int64, fen: Fen)] = [:]
+        func add(_ key: String, count: Int64, fen: Fen) {
+            open[key, default: (0, 0)].count += count
+            open[key, default: (0, 0)].fen += fen
+        }
+        for gift in store.gifts {
+            add(
+                "\(gift.text("gift")) of user \(gift.text("sender")) in \(gift.text("room"))",
+                count: gift.number("count"), fen: gift.number("fen"))
+        }
+        var lastMs: [String: UnixMs] = [:]
+        let events = store.roomEvents.filter { $0.text("data").hasPrefix(#"{"type":"gifts""#) }
+        for event in events.sorted(by: { $0.number("published_at") < $1.number("published_at") }) {
+            let (room, timeMs) = (event.text("room"), event.number("published_at"))
+            if let last = lastMs.updateValue(timeMs, forKey: room), timeMs - last < Self.giftEventMs
+            {
+                return "room \(room) has gift events \(timeMs - last) ms apart"
+            }
+            // The clients have too few users and gifts for an event to have `others`.
+            let words = event.text("data").split { #"{}[]":,"#.contains($0) }
+            for at in words.indices where words[at] == "user" && at + 7 < words.count {
+                add(
+                    "\(words[at + 3]) of user \(words[at + 1]) in \(room)",
+                    count: -(Int64(words[at + 5]) ?? 0), fen: -(Fen(words[at + 7]) ?? 0))
+            }
+        }
+        guard let (key, rest) = open.filter({ $0.value != (0, 0) }).min(by: { $0.key < $1.key })
+        else { return nil }
+        return "gift \(key): the payments exceed the events by \(rest.count), or \(rest.fen) fen"
+    }
+}

@@ -1,0 +1,153 @@
+import EdgeLedger
+import EdgeMemory
+import EdgeTypes
+
+/// The clients of rains with a funder, and of orders that are paid from wallets.
+extension WalletWorkload {
+    static let skuPrefix = "wallet-sku-"
+    private static let skuCount = 2
+    private static let priceFen: Fen = 210
+    private static let holdMs: UInt64 = 2_000
+
+    // MARK: Rains
+
+    /// Creates a rain that its funder may not be able to afford. Sometimes two funders race for its id.
+    func rain() {
+        let name = "wallet-rain-\(nextSerial())"
+        let (fen, packets) = (100 + driver.below(1_200), 3 + driver.below(5))
+        let terms = ["AMOUNT", "\(fen)", "COUNT", "\(packets)", "SLICES", "\(1 + driver.below(3))"]
+        wallets.append("escrow:\(name)")
+        let (funder, rival) = (anyPayer(), anyPayer())
+        create(name, terms, from: funder)
+        if rival != funder, driver.below(3) == 0 { create(name, terms, from: rival) }
+    }
+
+    private func create(_ name: String, _ terms: [String], from funder: String) {
+        let key = PoolKey.of(.rain, Text64(name))
+        // The oracle takes the moves of a rain from its grants.
+        let request = record(
+            WalletRequest("\(name) from \(funder)", first: [], repeated: ["OK"]) {
+                $0.fundedRains.count {
+                    $0.key == key && $0.definition.funder?.description == funder
+                }
+            })
+        insist(
+            ["RAIN.CREATE", name, "FROM", funder] + terms, request,
+            finalErrors: [.insufficient, .exists], mayGiveUp: true
+        ) { [unowned self] reply in
+            guard reply != .null else { return }
+            for user in Self.users where driver.below(5) > 0 {
+                later(ms: driver.below(1_000)) { [unowned self] in grab(name, key, user) }
+            }
+            // Some rains stay open until the audit, through the last power loss.
+            guard driver.below(4) > 0 else { return }
+            later(ms: driver.below(2_000)) { [unowned self] in insist(["RAIN.CLOSE", name]) }
+        }
+    }
+
+    private func grab(_ name: String, _ key: PoolKey, _ user: String) {
+        let label = "the grab of \(name) by user \(user)"
+        let request = record(
+            WalletRequest(label, first: ["granted"]) {
+                Int($0.grants(of: user, in: key)?.packets ?? 0)
+            })
+        insist(["RAIN.GRAB", name, user], request, finalErrors: [.noRain], mayGiveUp: true) {
+            [unowned self] reply in
+            guard let fen = reply[1].number, fen > 0 else { return }
+            expect("the payout of \(fen) fen for \(label)") {
+                $0.credits("rain_payout").count {
+                    ($0.peer, $0.wallet, $0.fen) == ("escrow:\(name)", "user:\(user)", fen)
+                }
+            }
+        }
+    }
+
+    /// Closes the rains that are still open, and returns what is quarantined.
+    func endRains(_ store: StoredWallets) {
+        for rain in store.fundedRains {
+            let name = rain.definition.name.description
+            if !rain.standing.closed { insist(["RAIN.CLOSE", name]) }
+            if store.fold.slices.contains(where: { $0.pool == rain.key && $0.books.quarantined > 0 }
+            ) {
+                insist(["RAIN.RESOLVE", name, "resolve-\(nextSerial())", "RETURN"])
+            }
+        }
+    }
+
+    // MARK: Orders
+
+    /// With replicas, a blackout can lose the second SKU's unpaid orders.
+    func createSKUs() {
+        for number in 0..<Self.skuCount {
+            let isReplicated = number == 1 && driver.world.scenario.replicas > 1
+            insist([
+                "STOCK.CREATE", "\(Self.skuPrefix)\(number)", "UNITS", "60", "LIMIT", "20",
+                "PRICE", "\(Self.priceFen)", "HOLD", "\(Self.holdMs / 1_000)", "SLICES", "2",
+                "DURABILITY", isReplicated ? "replicated" : "journal",
+            ])
+        }
+    }
+
+    func order() {
+        let sku = "\(Self.skuPrefix)\(driver.below(UInt64(Self.skuCount)))"
+        let (user, quantity) = (pick(Self.users), 1 + Fen(driver.below(2)))
+        let words = ["STOCK.RESERVE", sku, user, "\(quantity)", "reserve-\(nextSerial())"]
+        insist(words, finalErrors: [.noStock], mayGiveUp: true) { [unowned self] reply in
+            guard ["reserved", "repeat"].contains(reply[0].text), let order = reply[1].text else {
+                return
+            }
+            let move = WalletRequest.Move(
+                from: "user:\(user)", to: Self.shop, fen: quantity * Self.priceFen)
+            // The payment comes at once, as the order expires, or late.
+            let waitMs = pick([0, 0, 0, Self.holdMs - driver.below(20), Self.holdMs + 300])
+            later(ms: waitMs) { [unowned self] in pay(order, move) }
+            let rivalMs = waitMs + driver.below(6)
+            switch driver.below(5) {
+            case 0: later(ms: rivalMs) { [unowned self] in pay(order, move) }
+            case 1:
+                later(ms: rivalMs) { [unowned self] in
+                    insist(["ORDER.CANCEL", order], finalErrors: [.noOrder])
+                }
+            default: break
+            }
+        }
+    }
+
+    private func pay(_ order: String, _ move: WalletRequest.Move) {
+        let payment = "pay-\(nextSerial())"
+        let request = record(
+            WalletRequest("\(payment) of order \(order)", first: ["paid", "late"], moves: [move]) {
+                $0.payments.count { $0.payment == Text64(payment) }
+            })
+        let words = ["ORDER.PAY", order, payment, "WALLET", move.to]
+        duplicate(words, request)
+        insist(words, request, finalErrors: [.noOrder], mayGiveUp: true) { [unowned self] reply in
+            guard ["paid", "late", "repeat"].contains(reply[0].text) else { return }
+            // The amounts differ, so they identify the refunds. Together they can exceed the payment.
+            for thirds in [1, 2, 3] as [Fen] where driver.below(3) == 0 {
+                let refund = WalletRequest.Move(
+                    from: move.to, to: move.from, fen: move.fen * thirds / 3)
+                later(ms: pick([0, 2, 900])) { [unowned self] in self.refund(order, refund) }
+            }
+        }
+    }
+
+    private func refund(_ order: String, _ move: WalletRequest.Move) {
+        let id = "refund-\(nextSerial())"
+        let request = record(
+            WalletRequest("\(id) of order \(order)", first: ["refunded"], moves: [move]) {
+                $0.credits("refund").count { $0.memo == order && $0.fen == move.fen }
+            })
+        let words = ["ORDER.REFUND", order, id, "\(move.fen)"]
+        duplicate(words, request)
+        insist(words, request, finalErrors: [.badArgument], mayGiveUp: true)
+    }
+
+    /// Sometimes sends further copies, at growing intervals, to meet a charge in each of its steps.
+    private func duplicate(_ words: [String], _ request: WalletRequest) {
+        guard driver.below(3) == 0 else { return }
+        for delayMs: UInt64 in [2, 4, 6, 9, 14, 22, 35, 55, 90, 150] {
+            later(ms: delayMs) { [unowned self] in driver.send(words, watcher: request) { _ in } }
+        }
+    }
+}

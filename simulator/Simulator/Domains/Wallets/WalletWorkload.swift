@@ -1,0 +1,193 @@
+import EdgeLedger
+import EdgeMachine
+import EdgeTypes
+
+/// Clients that compete for the money of a few poor wallets, in every way that money can move.
+///
+/// `WalletOracle` judges the run once the cluster has settled after its last power loss.
+final class WalletWorkload: DomainWorkload {
+    static let name = "wallets"
+    static let users = ["1", "2", "3", "ann"]
+    /// Every user's wallet pays into it.
+    static let hotWallet = "merchant:hot"
+    static let shop = "merchant:shop"
+    static let feeWallet = "platform:fees"
+    static let giftWallet = "platform:gifts"
+    static let provider = "bank"
+    private static let clients = 6
+    /// Amounts identify requests in the store, and repeat after this many. It is a prime.
+    private static let amountCount = 1_009
+    /// The time that holds and credits get to end, after the cluster has settled.
+    private static let settlingMs: Int64 = 8_000
+
+    static func faulty(_ domain: Domain) -> Domain { WalletDefect.lostCredit.wrap(domain) }
+
+    unowned let driver: DomainDriver
+    private var requests: [WalletRequest] = []
+    /// All wallets that a request has named.
+    var wallets =
+        WalletWorkload.users.map { "user:\($0)" }
+        + [hotWallet, shop, feeWallet, giftWallet, "external:\(provider)"]
+    private var serial = 0
+    /// The requests without a final reply, and the steps that clients have scheduled.
+    private var pending = 0
+    /// The replies to the audit's last round of `WALLET.INFO`.
+    private var memory: [(wallet: String, info: Value)] = []
+    private var auditDeadlineMs: UnixMs?
+
+    init(_ driver: DomainDriver) {
+        self.driver = driver
+        for user in Self.users { later(ms: 0) { [unowned self] in topUp("user:\(user)") } }
+        later(ms: 0) { [unowned self] in
+            prepareGifts()
+            createSKUs()
+        }
+        for _ in 0..<Self.clients { later(ms: 500 + driver.below(500), act) }
+    }
+
+    var isFinished: Bool { pending == 0 }
+
+    func fail(_ problem: String) { driver.world.fail(Self.name, problem) }
+
+    // MARK: Clients
+
+    private func act() {
+        guard driver.isBusy, serial < Self.amountCount - 100 else { return }
+        switch driver.below(20) {
+        case 0...1: topUp(anyPayer())
+        case 2...5: transfer()
+        case 6...8: hold()
+        case 9...12: sendGift()
+        case 13: rain()
+        case 14...17: order()
+        default: readBalance(pick(wallets)) { _ in }
+        }
+        // Bursts make requests race each other.
+        later(ms: driver.below(3) == 0 ? driver.below(3) : driver.below(1_400), act)
+    }
+
+    func pick<Item>(_ items: [Item]) -> Item { items[Int(driver.below(UInt64(items.count)))] }
+
+    func anyPayer() -> String {
+        pick(Self.users.map { "user:\($0)" } + [Self.hotWallet, Self.shop])
+    }
+
+    /// A number that no other request has.
+    func nextSerial() -> Int {
+        serial += 1
+        return serial
+    }
+
+    /// An amount from 1 to `amountCount` fen that no other request has.
+    func nextAmount() -> Fen { Fen(1 + nextSerial() * 389 % Self.amountCount) }
+
+    func later(ms: UInt64, _ action: @escaping () -> Void) {
+        pending += 1
+        driver.after(ms: ms) { [unowned self] in
+            action()
+            finishStep()
+        }
+    }
+
+    private func finishStep() {
+        pending -= 1
+        if pending == 0 { driver.world.rooms?.report.isFinished = true }
+    }
+
+    /// Adds a request to the history that the oracle judges.
+    func record(_ request: WalletRequest) -> WalletRequest {
+        requests.append(request)
+        return request
+    }
+
+    /// Sends a command once.
+    ///
+    /// - Parameters:
+    ///   - finalErrors: the errors that the command may get for good. Other such errors are bugs.
+    ///   - retry: runs a little later if there was no reply, or an error that may pass.
+    ///   - done: gets the reply, or null after a final error.
+    func attempt(
+        _ words: [String], _ request: WalletRequest?, finalErrors: [ErrorCode] = [],
+        retry: @escaping () -> Void, done: @escaping (Value) -> Void
+    ) {
+        pending += 1
+        // An impatient client retries while its first attempt is still under way.
+        let timeoutMs = driver.isBusy && driver.below(8) == 0 ? 1 + driver.below(10) : 2_000
+        driver.send(words, timeoutMs: timeoutMs, watcher: request) { [unowned self] result in
+            switch result {
+            case .value(let value): done(value)
+            case .error(let code, _) where finalErrors.contains(code): done(.null)
+            case nil: later(ms: driver.below(5), retry)
+            case .error(.tryAgain, _), .error(.unknown, _), .error(.full, _):
+                later(ms: 50 + driver.below(700), retry)
+            case .error(let code, let text):
+                fail("\(words.joined(separator: " ")) failed with \(code): \(text)")
+            }
+            finishStep()
+        }
+    }
+
+    /// Repeats a command until it has a final reply. With `mayGiveUp`, some clients stop earlier.
+    func insist(
+        _ words: [String], _ request: WalletRequest? = nil, finalErrors: [ErrorCode] = [],
+        mayGiveUp: Bool = false, done: @escaping (Value) -> Void = { _ in }
+    ) {
+        let retry = { [unowned self] in
+            if mayGiveUp, driver.below(6) == 0 { return }
+            insist(words, request, finalErrors: finalErrors, mayGiveUp: mayGiveUp, done: done)
+        }
+        attempt(words, request, finalErrors: finalErrors, retry: retry, done: done)
+    }
+
+    func checkBalance(_ balance: Value, of wallet: String) {
+        guard let fen = balance.number else {
+            return fail("a reply lacks the balance of \(wallet)")
+        }
+        if fen < 0, !wallet.hasPrefix("external:") { fail("\(wallet) has \(fen) fen") }
+    }
+
+    private func readBalance(_ wallet: String, done: @escaping (Value) -> Void) {
+        insist(["wallet.info", wallet]) { [unowned self] info in
+            checkBalance(info["balance"], of: wallet)
+            checkBalance(info["held"], of: wallet)
+            done(info)
+        }
+    }
+
+    // MARK: The end
+
+    /// Reads all balances again and again until the oracle holds, or the money has had its time.
+    func audit() -> Bool {
+        guard pending == 0 else { return false }
+        let world = driver.world
+        let store = StoredWallets(world.nodes[0].store)
+        // Holds and gift events go by the wall clock, which may be behind a shard's last entry.
+        let clocksMs = world.nodes.map(\.now.wallMs)
+        let latestMs = (clocksMs + world.histories[0].live.timesMs).reduce(0, max)
+        let deadlineMs = auditDeadlineMs ?? latestMs + Self.settlingMs
+        auditDeadlineMs = deadlineMs
+        if !memory.isEmpty {
+            let oracle = WalletOracle(
+                requests: requests, users: Self.users, store: store, memory: memory)
+            guard let problem = oracle.problem else { return true }
+            world.note("wallets have not settled: \(problem)")
+            if clocksMs.allSatisfy({ $0 > deadlineMs }) { fail(problem) }
+        }
+        endRains(store)
+        later(ms: 1_500) { [unowned self] in
+            memory = []
+            for wallet in wallets {
+                readBalance(wallet) { [unowned self] in memory.append((wallet, $0)) }
+            }
+        }
+        return false
+    }
+
+    func ended() {
+        let store = StoredWallets(driver.world.nodes[0].store)
+        let kinds = ["top_up", "transfer", "capture", "gift", "rain_payout", "order", "refund"]
+        let counts = kinds.map { "\(store.credits($0).count) \($0)" }
+        driver.world.note("postings: \(counts.joined(separator: ", "))")
+        if store.credits("top_up").isEmpty { fail("no wallet ever had money") }
+    }
+}
