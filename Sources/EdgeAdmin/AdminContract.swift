@@ -168,6 +168,17 @@ enum AdminContract {
                   application/json:
                     schema: {type: object, properties: {units: {type: integer}}}
               responses: {"200": {$ref: "#/components/responses/done"}}
+          /v1/stock/{id}/withdraw:
+            post:
+              summary: Take up to so many unsold units out; withdrawn says how many.
+              parameters:
+                - {$ref: "#/components/parameters/id"}
+                - {$ref: "#/components/parameters/key"}
+              requestBody:
+                content:
+                  application/json:
+                    schema: {type: object, required: [units], properties: {units: {type: integer}}}
+              responses: {"200": {$ref: "#/components/responses/done"}}
           /v1/orders/{id}:
             get:
               parameters: [{$ref: "#/components/parameters/id"}]
@@ -176,6 +187,7 @@ enum AdminContract {
                 "404": {$ref: "#/components/responses/problem"}
         \(order("pay", "payment: {type: string}, fen: {type: integer}, wallet: {type: string}"))
         \(order("cancel", ""))
+        \(order("extend", "request: {type: string}, seconds: " + quantity))
         \(order("refund", "request: {type: string}, fen: {type: integer}, restock: {type: integer}, payment: {type: string}"))
         \(AdminCommands.contract)
         """
@@ -248,7 +260,7 @@ enum AdminContract {
                     "200": {$ref: "#/components/responses/done"}
                     "404": {$ref: "#/components/responses/problem"}
                 patch:
-                  summary: Alter opens, closes or limit.
+                  summary: Alter opens, closes or limit\(path == "stock" ? ", or price or hold" : "").
                   parameters:
                     - {$ref: "#/components/parameters/id"}
                     - {$ref: "#/components/parameters/key"}

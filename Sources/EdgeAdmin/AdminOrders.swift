@@ -1,9 +1,10 @@
 import EdgeMemory
 import EdgeServer
 import EdgeTypes
+import EdgeWire
 import Hummingbird
 
-/// `/v1/orders`: look-ups, payments, cancellations and refunds by trusted back ends.
+/// `/v1/orders`: look-ups, payments, cancellations, extensions and refunds by trusted back ends.
 enum AdminOrders {
     static func add(to router: RouterGroup<BasicRequestContext>, _ runner: NodeRunner) {
         let group = router.group("v1/orders")
@@ -28,9 +29,31 @@ enum AdminOrders {
             order: order)
     }
 
+    private static func extend(
+        _ request: Hummingbird.Request, _ context: BasicRequestContext, _ runner: NodeRunner
+    ) async throws -> Response {
+        let body = try await AdminBody(request, keys: ["seconds", "request"])
+        guard let id = try body.text("request"),
+            let seconds = try body.seconds("seconds", in: 1...(Limits.holdMs / 1_000))
+        else { throw AdminProblem.badRequest("seconds and request are required") }
+        guard let hash = Array(id.utf8).withUnsafeBytes({ EdgeWire.RequestID.hash($0) }) else {
+            throw AdminProblem.badRequest("request must be \(EdgeWire.RequestID.rule)")
+        }
+        var core = try core(.orderExtend, context, quantity: seconds * 1_000)
+        core.requestHash = hash
+        let answer = await runner.ask(core, payload: nil)
+        guard case .body(.array(let parts)) = answer, parts.count == 2 else {
+            return try AdminJSON.response(answer)
+        }
+        return AdminJSON.response(.map([.init("outcome", parts[0]), .init("expires", parts[1])]))
+    }
+
     private static func act(
         _ request: Hummingbird.Request, _ context: BasicRequestContext, _ runner: NodeRunner
     ) async throws -> Response {
+        if try context.parameters.require("action") == "extend" {
+            return try await extend(request, context, runner)
+        }
         let body = try await AdminBody(
             request, keys: ["payment", "fen", "request", "restock", "wallet"])
         switch try context.parameters.require("action") {
@@ -57,7 +80,7 @@ enum AdminOrders {
         case let action:
             throw AdminProblem(
                 status: .notFound, code: "not-found",
-                detail: "an order has no action '\(action)'; use pay, cancel or refund")
+                detail: "an order has no action '\(action)'; use pay, cancel, extend or refund")
         }
     }
 }

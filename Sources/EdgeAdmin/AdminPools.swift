@@ -198,18 +198,43 @@ struct AdminPoolAPI: Sendable {
     // MARK: Changes
 
     func alter(_ request: Incoming, _ context: BasicRequestContext) async throws -> Response {
-        let body = try await AdminBody(request, keys: ["opens", "closes", "limit"])
+        let body = try await AdminBody(
+            request,
+            keys: family == .rain
+                ? ["opens", "closes", "limit"] : ["opens", "closes", "limit", "price", "hold"])
         let requestHash = try key(request)
         guard requestHash != 0 else {
             throw AdminProblem.badRequest(
                 "send an Idempotency-Key header, so that a retry is not applied twice")
         }
-        let core = ticketless(.poolAlter, try name(context), requestHash: requestHash)
+        var core = ticketless(.poolAlter, try name(context), requestHash: requestHash)
+        if let price = try body.money("price") {
+            guard price >= 0 else { throw Self.invalid("price", "\(price)", "0 or more") }
+            core.amountFen = price
+        }
+        core.quantity = (try body.seconds("hold", in: 1...(Limits.holdMs / 1_000)) ?? 0) * 1_000
         let payload = Payload.alteration(
             opensMs: try body.time("opens", as: .opening),
             closesMs: try body.time("closes", as: .closing),
             limit: try Self.small(body, "limit"), actor: actor(request))
         return try AdminJSON.response(await runner.ask(core, payload: payload))
+    }
+
+    private func withdraw(_ request: Incoming, _ context: BasicRequestContext) async throws
+        -> Response
+    {
+        let body = try await AdminBody(request, keys: ["units"])
+        let requestHash = try key(request)
+        guard requestHash != 0, let units = try body.integer("units", in: 1...Limits.unitsPerPool)
+        else {
+            throw AdminProblem.badRequest(
+                "a withdrawal needs units in the body and an Idempotency-Key header")
+        }
+        let core = ticketless(
+            .poolWithdraw, try name(context), requestHash: requestHash, quantity: units)
+        let answer = await runner.ask(core, payload: .actor(actor(request)))
+        guard case .body(let taken) = answer else { return try AdminJSON.response(answer) }
+        return AdminJSON.response(.map([.init("withdrawn", taken)]))
     }
 
     func act(_ request: Incoming, _ context: BasicRequestContext) async throws -> Response {
@@ -230,6 +255,7 @@ struct AdminPoolAPI: Sendable {
                 .poolRefill, try name(context), requestHash: requestHash, quantity: units)
             return try AdminJSON.response(
                 await runner.ask(core, payload: .actor(actor(request))))
+        case "withdraw" where family == .stock: return try await withdraw(request, context)
         case "resolve":
             let body = try await AdminBody(request, keys: ["resolution"])
             let requestHash = try key(request)
@@ -249,7 +275,8 @@ struct AdminPoolAPI: Sendable {
             throw AdminProblem(
                 status: .notFound, code: "not-found",
                 detail: "unknown action \(QuantityError.quoted(action)); use warm, pause, resume, "
-                    + (family == .stock ? "close, refill or resolve" : "close or resolve"))
+                    + (family == .stock ? "close, refill, withdraw or resolve" : "close or resolve")
+            )
         }
     }
 

@@ -25,6 +25,10 @@ public struct ShardSnapshot: ~Copyable, Sendable {
         head.append(integer: header.epoch)
         head.append(integer: header.sequence)
         head.append(integer: header.timeMs)
+        // A later format than `SnapshotVersion.domains` has the count of sections even if it is 0.
+        if domains.isEmpty, pools.version > SnapshotVersion.domains {
+            head.append(integer: UInt8(0))
+        }
         self.header = header
         totalBytes = head.count + domains.totalBytes + pools.totalBytes
         content = ByteSink(capacity: totalBytes)

@@ -32,7 +32,7 @@ public enum StoreQuestion: Hashable, Sendable {
 /// store, and makes of what it finds the answer that the core would have given; or, where the request
 /// may change an order, the request that goes back to the order's owner with what the store says.
 public struct ArchivedOrders: Hashable, Sendable {
-    /// `reserve`, `orders`, `orderInfo`, `orderPay`, `orderCancel` or `orderRefund`.
+    /// `reserve`, `orders`, `orderInfo`, `orderPay`, `orderCancel`, `orderRefund` or `orderExtend`.
     public var operation: Operation
     /// `reserve` and `orders`: the SKU, its slice and the user.
     public var sku: Text64
@@ -108,7 +108,8 @@ public struct ArchivedOrders: Hashable, Sendable {
             requestHash: UInt64(bitPattern: hash))
         request.ownOnly = own == 1
         switch operation {
-        case .reserve, .orders, .orderInfo, .orderPay, .orderCancel, .orderRefund: break
+        case .reserve, .orders, .orderInfo, .orderPay, .orderCancel, .orderRefund, .orderExtend:
+            break
         default: return nil
         }
         self.init(request, sku: sku, slice: slice, text: text, userText: user.text, last: last)
@@ -182,6 +183,8 @@ public struct ArchivedOrders: Hashable, Sendable {
                     expiresMs: record.expiresMs,
                     payment: record.payment.isEmpty ? nil : record.payment,
                     refundedFen: record.refundedFen, restocked: record.restocked, due: order.due))
+        case .orderExtend:
+            return body(reply, OrderAnswers.extension(record.state.word, record.expiresMs))
         case .orderCancel:
             // It holds nothing that a cancellation could give back.
             let outcome: Outcome =
@@ -251,6 +254,11 @@ public enum OrderAnswers {
         .array([
             .text(order.text), .text(state), .integer(Int64(quantity)), .integer(expiresMs),
         ])
+    }
+
+    /// The reply to `ORDER.EXTEND`.
+    public static func `extension`(_ outcome: String, _ expiresMs: UnixMs) -> Value {
+        .array([.text(outcome), .integer(expiresMs)])
     }
 
     public static func info(

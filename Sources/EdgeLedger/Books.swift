@@ -111,6 +111,8 @@ public struct SliceBooks: Hashable, Sendable {
 /// A pool's treasury as the entries of its home have made it.
 public struct TreasuryBooks: Hashable, Sendable {
     public var funded: Int64 = 0
+    /// Units that operators took out. A store keeps it as `pools.funded` less `stock.units`.
+    public var withdrawn: Int64 = 0
     public var leased: Int64 = 0
     public var takenBack: Int64 = 0
     /// Transfers either way, over all slices.
@@ -119,7 +121,10 @@ public struct TreasuryBooks: Hashable, Sendable {
 
     public init() {}
 
-    public var inTreasury: Int64 { funded - leased + takenBack }
+    /// The units of the pool, sold or not.
+    public var units: Int64 { funded - withdrawn }
+
+    public var inTreasury: Int64 { units - leased + takenBack }
 
     public mutating func fund(_ units: Int64) { funded += units }
 

@@ -260,7 +260,8 @@ public struct EntryBatch: Sendable {
             .branch(_, _, .leased(let transfer)), .branch(_, _, .tookBack(let transfer)):
             1 + transfer.ranges.count / 16
         case .claim, .orderReserved, .orderPaid, .orderCancelled, .orderExpired, .orderRefunded,
-            .paymentRefused, .orderWithdrawn, .orderNumbersSkipped, .poolControlled, .poolFunded,
+            .paymentRefused, .orderWithdrawn, .orderExtended, .orderNumbersSkipped, .poolControlled,
+            .poolFunded, .stockWithdrawn,
             .poolSoldOut, .poolResolved, .poolMoved, .sliceControlled,
             .sliceQuarantined, .sliceResolved, .branch:
             1

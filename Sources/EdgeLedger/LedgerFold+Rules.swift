@@ -73,9 +73,9 @@ extension LedgerFold {
             pool.created && pool.standing.closed && sum.credits == pool.treasury.leases
             && sum.returns == pool.treasury.takeBacks && sum.sealed == pool.definition.slices
             && sum.openBranches == 0
-        if settled, pool.treasury.inTreasury + sum.outside + sum.held != pool.treasury.funded {
+        if settled, pool.treasury.inTreasury + sum.outside + sum.held != pool.treasury.units {
             report.add(
-                .unitsLost, "pool \(name)", "units", expected: "\(pool.treasury.funded)",
+                .unitsLost, "pool \(name)", "units", expected: "\(pool.treasury.units)",
                 found: "\(pool.treasury.inTreasury + sum.outside + sum.held)")
         }
     }

@@ -111,12 +111,14 @@ public struct LedgerFold: Sendable {
     ) throws(HistoryFault) {
         switch entry {
         case .orderReserved, .orderPaid, .orderCancelled, .orderExpired, .orderWithdrawn,
+            .orderExtended,
             .orderRefunded, .paymentRefused:
             try applyOrder(header, entry)
         case .sliceReturned(let transfer) where transfer.final:
             slices[try sliceAt(header, transfer.pool, transfer.slice)].books.seal()
         case .sliceQuarantined, .sliceResolved: try applySlice(header, entry)
-        case .claim, .orderNumbersSkipped, .poolCreated, .poolControlled, .poolFunded, .poolLeased,
+        case .claim, .orderNumbersSkipped, .poolCreated, .poolControlled, .poolFunded,
+            .stockWithdrawn, .poolLeased,
             .poolTookBack, .poolClosed, .poolSoldOut, .poolMoved, .poolResolved, .sliceOpened,
             .sliceControlled, .sliceCredited, .sliceReturned, .sliceArchived, .retirement, .record,
             .branch:
@@ -168,11 +170,13 @@ public struct LedgerFold: Sendable {
         case .claim(let claim):
             try apply(ClaimRecord(header, claim), userText: claim.userText?.description)
         case .orderReserved, .orderPaid, .orderCancelled, .orderExpired, .orderWithdrawn,
+            .orderExtended,
             .orderRefunded, .paymentRefused:
             try applyOrder(header, entry)
         case .retirement, .record: break
         case .orderNumbersSkipped: break
-        case .poolCreated, .poolControlled, .poolFunded, .poolLeased, .poolTookBack, .poolClosed,
+        case .poolCreated, .poolControlled, .poolFunded, .stockWithdrawn, .poolLeased,
+            .poolTookBack, .poolClosed,
             .poolSoldOut, .poolResolved, .poolMoved:
             try applyHome(header, entry)
         case .branch(let pool, let branch, let entry):
@@ -200,11 +204,11 @@ public struct LedgerFold: Sendable {
         case .poolLeased(let transfer):
             let index = try poolAt(header, transfer.pool)
             pools[index].treasury.lease(transfer)
-            if pools[index].created, pools[index].treasury.inTreasury < 0 {
-                report.add(
-                    .treasuryOverdrawn, "pool \(pools[index].definition.name)", "treasury",
-                    expected: "at least 0", found: "\(pools[index].treasury.inTreasury)")
-            }
+            checkTreasury(index)
+        case .stockWithdrawn(let withdrawal):
+            let index = try poolAt(header, withdrawal.pool)
+            pools[index].treasury.withdrawn += withdrawal.units
+            checkTreasury(index)
         case .poolTookBack(let transfer):
             pools[try poolAt(header, transfer.pool)].treasury.takeBack(transfer)
         case .poolSoldOut(let key, _), .poolResolved(let key, _, _, _, _):
@@ -215,12 +219,20 @@ public struct LedgerFold: Sendable {
             pools[index].standing.closed = true
             pools[index].standing.closedMs = header.timeMs
         case .claim, .orderReserved, .orderPaid, .orderCancelled, .orderExpired, .orderRefunded,
-            .paymentRefused, .orderWithdrawn, .orderNumbersSkipped, .sliceOpened, .sliceControlled,
+            .paymentRefused, .orderWithdrawn, .orderExtended, .orderNumbersSkipped, .sliceOpened,
+            .sliceControlled,
             .sliceCredited,
             .sliceReturned, .sliceQuarantined, .sliceResolved, .sliceArchived, .retirement, .record,
             .branch:
             preconditionFailure("not an entry of a pool's home")
         }
+    }
+
+    private mutating func checkTreasury(_ index: Int) {
+        guard pools[index].created, pools[index].treasury.inTreasury < 0 else { return }
+        report.add(
+            .treasuryOverdrawn, "pool \(pools[index].definition.name)", "treasury",
+            expected: "at least 0", found: "\(pools[index].treasury.inTreasury)")
     }
 
     /// A branch that was opened before the entries begin is passed over.
@@ -278,8 +290,9 @@ public struct LedgerFold: Sendable {
                     found: "\(books)")
             }
         case .claim, .orderReserved, .orderPaid, .orderCancelled, .orderExpired, .orderRefunded,
-            .paymentRefused, .orderWithdrawn, .orderNumbersSkipped, .poolCreated, .poolControlled,
-            .poolFunded,
+            .paymentRefused, .orderWithdrawn, .orderExtended, .orderNumbersSkipped, .poolCreated,
+            .poolControlled,
+            .poolFunded, .stockWithdrawn,
             .poolLeased, .poolTookBack, .poolClosed, .poolSoldOut, .poolResolved, .poolMoved,
             .retirement, .record, .branch:
             preconditionFailure("not an entry of a slice")
@@ -315,6 +328,10 @@ public struct LedgerFold: Sendable {
             try transition(header, order) { record throws(HistoryFault) in
                 try record.withdraw(header)
             }
+        case .orderExtended(let extended):
+            try transition(header, extended.order) { record throws(HistoryFault) in
+                try record.extend(header, extended)
+            }
         case .orderRefunded(let refund):
             try transition(header, refund.order) { record throws(HistoryFault) in
                 try record.refund(header, refund)
@@ -324,7 +341,8 @@ public struct LedgerFold: Sendable {
             guard orderIndex[refused.order] != nil else {
                 throw HistoryFault(header, .unknownOrder(refused.order))
             }
-        case .claim, .orderNumbersSkipped, .poolCreated, .poolControlled, .poolFunded, .poolLeased,
+        case .claim, .orderNumbersSkipped, .poolCreated, .poolControlled, .poolFunded,
+            .stockWithdrawn, .poolLeased,
             .poolTookBack, .poolClosed, .poolSoldOut, .sliceOpened, .sliceControlled,
             .sliceCredited, .sliceReturned, .sliceQuarantined, .sliceResolved, .sliceArchived,
             .poolResolved, .poolMoved, .retirement, .record, .branch:

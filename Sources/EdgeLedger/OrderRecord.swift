@@ -126,6 +126,15 @@ public struct OrderRecord: Hashable, Sendable {
         try end(header, .expired)
     }
 
+    public mutating func extend(_ header: EntryHeader, _ extended: OrderExtended)
+        throws(HistoryFault)
+    {
+        guard state == .reserved else {
+            throw HistoryFault(header, .transition("extended", from: state.word))
+        }
+        expiresMs = extended.expiresMs
+    }
+
     /// An expired order is cancelled.
     public mutating func withdraw(_ header: EntryHeader) throws(HistoryFault) {
         guard state == .expired else {

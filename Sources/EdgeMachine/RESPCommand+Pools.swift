@@ -21,6 +21,10 @@ extension CommandSpec.Argument {
             help: "The most packets or units for one user."),
     ]
 
+    fileprivate static let offer: [Self] = [
+        Self("price", .text, .option, value: "fen"), Self("hold", .text, .option, value: "seconds"),
+    ]
+
     fileprivate static let listing: [Self] = [
         Self("cursor", .text, .option, value: "c"),
         Self("count", .number(1...UInt64(RESPRequests.listCount)), .option, value: "n"),
@@ -109,6 +113,12 @@ extension RESPCommand {
                 reply: "An array of `[order, state, qty, expires-ms]`.")
         case .stockRefill:
             return row([pool, .refill, .request], .control, "Adds n units.", reply: "`OK`")
+        case .stockWithdraw:
+            return row(
+                [pool, .refill, .request], .control, "Takes up to n unsold units out.",
+                reply:
+                    "The number of units taken out; see [corrections](FlashSale.md#correct-a-sale)."
+            )
         case .rainInfo, .stockInfo:
             return row(
                 [pool], .read, "Shows a \(noun).", reply: "A map: see [fields](#fields-of-info).")
@@ -121,7 +131,13 @@ extension RESPCommand {
             return row(
                 [pool], .control, "Allocates every slice.",
                 reply: "`OK` once every slice holds its \(isRain ? "packets" : "units").")
-        case .rainAlter, .stockAlter:
+        case .stockAlter:
+            return row(
+                [pool, .request] + CommandSpec.Argument.terms + CommandSpec.Argument.offer,
+                .control,
+                "Changes the times, the limit, or the price and hold of new orders; give at least one.",
+                reply: "`OK`")
+        case .rainAlter:
             return row(
                 [pool, .request] + CommandSpec.Argument.terms, .control,
                 "Changes the times or the limit; give at least one.", reply: "`OK`")
@@ -177,6 +193,12 @@ extension RESPCommand {
                     + "PAYMENT names a payment that is due; by default it is the captured one.",
                 reply: "`[outcome]`: `refunded` or `repeat`; `insufficient` if the order was paid "
                     + "into a wallet that cannot cover the refund.")
+        case .orderExtend:
+            return row(
+                [.order, .init("seconds", .text), .request], .take,
+                "Lengthens the hold of an unpaid order.",
+                reply: "`[outcome, expires-ms]`: `extended`, `repeat`, or the order's state if it "
+                    + "is not `reserved`.")
         case .orderInfo:
             return row(
                 [.order], .read, "Shows an order.",

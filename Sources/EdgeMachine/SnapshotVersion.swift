@@ -12,7 +12,11 @@ public enum SnapshotVersion {
     public static let retiredRains: UInt32 = 8
     /// Adds the sections of domains (`DomainSnapshot`) between the header and the pools.
     public static let domains: UInt32 = 9
-    public static let newest = domains
+    /// Adds corrections of sales: altered prices and holds, extended orders, and SKUs that have
+    /// fewer units than they were created with.
+    public static let corrections: UInt32 = 10
+
+    public static let newest = corrections
 }
 
 /// A snapshot's bytes do not hold a shard.

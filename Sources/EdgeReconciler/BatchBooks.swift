@@ -23,7 +23,7 @@ public final class BatchBooks {
         public var areTermsChanged: Bool {
             guard let before else { return true }
             return row.standing != before.standing || row.created != before.created
-                || row.treasury.funded != before.treasury.funded
+                || row.treasury.units != before.treasury.units
         }
         public var isClosedNow: Bool { row.standing.closed && before?.standing.closed != true }
     }
@@ -205,6 +205,11 @@ public final class BatchBooks {
                 try record.withdraw(header)
             }
             try event(header, "order.cancelled", change.after, [("expired", .flag(true))])
+        case .orderExtended(let extended):
+            _ = try change(header, extended.order) { record throws(HistoryFault) in
+                try record.extend(header, extended)
+            }
+        case .stockWithdrawn(let withdrawal): try withdraw(header, withdrawal)
         case .orderRefunded(let refund): try giveBack(header, refund)
         case .paymentRefused(let refused): try refuse(header, refused)
         case .poolCreated(let definition, let actor):
@@ -251,6 +256,15 @@ public final class BatchBooks {
     }
 
     // MARK: Pools
+
+    private func withdraw(_ header: EntryHeader, _ step: StockWithdrawal) throws(HistoryFault) {
+        pools[try poolAt(header, step.pool)].row.treasury.withdrawn += step.units
+        guard step.units > 0 else { return }
+        movements.append(
+            StockMovement(
+                id: header.id, pool: step.pool, order: nil, kind: .withdrawn, units: -step.units,
+                timeMs: header.timeMs))
+    }
 
     private func close(_ header: EntryHeader, _ key: PoolKey) throws(HistoryFault) {
         let index = try poolAt(header, key)

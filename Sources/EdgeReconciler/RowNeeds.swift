@@ -42,11 +42,13 @@ extension EntryBatch {
             // One that is there already breaks the history's rules: it is looked up too.
             case .orderReserved(let reserved): needed.append(reserved.order)
             case .orderPaid(let paid): needed.append(paid.order)
+            case .orderExtended(let extended): needed.append(extended.order)
             case .orderCancelled(let order), .orderExpired(let order), .orderWithdrawn(let order):
                 needed.append(order)
             case .orderRefunded(let refund): needed.append(refund.order)
             case .paymentRefused(let refused): needed.append(refused.order)
             case .claim, .orderNumbersSkipped, .poolCreated, .poolControlled, .poolFunded,
+                .stockWithdrawn,
                 .poolLeased, .poolTookBack, .poolClosed, .poolSoldOut, .poolMoved, .poolResolved,
                 .sliceOpened, .sliceControlled, .sliceCredited, .sliceReturned, .sliceQuarantined,
                 .sliceResolved, .sliceArchived, .retirement, .record, .branch:
@@ -89,6 +91,7 @@ extension EntryBatch {
             case .poolLeased(let transfer), .poolTookBack(let transfer):
                 needs.pools.append(transfer.pool)
             case .poolMoved(let move): needs.pools.append(move.pool)
+            case .stockWithdrawn(let withdrawal): needs.pools.append(withdrawal.pool)
             case .sliceOpened(let definition, let slice, _):
                 let key = PoolKey.of(definition.kind.family, definition.name)
                 needs.pools.append(key)
@@ -99,7 +102,7 @@ extension EntryBatch {
             case .sliceQuarantined(let key, let slice), .sliceResolved(let key, let slice, _, _):
                 needs.slices.append(SliceKey(pool: key, slice: slice))
             case .orderPaid, .orderCancelled, .orderExpired, .orderRefunded, .paymentRefused,
-                .orderWithdrawn, .orderNumbersSkipped, .branch:
+                .orderWithdrawn, .orderExtended, .orderNumbersSkipped, .branch:
                 break
             }
         }
@@ -111,11 +114,13 @@ extension Entry {
     /// Whether it changes the row of its pool, which all shards share.
     public var changesPool: Bool {
         switch self {
-        case .poolCreated, .poolControlled, .poolFunded, .poolLeased, .poolTookBack, .poolSoldOut,
+        case .poolCreated, .poolControlled, .poolFunded, .stockWithdrawn, .poolLeased,
+            .poolTookBack, .poolSoldOut,
             .poolResolved, .poolMoved, .poolClosed, .sliceOpened, .sliceControlled:
             true
         case .claim, .orderReserved, .orderPaid, .orderCancelled, .orderExpired, .orderRefunded,
-            .paymentRefused, .orderWithdrawn, .orderNumbersSkipped, .sliceCredited, .sliceReturned,
+            .paymentRefused, .orderWithdrawn, .orderExtended, .orderNumbersSkipped, .sliceCredited,
+            .sliceReturned,
             .sliceQuarantined, .sliceResolved, .sliceArchived, .retirement, .record, .branch:
             false
         }

@@ -24,6 +24,13 @@ public struct PoolRow: Hashable, Sendable {
         self.standing = standing
         self.treasury = treasury
     }
+
+    /// Derives the withdrawn units of a row that was read from a store.
+    ///
+    /// - Parameter units: the SKU's `stock.units`, read at the same moment as the row.
+    public mutating func noteWithdrawals(leaving units: Int64) {
+        if family == .stock, created { treasury.withdrawn = treasury.funded - units }
+    }
 }
 
 /// A slice of a pool and its books.
@@ -86,6 +93,8 @@ public struct StockMovement: Hashable, Sendable {
         case expired
         /// Refunded and free again.
         case restocked
+        /// Taken out of the pool by an operator.
+        case withdrawn
     }
 
     /// `EntryID` of the entry.
@@ -94,7 +103,7 @@ public struct StockMovement: Hashable, Sendable {
     /// nil: the whole SKU's.
     public var order: OrderID?
     public var kind: Kind
-    /// Always positive.
+    /// Negative for `withdrawn`, so that it adds up with `funded`; otherwise positive.
     public var units: Int64
     public var timeMs: UnixMs
 }

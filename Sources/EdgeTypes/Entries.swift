@@ -46,6 +46,7 @@ public enum Entry: Hashable, Sendable {
     case orderExpired(OrderID)
     /// An expired order was cancelled: no late payment buys it any more.
     case orderWithdrawn(OrderID)
+    case orderExtended(OrderExtended)
     case orderRefunded(OrderRefunded)
     case paymentRefused(PaymentRefused)
     /// Acknowledged orders may have been lost with all copies of the shard: the next one gets this
@@ -56,6 +57,7 @@ public enum Entry: Hashable, Sendable {
     case poolCreated(PoolDefinition, actor: Text64)
     case poolControlled(PoolKey, PoolControl, requestHash: UInt64, value: Int64, actor: Text64)
     case poolFunded(PoolKey, units: Int64, requestHash: UInt64, actor: Text64)
+    case stockWithdrawn(StockWithdrawal)
     case poolLeased(UnitTransfer)
     case poolTookBack(UnitTransfer)
     /// Nothing is left but what it says; or units have come back.

@@ -50,6 +50,10 @@ public enum Limits {
     public static let compactedRecords = 1_024
     /// Longest hold of a reservation.
     public static let holdMs: Int64 = 30 * 24 * 3_600_000
+    /// Most times that one order's hold is extended.
+    public static let extensionsPerOrder = 16
+    /// Most open orders of one shard whose hold was extended.
+    public static let extendedOrdersPerShard = 16_384
     /// Most regions of a pool.
     public static let regions = 16
     /// Most block ranges a slice or a treasury holds of one pool.
@@ -63,6 +67,6 @@ public enum Limits {
     /// Most bytes of such filters on a core: those that it made, and those of other slices. Beyond
     /// it, everybody is passed on.
     public static let winnersBytesPerCore = 64 << 20
-    /// Most request ids an operator's commands leave behind on one pool (ALTER, REFILL).
+    /// Most request ids an operator's commands leave behind on one pool (ALTER, REFILL, WITHDRAW).
     public static let operatorRequestsPerPool = 4_096
 }

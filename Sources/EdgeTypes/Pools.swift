@@ -186,10 +186,23 @@ public struct PoolTerms: Hashable, Sendable {
 /// What operators did to a pool. Versions grow by one with each change.
 public struct PoolControl: Hashable, Sendable {
     public var version: UInt32
+    /// The hold of `offer`, or 0 if there is none. It fills the padding after `version`.
+    private var offeredHoldMs: UInt32 = 0
     public var terms: PoolTerms
     public var paused: Bool
     /// An operator closed it, or it was closed at `closesMs`: nothing is granted any more.
     public var closing: Bool
+    private var offeredFen: Fen = 0
+
+    /// A SKU's price and hold; nil while those of its definition apply. A new value must be valid.
+    public var offer: Offer? {
+        get { offeredHoldMs == 0 ? nil : Offer(priceFen: offeredFen, holdMs: Int64(offeredHoldMs)) }
+        set {
+            precondition(newValue?.isValid != false)
+            offeredHoldMs = UInt32(newValue?.holdMs ?? 0)
+            offeredFen = newValue?.priceFen ?? 0
+        }
+    }
 
     public init(version: UInt32, terms: PoolTerms, paused: Bool = false, closing: Bool = false) {
         self.version = version

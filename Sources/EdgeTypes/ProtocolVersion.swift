@@ -1,7 +1,8 @@
 /// Versions of what nodes say to each other and write for each other: gossip, messages on the bus and
 /// journal entries. Snapshots, and so copies of shards, have a format of their own: 5, or 6 from
 /// `archiveOrders` on where orders may leave memory, or 7 where they hold what `textUsers` added, or 8
-/// where they hold what protocol 13 added, or 9 where a domain has state on the shard.
+/// where they hold what protocol 13 added, or 9 where a domain has state on the shard, or 10
+/// where they hold corrections of sales.
 ///
 /// A node reads all versions that it knows. It writes what came with a version only once every node of
 /// its cluster has said that it knows that version: until then any of them may go back to the

@@ -22,6 +22,10 @@ public enum Operation: UInt8, BitwiseCopyable, Sendable, CaseIterable {
     /// A `Payload.command`. `pool` is the hash of its routing key, unless `user` is a shard's number
     /// plus 1: then `requestHash` and `quantity` are the position and the size of that shard's page.
     case domain
+    /// `quantity`: the most units to take out of a SKU.
+    case poolWithdraw
+    /// `quantity`: the milliseconds to add to an order's hold.
+    case orderExtend
 }
 
 /// One request, decoded: plain values, nothing allocated. What is longer (definitions, payment
@@ -79,7 +83,8 @@ public struct Request: BitwiseCopyable, Sendable {
 public enum Payload: Sendable {
     /// `poolCreate`. `slices` 0 asks the core to choose.
     case definition(PoolDefinition, actor: Text64)
-    /// `poolAlter`; nil keeps what is.
+    /// `poolAlter`; nil keeps what is. A SKU's new price is the request's `amountFen` (or −1), and
+    /// its new hold in milliseconds is the request's `quantity` (or 0).
     case alteration(opensMs: UnixMs?, closesMs: UnixMs?, limit: UInt32?, actor: Text64)
     /// Other operators' commands.
     case actor(Text64)
@@ -118,7 +123,7 @@ extension Operation {
     public func takes(_ payload: Payload?) -> Bool {
         switch (self, payload) {
         case (.grab, nil), (.claims, nil), (.reserve, nil), (.orders, nil), (.orderCancel, nil),
-            (.orderInfo, nil), (.poolInfo, nil), (.poolWarm, nil):
+            (.orderInfo, nil), (.poolInfo, nil), (.poolWarm, nil), (.orderExtend, nil):
             true
         case (.reserve, .trace), (.orderPay, .text), (.orderRefund, .text), (.orderPay, .recalled),
             (.orderRefund, .recalled), (.orderRefund, .namedRefund), (.poolCreate, .definition),
@@ -130,7 +135,7 @@ extension Operation {
             true
         case (.poolWarm, .actor), (.poolPause, .actor), (.poolResume, .actor), (.poolClose, .actor),
             (.poolRefill, .actor), (.poolResolve, .actor), (.poolPause, nil), (.poolResume, nil),
-            (.poolClose, nil), (.poolRefill, nil), (.poolResolve, nil):
+            (.poolClose, nil), (.poolRefill, nil), (.poolResolve, nil), (.poolWithdraw, .actor):
             true
         default: false
         }

@@ -36,6 +36,8 @@ extension JournalCodec {
             sink.text(refused.payment)
             if let place = refused.archived { write(place, to: &sink) }
         case .orderNumbersSkipped(let next): sink.integer(next)
+        case .orderExtended(let extended): write(extended, to: &sink)
+        case .stockWithdrawn(let withdrawal): write(withdrawal, to: &sink)
         case .poolCreated(let definition, let actor):
             write(definition, to: &sink)
             sink.text(actor)
@@ -125,6 +127,8 @@ extension JournalCodec {
             .poolFunded(
                 readPool(&reader), units: reader.integer(), requestHash: reader.integer(),
                 actor: reader.text())
+        case .orderExtended: .orderExtended(readExtended(&reader))
+        case .stockWithdrawn: .stockWithdrawn(readWithdrawal(&reader))
         case .poolLeased: .poolLeased(readTransfer(&reader))
         case .poolTookBack: .poolTookBack(readTransfer(&reader))
         case .poolClosed: .poolClosed(readPool(&reader))
@@ -282,6 +286,10 @@ extension JournalCodec {
     /// Its `funder` follows that.
     private static let funderFlag: UInt8 = 4
 
+    private static let pausedFlag: UInt8 = 1
+    /// The control ends with its `offer`.
+    private static let offerFlag: UInt8 = 2
+
     static func write(
         _ definition: PoolDefinition, to sink: inout some JournalFieldSink
     ) {
@@ -361,16 +369,20 @@ extension JournalCodec {
     static func write(_ control: PoolControl, to sink: inout some JournalFieldSink) {
         sink.integer(control.version)
         write(control.terms, to: &sink)
-        sink.integer(UInt8(control.paused ? 1 : 0))
+        sink.integer((control.paused ? pausedFlag : 0) | (control.offer == nil ? 0 : offerFlag))
         sink.integer(UInt8(control.closing ? 1 : 0))
+        if let offer = control.offer { write(offer, to: &sink) }
     }
 
     static func readControl(_ reader: inout JournalFieldReader) -> PoolControl {
         let version = reader.integer(UInt32.self)
         let terms = readTerms(&reader)
-        let paused = reader.flag()
-        return PoolControl(
-            version: version, terms: terms, paused: paused, closing: reader.flag())
+        let flags = reader.integer(UInt8.self)
+        if flags > pausedFlag | offerFlag { reader.fail() }
+        var control = PoolControl(
+            version: version, terms: terms, paused: flags & pausedFlag != 0, closing: reader.flag())
+        if flags & offerFlag != 0 { control.offer = readOffer(&reader) }
+        return control
     }
 
     private static func write(_ terms: PoolTerms, to sink: inout some JournalFieldSink) {

@@ -100,6 +100,8 @@ public enum JournalCodec {
         case .poolCreated: .poolCreated
         case .poolControlled: .poolControlled
         case .poolFunded: .poolFunded
+        case .stockWithdrawn: .stockWithdrawn
+        case .orderExtended: .orderExtended
         case .poolLeased: .poolLeased
         case .poolTookBack: .poolTookBack
         case .poolClosed: .poolClosed

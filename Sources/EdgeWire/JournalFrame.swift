@@ -32,6 +32,7 @@ public enum JournalKind: UInt8, Sendable, CaseIterable {
     case poolSoldOut = 22
     case poolResolved = 23
     case poolMoved = 24
+    case stockWithdrawn = 25
 
     case sliceOpened = 32
     case sliceControlled = 33
@@ -50,6 +51,8 @@ public enum JournalKind: UInt8, Sendable, CaseIterable {
 
     /// A `DomainRecord`.
     case record = 46
+
+    case orderExtended = 47
 
     case branch = 48
 }

@@ -19,8 +19,8 @@ public enum RESPCommand: UInt8, Sendable, CaseIterable {
     case rainCreate, rainGrab, rainClaims, rainInfo, rainWarm, rainAlter, rainPause, rainResume
     case rainClose, rainResolve, rainList
     case stockCreate, stockReserve, stockOrders, stockRefill, stockInfo, stockWarm, stockAlter
-    case stockPause, stockResume, stockClose, stockResolve, stockList
-    case orderPay, orderCancel, orderRefund, orderInfo
+    case stockPause, stockResume, stockClose, stockResolve, stockList, stockWithdraw
+    case orderPay, orderCancel, orderRefund, orderInfo, orderExtend
     case nodes, shards
     case multi, exec, discard, watch, unwatch
     case role, time, dbsize, readonly, readwrite, cluster
@@ -77,6 +77,8 @@ public enum RESPCommand: UInt8, Sendable, CaseIterable {
         case .stockClose: Info("stock.close", 2, .operator, "stock")
         case .stockResolve: Info("stock.resolve", 4, .operator, "stock")
         case .stockList: Info("stock.list", -1, .app, "stock")
+        case .stockWithdraw: Info("stock.withdraw", 4, .operator, "stock")
+        case .orderExtend: Info("order.extend", 4, .pay, "order")
         case .orderPay: Info("order.pay", -3, .pay, "order")
         case .orderCancel: Info("order.cancel", 2, .app, "order")
         case .orderRefund: Info("order.refund", -4, .pay, "order")

@@ -102,6 +102,9 @@ extension RESPRequests {
             switch keyword {
             case .opens: opens = try time(bytes, value, .opening)
             case .closes: closes = try time(bytes, value, .closing)
+            case .price where family == .stock:
+                request.amountFen = try money(bytes, value, least: 0, "PRICE")
+            case .hold where family == .stock: request.quantity = try holdMs(bytes, value)
             case .limit:
                 limit = UInt32(try integer(bytes, value, 1...Int64(Limits.perUser), "LIMIT"))
             default: throw .syntax

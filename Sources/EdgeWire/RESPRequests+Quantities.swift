@@ -32,8 +32,10 @@ extension RESPRequests {
         }
     }
 
-    static func holdMs(_ bytes: RawSpan, _ range: Range<Int>) throws(RESPRefusal) -> Int64 {
-        try quantity(bytes, range, "HOLD") { text throws(QuantityError) in
+    static func holdMs(_ bytes: RawSpan, _ range: Range<Int>, _ what: String = "HOLD")
+        throws(RESPRefusal) -> Int64
+    {
+        try quantity(bytes, range, what) { text throws(QuantityError) in
             try Durations.seconds(text, in: 1...(Limits.holdMs / 1_000)) * 1_000
         }
     }

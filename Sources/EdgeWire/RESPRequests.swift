@@ -146,7 +146,8 @@ public enum RESPRequests {
         case .stockAlter: return try alter(.stock, bytes, arguments, ticket: ticket, actor: actor)
         case .rainList: return try list(.rain, bytes, arguments, ticket: ticket)
         case .stockList: return try list(.stock, bytes, arguments, ticket: ticket)
-        case .stockRefill: return try refill(bytes, arguments, ticket: ticket, actor: actor)
+        case .stockRefill: return try units(.poolRefill, bytes, arguments, ticket, actor)
+        case .stockWithdraw: return try units(.poolWithdraw, bytes, arguments, ticket, actor)
         case .rainResolve:
             return try resolve(.rain, bytes, arguments, ticket: ticket, actor: actor)
         case .stockResolve:
@@ -164,7 +165,7 @@ public enum RESPRequests {
         case .ping, .echo, .hello, .auth, .quit, .reset, .select, .command, .config, .info,
             .client, .orderPay, .orderCancel, .orderRefund, .orderInfo, .nodes, .shards, .multi,
             .exec, .discard, .watch, .unwatch, .role, .time, .dbsize, .readonly, .readwrite,
-            .cluster:
+            .cluster, .orderExtend:
             preconditionFailure("not a pool's command")
         }
     }
@@ -219,10 +220,12 @@ public enum RESPRequests {
         return .payload(request, .actor(actor))
     }
 
-    private static func refill(
-        _ bytes: RawSpan, _ arguments: borrowing RESPArguments, ticket: Ticket, actor: Text64
+    /// Parses `sku n request`.
+    private static func units(
+        _ operation: Operation, _ bytes: RawSpan, _ arguments: borrowing RESPArguments,
+        _ ticket: Ticket, _ actor: Text64
     ) throws(RESPRefusal) -> RESPRequest {
-        var request = Request(ticket: ticket, operation: .poolRefill, family: .stock)
+        var request = Request(ticket: ticket, operation: operation, family: .stock)
         request.pool = try poolKey(.stock, bytes, arguments.range(1))
         request.quantity = try integer(bytes, arguments.range(2), 1...Limits.unitsPerPool, "n")
         request.requestHash = try requestHash(bytes, arguments.range(3), "request")
@@ -238,6 +241,10 @@ public enum RESPRequests {
             ticket: ticket, operation: .orderInfo, family: .stock, order: order)
         switch command {
         case .orderCancel: request.operation = .orderCancel
+        case .orderExtend:
+            request.operation = .orderExtend
+            request.quantity = try holdMs(bytes, arguments.range(2), "seconds")
+            request.requestHash = try requestHash(bytes, arguments.range(3), "request")
         case .orderPay:
             let hasWallet = arguments.count > 4
             let positional = hasWallet ? arguments.count - 2 : arguments.count

@@ -59,7 +59,7 @@ struct RainCommand: AsyncParsableCommand {
 struct StockCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "stock", abstract: "Stock of flash sales.",
-        subcommands: [Create.self] + Operate<SKUs>.commands + [Refill.self])
+        subcommands: [Create.self] + Operate<SKUs>.commands + [Refill.self, Withdraw.self])
 
     struct Create: AsyncParsableCommand {
         static let configuration = CommandConfiguration(abstract: "Create a SKU.")
@@ -93,12 +93,28 @@ struct StockCommand: AsyncParsableCommand {
                 try await options.client.require("POST", path, ["units": units], key: request))
         }
     }
+
+    struct Withdraw: AsyncParsableCommand {
+        static let configuration = CommandConfiguration(abstract: "Take unsold units out of a SKU.")
+        @Argument var sku: String
+        @Argument(help: "The most units to take out.", transform: FlagValue.count64) var units:
+            Int64
+        @Option(help: "An id that you choose, so that a retry is not applied twice.") var request:
+            String
+        @OptionGroup var options: AdminOptions
+
+        func run() async throws {
+            let path = "/v1/stock/\(AdminClient.escaped(sku))/withdraw"
+            options.show(
+                try await options.client.require("POST", path, ["units": units], key: request))
+        }
+    }
 }
 
 struct OrderCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "order", abstract: "Orders of flash sales.",
-        subcommands: [Show.self, Refund.self])
+        subcommands: [Show.self, Pay.self, Extend.self, Refund.self])
 
     struct Show: AsyncParsableCommand {
         static let configuration = CommandConfiguration(abstract: "Show an order.")
@@ -117,6 +133,45 @@ struct OrderCommand: AsyncParsableCommand {
             let parts = due.map { "\($0["payment"] ?? "?") (\($0["fen"] ?? "?") fen)" }
             fields["due"] = parts.isEmpty ? "-" : parts.joined(separator: ", ")
             return AdminClient.Answer(status: answer.status, body: fields, text: answer.text)
+        }
+    }
+
+    struct Pay: AsyncParsableCommand {
+        static let configuration = CommandConfiguration(
+            abstract: "Report a captured payment, or pay an order from the buyer's wallet.")
+        @Argument var order: String
+        @Argument(help: "The payment's id, which recognises a retry.") var payment: String
+        @Option(
+            help: "The amount, to check against the order: whole fen, or yuan such as ¥19.90.",
+            transform: FlagValue.fen)
+        var fen: Int64?
+        @Option(help: "Pay from the buyer's wallet into this one, such as merchant:7.") var wallet:
+            String?
+        @OptionGroup var options: AdminOptions
+
+        func run() async throws {
+            var body: [String: Any] = ["payment": payment]
+            body["fen"] = fen
+            body["wallet"] = wallet
+            let path = "/v1/orders/\(AdminClient.escaped(order))/pay"
+            options.show(try await options.client.require("POST", path, body))
+        }
+    }
+
+    struct Extend: AsyncParsableCommand {
+        static let configuration = CommandConfiguration(
+            abstract: "Lengthen the hold of an unpaid order.")
+        @Argument var order: String
+        @Argument(help: "The time to add: 5m, or seconds.", transform: FlagValue.seconds)
+        var seconds: Int
+        @Option(help: "An id that you choose, so that a retry is not applied twice.") var request:
+            String
+        @OptionGroup var options: AdminOptions
+
+        func run() async throws {
+            let body: [String: Any] = ["seconds": "\(seconds)s", "request": request]
+            let path = "/v1/orders/\(AdminClient.escaped(order))/extend"
+            options.show(try await options.client.require("POST", path, body))
         }
     }
 

@@ -3,6 +3,9 @@ import Foundation
 
 /// Rains or SKUs, in the words of the operators' API and of people.
 protocol OperatedPools {
+    /// The flags that `alter` has only for this family.
+    associatedtype Alterations: AlterationFlags
+
     static var path: String { get }
     /// One, and several.
     static var names: (one: String, many: String) { get }
@@ -10,13 +13,32 @@ protocol OperatedPools {
     static var serving: (now: String, again: String) { get }
 }
 
+protocol AlterationFlags: ParsableArguments {
+    /// The summary of `alter`.
+    static var abstract: String { get }
+    var flags: [(String, String?)] { get }
+}
+
 enum Rains: OperatedPools {
+    struct Alterations: AlterationFlags {
+        static let abstract = "Change times or limit."
+        var flags: [(String, String?)] { [] }
+    }
+
     static let path = "/v1/rains"
     static let names = (one: "a rain", many: "rains")
     static let serving = (now: "granting", again: "grant")
 }
 
 enum SKUs: OperatedPools {
+    struct Alterations: AlterationFlags {
+        static let abstract = "Change times, limit, price or hold."
+        @Option(help: "The price of one unit in new orders: whole fen, or yuan such as ¥199.00.")
+        var price: String?
+        @Option(help: "How long new orders hold their units: 15m, or seconds.") var hold: String?
+        var flags: [(String, String?)] { [("price", price), ("hold", hold)] }
+    }
+
     static let path = "/v1/stock"
     static let names = (one: "a SKU", many: "SKUs")
     static let serving = (now: "reserving", again: "reserve")
@@ -89,7 +111,7 @@ enum Operate<Pools: OperatedPools> {
 
     struct Alter: AsyncParsableCommand {
         static var configuration: CommandConfiguration {
-            CommandConfiguration(commandName: "alter", abstract: "Change times or limit.")
+            CommandConfiguration(commandName: "alter", abstract: Pools.Alterations.abstract)
         }
         @Argument var id: String
         @Option(help: "An id that you choose, so that a retry is not applied twice.") var request:
@@ -97,10 +119,12 @@ enum Operate<Pools: OperatedPools> {
         @Option(help: ValueHelp.opens) var opens: String?
         @Option(help: ValueHelp.closes) var closes: String?
         @Option(help: ValueHelp.limit) var limit: String?
+        @OptionGroup var own: Pools.Alterations
         @OptionGroup var options: AdminOptions
 
         func run() async throws {
-            try await PoolValues(flags: [("opens", opens), ("closes", closes), ("limit", limit)])
+            let terms = [("opens", opens), ("closes", closes), ("limit", limit)]
+            try await PoolValues(flags: terms + own.flags)
                 .send("PATCH", path(of: id), key: request, options)
         }
     }

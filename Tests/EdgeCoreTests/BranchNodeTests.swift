@@ -59,6 +59,23 @@ struct BranchNodeTests {
         }
     }
 
+    @Test("a withdrawal and a new price reach every region", arguments: [1, 25, 1_000] as [Int64])
+    func corrected(units: Int64) throws {
+        let first = Self.node(with: Self.sku)
+        let taken = min(units, 29)
+        #expect(first.send(.reserve("s", 1, region: "west")).result == .reserved)
+        #expect(first.send(.withdraw("s", units, "w")).body == .integer(taken))
+        #expect(first.send(.offer("s", "price", price: 7)).isOK)
+        #expect(first.send(.refill("s", 3, "more")).isOK)
+        let replayed = try TestNode(
+            replaying: first.journal, cores: Self.shards, shards: Self.shards, nowMs: first.nowMs)
+        for node in [replayed, try first.restartedFromSnapshots(cores: Self.shards), first] {
+            let rest = node.send(.reserve("s", 2, 32 - taken, region: "south"))
+            #expect(node.send(.order(rest.order)).integer("price") == 7)
+            #expect(node.send(.reserve("s", 3, region: "north")).result == .soldOut)
+        }
+    }
+
     @Test("one region's crowd gets every packet of all, once", arguments: ["north", "south"])
     func lastPacket(region: String) {
         let node = Self.node(with: Self.rain)

@@ -170,9 +170,11 @@ struct RedisModelTests {
         var words = ["\(pools)"]
         for _ in 0..<pools {
             let flags = (0..<3).map { _ in random.chance(20) ? "1" : "0" }
-            words += ["downpour:" + pool(&random), "100", "5000", "4", "\(random.below(9))"]
+            words += ["downpour:" + pool(&random), "100", "\(5_000 + random.below(3))"]
+            words += ["4", "\(random.below(9))"]
             words += ["\(random.below(5))", "\(random.below(5))", "2", flags[0], flags[1]]
             words += ["\(random.below(2) * 77)", flags[2], "99", "\(100 + random.below(50))"]
+            words.append("\(random.below(3) * 20)")
         }
         let shards = 1 + random.below(3)
         words.append("\(shards)")

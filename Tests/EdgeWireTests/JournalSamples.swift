@@ -107,7 +107,7 @@ struct SampleRandom: RandomNumberGenerator {
         return order
     }
 
-    static let kinds = 37
+    static let kinds = 40
 
     /// One entry of each kind for `kind` in `0 ..< kinds`.
     mutating func entry(_ kind: Int) -> Entry {
@@ -178,9 +178,22 @@ struct SampleRandom: RandomNumberGenerator {
                     settles: DuePayment(payment: text(), dueFen: any())))
         case 34: .retirement(pool(), .recorded(retiredRain()))
         case 36: .record(record())
+        case 37: .orderExtended(OrderExtended(order: order(), expiresMs: any(), requestHash: any()))
+        case 38:
+            .stockWithdrawn(
+                StockWithdrawal(
+                    pool: pool(), units: any(), wanted: any(), isDone: flag(), requestHash: any(),
+                    actor: text()))
+        case 39: .sliceControlled(pool(), slice: any(), controlWithOffer())
         case 35: .retirement(pool(), .dropped(recordedAt: any()))
         default: .branch(pool(), any(), branchEntry())
         }
+    }
+
+    private mutating func controlWithOffer() -> PoolControl {
+        var control = control()
+        control.offer = Offer(priceFen: Fen(any(UInt32.self)), holdMs: Limits.holdMs)
+        return control
     }
 
     mutating func record() -> DomainRecord {

@@ -44,6 +44,15 @@ struct StockCompactionTests {
             case .restock: _ = shop.refund(paid, "x", 0, restock: 1)
             case .payTwice: _ = shop.pay(paid, "second")
             case .reserve: _ = shop.order(slot, 1, 1, "d")
+            case .extend, .extendAndPay:
+                let expiresMs = (shop.book.info(open)?.expiresMs ?? 0) + 5_000
+                shop.commit(
+                    .orderExtended(OrderExtended(order: open, expiresMs: expiresMs, requestHash: 1))
+                )
+                if change == .extendAndPay { _ = shop.pay(open, "p") }
+            case .reprice:
+                shop.control(slot) { $0.offer = Offer(priceFen: 7, holdMs: 9_000) }
+                _ = shop.pay(shop.order(slot, 1, 1, "d"), "p")
             case .openAnother: _ = shop.order(shop.open(), 1)
             case .skipNumbers: if let entry = shop.book.afterLoss { shop.commit(entry) }
             case .archive:
@@ -61,7 +70,7 @@ struct StockCompactionTests {
 
     enum Change: CaseIterable {
         case pay, cancel, expire, payLate, withdraw, refund, restock, payTwice
-        case reserve, openAnother, skipNumbers, archive
+        case reserve, openAnother, skipNumbers, archive, extend, extendAndPay, reprice
     }
 
     @Test("nothing is missed, between whichever two steps it happens", arguments: Change.allCases)

@@ -128,8 +128,8 @@ struct StockSnapshotTests {
         foreign[0] = 0
         #expect(shop.load(foreign) == .foreign)
         var newer = bytes
-        newer[4] = 6
-        #expect(shop.load(newer) == .unsupportedVersion(6))
+        newer[4] = 7
+        #expect(shop.load(newer) == .unsupportedVersion(7))
         var damaged = bytes
         damaged[100] ^= 1
         #expect(shop.load(damaged) == .damaged)

@@ -50,6 +50,9 @@ extension PoolMachine {
             request.user = number(of: batch.userTexts[Int(request.userText)], in: request.pool)
         }
         if rejectsWallet(request, payload, log, into: &effects) { return }
+        if log.spoken < ProtocolVersion.wallets, rejectsCorrection(request, into: &effects) {
+            return
+        }
         let first = effects.replies.count
         defer { if configuration.isReplicated { mark(first, request, &effects, log) } }
         switch request.operation {
@@ -59,10 +62,10 @@ extension PoolMachine {
         case .reserve:
             reserve(request, payload, isFull: batch.storageIsFull, &log, into: &effects)
         case .orders: orders(request, payload, &log, into: &effects)
-        case .orderPay, .orderCancel, .orderRefund, .orderInfo:
+        case .orderPay, .orderCancel, .orderRefund, .orderInfo, .orderExtend:
             order(request, payload, &log, into: &effects)
         case .poolCreate, .poolInfo, .poolWarm, .poolAlter, .poolPause, .poolResume, .poolClose,
-            .poolRefill, .poolResolve:
+            .poolRefill, .poolWithdraw, .poolResolve:
             pool(request, readableByAll(payload, log), batch, &log, into: &effects)
         case .poolList: list(request, payload, &log, into: &effects)
         }

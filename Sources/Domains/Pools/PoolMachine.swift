@@ -38,6 +38,8 @@ public struct PoolMachine: ~Copyable {
     var settling: [SettlingReply] = []
     var inquiries: [Inquiry] = []
     var decisions: [PendingDecision] = []
+    /// At most one for each SKU. See `PoolMachine+Withdrawals.swift`.
+    var withdrawals: [PendingWithdrawal] = []
     var nextInquiry: UInt64 = 1
     /// The pools that close by themselves, soonest first.
     var closings: [(timeMs: UnixMs, pool: PoolKey)] = []
@@ -95,6 +97,6 @@ public struct PoolMachine: ~Copyable {
     /// The accepted requests that have no reply yet. Allocates.
     package var waiting: [Ticket] {
         settling.map(\.ticket) + inquiries.map(\.ticket) + decisions.map(\.ticket)
-            + tails.flatMap(\.tickets)
+            + withdrawals.map(\.ticket) + tails.flatMap(\.tickets)
     }
 }

@@ -12,9 +12,11 @@ import EdgeTypes
 /// Totals are sums over slices. What each slice gave lies in `downpour:parts:…` with the (epoch,
 /// sequence) of its shard, and only a later one takes its place, whereupon the totals move by the
 /// difference: what comes late, twice or out of order changes nothing. Of the fields that belong to
-/// the pool, terms go by the version of its control, and what was funded only grows. A batch (from,
-/// to] of a shard is taken where the shard's mark is neither before `from` nor past `to`; where it is
-/// before, something is missing, and the shard's rows have to be read from the store again.
+/// the pool, terms and price go by the version of its control. What was funded and what was
+/// `withdrawn` (a field of SKUs that had a withdrawal) only grow, and `units` is their difference.
+/// A batch (from, to] of a shard is taken where the shard's mark is neither before `from` nor past
+/// `to`; where it is before, something is missing, and the shard's rows have to be read from the
+/// store again.
 package struct RedisMirror {
     /// Rows of a shard on their way.
     package struct Shard {
@@ -84,7 +86,7 @@ package struct RedisMirror {
         let control = row.standing.control
         pools.append(RedisKeys.pool(row.family, row.name))
         pools.append(pool.units)
-        pools.append(pool.amountFen)
+        pools.append(control.offer?.priceFen ?? pool.amountFen)
         pools.append(pool.slices)
         pools.append(control.version)
         pools.append(control.terms.opensMs)
@@ -96,6 +98,7 @@ package struct RedisMirror {
         pools.append(row.standing.closed ? 1 : 0)
         pools.append(row.standing.closedMs)
         pools.append(row.treasury.funded)
+        pools.append(row.treasury.withdrawn)
         poolCount += 1
         try count(1)
     }
@@ -233,6 +236,7 @@ package struct RedisMirror {
           local version, opens, closes, limit = take(), take(), take(), take()
           local paused, closing = take(), take()
           local created, closed, closedAt, funded = take(), take(), take(), take()
+            local withdrawn = tonumber(take())
           local isRain = family(key) == 'rain'
           local total = isRain and 'count' or 'units'
           touch(key)
@@ -251,12 +255,17 @@ package struct RedisMirror {
           if not known or tonumber(known) < tonumber(version) then
             redis.call('HSET', key, 'version', version, 'opens', opens, 'closes', closes,
               'limit', limit, 'paused', paused, 'closing', closing)
+                if not isRain then redis.call('HSET', key, 'price', amount) end
           end
           if created ~= '0' then redis.call('HSET', key, 'created_at', created) end
           if closed == '1' then redis.call('HSET', key, 'closed', '1', 'closed_at', closedAt) end
-          if tonumber(funded) > tonumber(redis.call('HGET', key, total)) then
-            redis.call('HSET', key, total, funded)
-          end
+          local out = tonumber(redis.call('HGET', key, 'withdrawn') or '0')
+            local had = tonumber(redis.call('HGET', key, total))
+            local left = math.max(tonumber(funded), had + out) - math.max(withdrawn, out)
+            if left ~= had then redis.call('HSET', key, total, string.format('%.0f', left)) end
+            if withdrawn > out then
+                redis.call('HSET', key, 'withdrawn', string.format('%.0f', withdrawn))
+            end
         end
 
         local function slice(epoch, sequence, applies)

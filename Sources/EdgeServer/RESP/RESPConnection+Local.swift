@@ -46,7 +46,7 @@ extension RESPConnection {
             .stockOrders,
             .stockRefill, .stockInfo, .stockWarm, .stockAlter, .stockPause, .stockResume,
             .stockClose, .stockResolve, .stockList, .orderPay, .orderCancel, .orderRefund,
-            .orderInfo:
+            .orderInfo, .stockWithdraw, .orderExtend:
             preconditionFailure("a core's command")
         }
         // These replies can be large. Handing them over lets unread output pause the decoding.

@@ -176,7 +176,7 @@ public enum MirrorAudit {
             let isRain = row.family == .rain
             return [
                 ("state", row.standing.word),
-                (isRain ? "count" : "units", "\(row.treasury.funded)"),
+                (isRain ? "count" : "units", "\(row.treasury.units)"),
                 (isRain ? "amount" : "price", "\(pool.amountFen)"),
                 ("slices", "\(pool.slices)"), ("version", "\(control.version)"),
                 ("opens", "\(control.terms.opensMs)"), ("closes", "\(control.terms.closesMs)"),

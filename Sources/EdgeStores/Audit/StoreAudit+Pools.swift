@@ -41,6 +41,10 @@ extension AuditPass {
 
     private func compare(_ expected: LedgerFold.Pool, _ row: PoolRow) {
         let name = "pool \(row.name)"
+        // These two are in the table `stock`, which `compareStock` checks.
+        var expected = expected
+        expected.standing.control.offer = nil
+        expected.treasury.withdrawn = 0
         if row.standing != expected.standing {
             report.add(.poolDiffers, name, expected: expected.standing, found: row.standing)
         } else if row.treasury != expected.treasury {
@@ -72,10 +76,11 @@ extension AuditPass {
 
     private func compareStock() throws {
         try compareTerms(.stock, table: "stock", name: "sku") { pool in
-            let units = pool.created ? pool.treasury.funded : pool.definition.units
+            let units = pool.created ? pool.treasury.units : pool.definition.units
+            let offer = pool.standing.control.offer ?? Offer(pool.definition)
             return [
-                ("units", String(units)), ("price", String(pool.definition.amountFen)),
-                ("hold_ms", String(pool.definition.holdMs)),
+                ("units", String(units)), ("price", String(offer.priceFen)),
+                ("hold_ms", String(offer.holdMs)),
             ] + terms(pool)
         }
     }

@@ -390,8 +390,10 @@ final class AuditPass {
                     fen: refund.amountFen, restocked: Int64(refund.restock),
                     timeMs: header.timeMs, payment: refund.settles?.payment ?? Text64()), refunds)
         case .claim, .orderReserved, .orderCancelled, .orderExpired, .orderWithdrawn,
+            .orderExtended,
             .orderNumbersSkipped,
-            .poolCreated, .poolControlled, .poolFunded, .poolLeased, .poolTookBack, .poolClosed,
+            .poolCreated, .poolControlled, .poolFunded, .stockWithdrawn, .poolLeased, .poolTookBack,
+            .poolClosed,
             .poolSoldOut, .poolMoved, .branch, .sliceOpened, .sliceControlled, .sliceCredited,
             .sliceReturned, .sliceQuarantined, .sliceResolved, .sliceArchived, .retirement,
             .poolResolved:
@@ -421,6 +423,8 @@ final class AuditPass {
             guard definition.kind == .stock else { return nil }
             return (PoolKey.of(.stock, definition.name), nil, .funded, definition.units)
         case .poolFunded(let pool, let units, _, _): return (pool, nil, .funded, units)
+        case .stockWithdrawn(let step):
+            return step.units > 0 ? (step.pool, nil, .withdrawn, -step.units) : nil
         case .orderReserved(let order):
             return (order.pool, order.order, .reserved, Int64(order.quantity))
         case .orderPaid(let paid):
@@ -430,7 +434,8 @@ final class AuditPass {
         case .orderRefunded(let refund):
             return refund.restock > 0
                 ? of(refund.order, .restocked, Int64(refund.restock)) : nil
-        case .claim, .paymentRefused, .orderWithdrawn, .orderNumbersSkipped, .poolControlled,
+        case .claim, .paymentRefused, .orderWithdrawn, .orderExtended, .orderNumbersSkipped,
+            .poolControlled,
             .poolLeased,
             .poolTookBack, .poolClosed, .poolSoldOut, .poolMoved, .branch, .sliceOpened,
             .sliceControlled,

@@ -52,8 +52,10 @@ final class SQLRowsSource: RowsSource {
         guard let slices = UInt32(exactly: row.integer(factColumn + 2)) else {
             throw StoreError.badRow("slices of \(row.text(2))")
         }
+        var pool = try LedgerTables.pool(row)
+        pool.noteWithdrawals(leaving: row.integer(factColumn))
         return MirroredPool(
-            row: try LedgerTables.pool(row), units: row.integer(factColumn),
+            row: pool, units: row.integer(factColumn),
             amountFen: row.integer(factColumn + 1), slices: slices)
     }
 

@@ -103,12 +103,15 @@ final class LedgerWriter {
     }
 
     private func readPools(_ keys: [PoolKey], _ names: [PoolKey]) throws {
+        var rows: [PoolRow] = []
         try eachSome(keys.map(Self.value)) { marks, values in
             try engine.read(
                 LedgerTables.selectPools + engine.byKey + " WHERE `key` IN (\(marks)) "
                     + "ORDER BY `key`" + engine.forUpdate, values
-            ) { row in books.take(try LedgerTables.pool(row)) }
+            ) { row in rows.append(try LedgerTables.pool(row)) }
         }
+        try readCorrections(&rows)
+        for row in rows { books.take(row) }
         try eachSome(names.map(Self.value)) { marks, values in
             try engine.read(
                 "SELECT `key`, family, name FROM pools "
@@ -118,6 +121,27 @@ final class LedgerWriter {
                 books.take(
                     name: PoolKey(rawValue: UInt64(bitPattern: row.integer(0))),
                     try PoolWords.family(row.text(1)), name)
+            }
+        }
+    }
+
+    /// Completes the rows of SKUs with the values that only the table `stock` has.
+    private func readCorrections(_ rows: inout [PoolRow]) throws {
+        var places: [String: Int] = [:]
+        for (place, row) in rows.enumerated() where row.family == .stock {
+            places[row.name.description] = place
+        }
+        try eachSome(places.keys.sorted().map(SQLValue.text)) { marks, values in
+            try engine.read(
+                "SELECT sku, units, price, hold_ms FROM stock" + engine.byKey
+                    + " WHERE sku IN (\(marks)) ORDER BY sku" + engine.forUpdate, values
+            ) { found in
+                guard let place = places[found.text(0)] else { return }
+                rows[place].noteWithdrawals(leaving: found.integer(1))
+                // The first control is that of the creation, which has no offer.
+                let offer = Offer(priceFen: found.integer(2), holdMs: found.integer(3))
+                guard rows[place].standing.control.version > 1, offer.isValid else { return }
+                rows[place].standing.control.offer = offer
             }
         }
     }
@@ -211,9 +235,12 @@ final class LedgerWriter {
                 "UPDATE rains SET \(set) WHERE pool = ?", values + [.text(row.name.description)])
         case .stock:
             // Refills count once the pool's creation is known.
-            values.append(row.created ? .integer(row.treasury.funded) : .null)
+            values.append(row.created ? .integer(row.treasury.units) : .null)
+            let offer = row.standing.control.offer
+            values += offer.map { [.integer($0.priceFen), .integer($0.holdMs)] } ?? [.null, .null]
             try engine.run(
-                "UPDATE stock SET \(set), units = coalesce(?, units) WHERE sku = ?",
+                "UPDATE stock SET \(set), units = coalesce(?, units), price = coalesce(?, price), "
+                    + "hold_ms = coalesce(?, hold_ms) WHERE sku = ?",
                 values + [.text(row.name.description)])
         }
     }

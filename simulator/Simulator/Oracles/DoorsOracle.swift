@@ -14,7 +14,8 @@ final class DoorsOracle: Oracle {
         case .claim(let claim): look(world, node, claim.user, claim.pool, claim.slice)
         case .orderReserved(let order): look(world, node, order.user, order.pool, order.slice)
         case .orderPaid, .orderCancelled, .orderExpired, .orderRefunded, .paymentRefused,
-            .orderWithdrawn, .orderNumbersSkipped, .poolCreated, .poolControlled, .poolFunded,
+            .orderWithdrawn, .orderExtended, .orderNumbersSkipped, .poolCreated, .poolControlled,
+            .poolFunded, .stockWithdrawn,
             .poolLeased,
             .poolTookBack, .poolClosed, .poolSoldOut, .poolMoved, .branch, .poolResolved,
             .sliceResolved,

@@ -203,6 +203,7 @@ final class ShortLogsOracle: Oracle {
     private static func isLocal(_ entry: Entry) -> Bool {
         switch entry {
         case .claim, .orderReserved, .orderPaid, .orderCancelled, .orderExpired, .orderWithdrawn,
+            .orderExtended,
             .orderRefunded, .paymentRefused:
             true
         default: false

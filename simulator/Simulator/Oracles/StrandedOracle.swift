@@ -40,6 +40,9 @@ final class StrandedOracle: Oracle {
             pools[key]?.funded += units
             pools[key]?.spans.append((sinceNs: world.nowNs, least: .max))
             look(key, history)
+        case .stockWithdrawn(let step):
+            pools[step.pool]?.funded -= step.units
+            look(step.pool, history)
         case .sliceQuarantined(let key, let slice):
             quarantined.insert(NodeBooks.SliceKey(pool: key, slice: slice))
             look(key, history)
@@ -53,6 +56,7 @@ final class StrandedOracle: Oracle {
         case .sliceCredited(let transfer), .sliceReturned(let transfer):
             look(transfer.pool, history)
         case .orderCancelled, .orderExpired, .orderRefunded, .paymentRefused, .orderWithdrawn,
+            .orderExtended,
             .orderNumbersSkipped,
             .poolControlled, .poolLeased, .poolTookBack, .poolClosed, .poolSoldOut, .sliceOpened,
             .sliceControlled, .sliceArchived, .retirement, .record, .poolResolved, .poolMoved,

@@ -76,7 +76,7 @@ extension RedisKeyspace {
         mutating func touch(_ key: String) { if !touched.contains(key) { touched.append(key) } }
     }
 
-    /// Terms by their version; what was funded only grows; an end is for good.
+    /// Terms and price by their version; funded and withdrawn units only grow; an end is for good.
     private mutating func pool(_ arguments: inout ScriptArguments, _ work: inout MirrorWork) {
         let key = arguments.text()
         let (units, amount, slices) = (arguments.text(), arguments.text(), arguments.text())
@@ -85,7 +85,7 @@ extension RedisKeyspace {
             ($0, arguments.text())
         }
         let (created, closed, closedAt) = (arguments.text(), arguments.text(), arguments.text())
-        let funded = arguments.text()
+        let (funded, withdrawn) = (Self.number(arguments.text()), Self.number(arguments.text()))
         let total = Self.isRain(key) ? "count" : "units"
         work.touch(key)
         if field(key, "slices") == nil {
@@ -101,13 +101,18 @@ extension RedisKeyspace {
         if field(key, "version").map({ Self.number($0) < Self.number(version) }) ?? true {
             set(key, "version", version)
             for (name, value) in terms { set(key, name, value) }
+            if !Self.isRain(key) { set(key, "price", amount) }
         }
         if created != "0" { set(key, "created_at", created) }
         if closed == "1" {
             set(key, "closed", "1")
             set(key, "closed_at", closedAt)
         }
-        if Self.number(funded) > Self.number(field(key, total) ?? "0") { set(key, total, funded) }
+        let out = Self.number(field(key, "withdrawn") ?? "0")
+        let had = Self.number(field(key, total) ?? "0")
+        let left = max(funded, had + out) - max(withdrawn, out)
+        if left != had { set(key, total, "\(left)") }
+        if withdrawn > out { set(key, "withdrawn", "\(withdrawn)") }
     }
 
     static func number(_ text: String) -> Int64 {

@@ -309,9 +309,11 @@ public final class StoreModel: LedgerStore {
                 if keepsClaims { requests[reserved.order] = reserved.requestHash }
             case .orderRefunded(let refund):
                 if keepsClaims { refunds[refund.order, default: []].append(refund) }
-            case .claim, .orderCancelled, .orderExpired, .orderWithdrawn, .orderNumbersSkipped,
+            case .claim, .orderCancelled, .orderExpired, .orderWithdrawn, .orderExtended,
+                .orderNumbersSkipped,
                 .poolCreated,
-                .poolControlled, .poolFunded, .poolLeased, .poolTookBack, .poolClosed, .poolSoldOut,
+                .poolControlled, .poolFunded, .stockWithdrawn, .poolLeased, .poolTookBack,
+                .poolClosed, .poolSoldOut,
                 .poolMoved, .branch, .sliceOpened, .sliceControlled, .sliceCredited, .sliceReturned,
                 .sliceQuarantined, .sliceResolved, .sliceArchived, .poolResolved:
                 break

@@ -153,10 +153,12 @@ struct NodeBooks {
                     ns: ns, packet: claim.packet, fen: claim.amountFen, timeMs: header.timeMs,
                     requestHash: claim.requestHash))
         case .orderReserved, .orderPaid, .orderCancelled, .orderExpired, .orderWithdrawn,
+            .orderExtended,
             .orderRefunded, .paymentRefused:
             applyOrder(entry, ns: ns)
         case .orderNumbersSkipped, .record: break
-        case .poolCreated, .poolControlled, .poolFunded, .poolLeased, .poolTookBack, .poolClosed,
+        case .poolCreated, .poolControlled, .poolFunded, .stockWithdrawn, .poolLeased,
+            .poolTookBack, .poolClosed,
             .poolSoldOut, .poolResolved, .poolMoved:
             applyHome(entry)
         case .retirement(_, .recorded): break
@@ -178,6 +180,7 @@ struct NodeBooks {
         switch entry {
         case .paymentRefused(let refused): orders[refused.order]?.key
         case .orderWithdrawn(let order): orders[order]?.key
+        case .orderExtended(let extended): orders[extended.order]?.key
         case .orderReserved, .orderPaid, .orderCancelled, .orderExpired, .orderRefunded,
             .sliceReturned, .sliceQuarantined, .sliceResolved:
             touched.slice
@@ -212,6 +215,11 @@ struct NodeBooks {
             change(key) {
                 $0.funded += units
                 $0.unleased += units
+            }
+        case .stockWithdrawn(let step):
+            change(step.pool) {
+                $0.funded -= step.units
+                $0.unleased -= step.units
             }
         case .poolLeased(let transfer): change(transfer.pool) { $0.unleased -= transfer.units }
         case .poolTookBack(let transfer):
@@ -330,6 +338,7 @@ struct NodeBooks {
             }
             count(quantity, UserKey(pool: reserved.pool, user: reserved.user))
         case .orderPaid(let paid): pay(paid)
+        case .orderExtended(let extended): orders[extended.order]?.expiresMs = extended.expiresMs
         case .orderCancelled(let order): end(order, .cancelled)
         case .orderExpired(let order): end(order, .expired)
         case .orderWithdrawn(let order):

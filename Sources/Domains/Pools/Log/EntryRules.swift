@@ -25,6 +25,7 @@ enum EntryRules {
         else {
             return "an impossible time"
         }
+        guard control.offer == nil || kind == .stock else { return "a rain with a price" }
         return PoolRules.problem(control.terms, kind)
     }
 

@@ -55,7 +55,7 @@ extension PoolMachine {
         case .claim: preconditionFailure("handled above")
         case .record: preconditionFailure("`EdgeNode` gives these to the domains")
         case .orderReserved, .orderPaid, .orderCancelled, .orderExpired, .orderRefunded,
-            .paymentRefused, .orderWithdrawn, .orderNumbersSkipped:
+            .paymentRefused, .orderWithdrawn, .orderExtended, .orderNumbersSkipped:
             guard apply(entry, header, ofBook: local, log) else {
                 throw ReplayError(header: header, reason: "an order entry does not follow")
             }
@@ -68,7 +68,8 @@ extension PoolMachine {
             }
             _ = addTreasury(definition, key: key, createdMs: header.timeMs, log)
             notifyCreated(definition, key, &log)
-        case .poolControlled, .poolFunded, .poolLeased, .poolTookBack, .poolSoldOut, .poolClosed,
+        case .poolControlled, .poolFunded, .stockWithdrawn, .poolLeased, .poolTookBack,
+            .poolSoldOut, .poolClosed,
             .poolResolved, .poolMoved:
             try replayHome(entry, header, log)
         case .branch(let key, let branch, let entry): try replay(entry, key, branch, header, log)
@@ -100,6 +101,7 @@ extension PoolMachine {
         case .poolSoldOut(let pool, _), .poolClosed(let pool), .poolResolved(let pool, _, _, _, _):
             key = pool
         case .poolMoved(let move): key = move.pool
+        case .stockWithdrawn(let withdrawal): key = withdrawal.pool
         default: preconditionFailure("not a home's entry")
         }
         guard let pool = pools.home(key), placement.home(of: key) == header.shard
@@ -132,6 +134,11 @@ extension PoolMachine {
                 throw ReplayError(header: header, reason: "funds that the pool cannot take")
             }
             treasuries[treasury].applyFunding(units, requestHash: requestHash)
+        case .stockWithdrawn(let withdrawal):
+            guard treasuries[treasury].canApply(withdrawal) else {
+                throw ReplayError(header: header, reason: "a withdrawal does not follow")
+            }
+            treasuries[treasury].apply(withdrawal)
         case .poolLeased(let transfer):
             guard treasuries[treasury].canApplyAllotment(transfer) else {
                 throw ReplayError(header: header, reason: "a lease does not follow")

@@ -194,6 +194,7 @@ extension PoolMachine {
             effects.fail(pending.ticket, .unknown, "the pool's home is on the move", waits: false)
         }
         decisions.removeAll { $0.treasury == treasury }
+        abandonWithdrawals("the SKU's home is moving", into: &effects) { $0.treasury == treasury }
     }
 
     mutating func reveal(_ local: Int, _ log: borrowing ShardLog) {

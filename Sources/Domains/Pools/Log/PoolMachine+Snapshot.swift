@@ -13,12 +13,16 @@ extension PoolMachine {
     /// release is in the cluster by the time the other formats are needed.
     private func isPlain(_ local: Int, _ log: borrowing ShardLog) -> Bool {
         !books[local].hasArchived && !books[local].hasTextUsers && !books[local].hasSettlements
+            && !books[local].hasCorrections
             && (!archivesOrders || log.spoken < ProtocolVersion.archiveOrders)
     }
 
     /// The oldest snapshot format that can represent the shard. O(pools and slices of the core).
     private func version(of shard: ShardID, homes: [Int], isPlain: Bool) -> UInt32 {
         let local = placement.localIndex(of: shard)
+        if books[local].hasCorrections || homes.contains(where: { treasuries[$0].hasCorrections }) {
+            return SnapshotVersion.corrections
+        }
         if retired.shards[local].recordedAt > 0 || books[local].hasSettlements {
             return SnapshotVersion.retiredRains
         }

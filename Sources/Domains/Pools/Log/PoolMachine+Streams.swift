@@ -44,7 +44,7 @@ extension PoolMachine {
             guard placement.core(of: shard) == configuration.core else { return CommitStream.disk }
             let local = placement.localIndex(of: shard)
             return log.shards[local].stream | log.shards[local].givenFlag | pools[pool].streamFlags
-        case .orderPay, .orderCancel, .orderRefund, .orderInfo:
+        case .orderPay, .orderCancel, .orderRefund, .orderInfo, .orderExtend:
             let shard = request.order.shard
             guard Int(shard) < placement.shards, placement.core(of: shard) == configuration.core
             else { return CommitStream.disk }
@@ -59,7 +59,7 @@ extension PoolMachine {
             return log.shards[local].stream | log.shards[local].givenFlag
                 | (isJournaled ? CommitStream.andDisk : 0)
         case .poolCreate, .poolInfo, .poolWarm, .poolAlter, .poolPause, .poolResume, .poolClose,
-            .poolRefill, .poolResolve, .poolList, .domain:
+            .poolRefill, .poolWithdraw, .poolResolve, .poolList, .domain:
             return operatorStream
         }
     }

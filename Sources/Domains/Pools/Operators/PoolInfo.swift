@@ -66,6 +66,7 @@ enum PoolInfo {
         let funded: Int64
         let unallotted: Int64
         let returned: Int64
+        var offer: Offer?
     }
 
     static func fields(_ rain: RetiredRain) -> [Value.Field] {
@@ -104,6 +105,7 @@ enum PoolInfo {
             .init("state", .text("\(state)")),
         ]
         if definition.kind == .stock {
+            let offer = treasury.offer ?? Offer(definition)
             fields += [
                 .init("units", .integer(treasury.funded)),
                 .init("available", .integer(totals.held + inTreasury)),
@@ -112,8 +114,8 @@ enum PoolInfo {
                 .init("leased", .integer(totals.held)),
                 .init("returned", .integer(returned)),
                 .init("quarantined", .integer(totals.quarantined)),
-                .init("price", .integer(definition.amountFen)),
-                .init("hold", .integer(definition.holdMs / 1_000)),
+                .init("price", .integer(offer.priceFen)),
+                .init("hold", .integer(offer.holdMs / 1_000)),
             ]
         } else {
             fields += [
@@ -158,7 +160,8 @@ extension PoolInfo.Home {
         self.init(
             definition: treasury.definition, state: treasury.state(nowMs: nowMs),
             terms: treasury.control.terms, createdMs: treasury.createdMs, funded: treasury.funded,
-            unallotted: treasury.unallotted, returned: treasury.returned)
+            unallotted: treasury.unallotted, returned: treasury.returned,
+            offer: treasury.control.offer)
     }
 }
 

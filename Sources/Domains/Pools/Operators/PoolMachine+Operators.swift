@@ -27,7 +27,10 @@ extension PoolMachine {
             return log.forward(request, payload, to: home, into: &effects)
         }
         guard log.isLeased(home) else { return log.refuseUnleased(request.ticket, into: &effects) }
-        guard settling.count + inquiries.count + decisions.count < Self.settlingLimit else {
+        guard
+            settling.count + inquiries.count + decisions.count + withdrawals.count
+                < Self.settlingLimit
+        else {
             return effects.fail(
                 request.ticket, .tryAgain,
                 "\(Self.settlingLimit) commands are waiting for slices, which is the limit; try again"
@@ -50,6 +53,7 @@ extension PoolMachine {
         case .poolWarm: awaitSettled(request, treasury, log)
         case .poolRefill:
             refill(request, payload, treasury, &log, into: &effects)
+        case .poolWithdraw: beginWithdrawal(request, payload, treasury, &log, into: &effects)
         case .poolResolve: decide(request, payload, treasury, &log, into: &effects)
         default: alter(request, payload, treasury, &log, into: &effects)
         }

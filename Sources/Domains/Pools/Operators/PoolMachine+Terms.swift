@@ -21,6 +21,7 @@ extension PoolMachine {
             }
             actor = sender
             fingerprint = Self.fingerprint(opens, closes, limit)
+            if request.altersOffer { fingerprint = Self.fingerprint(fingerprint, offerOf: request) }
             if let seen = treasuries[treasury].request(request.requestHash) {
                 guard seen.value == fingerprint else {
                     return fail(request, .mismatch, &log, into: &effects)
@@ -35,6 +36,12 @@ extension PoolMachine {
                 control.terms, treasuries[treasury].definition.kind)
             {
                 return effects.fail(request.ticket, .badArgument, problem)
+            }
+            if request.altersOffer {
+                guard let offer = offer(after: request, treasury) else {
+                    return effects.fail(request.ticket, .badArgument, PoolTexts.badOffer)
+                }
+                control.offer = offer
             }
             if has(.openingNotMoved) {
                 control.terms.opensMs = treasuries[treasury].control.terms.opensMs
@@ -72,6 +79,21 @@ extension PoolMachine {
         return Int64(bitPattern: hash)
     }
 
+    private static func fingerprint(_ terms: Int64, offerOf request: Request) -> Int64 {
+        let hash = Hash64.keyed(
+            UInt64(bitPattern: request.amountFen), salt: UInt64(bitPattern: terms))
+        return Int64(bitPattern: Hash64.keyed(UInt64(bitPattern: request.quantity), salt: hash))
+    }
+
+    /// A SKU's price and hold after an ALTER; nil if they are invalid or the pool is a rain.
+    private func offer(after request: Request, _ treasury: Int) -> Offer? {
+        let definition = treasuries[treasury].definition
+        var offer = treasuries[treasury].control.offer ?? Offer(definition)
+        if request.amountFen != -1 { offer.priceFen = request.amountFen }
+        if request.quantity != 0 { offer.holdMs = request.quantity }
+        return definition.kind == .stock && offer.isValid ? offer : nil
+    }
+
     /// Journals a new control and sends it to the slices.
     private mutating func change(
         _ treasury: Int, to wanted: PoolControl, requestHash: UInt64, value: Int64,
@@ -89,6 +111,7 @@ extension PoolMachine {
         let closesMs = treasuries[treasury].control.terms.closesMs
         treasuries[treasury].apply(control, requestHash: requestHash, value: value)
         if control.terms.closesMs != closesMs { watchClosing(treasury, log) }
+        if control.closing { advanceWithdrawal(treasury, &log, into: &effects) }
         announce(treasury, log, into: &effects)
         sendUnconfirmed(treasury, log, into: &effects)
     }
@@ -158,4 +181,9 @@ extension PoolMachine {
         allotToBranches(treasury, &log, into: &effects)
         awaitSettled(request, treasury, log)
     }
+}
+
+extension Request {
+    /// True if an ALTER names a price or a hold.
+    var altersOffer: Bool { amountFen != -1 || quantity != 0 }
 }

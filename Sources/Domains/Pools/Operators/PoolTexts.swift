@@ -6,12 +6,16 @@ enum PoolTexts {
         "the pool is closed, so '\(name)' cannot be changed; create another"
     }
 
+    static let badOffer =
+        "a SKU's PRICE must be 0 to \(Offer.prices.upperBound) fen, and its HOLD 1 to "
+        + "\(Limits.holdMs / 1_000) seconds"
+
     static func nothingQuarantined(_ name: Text64) -> String {
         "nothing is quarantined in pool '\(name)'"
     }
 
     static func tooManyChanges(_ name: Text64) -> String {
-        "pool '\(name)' has had \(Limits.operatorRequestsPerPool) ALTER, REFILL and RESOLVE "
-            + "commands, which is the limit; close it and create another"
+        "pool '\(name)' has had \(Limits.operatorRequestsPerPool) ALTER, REFILL, WITHDRAW "
+            + "and RESOLVE commands, which is the limit; close it and create another"
     }
 }

@@ -102,7 +102,7 @@ extension PoolMachine {
         return (placement.localIndex(of: shard), slot)
     }
 
-    /// Executes a payment, cancellation, refund or look-up of one order.
+    /// Executes a payment, cancellation, extension, refund or look-up of one order.
     mutating func order(
         _ request: Request, _ payload: Payload?, _ log: inout ShardLog,
         into effects: inout EffectBuffer
@@ -138,6 +138,7 @@ extension PoolMachine {
         switch request.operation {
         case .orderPay: pay(request, text, local, &log, into: &effects)
         case .orderCancel: cancel(request, local, &log, into: &effects)
+        case .orderExtend: extend(request, local, &log, into: &effects)
         case .orderRefund: refund(request, text, nil, local, &log, into: &effects)
         default: info(request, owner, local, &log, into: &effects)
         }

@@ -19,11 +19,13 @@ extension StockBook {
         case .orderExpired(let order): applyEnd(order, .expired, header)
         case .orderWithdrawn(let order): applyWithdrawn(order, header)
         case .orderRefunded(let entry): apply(entry, header)
+        case .orderExtended(let entry): apply(entry, header)
         case .orderNumbersSkipped(let next): applySkipped(next, header)
         case .sliceOpened, .sliceControlled, .sliceCredited, .sliceReturned, .sliceQuarantined,
             .sliceResolved, .sliceArchived:
             applySlice(entry, header)
-        case .claim, .poolCreated, .poolControlled, .poolFunded, .poolLeased, .poolTookBack,
+        case .claim, .poolCreated, .poolControlled, .poolFunded, .stockWithdrawn, .poolLeased,
+            .poolTookBack,
             .poolClosed, .poolSoldOut, .poolResolved, .poolMoved, .retirement, .record, .branch:
             false
         }
@@ -44,8 +46,9 @@ extension StockBook {
         case .sliceCredited(let transfer), .sliceReturned(let transfer):
             (pool, slice) = (transfer.pool, transfer.slice)
         case .claim, .orderReserved, .orderPaid, .orderCancelled, .orderExpired, .orderRefunded,
-            .paymentRefused, .orderWithdrawn, .orderNumbersSkipped, .poolCreated, .poolControlled,
-            .poolFunded,
+            .paymentRefused, .orderWithdrawn, .orderExtended, .orderNumbersSkipped, .poolCreated,
+            .poolControlled,
+            .poolFunded, .stockWithdrawn,
             .poolLeased, .poolTookBack, .poolClosed, .poolSoldOut, .poolResolved, .poolMoved,
             .retirement, .record, .branch:
             return false

@@ -126,7 +126,7 @@ extension StockBook {
             !total.overflow, total.partialValue <= Limits.amountFen
         else { return false }
         let slice = slices[slot]
-        return slice.isArchived && slice.priceFen == recalled.priceFen
+        return slice.isArchived && priceFen(slot: slot, number: order.number) == recalled.priceFen
             && touchedAt(order: order) <= recalled.asOf && slice.bears(recalled)
     }
 

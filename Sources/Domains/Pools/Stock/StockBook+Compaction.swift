@@ -87,11 +87,13 @@ final class Compaction {
         fresh.ledger[place].refundedFen = record.refundedFen
     }
 
-    /// Copies the fields of an order that an entry can change: its state, its payment's sums, and
-    /// the units that count against its user's limit. Unread records are copied later anyway.
+    /// Copies the fields of an order that an entry can change: its state, its expiry, its payment's
+    /// sums, and the units that count against its user's limit. Unread records are copied later.
     private func update(_ position: Int, _ book: borrowing StockBook) {
         let (old, place) = (book.orders[position], Int(places[position]))
+        if old.state == .reserved { return fresh.moveHold(place, toMs: old.expiresMs) }
         if fresh.orders[place].state == .reserved { fresh.endHold(UInt32(place)) }
+        fresh.orders[place].expiresMs = old.expiresMs
         fresh.orders[place].state = old.state
         if Int(old.payment) < ledgerRead {
             let payment = Int(fresh.orders[place].payment)

@@ -17,12 +17,20 @@ final class BeforeImages: @unchecked Sendable {
     var unread: Range<Int>
     /// A page is empty until one of its orders changes.
     var pages: [[OrderStatus]]
+    /// By position, the former expiry of unread orders that were extended.
+    private(set) var expiriesMs: [Int: UnixMs] = [:]
 
     static let pageOrders = 128
 
     init(orders: Int) {
         unread = 0..<orders
         pages = Array(repeating: [], count: (orders + Self.pageOrders - 1) / Self.pageOrders)
+    }
+
+    func keep(expiresMs: UnixMs, of position: Int) {
+        if unread.contains(position), expiriesMs[position] == nil {
+            expiriesMs[position] = expiresMs
+        }
     }
 
     subscript(position: Int) -> OrderStatus? {
@@ -64,24 +72,27 @@ public struct StockCopy: ~Copyable, Sendable {
     var hash: Hash64.Running
 }
 
-/// Incremental snapshots. The orders and the ledger are append-only, except for `OrderStatus`. A
-/// copy reads them up to their lengths when it began, and the book keeps the old statuses for it.
+/// Incremental snapshots. The orders and the ledger are append-only, except for `OrderStatus` and
+/// expiries. A copy reads them up to their lengths when it began, and the book keeps the old values
+/// for it.
 extension StockBook {
     /// Begins a snapshot of the book's current state. The same entries give the same bytes.
     ///
-    /// Complexity: O(slices), plus one word per 128 orders.
+    /// Complexity: O(slices + extended orders), plus one word per 128 orders.
     ///
     /// - Parameters:
     ///   - isPlain: true for the format that predates the archiving of orders. Earlier releases can
     ///     read it, but it omits when each slice last changed.
     ///   - forgetsArchive: true only for a deliberate bug (see `Mutant`).
-    /// - Precondition: if `isPlain`, the book has no archived orders, text users or settlements.
+    /// - Precondition: if `isPlain`, the book has no archived orders, text users, settlements or
+    ///   corrections.
     public mutating func beginCopy(
         isPlain: Bool = false, forgetsArchive: Bool = false
     ) -> StockCopy {
         precondition(!isPlain || !hasArchived)
         precondition(!isPlain || !hasTextUsers)
         precondition(!isPlain || !hasSettlements)
+        precondition(!isPlain || !hasCorrections)
         var head = ByteSink()
         writeHead(isPlain: isPlain, forgetsArchive: forgetsArchive, into: &head)
         var bodyBytes = head.count + liveOrders * StockSnapshot.orderBytes(isPlain: isPlain)
@@ -119,7 +130,9 @@ extension StockBook {
             guard copy.placeOrder(of: orders[position].slot) else { continue }
             let end = sink.count + StockSnapshot.orderBytes(isPlain: copy.isPlain)
             write(
-                order: position, before[position] ?? status(position), isPlain: copy.isPlain,
+                order: position, before[position] ?? status(position),
+                expiresMs: before.expiriesMs[position] ?? orders[position].expiresMs,
+                isPlain: copy.isPlain,
                 into: &sink)
             // A text user's id follows the fixed-size record.
             room -= sink.count - end

@@ -31,13 +31,14 @@ extension StockBook {
 }
 
 /// Reads a snapshot into a new book.
-private struct StockLoader: ~Copyable {
+struct StockLoader: ~Copyable {
     var reader: SnapshotReader
     var book: StockBook
     let sequence: UInt64
     var isPlain = false
     var hasTextUsers = false
     var hasSettlements = false
+    var hasCorrections = false
     /// Units that each order restocked, less those of the refunds read so far.
     var restocks: [UInt16] = []
     /// Each order's number, if the snapshot's format stores them.
@@ -56,7 +57,8 @@ private struct StockLoader: ~Copyable {
         let version = try integer(UInt32.self)
         isPlain = version == StockSnapshot.plainVersion
         hasSettlements = version == StockSnapshot.settlementsVersion
-        hasTextUsers = hasSettlements || version == StockSnapshot.textUsersVersion
+        hasCorrections = version == StockSnapshot.correctionsVersion
+        hasTextUsers = hasCorrections || hasSettlements || version == StockSnapshot.textUsersVersion
         guard isPlain || hasTextUsers || version == StockSnapshot.version else {
             throw .unsupportedVersion(version)
         }
@@ -79,14 +81,20 @@ private struct StockLoader: ~Copyable {
                 book.touchedFloor <= sequence
             else { throw .inconsistent("numbers") }
         }
-        for _ in 0..<sliceCount { try readSlice() }
+        for slot in 0..<Int(sliceCount) {
+            try readSlice()
+            if hasCorrections { try readOffer(slot, nextNumber: nextNumber) }
+        }
+        if hasCorrections { try readExtensions() }
         for _ in 0..<orderCount { try readOrder() }
         try place(nextNumber)
         for _ in 0..<ledgerCount { try readLedger() }
         guard reader.remaining == 0 else { throw .inconsistent("length") }
-        guard hasSettlements == book.hasSettlements,
-            hasSettlements || hasTextUsers == book.hasTextUsers
+        guard hasCorrections == book.hasCorrections,
+            hasCorrections || hasSettlements == book.hasSettlements,
+            hasCorrections || hasSettlements || hasTextUsers == book.hasTextUsers
         else { throw .inconsistent("version") }
+        try checkExtensions()
         try check()
     }
 
@@ -215,7 +223,9 @@ private struct StockLoader: ~Copyable {
         record.state = state
         let slot = Int(record.slot)
         let quantity = Int64(record.quantity)
-        let (fen, overflow) = book.slices[slot].priceFen.multipliedReportingOverflow(by: quantity)
+        if !isPlain { numbers.append(try integer(UInt64.self)) }
+        let priceFen = book.priceFen(slot: slot, number: numbers.last ?? 0)
+        let (fen, overflow) = priceFen.multipliedReportingOverflow(by: quantity)
         guard !overflow, fen <= Limits.amountFen,
             book.slices[slot].orderedFen <= StockBook.orderedFenLimit - fen
         else { throw .inconsistent("order") }
@@ -238,7 +248,6 @@ private struct StockLoader: ~Copyable {
         if state == .reserved { book.openHold(book.orders.count - 1) }
         book.slices[slot].orders += 1
         restocks.append(restocked)
-        if !isPlain { numbers.append(try integer(UInt64.self)) }
         if textFlag != 0 {
             let text = try userText()
             book.addUserText(text)

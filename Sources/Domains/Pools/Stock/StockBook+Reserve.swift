@@ -230,6 +230,7 @@ extension StockBook {
         orders[Int(number)].newerOpen = OrderRecord.none
         orders[Int(number)].olderOpen = OrderRecord.none
         slices[Int(record.slot)].openOrders -= 1
+        if !extensions.isEmpty { extensions[self.number(Int(number))] = nil }
         let had = holds.remove(number)
         precondition(had)
     }

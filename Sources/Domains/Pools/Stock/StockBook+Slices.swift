@@ -174,7 +174,9 @@ extension StockBook {
     }
 
     mutating func applyControlled(_ slot: Int, _ control: PoolControl) -> Bool {
-        if control.version > slices[slot].version { slices[slot].take(control) }
+        guard control.version > slices[slot].version else { return true }
+        if let offer = control.offer, offer.priceFen != slices[slot].priceFen { endPrice(slot) }
+        slices[slot].take(control)
         return true
     }
 

@@ -22,6 +22,8 @@ public enum StockSnapshotError: Error, Equatable {
 ///              quarantines, credit and return numbers, last return, flags
 ///              version 3: the sequence and time of its last entry; if it is archived, also the
 ///              totals of its orders: units sold, fen paid, refunded and ordered
+///              version 6: a flag, then the altered price and hold, and the former prices
+///     version 6: the number of extensions; of each, its order's number, request and length
 ///     order:   user expires request slot quantity restocked state          (33 bytes)
 ///              version 3: its number                                       (41 bytes)
 ///              version 4: then, if the state has `userTextFlag`, the length and text of its user
@@ -29,7 +31,8 @@ public enum StockSnapshotError: Error, Equatable {
 ///              version 5: a settlement ends with the length and id of its payment
 ///     hash of all bytes before
 ///
-/// Version 5 adds settlements of refused payments, and version 4 adds orders of text users. Each is
+/// Version 6 adds altered prices and extended holds, version 5 adds settlements of refused
+/// payments, and version 4 adds orders of text users. Each is
 /// written only if the book has such records. Version 3 is written once all nodes can read it. No
 /// version stores archived orders, and a ledger record names its order by the index among the
 /// stored orders.
@@ -38,6 +41,7 @@ enum StockSnapshot {
     static let version: UInt32 = 3
     static let textUsersVersion: UInt32 = 4
     static let settlementsVersion: UInt32 = 5
+    static let correctionsVersion: UInt32 = 6
     static let userTextFlag: UInt8 = 0x80
     /// The format without archived slices, last-entry times and order numbers.
     static let plainVersion: UInt32 = 2
@@ -56,11 +60,18 @@ extension StockBook {
     /// True if orders were archived or numbers skipped. The plain format cannot store such a book.
     public var hasArchived: Bool { archivedCount > 0 || base > 0 || snapshotFloor > 0 }
 
+    /// True if a slice's price or hold was altered, or an open order was extended. O(slices).
+    public var hasCorrections: Bool {
+        !extensions.isEmpty || (0..<slices.count).contains { slices[$0].hasOffer }
+    }
+
     /// Appends the part of the snapshot that precedes the orders. O(slices).
     func writeHead(isPlain: Bool, forgetsArchive: Bool, into sink: inout ByteSink) {
         sink.append(integer: StockSnapshot.magic)
         var version = hasTextUsers ? StockSnapshot.textUsersVersion : StockSnapshot.version
         if hasSettlements { version = StockSnapshot.settlementsVersion }
+        let hasCorrections = hasCorrections
+        if hasCorrections { version = StockSnapshot.correctionsVersion }
         sink.append(integer: isPlain ? StockSnapshot.plainVersion : version)
         sink.append(integer: shard)
         sink.append(integer: timeMs)
@@ -73,7 +84,9 @@ extension StockBook {
         }
         for slot in 0..<slices.count {
             write(slice: slot, isPlain: isPlain, forgetsArchive, into: &sink)
+            if hasCorrections { writeOffer(of: slot, into: &sink) }
         }
+        if hasCorrections { writeExtensions(into: &sink) }
     }
 
     private func write(
@@ -148,12 +161,14 @@ extension StockBook {
         for index in 0..<Int(text.count) { sink.append(integer: text.byte(index)) }
     }
 
-    func write(order position: Int, _ status: OrderStatus, isPlain: Bool, into sink: inout ByteSink)
-    {
+    func write(
+        order position: Int, _ status: OrderStatus, expiresMs: UnixMs, isPlain: Bool,
+        into sink: inout ByteSink
+    ) {
         let record = orders[position]
         let region = sink.extend(by: StockSnapshot.orderBytes(isPlain: isPlain))
         region.storeBytes(of: record.user.littleEndian, toByteOffset: 0, as: UInt64.self)
-        region.storeBytes(of: record.expiresMs.littleEndian, toByteOffset: 8, as: Int64.self)
+        region.storeBytes(of: expiresMs.littleEndian, toByteOffset: 8, as: Int64.self)
         region.storeBytes(of: record.requestHash.littleEndian, toByteOffset: 16, as: UInt64.self)
         region.storeBytes(of: record.slot.littleEndian, toByteOffset: 24, as: UInt32.self)
         region.storeBytes(of: record.quantity.littleEndian, toByteOffset: 28, as: UInt16.self)

@@ -27,7 +27,7 @@ extension StockBook {
         var info = OrderInfo(
             state: record.state, sku: definition(slot: slot).name, pool: slices[slot].pool,
             slice: slices[slot].slice, user: record.user, quantity: UInt32(record.quantity),
-            priceFen: slices[slot].priceFen, expiresMs: record.expiresMs, payment: nil,
+            priceFen: priceFen(number), expiresMs: record.expiresMs, payment: nil,
             refundedFen: 0, restocked: 0)
         if record.payment != OrderRecord.none {
             let payment = ledger[Int(record.payment)]

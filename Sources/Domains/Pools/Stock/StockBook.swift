@@ -56,6 +56,10 @@ public struct StockBook: ~Copyable {
     @usableFromInline var copies: [OpenCopy] = []
     /// See `StockBook+Compaction.swift`.
     @usableFromInline var compaction: Compaction?
+    /// By order number, the extensions of open orders. See `StockBook+Extensions.swift`.
+    @usableFromInline var extensions: [UInt64: [HoldExtension]] = [:]
+    /// By slot, oldest first. See `StockBook+Prices.swift`.
+    var formerPrices: [Int: [FormerPrice]] = [:]
 
     // The state kept for archived orders. See `StockBook+Archive.swift`.
     /// Orders in the log whose slice is archived.
@@ -219,7 +223,7 @@ public struct StockBook: ~Copyable {
     /// An order's total price. The reservation checked that it is within `Limits.amountFen`.
     @inlinable
     func totalFen(_ number: Int) -> Fen {
-        Fen(orders[number].quantity) * slices[Int(orders[number].slot)].priceFen
+        Fen(orders[number].quantity) * priceFen(number)
     }
 
     /// Prefetches the memory that a reservation by this user reads first.

@@ -131,6 +131,8 @@ struct SliceRecord: BitwiseCopyable {
     @usableFromInline var isSealed = false
     /// True while the slice is quarantined. It reserves nothing until an operator releases it.
     @usableFromInline var isQuarantined = false
+    /// True once `priceFen` and `holdMs` come from a control instead of the definition.
+    @usableFromInline var hasOffer = false
     /// How many times the slice has been quarantined.
     @usableFromInline var quarantines: UInt32 = 0
 
@@ -221,13 +223,22 @@ struct SliceRecord: BitwiseCopyable {
         closesMs = control.terms.closesMs
         isPaused = control.paused
         isClosing = control.closing
+        if let offer = control.offer { take(offer) }
+    }
+
+    mutating func take(_ offer: Offer) {
+        priceFen = offer.priceFen
+        holdMs = offer.holdMs
+        hasOffer = true
     }
 
     @usableFromInline
     var control: PoolControl {
-        PoolControl(
+        var control = PoolControl(
             version: version,
             terms: PoolTerms(opensMs: opensMs, closesMs: closesMs, limit: limit),
             paused: isPaused, closing: isClosing)
+        if hasOffer { control.offer = Offer(priceFen: priceFen, holdMs: holdMs) }
+        return control
     }
 }

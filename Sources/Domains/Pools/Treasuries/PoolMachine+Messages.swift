@@ -479,8 +479,14 @@ extension PoolMachine {
     ) {
         let part = treasuries[treasury].part(of: transfer.slice)
         withdraw(treasury, &log, into: &effects)
+        advanceWithdrawal(treasury, &log, into: &effects)
+        // A crash may have separated the return of a pool's only slice from its withdrawal.
+        for rest in treasuries[treasury].dueAllotments() {
+            allotment(rest, treasury, &log, into: &effects)
+        }
         if isNew, Holder.isBranch(transfer.slice) {
-            spare(transfer.units, of: part, treasury, &log, into: &effects)
+            let units = min(transfer.units, treasuries[treasury].parts[part].unallotted.count)
+            spare(units, of: part, treasury, &log, into: &effects)
         }
         serveAsks(treasury, part, &log, into: &effects)
     }

@@ -96,6 +96,7 @@ extension PoolMachine {
         isUnconfirmed =
             !unconfirmed.isEmpty || !settling.isEmpty || !inquiries.isEmpty
             || !decisions.isEmpty || !activeTails.isEmpty || !dryParts.isEmpty
+            || !withdrawals.isEmpty
         effects.awaitsFrames = isUnconfirmed
         if !isUnconfirmed { unconfirmed.dueNs = 0 }
     }
@@ -143,6 +144,7 @@ extension PoolMachine {
             effects.fail(pending.ticket, .unknown, "taken; not every slice has done it")
         }
         decisions.removeAll { isOver($0.sinceNs) }
+        abandonWithdrawals("not every slice has replied", into: &effects) { isOver($0.sinceNs) }
     }
 
     /// Announces to a newly connected node every shared pool whose home is on this core.

@@ -148,7 +148,7 @@ extension PoolMachine {
     // MARK: Rounds
 
     /// Begins a recall round if the part needs one, or schedules it if it is not due yet.
-    private mutating func seekRound(
+    mutating func seekRound(
         _ dry: DryPart, _ log: inout ShardLog, into effects: inout EffectBuffer
     ) {
         guard let dueNs = treasuries[dry.treasury].roundDueNs(dry.part) else { return }
@@ -222,6 +222,7 @@ extension PoolMachine {
             }
         case .soldOut: break
         }
+        advanceWithdrawal(treasury, &log, into: &effects)
         // A branch's spare units arrive before its reply, so they have already been passed on.
         let isOwn = part == treasuries[treasury].ownPart
         spare(

@@ -111,9 +111,10 @@ extension Treasury {
         return isSeeking ? .seek : .none(left: all)
     }
 
-    /// True if a part's units are wanted, either by its own slices or for another part.
+    /// True if a part's units are wanted, by its own slices, for another part or for a withdrawal.
     public func isWanted(_ part: Int) -> Bool {
         isAsked(part) || (parts[part].isSought && !starving.isEmpty)
             || !parts[part].takers.isEmpty || uplink.recall?.stage == .waiting
+            || (unitsToWithdraw > 0 && parts[part].empty == nil)
     }
 }

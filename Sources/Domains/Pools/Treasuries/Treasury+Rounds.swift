@@ -77,8 +77,10 @@ extension Treasury {
         return (wanted, least)
     }
 
-    /// The total number of units that the waiting slices of all parts want.
-    public var wanted: Int64 { parts.indices.reduce(0) { $0 + (demand(of: $1)?.wanted ?? 0) } }
+    /// The total number of units that a withdrawal and the waiting slices of all parts want.
+    public var wanted: Int64 {
+        parts.indices.reduce(unitsToWithdraw) { $0 + (demand(of: $1)?.wanted ?? 0) }
+    }
 
     /// Returns an allotment for the earliest asking slice whose minimum the part can cover. The
     /// slice gets what its waiting requests want or an even share of what is left, whichever is
@@ -283,6 +285,7 @@ extension Treasury {
             parts[part].takers = []
         }
         for slice in links.indices { links[slice].isAsking = false }
+        unitsToWithdraw = 0
         uplink.recall = nil
     }
 }

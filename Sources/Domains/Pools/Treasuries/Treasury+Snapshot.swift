@@ -5,6 +5,9 @@ import EdgeTypes
 /// Encodes and decodes a treasury, little-endian. The caller stores the definition, the control and
 /// the seat separately.
 extension Treasury {
+    /// True if only `SnapshotVersion.corrections` can store this treasury.
+    var hasCorrections: Bool { control.offer != nil || (!isBranch && funded < definition.units) }
+
     public func write(into sink: inout ByteSink) {
         sink.append(integer: createdMs)
         sink.append(integer: funded)
@@ -48,7 +51,9 @@ extension Treasury {
         let funded: Int64 = try reader.integer()
         let returned: Int64 = try reader.integer()
         let closed: UInt8 = try reader.integer()
-        guard funded >= self.funded, funded <= Limits.unitsPerPool, returned >= 0,
+        // Units of stock may have been withdrawn.
+        guard funded >= (definition.kind == .stock ? 0 : self.funded),
+            funded <= Limits.unitsPerPool, returned >= 0,
             returned <= funded
         else { throw SnapshotReader.Truncated() }
         restore(funded: funded, returned: returned, isClosed: closed != 0)

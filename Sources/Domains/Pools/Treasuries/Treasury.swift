@@ -16,7 +16,8 @@ public struct Treasury: Sendable {
     public let seat: UInt32
     public let createdMs: UnixMs
     public private(set) var control: PoolControl
-    /// The total of units ever added. For a branch, units that the home has recalled are deducted.
+    /// The total of units ever added, less those that were withdrawn. For a branch, units that the
+    /// home has recalled are deducted.
     public internal(set) var funded: Int64
     /// Units that came back when the pool closed.
     public private(set) var returned: Int64 = 0
@@ -31,6 +32,8 @@ public struct Treasury: Sendable {
     /// The state of the exchange with the home. Only a branch uses it.
     public internal(set) var uplink = Uplink()
 
+    /// The units that the withdrawal in progress still lacks; 0 if there is none. Not journaled.
+    var unitsToWithdraw: Int64 = 0
     private let map: SliceMap
     // These counts avoid a scan of thousands of slices for every message.
     private var unsettled: Int
@@ -209,7 +212,7 @@ public struct Treasury: Sendable {
         remember(requestHash, units)
     }
 
-    /// Records an operator's decision on quarantined units. A later value replaces an earlier one.
+    /// Records the progress of a RESOLVE or a WITHDRAW. A later value replaces an earlier one.
     public mutating func applyDecision(_ requestHash: UInt64, value: Int64) {
         if let known = operatorRequests.firstIndex(where: { $0.hash == requestHash }) {
             operatorRequests[known].value = value

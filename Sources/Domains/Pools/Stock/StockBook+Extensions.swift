@@ -1,0 +1,92 @@
+import EdgeMemory
+import EdgeTypes
+
+/// A request that has lengthened an order's hold.
+@usableFromInline
+struct HoldExtension: Sendable {
+    var requestHash: UInt64
+    var addedMs: Int64
+}
+
+/// The decision on an extension of a hold.
+public enum ExtendDecision: Sendable, Equatable {
+    /// Journal and apply the entry, then reply `extended`.
+    case extend(OrderExtended)
+    /// The request was applied before.
+    case `repeat`(expiresMs: UnixMs)
+    /// The order is not reserved, so it has no hold.
+    case ended(OrderState, expiresMs: UnixMs)
+    case error(ErrorCode)
+}
+
+/// Extensions of holds. The book keeps an order's request ids only while its hold is open, because
+/// a retry after that gets the order's state.
+extension StockBook {
+    /// Decides an extension. Changes nothing.
+    ///
+    /// - Returns: the decision. Its errors are `noOrder`, `mismatch`, `badArgument` (the hold would
+    ///   end more than `Limits.holdMs` from now) and `full` (see `Limits.extensionsPerOrder` and
+    ///   `Limits.extendedOrdersPerShard`).
+    public func decideExtend(
+        order: OrderID, addedMs: Int64, requestHash: UInt64, nowMs: UnixMs
+    ) -> ExtendDecision {
+        guard let position = position(order) else { return .error(.noOrder) }
+        guard Offer.holdsMs.contains(addedMs), requestHash != 0 else { return .error(.badArgument) }
+        let (state, expiresMs) = (orders[position].state, orders[position].expiresMs)
+        guard state == .reserved else { return .ended(state, expiresMs: expiresMs) }
+        if let known = extensions[order.number]?.first(where: { $0.requestHash == requestHash }) {
+            return known.addedMs == addedMs ? .repeat(expiresMs: expiresMs) : .error(.mismatch)
+        }
+        guard expiresMs <= nowMs + Limits.holdMs - addedMs else { return .error(.badArgument) }
+        guard hasRoom(toExtend: order.number) else { return .error(.full) }
+        return .extend(
+            OrderExtended(order: order, expiresMs: expiresMs + addedMs, requestHash: requestHash))
+    }
+
+    func hasRoom(toExtend number: UInt64) -> Bool {
+        extensions[number].map { $0.count < Limits.extensionsPerOrder }
+            ?? (extensions.count < Limits.extendedOrdersPerShard)
+    }
+
+    /// Applies an extension.
+    ///
+    /// - Returns: false if the entry is inconsistent with the book, which is then unchanged.
+    @usableFromInline
+    mutating func apply(_ entry: OrderExtended, _ header: EntryHeader) -> Bool {
+        guard let position = position(entry.order), orders[position].state == .reserved,
+            hasRoom(toExtend: entry.order.number)
+        else { return false }
+        let formerMs = orders[position].expiresMs
+        let (addedMs, overflow) = entry.expiresMs.subtractingReportingOverflow(formerMs)
+        guard !overflow, Offer.holdsMs.contains(addedMs) else { return false }
+
+        note(Int(orders[position].slot), header)
+        willChange(position)
+        for copy in copies { copy.before?.keep(expiresMs: formerMs, of: position) }
+        extensions[entry.order.number, default: []].append(
+            HoldExtension(requestHash: entry.requestHash, addedMs: addedMs))
+        moveHold(position, toMs: entry.expiresMs)
+        return true
+    }
+
+    /// Reschedules the expiry of an open order.
+    mutating func moveHold(_ position: Int, toMs expiresMs: UnixMs) {
+        let wasOpen = holds.remove(UInt32(position))
+        precondition(wasOpen)
+        orders[position].expiresMs = expiresMs
+        if holds.isEmpty { holds.start(atMs: timeMs) }
+        holds.insert(UInt32(position), deadlineMs: expiresMs)
+    }
+
+    /// Appends the extensions to a snapshot, by ascending order number. O(n log n).
+    func writeExtensions(into sink: inout ByteSink) {
+        sink.append(integer: UInt32(extensions.values.reduce(0) { $0 + $1.count }))
+        for (number, requests) in extensions.sorted(by: { $0.key < $1.key }) {
+            for request in requests {
+                sink.append(integer: number)
+                sink.append(integer: request.requestHash)
+                sink.append(integer: request.addedMs)
+            }
+        }
+    }
+}

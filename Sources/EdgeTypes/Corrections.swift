@@ -1,0 +1,60 @@
+/// A SKU's price and hold for new orders, after an operator has altered either.
+public struct Offer: BitwiseCopyable, Hashable, Sendable {
+    /// The price of one unit.
+    public var priceFen: Fen
+    public var holdMs: Int64
+
+    /// The prices at which the total of the largest order is within `Limits.amountFen`.
+    public static let prices: ClosedRange<Fen> = 0...(Limits.amountFen / Fen(Limits.unitsPerOrder))
+    public static let holdsMs: ClosedRange<Int64> = 1_000...Limits.holdMs
+
+    public init(priceFen: Fen, holdMs: Int64) {
+        self.priceFen = priceFen
+        self.holdMs = holdMs
+    }
+
+    /// The offer that a SKU was created with.
+    public init(_ definition: PoolDefinition) {
+        self.init(priceFen: definition.amountFen, holdMs: definition.holdMs)
+    }
+
+    public var isValid: Bool { Self.prices.contains(priceFen) && Self.holdsMs.contains(holdMs) }
+}
+
+/// One step of a `STOCK.WITHDRAW`, which takes units out of the treasury as slices return them.
+public struct StockWithdrawal: Hashable, Sendable {
+    public var pool: PoolKey
+    /// The units that this step takes out; may be 0.
+    public var units: Int64
+    /// The units that the request asked for.
+    public var wanted: Int64
+    /// True for the request's last step.
+    public var isDone: Bool
+    public var requestHash: UInt64
+    public var actor: Text64
+
+    public init(
+        pool: PoolKey, units: Int64, wanted: Int64, isDone: Bool, requestHash: UInt64, actor: Text64
+    ) {
+        self.pool = pool
+        self.units = units
+        self.wanted = wanted
+        self.isDone = isDone
+        self.requestHash = requestHash
+        self.actor = actor
+    }
+}
+
+/// An open order's hold was lengthened.
+public struct OrderExtended: Hashable, Sendable {
+    public var order: OrderID
+    /// The new end of the hold.
+    public var expiresMs: UnixMs
+    public var requestHash: UInt64
+
+    public init(order: OrderID, expiresMs: UnixMs, requestHash: UInt64) {
+        self.order = order
+        self.expiresMs = expiresMs
+        self.requestHash = requestHash
+    }
+}
