@@ -59,24 +59,27 @@ class Network:
     def __init__(self):
         self.prefix = f"dp{os.getpid()}"
         self.hub = f"{self.prefix}-hub"
-        self.space = {name: f"{self.prefix}-{name}" for name in NAMES}
-        self.host = {name: f"10.99.0.{11 + place}" for place, name in enumerate(NAMES)}
-        self.mac = {name: f"02:00:00:00:00:{11 + place}" for place, name in enumerate(NAMES)}
+        self.space, self.host = {}, {}
 
     def build(self):
         ip("netns", "add", self.hub)
         ip("-n", self.hub, "link", "add", "bridge", "type", "bridge")
         ip("-n", self.hub, "addr", "add", f"{self.middle}/24", "dev", "bridge")
         ip("-n", self.hub, "link", "set", "bridge", "up")
-        for name in NAMES:
-            space = self.space[name]
-            ip("netns", "add", space)
-            ip("-n", space, "link", "set", "lo", "up")
-            ip("-n", self.hub, "link", "add", name, "type", "veth",
-               "peer", "name", "eth0", "address", self.mac[name], "netns", space)
-            ip("-n", space, "addr", "add", f"{self.host[name]}/24", "dev", "eth0")
-            ip("-n", space, "link", "set", "eth0", "up")
-            ip("-n", self.hub, "link", "set", name, "master", "bridge", "up")
+        for place, name in enumerate(NAMES):
+            self.add(name, 11 + place)
+
+    def add(self, name, number):
+        """Adds a machine at 10.99.0.number; the number is below 99."""
+        space = self.space[name] = f"{self.prefix}-{name}"
+        self.host[name] = f"10.99.0.{number}"
+        ip("netns", "add", space)
+        ip("-n", space, "link", "set", "lo", "up")
+        ip("-n", self.hub, "link", "add", name, "type", "veth",
+           "peer", "name", "eth0", "address", f"02:00:00:00:00:{number:02}", "netns", space)
+        ip("-n", space, "addr", "add", f"{self.host[name]}/24", "dev", "eth0")
+        ip("-n", space, "link", "set", "eth0", "up")
+        ip("-n", self.hub, "link", "set", name, "master", "bridge", "up")
 
     def remove(self):
         """Devices go with their namespaces."""
