@@ -71,6 +71,11 @@ public struct EdgeNode: ~Copyable {
                 pools.settle(&log, into: &effects)
             }
         }
+        if log.hasWallets, !batch.frames.isEmpty || !batch.replicas.isEmpty {
+            // Money that has just been secured goes to its own request, before any other can take it.
+            domains.tick(&log, into: &effects)
+            exchange(into: &effects)
+        }
         if !log.moving.isEmpty {
             let movable = log.takeMovable(into: &effects)
             execute(movable, into: &effects)

@@ -270,9 +270,8 @@ public struct DomainHost: ~Copyable {
         (step.shard, step.shards) = (log.shards[local].id, log.placement.shards)
         step.sequence = log.shards[local].sequence
         step.isPrimary = machines[index(local, place)]?.isPrimary ?? false
-        step.hasMemory =
-            counters[place].items < domains[place].itemLimit
-            && counters[place].bytes < domains[place].byteLimit
+        step.mayAddItems = counters[place].items < domains[place].itemLimit
+        step.hasMemory = step.mayAddItems && counters[place].bytes < domains[place].byteLimit
         step.isDiskFull = log.isStorageFull && domains[place].isDurable
         step.spoken = log.spoken
         step.mayWait = waiting < Self.waitingLimit

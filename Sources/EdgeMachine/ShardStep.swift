@@ -18,6 +18,8 @@ public struct ShardStep: Sendable {
     public var monotonicNs: UInt64 = 0
     /// False while the core holds `Domain.itemLimit` items or `Domain.byteLimit` bytes of the domain.
     public internal(set) var hasMemory = true
+    /// The same for `Domain.itemLimit` alone.
+    public internal(set) var mayAddItems = true
     public internal(set) var isDiskFull = false
     /// The items that ticks may still work through, shared by all machines of the core. Once it is
     /// used up, a machine asks for its next tick in `workMs`.

@@ -10,7 +10,10 @@ public struct Clearance: Sendable {
         /// It needs money only if the order was paid from a wallet.
         case refund(OrderID, Fen)
         /// A payment from a wallet for an order that has left memory. It can only be a retry.
-        case archivedPayment(OrderID)
+        case archivedPayment(OrderID, payee: WalletName)
+        /// The order has this payment id already. It must have come the same way: into `payee`, or
+        /// from outside if that is nil.
+        case repeatedPayment(OrderID, payee: WalletName?)
     }
 
     public enum Verdict: Sendable {

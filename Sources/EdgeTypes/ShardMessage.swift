@@ -8,7 +8,7 @@ public enum ShardMessage: Sendable {
     case outbox(OutboxBatch)
 
     // Home → slice.
-    case open(PoolDefinition, slice: UInt32, PoolControl)
+    indirect case open(PoolDefinition, slice: UInt32, PoolControl)
     /// One that closes is sent once all leases are confirmed: the slice takes no more then.
     case control(PoolKey, slice: UInt32, PoolControl)
     case allotment(UnitTransfer)
@@ -43,7 +43,7 @@ public enum ShardMessage: Sendable {
     case resolved(PoolKey, slice: UInt32, inquiry: UInt64)
 
     // Home → every core: the pool exists, and this is how it stands.
-    case announce(PoolDefinition, PoolControl, closed: Bool)
+    indirect case announce(PoolDefinition, PoolControl, closed: Bool)
     /// Home → every core: what is left of a part of the pool, or that this is no longer so.
     case soldOut(PoolKey, SoldOut)
 

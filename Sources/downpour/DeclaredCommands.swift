@@ -104,10 +104,10 @@ private struct Declared<Index: TypeNumber>: AsyncParsableCommand {
             spec.isReadOnly ? "GET" : "POST", path, json: body, timeoutSeconds: 45)
         show(try options.client.checked(answer))
         // So that `downpour lock acquire … && job` does not run the job without the lock.
-        if ["busy", "lost", "limited", "insufficient", "closed"].contains(answer.string("outcome"))
-        {
-            throw ExitCode(1)
-        }
+        let failures =
+            ["busy", "lost", "limited", "insufficient", "closed"]
+            + (["wallet.capture": ["voided"], "wallet.void": ["captured"]][spec.name] ?? [])
+        if failures.contains(answer.string("outcome") ?? "") { throw ExitCode(1) }
     }
 
     private static func request(_ arguments: CommandArguments) throws -> (String, Data?) {
@@ -133,10 +133,17 @@ private struct Declared<Index: TypeNumber>: AsyncParsableCommand {
 
     private func show(_ answer: AdminClient.Answer) {
         if Self.spec.reply == .ok { return options.done(answer) }
-        let rooms = (answer["rooms"] as? [[String: Any]])?.map { room in
-            ["id", "members", "host", "title"].map { "\(room[$0] ?? "")" }.joined(separator: "  ")
+        let columns = [
+            "rooms": ["id", "members", "host", "title"], "gifts": ["id", "price", "share", "name"],
+            "postings": ["at", "fen", "kind", "peer", "memo"],
+        ]
+        let table = columns.lazy.compactMap { key, names in
+            (answer[key] as? [[String: Any]])?.map { row in names.compactMap { row[$0] } }
         }
-        guard !options.json, let users = rooms ?? (answer["users"] ?? answer["names"]) as? [String]
+        let lines = (table.first ?? answer["top"] as? [[Any]])?.map { row in
+            row.filter { !($0 is NSNull) }.map { "\($0)" }.joined(separator: "  ")
+        }
+        guard !options.json, let users = lines ?? (answer["users"] ?? answer["names"]) as? [String]
         else {
             return options.show(answer)
         }

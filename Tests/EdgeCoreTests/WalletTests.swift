@@ -90,6 +90,36 @@ struct WalletTests {
         #expect(try [core.money("user:1"), core.money("merchant:m")] == [[0, 0], [1_000, 0]])
     }
 
+    @Test("a payment from outside that arrives with the wallet's money does not capture it")
+    func sameIDFromOutside() throws {
+        let core = try funded()
+        _ = try core.create(.stock, "sku", fen: 400)
+        var request = try core.order(of: 1, then: .orderPay)
+        let paying = core.send(
+            request, .walletPayment("p", to: try #require(WalletName("merchant:m"))))
+        // The first round takes the charge to the buyer's shard, and the second brings the answer.
+        let asked = core.messages
+        core.messages = []
+        core.step { $0.frames = asked }
+        request.ticket.position = 999
+        let answered = core.messages
+        core.step {
+            $0.frames = answered
+            $0.append(request, payload: .text("p"))
+        }
+        core.settle()
+        #expect([core.replies[paying], core.replies[999]] == [.text("paid"), .text("mismatch")])
+    }
+
+    @Test("the id of a gift does not use up that of a transfer")
+    func giftIDs() throws {
+        let core = try funded()
+        _ = try core.settled("gift.set rose price 1")
+        #expect(try core.ask("gift.pay user:1 room rose same 1 host 2").parts[0] == .text("sent"))
+        #expect(
+            try core.ask("wallet.transfer user:1 user:2 5 same").parts[0] == .text("transferred"))
+    }
+
     @Test("an order that is cancelled while its money is being held gives the money back")
     func cancelledMeanwhile() throws {
         let core = try funded()

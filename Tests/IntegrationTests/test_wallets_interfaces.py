@@ -122,6 +122,9 @@ def test_the_cli_has_every_command(node, name, shop):
     assert cli(node, f"wallet capture {first['hold']} 200 FEE platform:{name} 500") == {
         "outcome": "captured"}
     assert "voided" in operate(node, "wallet", "void", second["hold"]).stdout
+    assert operate(node, "wallet", "capture", second["hold"], check=False).returncode == 1
+    assert f"  1000  transfer  external:{name}  两 words" in operate(
+        node, "wallet", "history", wallet).stdout
     command(node, "ROOM.OPEN", name, "HOST", f"{name}-host")
     cli(node, f"gift set {name} PRICE 50 SHARE 100 NAME", "red rose")
     assert {"id": name, "name": "red rose", "price": 50, "share": 100} in cli(

@@ -77,7 +77,7 @@ extension PoolMachine {
                 request: request, payload: .walletPayment(payment, to: payee))
         }
         if books[local].place(of: request.order) == .archived {
-            return log.clearances.append(clearance(.archivedPayment(request.order)))
+            return log.clearances.append(clearance(.archivedPayment(request.order, payee: payee)))
         }
         guard let buyer = books[local].userName(of: request.order) else {
             return fail(request, .noOrder, &log, into: &effects)
@@ -93,12 +93,29 @@ extension PoolMachine {
             apply(.orderPaid(entry), local, &log, into: &effects)
             answer(request, entry.late ? .late : .paid, &log, into: &effects)
             sealIfDone(local, request.order, &log, into: &effects)
-        case .answer(.repeat): answer(request, .repeat, &log, into: &effects)
+        case .answer(.repeat):
+            let need = Clearance.Need.repeatedPayment(request.order, payee: payee)
+            guard isCleared(clearance(need), &log, into: &effects) else { return }
+            answer(request, .repeat, &log, into: &effects)
         case .answer, .refuse, .needsUnits: answer(request, .returned, &log, into: &effects)
         case .error(let code):
             let errors = OrderErrors(request, books[local].info(request.order))
             fail(request, code, errors?.ofPayment(code), &log, into: &effects)
         }
+    }
+
+    /// True if a payment from outside may be told `repeat` now. If a wallet has paid under the same id,
+    /// it is a second payment and must not pass for a retry.
+    mutating func isRepeat(
+        _ request: Request, _ payment: Text64, _ payload: Payload, _ log: inout ShardLog,
+        into effects: inout EffectBuffer
+    ) -> Bool {
+        guard log.hasWallets else { return true }
+        let clearance = Clearance(
+            shard: request.order.shard,
+            subject: Self.subject(request.order, payment, isRefund: false),
+            need: .repeatedPayment(request.order, payee: nil), request: request, payload: payload)
+        return isCleared(clearance, &log, into: &effects)
     }
 
     /// True if a refund that was just decided may be journaled now.

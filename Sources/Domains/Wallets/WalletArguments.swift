@@ -41,11 +41,13 @@ extension CommandArguments {
         return bytes
     }
 
-    /// - Parameter values: a hash of the command and of all that a retry must repeat.
+    /// - Parameters:
+    ///   - isGift: viewers choose the ids of gifts, so those are kept apart from the back end's.
+    ///   - values: a hash of the command and of all that a retry must repeat.
     func request(
-        at place: Int, of payer: WalletName, values: UInt64
+        at place: Int, of payer: WalletName, isGift: Bool = false, values: UInt64
     ) throws(ArgumentError) -> RequestMark {
-        let payer = payer.key
+        let payer = isGift ? Hash64.keyed(payer.key, salt: 0x6769_6674) : payer.key
         let key = read(at: place) { id in
             id.count == 1 && id[0] == UInt8(ascii: "-") ? nil : Hash64.bytes(id, salt: payer)
         }

@@ -17,12 +17,16 @@ extension WalletMachine {
 
     private mutating func clear(_ clearance: Clearance, _ step: inout ShardStep) throws(WalletError)
     {
-        if case .archivedPayment(let order) = clearance.need {
-            let isRetry = charges.purchase(of: order)?.subject == clearance.subject
+        switch clearance.need {
+        case .archivedPayment(let order, let payee):
+            let isRetry = try isPurchase(clearance.subject, order, payee)
             let reply = Reply(
                 ticket: clearance.request.ticket, shape: .outcome,
                 outcome: isRetry ? .repeat : .returned)
             return step.reply(whenDelivered: reply)
+        case .repeatedPayment(let order, let payee):
+            _ = try isPurchase(clearance.subject, order, payee)
+        case .rain, .payment, .refund: break
         }
         guard let wanted = charge(for: clearance, step) else {
             return step.resume(clearance, .unneeded)
@@ -47,6 +51,24 @@ extension WalletMachine {
         parked.add(clearance, nowMs: step.monotonicMs)
     }
 
+    /// True if this payment has bought the order from a wallet.
+    ///
+    /// - Throws: if it has, but not into `payee`.
+    private func isPurchase(
+        _ subject: UInt64, _ order: OrderID, _ payee: WalletName?
+    ) throws(WalletError) -> Bool {
+        guard let purchase = charges.purchase(of: order), purchase.subject == subject else {
+            return false
+        }
+        guard purchase.payee == payee else {
+            throw WalletError(
+                .mismatch,
+                "this payment id has paid the order from the buyer's wallet into "
+                    + "\(purchase.payee.quoted); another payment needs another id")
+        }
+        return true
+    }
+
     /// Nil if the request moves no money in wallets.
     private func charge(for clearance: Clearance, _ step: ShardStep) -> Charge? {
         func make(_ kind: Charge.Kind, _ from: WalletName, _ to: WalletName, _ fen: Fen) -> Charge?
@@ -65,7 +87,7 @@ extension WalletMachine {
         case .payment(_, let buyer, let payee, let fen): make(.payment, buyer, payee, fen)
         case .refund(let order, let fen):
             charges.purchase(of: order).flatMap { make(.refund, $0.payee, $0.buyer, fen) }
-        case .archivedPayment: nil
+        case .archivedPayment, .repeatedPayment: nil
         }
     }
 

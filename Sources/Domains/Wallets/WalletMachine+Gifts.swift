@@ -43,7 +43,7 @@ extension WalletMachine {
             throw ArgumentError("a gift needs a room and a user")
         }
         let request = try given.request(
-            at: 3, of: giver, values: Hash64.text(id, salt: room.requestKey(count)))
+            at: 3, of: giver, isGift: true, values: Hash64.text(id, salt: room.requestKey(count)))
         func reply(_ outcome: String) {
             step.reply(
                 command.ticket, .array([.text(outcome), .integer(accounts.balance(of: giver))]))

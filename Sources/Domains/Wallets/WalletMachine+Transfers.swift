@@ -78,6 +78,12 @@ extension WalletMachine {
                     + "owe \(WalletLimits.issuedFen(shards: step.shards)) fen in all")
         }
         try checkRoom(step)
+        guard step.hasMemory else {
+            throw WalletError(
+                .full,
+                "this event loop holds \(settings.requestLimit) request ids; raise --wallet-requests, "
+                    + "lower --wallet-retention, or add nodes")
+        }
         return true
     }
 
@@ -86,12 +92,11 @@ extension WalletMachine {
         guard !step.isDiskFull else {
             throw WalletError(.full, "the journal's disk is full; free some space, then try again")
         }
-        guard step.hasMemory else {
+        guard step.mayAddItems else {
             throw WalletError(
                 .full,
-                "this event loop holds \(settings.requestLimit) request ids or "
-                    + "\(WalletLimits.itemsPerCore) wallets; see --wallet-requests and "
-                    + "--wallet-retention, or add nodes")
+                "this event loop holds \(WalletLimits.itemsPerCore) wallets, holds and payments; add nodes"
+            )
         }
         guard step.maySend else {
             throw WalletError(.tryAgain, "too many credits wait for another node; try again")

@@ -197,6 +197,10 @@ extension PoolMachine {
             case .refuse(let entry):
                 apply(.paymentRefused(entry), local, &log, into: &effects)
                 answer(request, .refund, &log, into: &effects)
+            case .answer(.repeat):
+                guard isRepeat(request, text, .recalled(text, recalled), &log, into: &effects)
+                else { return }
+                answer(request, .repeat, &log, into: &effects)
             case .answer(let outcome): answer(request, outcome, &log, into: &effects)
             case .error(let code):
                 fail(

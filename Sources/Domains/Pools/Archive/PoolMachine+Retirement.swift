@@ -245,6 +245,10 @@ extension PoolMachine {
             return "this event loop has \(configuration.livePools) live pools, which is the limit; "
                 + "close some, or add nodes"
         }
+        if definition.funder?.kind == .user, held - closed >= configuration.livePools / 2 {
+            return "this event loop has \(held - closed) live pools, and rains from users' wallets "
+                + "may take only half of its places; try again later"
+        }
         if held >= Limits.heldPools {
             return "this event loop has \(Limits.heldPools) pools in memory, which is the limit; "
                 + "wait until closed rains are archived, or add nodes"

@@ -167,6 +167,9 @@ extension PoolMachine {
         case .refuse(let entry):
             apply(.paymentRefused(entry), local, &log, into: &effects)
             answer(request, .refund, &log, into: &effects)
+        case .answer(.repeat):
+            guard isRepeat(request, payment, .text(payment), &log, into: &effects) else { return }
+            answer(request, .repeat, &log, into: &effects)
         case .answer(let outcome): answer(request, outcome, &log, into: &effects)
         case .needsUnits(let units):
             guard let slot = books[local].slot(of: request.order) else {
