@@ -61,6 +61,14 @@ public struct CommandArguments: Sendable {
             index += 1
             return UnsafeRawBufferPointer(rebasing: bytes[word(index - 1)])
         }
+        // The remaining words become one value, separated by commas.
+        if declared.last?.form == .oneOrMore, index < count {
+            let list = (index..<count).map { bytes[word($0)] }
+            Array(list.joined(separator: [UInt8(ascii: ",")])).withUnsafeBytes {
+                append(declared.count - 1, $0)
+            }
+            return
+        }
         while index < count {
             let first = try next()
             let keyword = String(decoding: first.prefix(64), as: UTF8.self).lowercased()

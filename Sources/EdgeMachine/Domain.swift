@@ -75,6 +75,12 @@ public final class DeclaredCommand: Sendable {
         self.verb = verb
     }
 
+    /// A command of no domain, which never reaches a shard.
+    public convenience init(inListener spec: CommandSpec) {
+        precondition(spec.runsInListener)
+        self.init(spec, ShardOutbox.domain, 0)
+    }
+
     /// As `CommandSpec.accepts`.
     public func accepts(_ count: Int) -> Bool { arity >= 0 ? count == arity : count >= -arity }
 

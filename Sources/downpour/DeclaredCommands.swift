@@ -1,6 +1,7 @@
 import ArgumentParser
 import EdgeCore
 import EdgeMachine
+import EdgeServer
 import Foundation
 import Rooms
 import Timers
@@ -10,13 +11,13 @@ import Wallets
 /// The subcommands that are derived from `CommandSpec`s: `room`, `user`, and one for each domain.
 enum DeclaredCommands {
     static let specs =
-        RoomCommand.allCases.map(\.spec)
-        + Domain.all().flatMap(\.commands).map(\.spec).filter { !$0.isInternal }
+        RoomCommand.allCases.map(\.spec) + DomainCommands.all.map(\.spec)
 
     fileprivate static let groups: [(name: String, help: String)] =
         [
             ("room", "Open, list and moderate live rooms, and publish to them."),
             ("user", "Send to a user's inbox, and manage follows and connections."),
+            ("events", EventCommand.help),
         ]
         + Domain.all().compactMap { domain in
             domain.commands.first.map { ($0.spec.group, domain.help) }

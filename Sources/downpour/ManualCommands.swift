@@ -16,7 +16,7 @@ struct ManualCommands: ParsableCommand {
     /// The page's tables, each with the groups of commands that it lists.
     private static let tables = [
         ["rain"], ["stock"], ["order"], ["room", "user"], ["wallet", "gift"],
-        ["lock", "timer", "rate"], ["cluster"],
+        ["lock", "timer", "rate"], ["events"], ["cluster"],
         ["transactions"],
         ["connection", "server"],
     ]

@@ -22,7 +22,9 @@ import Testing
         try await tour.sale()
         try await tour.rooms()
         try await tour.coordination()
+        try await tour.events()
         try await tour.cluster(address: node.address)
+        try await tour.corrections()
         let listed = try await tour.client.call(.raw(["COMMAND", "LIST"])).array()
         let expected = Set(try listed.map { try $0.text() }).subtracting(Self.forRedisClients)
         #expect(tour.names.symmetricDifference(expected) == [])
@@ -136,6 +138,19 @@ private final class Tour {
         try await control(.stock("s"))
     }
 
+    func corrections() async throws {
+        try await run(.stockCreate("c", units: 10, priceFen: 5))
+        try await run(.stockAlter("c", priceFen: 7, hold: .seconds(600)))
+        let reservation = try await run(.stockReserve("c", user: "u"))
+        let order = try #require(reservation.order)
+        let extended = try await run(.orderExtend(order, by: .seconds(60)))
+        #expect(extended.outcome == .extended)
+        #expect(extended.expiresMs == reservation.expiresMs.map { $0 + 60_000 })
+        #expect(try await run(.stockWithdraw("c", units: 20)) == 9)
+        let info = try await run(.stockInfo("c"))
+        #expect(info.priceFen == 7 && info.holdSeconds == 600)
+    }
+
     func rooms() async throws {
         try await run(.userFollow("u", host: "h"))
         try await run(.userUnfollow("u", host: "h"))
@@ -183,6 +198,24 @@ private final class Tour {
 
         let take = Command.rateTake("k", count: 1, per: .seconds(3_600), burst: 2, cost: 2)
         #expect(try await [run(take).outcome, run(take).outcome] == [.allowed, .limited])
+    }
+
+    func events() async throws {
+        let first = try await run(.eventsRead("g", count: 1, wait: .seconds(30), start: .oldest))
+        #expect(try await run(.eventsAck("g", ids: first.map(\.id))) == 1)
+        #expect(try await run(.eventsDrop("g")))
+
+        // A raw command removes nothing from the cache, so only its event can.
+        func state() async throws -> RoomInfo.State {
+            try await client.cached(.roomInfo("fresh"), maxAge: .seconds(3_600)).state
+        }
+        try await run(.eventsRead("cache", start: .next))
+        let refresher = Task { [client] in try await client.keepCacheFresh(group: "cache") }
+        #expect(try await state() == .closed)
+        try await client.call(.raw(["ROOM.OPEN", "fresh", "HOST", "h"]))
+        try await until { try await state() == .live }
+        refresher.cancel()
+        try await refresher.value
     }
 
     func cluster(address: String) async throws {

@@ -84,6 +84,24 @@ import Testing
         #expect(node.handshakes.withLock { $0.count } >= 2)
     }
 
+    @Test("an event stream acknowledges a page only after its last event, and outlasts errors")
+    func eventStream() async throws {
+        func page(_ ids: String...) -> FakeNode.Action {
+            let items = ids.map {
+                "\r\n*2\r\n+\($0)\r\n+" + #"{"id":"\#($0)","type":"t","subject":"s"}"#
+            }
+            return .send("*\(ids.count)" + items.joined())
+        }
+        let node = try await FakeNode(
+            page("1-1", "1-2"), .hangUp, .send(":2"), page(), page("1-3"), .send("-NOPERM no"))
+        var events = try node.client { $0.maxAttempts = 1 }.events(group: "g").makeAsyncIterator()
+        #expect(try await [events.next()?.id, events.next()?.id] == ["1-1", "1-2"])
+        #expect(node.received.count == 1)
+        #expect(try await events.next()?.id == "1-3")
+        #expect(node.received[2] == ["EVENTS.ACK", "g", "1-1,1-2"])
+        #expect(await failure { try await events.next() }?.code == .noPermission)
+    }
+
     @Test("a retry goes to another node")
     func otherNode() async throws {
         let (moving, healthy) = try await (FakeNode(Self.tryAgain), FakeNode(.send("+OK")))

@@ -60,6 +60,7 @@ struct SchemaTests {
         ]
         let projected = [
             "timers", "rooms", "room_events", "room_messages", "inbox_messages", "follows",
+            "wallets", "postings", "holds", "gifts", "provider_payments", "wallet_transit",
         ]
         for view in views + ["refunds", "stock_movements", "events"] + projected {
             try tamper(path, "DROP VIEW v1_\(view)")
@@ -75,6 +76,9 @@ struct SchemaTests {
         try tamper(path, "DROP TABLE retired_rains")
         try tamper(path, "DROP TABLE archived_slices")
         try tamper(path, "DROP TABLE archived_claims")
+        for table in ["groups", "positions", "deliveries"] {
+            try tamper(path, "DROP TABLE event_\(table)")
+        }
         try tamper(path, "DELETE FROM schema_migrations WHERE number > 1")
         try tamper(path, "PRAGMA user_version = 1")
     }

@@ -38,8 +38,8 @@ def run(*command, cwd=None, timeout=60):
     return result.stdout
 
 
-def test_the_python_example_works(start_node):
-    assert run(sys.executable, "-c", example("python", start_node())) == OUTPUT
+def test_the_python_example_works(shared):
+    assert run(sys.executable, "-c", example("python", shared)) == OUTPUT
 
 
 @pytest.mark.long

@@ -26,6 +26,8 @@ public final class ServerShared: Sendable {
         public var trustedProxies: [IPNetwork] = []
         /// Who asks the store for what has left memory; nil: there is none.
         public var archive: ArchiveReader?
+        /// Runs the `EVENTS` commands; nil if there is no store.
+        public var events: EventFeed?
         public var clock: @Sendable () -> Instant = SystemClock.now
         /// Where requests that are traced are told of; nil: nowhere.
         public var log: Logger?

@@ -30,6 +30,7 @@ public final class NodeRunner: Sendable {
     public let history: HistoryPool?
     /// Who asks the store for what has left memory; nil where there is none.
     public let archive: ArchiveReader?
+    private let eventFeed: EventFeed?
     /// nil where there is no Redis behind the store.
     public let follower: RedisFollower?
     public let tls: TLSHolder?
@@ -84,9 +85,11 @@ public final class NodeRunner: Sendable {
             }
         }
         archive = history.map { ArchiveReader($0) }
+        eventFeed = try Self.storeURL(options).map { EventFeed($0) }
         var settings = try Self.settings(options)
         settings.tokens = try options.tokenVerifier(log: log)
         settings.archive = archive
+        settings.events = eventFeed
         settings.log = log
         DescriptorBudget.fit(
             &settings.limits, cores: options.cores, nodes: cluster?.nodes.count ?? 0, log: log)
@@ -371,8 +374,10 @@ public final class NodeRunner: Sendable {
     ///
     /// - Returns: whether the journal's end is clean: nothing that was acknowledged is missing on the disk.
     public func stop() async throws -> Bool {
+        eventFeed?.endWaits()
         try await listeners.withLock { $0 }?.close(grace: .seconds(5))
         await archive?.stop()
+        await eventFeed?.stop()
         for loop in loops { loop.eventLoop.execute { loop.copyPacer.isHurried = true } }
         do {
             try await saveSnapshots()

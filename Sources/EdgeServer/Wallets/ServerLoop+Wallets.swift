@@ -30,6 +30,11 @@ extension ServerLoop {
                 let (request, payload) = try command.request(given, Self.noTicket)
                 return ask(request, payload: .command(payload), then: then)
             }
+            if command.spec.group == "events",
+                let events = EventCommand(rawValue: command.spec.verb)
+            {
+                return run(events, given, then: then)
+            }
             guard command.spec.name == "wallet.history" else {
                 let names = command.spec.arguments.map(\.name)
                 let values = names.compactMap { name in given[name].map { (name, $0) } }

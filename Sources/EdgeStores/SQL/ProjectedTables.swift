@@ -5,6 +5,8 @@ import EdgeTypes
 /// The tables that domains declare in their `Projection`: their schema, and their rows.
 enum ProjectedTables {
     static let declared = Projection.all.flatMap(\.tables)
+    /// Downpour's own tables of the same form. They have no view, and no records write to them.
+    private static let bookkeeping = [MessageRetention.horizons] + EventGroups.tables
     private static let tables = declared.map { table in
         let names = table.columns.map(\.name)
         return SQLTable(
@@ -14,8 +16,8 @@ enum ProjectedTables {
 
     /// The schema versions that create tables. They continue the numbers of the other migrations.
     private static var versions: [(number: Int, name: String, tables: [Projection.Table])] {
-        Set(declared.map(\.schema)).sorted().map { number in
-            let tables = (declared + [MessageRetention.horizons]).filter { $0.schema == number }
+        Set((declared + bookkeeping).map(\.schema)).sorted().map { number in
+            let tables = (declared + bookkeeping).filter { $0.schema == number }
             return (number, String(tables.map(\.name).joined(separator: ", ").prefix(60)), tables)
         }
     }
@@ -76,7 +78,7 @@ enum ProjectedTables {
     }
 
     private static func view(of table: Projection.Table) -> String? {
-        guard table.name != MessageRetention.horizons.name else { return nil }
+        guard !bookkeeping.contains(where: { $0.name == table.name }) else { return nil }
         return "`v1_\(table.name)` AS \(select(table))"
     }
 
