@@ -146,7 +146,7 @@ def test_an_archived_order_is_still_refunded_into_the_wallet(bank, name, buyer, 
     await_money(bank[2], buyer, 820, shop, 180)
 
 
-def test_another_payment_with_the_id_of_the_wallets_is_not_taken_for_a_retry(node, name, buyer, shop):
+def test_another_payment_with_the_same_id_is_not_taken_for_a_retry(node, name, buyer, shop):
     command(node, f"STOCK.CREATE {name} UNITS 1 PRICE 300")
     order = reserve(node, name, buyer)
     assert pay(node, order, "1001", shop) == "paid"

@@ -9,7 +9,6 @@ import EdgeTypes
 public struct WalletMachine: ShardStateMachine, ~Copyable {
     /// The most records of one kind that a tick commits.
     static let workPerTick = 256
-    private static let longestGatherMs = 100
     private static let requestsPerForgetting = 4_096
 
     let settings: WalletSettings
@@ -93,9 +92,7 @@ public struct WalletMachine: ShardStateMachine, ~Copyable {
         forgetPayments(&step)
         if step.timeMs >= nextForgettingMs { forgetRequests(&step) }
         guard accounts.transit.count > 0, step.monotonicMs >= nextFlushMs else { return }
-        // A quiet shard sends at once. One with more than an item in 4 ms gathers ever longer.
-        let gatherMs = min(4 * (accounts.transit.count - 1), Self.longestGatherMs)
-        nextFlushMs = step.monotonicMs + Int64(max(1, gatherMs))
+        nextFlushMs = step.monotonicMs + accounts.transit.gatherMs
         commit(WalletRecordType.flushed.rawValue, &step) { _ in }
     }
 

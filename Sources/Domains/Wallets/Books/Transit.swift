@@ -4,7 +4,7 @@ import RoomTypes
 
 /// What a shard owes to other shards and has not put into its outbox yet.
 ///
-/// A busy shard gathers for up to 100 ms and then sends one record to each shard, with the credits
+/// A busy shard gathers for up to 250 ms and then sends one record to each shard, with the credits
 /// of one wallet merged. A wallet that all shards pay therefore costs its own shard one change for
 /// each of them, however many transfers there were.
 struct Transit: Sendable {
@@ -17,6 +17,10 @@ struct Transit: Sendable {
     private var gifts: [GiftNote] = []
 
     var count: Int { parcels.count + gifts.count }
+
+    /// How long to gather after these items are sent. A quiet shard sends at once. With more than an
+    /// item in 4 ms the time grows to 100 ms, and with more than two a millisecond to 250 ms.
+    var gatherMs: Int64 { Int64(max(1, min(4 * (count - 1), 100), min(count / 2, 250))) }
 
     mutating func add(_ parcel: Parcel) { parcels.append(parcel) }
     mutating func add(_ gift: GiftNote) { gifts.append(gift) }
