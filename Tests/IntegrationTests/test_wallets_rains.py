@@ -2,7 +2,8 @@
 
 import pytest
 
-from coordination import HOUR_MS, now_ms, store_rows
+from cluster import Cluster
+from coordination import HOUR_MS, now_ms, start_three, store_rows
 from node import eventually
 from raw_websocket import PATIENCE_SECONDS
 from resp import Failure
@@ -198,3 +199,18 @@ def test_a_viewers_red_packet_makes_way_for_the_hosts_rain(node, room, join):
     rains = [f"{room}-{number}" for number in range(16)]
     retried(node, [f"RAIN.CREATE {rain} AMOUNT 1 COUNT 1" for rain in rains])
     assert retried(node, [f"ROOM.ATTACH {room} RAIN {rain}" for rain in rains]) == ["OK"] * 16
+
+
+@pytest.mark.long
+def test_a_rain_over_regions_returns_what_is_left_in_all_of_them(directory, make_node):
+    cluster = Cluster(directory, make_node, arbiter="store", regions={"n2": "south", "n3": "west"})
+    node = start_three(cluster)[0]
+    fund(node, 60_000, "merchant:a")
+    # The slices in the west serve no user, and must be sealed all the same.
+    attempt(node, "RAIN.CREATE r AMOUNT 60000 COUNT 600 SLICES 8 REGIONS here=1,south=1 "
+                  "FROM merchant:a")
+    grabs = retried(node, [f"RAIN.GRAB r {user} REGION south" for user in range(400)])
+    attempt(node, "RAIN.CLOSE r")
+    won = {f"user:{user}": grab[1] for user, grab in enumerate(grabs)}
+    assert all(won.values())
+    await_balances(node, {**won, "escrow:r": 0, "merchant:a": 60_000 - sum(won.values())})
