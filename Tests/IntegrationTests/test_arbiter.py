@@ -127,6 +127,7 @@ def test_nodes_that_start_wait_for_the_arbiter(directory, make_node):
     maria.kill()
 
 
+@pytest.mark.long
 def test_an_arbiter_older_than_the_disks_is_not_believed(directory, make_node):
     """Restored from a backup while no node runs that could tell it what it has lost."""
     cluster = Cluster(directory, make_node, replicas=2)

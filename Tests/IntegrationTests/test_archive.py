@@ -158,6 +158,7 @@ def test_while_the_store_is_down_everybody_is_told_to_try_again(make_node, maria
     assert connection.call("RAIN.GRAB", "rain", 2)[0] == "closed"
 
 
+@pytest.mark.long
 def test_a_restored_store_is_not_believed_before_it_is_fed_again(make_node, maria):
     node = make_node(env={**ARCHIVE, "DOWNPOUR_STORE_URL": maria.url}).start()
     connection = node.resp()

@@ -149,6 +149,7 @@ def test_a_closed_sku_is_the_same_from_the_store(request, directory, make_node, 
 
 
 @pytest.mark.parametrize("kind", ["sqlite", "maria"])
+@pytest.mark.long
 def test_late_payments_and_refunds_end_once(request, directory, make_node, kind):
     env = dict(ARCHIVE)
     if kind == "maria":

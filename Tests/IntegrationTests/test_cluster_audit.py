@@ -87,6 +87,7 @@ def test_the_journals_of_nodes_that_left_are_not_needed(directory, make_node):
     assert audit(cluster, staying)[0] == 1
 
 
+@pytest.mark.long
 def test_what_the_store_is_still_to_take_is_told(directory, make_node):
     cluster = started(directory, make_node)
     before = grab(cluster, range(50))

@@ -123,6 +123,7 @@ def test_others_go_on_without_a_node_whose_disk_stands_still(disk, cluster):
 
 
 @pytest.mark.parametrize("disk", [64], indirect=True)
+@pytest.mark.long
 def test_others_go_on_without_a_node_whose_disk_is_full(disk, cluster):
     """Its journal has room for a while: it is filled, too."""
     with crowd(cluster) as users:

@@ -191,6 +191,7 @@ def test_a_node_joins_and_is_added_to_the_upstreams_under_load(copies, make_prox
     audited(copies, users.told())
 
 
+@pytest.mark.long
 def test_all_nodes_are_restarted_one_by_one_under_load(cluster, proxies):
     with crowd(*proxies) as users:
         for name in NAMES:

@@ -330,6 +330,7 @@ def test_two_nodes_that_lost_each_other_serve_what_they_reach(cluster, network):
     settled(cluster, users)
 
 
+@pytest.mark.long
 def test_a_link_that_carries_one_way_only_leaves_nobody_waiting(cluster, network):
     with crowd(cluster) as users:
         network.silence("n2", "n3")
@@ -345,6 +346,7 @@ def test_a_link_that_carries_one_way_only_leaves_nobody_waiting(cluster, network
     settled(cluster, users)
 
 
+@pytest.mark.long
 def test_cuts_that_come_and_go_lose_nothing(cluster, network):
     """Shorter than a link's patience, and longer; TCP sends again what got lost."""
     with crowd(cluster) as users:

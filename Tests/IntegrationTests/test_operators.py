@@ -112,6 +112,7 @@ def test_admin_takes_host_and_port(shared):
         assert listed.returncode == 0, listed.stderr
 
 
+@pytest.mark.long
 def test_a_node_ends_cleanly_while_operators_connect(make_node):
     """Whoever scrapes it knows nothing of its end: connections go on being made meanwhile."""
     node = make_node("--drain", "0s").start()

@@ -65,6 +65,7 @@ def wait_for_total(server, pending):
                f"a total of {pending}")
 
 
+@pytest.mark.long
 def test_a_full_redis_recovers_by_itself(start_redis, start_node, consume):
     """The hardest case: the group is new, the first event always fails, and the node restarts."""
     server = start_redis("--maxmemory-policy", "noeviction")

@@ -196,6 +196,7 @@ def test_nodes_are_restarted_one_by_one_with_another_key_and_nobody_is_refused(c
         assert insist(connection, "RAIN.GRAB", "rain", user)[:3] == ["repeat", *prize]
 
 
+@pytest.mark.long
 def test_a_name_is_that_of_one_process(directory, make_node):
     cluster = Cluster(directory, make_node, replicas=2)
     cluster.start()
@@ -233,6 +234,7 @@ def test_a_name_is_that_of_one_process(directory, make_node):
         assert [resp.call("RAIN.GRAB", "rain", user)[1:3] for user in range(100)] == told
 
 
+@pytest.mark.long
 def test_who_stopped_in_good_order_needs_nobody_to_go_on(cluster):
     """All nodes stop at once, as for maintenance: nothing is missing, and one may stay away."""
     def stop_all():

@@ -143,6 +143,7 @@ def test_config_get_answers_nothing(resp):
     assert "redis" in resp.call("INFO").lower() or resp.call("INFO")
 
 
+@pytest.mark.long
 def test_a_reader_that_never_reads_is_closed_and_others_go_on(shared):
     """Its answers are bounded: the node stops, it does not collect them."""
     with shared.resp(timeout=60) as deaf, shared.resp() as other:

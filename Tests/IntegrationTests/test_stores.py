@@ -297,6 +297,7 @@ def test_shards_go_on_in_the_database_after_all_their_copies_are_lost(cluster, m
     assert maria.number_of("SELECT count(*) FROM claims WHERE pool = 'before'") == 200
 
 
+@pytest.mark.long
 def test_a_database_that_other_data_has_filled_is_left_alone(maria, make_node):
     env = {"DOWNPOUR_STORE_URL": maria.url}
     earlier = make_node(name="earlier", env=env).start()
@@ -440,6 +441,7 @@ def test_replicas_answer_what_is_past_and_never_what_is_too_old(pair, start_node
     assert node.stop() == 0
 
 
+@pytest.mark.long
 def test_a_replica_that_lagged_and_was_promoted_is_fed_again(pair, start_node):
     primary, replica = pair
     node = start_node(env={

@@ -260,6 +260,7 @@ def test_any_node_serves_a_text_user_without_an_arbiter(directory, make_node):
     assert len({str(place) for place in places[0]}) > 1
 
 
+@pytest.mark.long
 def test_text_users_survive_a_failover(directory, make_node, store):
     cluster = Cluster(directory, make_node, replicas=2, shards=16, store=store.url).start()
     cluster.wait_settled()

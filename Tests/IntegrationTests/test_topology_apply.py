@@ -86,6 +86,7 @@ def reserve(connection, sku, users):
 
 
 @pytest.mark.parametrize("compacts", [pytest.param(False, marks=pytest.mark.long), True])
+@pytest.mark.long
 def test_orders_are_paid_while_their_shards_are_copied(directory, make_node, compacts):
     cluster = Cluster(directory, make_node, cores=1, replicas=2, shards=2,
                       env={"DOWNPOUR_ARCHIVE_ORDERS_AFTER": "500ms"}).start()
@@ -232,6 +233,7 @@ def test_a_cluster_has_an_arbiter_from_its_start_or_never(directory, make_node):
     assert node.resp().call("RAIN.GRAB rain 1")[:3] == ["repeat", *prize]
 
 
+@pytest.mark.long
 def test_moves_are_paused_resumed_and_taken_back(cluster):
     without = drained(cluster, "n2")
     # One shard at a time and few bytes: it lasts.
@@ -344,6 +346,7 @@ def test_what_cannot_be_carried_out_is_refused(cluster, directory):
     assert node.request("GET", "/v1/topology", listener="admin").json()["version"] == 1
 
 
+@pytest.mark.long
 def test_nodes_that_are_killed_on_the_way_only_delay_it(cluster):
     cluster.nodes["n1"].resp().call(
         "RAIN.CREATE rain AMOUNT 600000 COUNT 6000 SLICES 24 DURABILITY replicated")
