@@ -210,6 +210,7 @@ enum MetricsText {
                 "downpour_throttled_total", "counter", "Requests refused by a rate limit.", label,
                 Double(loopNumbers.throttled))
         }
+        try await addDurations(runner, &text)
         try await addListeners(runner, &text)
         addStore(runner, &text)
         addLosses(runner.losses, &text)
@@ -278,17 +279,21 @@ enum MetricsText {
         private var order: [String] = []
         private var blocks: [String: String] = [:]
 
+        /// - Parameter suffix: for a histogram, `_bucket`, `_sum` or `_count`.
         mutating func add(
-            _ name: String, _ kind: String, _ help: String, _ labels: String, _ value: Double
+            _ name: String, _ kind: String, _ help: String, _ labels: String, _ value: Double,
+            suffix: String = ""
         ) {
             if blocks[name] == nil {
                 order.append(name)
                 blocks[name] = "# HELP \(name) \(help)\n# TYPE \(name) \(kind)\n"
             }
             let set = labels.isEmpty ? "" : "{\(labels)}"
-            let number =
-                value == value.rounded() && abs(value) < 1e15 ? "\(Int64(value))" : "\(value)"
-            blocks[name, default: ""] += "\(name)\(set) \(number)\n"
+            blocks[name, default: ""] += "\(name)\(suffix)\(set) \(Self.number(value))\n"
+        }
+
+        static func number(_ value: Double) -> String {
+            value == value.rounded() && abs(value) < 1e15 ? "\(Int64(value))" : "\(value)"
         }
 
         var rendered: String { order.compactMap { blocks[$0] }.joined() }

@@ -22,6 +22,9 @@ class ClientConnection {
     /// Answers that came before their turn, by number modulo the ring's size (a power of two).
     private final var ring: [Parked] = []
     private final var parked = 0
+    /// The number of the first answer that may not leave yet.
+    final private(set) var released: UInt32 = 0
+    final var times = RequestTimes()
 
     private final var out = ByteBuffer()
     /// Bytes at the front of `out` that may leave.
@@ -53,6 +56,8 @@ class ClientConnection {
 
     private struct Mark {
         var end: Int
+        /// The number of the first answer after `end`.
+        var next: UInt32
         var needs: Release
     }
 
@@ -220,14 +225,15 @@ class ClientConnection {
                 isFree
                 || (needs.stream == last.needs.stream && needs.position <= last.needs.position)
             if isCovered {
-                marks[marks.count - 1].end = out.readableBytes
+                marks[marks.count - 1] = Mark(
+                    end: out.readableBytes, next: nextOut, needs: last.needs)
             } else {
-                marks.append(Mark(end: out.readableBytes, needs: needs))
+                marks.append(Mark(end: out.readableBytes, next: nextOut, needs: needs))
             }
         } else if isFree {
-            releasable = out.readableBytes
+            (releasable, released) = (out.readableBytes, nextOut)
         } else {
-            marks.append(Mark(end: out.readableBytes, needs: needs))
+            marks.append(Mark(end: out.readableBytes, next: nextOut, needs: needs))
         }
         // Not closed here: its decoder may be running.
         if out.readableBytes > loop.limits.outputBytes { hasOverflowed = true }
@@ -259,6 +265,7 @@ class ClientConnection {
                 loop.waitForCommit(self)
             }
         }
+        if released != times.recorded { recordReleased() }
         if !isBlocked, releasable > 0, !pauses.contains(.penalty) { write(context) }
         if isFinishing { finishIfDone() }
     }
@@ -315,7 +322,7 @@ class ClientConnection {
     private final func passCommitted() {
         var covered = 0
         while covered < marks.count, loop.mayLeave(marks[covered].needs) {
-            releasable = marks[covered].end
+            (releasable, released) = (marks[covered].end, marks[covered].next)
             covered += 1
         }
         if covered == marks.count {

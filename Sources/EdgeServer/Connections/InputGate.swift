@@ -33,6 +33,7 @@ final class InputGate: ChannelInboundHandler {
     func attach(_ connection: ClientConnection) {
         self.connection = connection
         connection.gate = self
+        connection.times.didRead(atNs: monotonicNowNs())
         if holdsEnd { context?.close(promise: nil) }
     }
 
@@ -56,6 +57,7 @@ final class InputGate: ChannelInboundHandler {
         guard let connection, !connection.isFinishing else { return }
         let buffer = unwrapInboundIn(data)
         let size = buffer.readableBytes
+        if held == nil { connection.times.didRead(atNs: connection.loop.readNs()) }
         if connection.pauses.isEmpty, size <= quantumBytes, turns.admits(size) {
             connection.unparsedBytes &+= size
             return context.fireChannelRead(data)

@@ -28,6 +28,11 @@ public class ServerLoop: @unchecked Sendable {
     final var arguments = RESPArguments()
     final let signatures = SignatureGate()
     final var statistics = LoopStatistics()
+    final var durations = CommandDurations()
+    /// When the replies that are being flushed were released.
+    final private(set) var releaseNs: UInt64 = 0
+    /// See `readNs`; 0 if the clock has not been read since the tick was scheduled.
+    private final var sharedReadNs: UInt64 = 0
 
     // Answers on their way into a connection's output: one connection's run at a time.
     final var sink = ByteSink(capacity: 64 * 1_024)
@@ -157,7 +162,15 @@ public class ServerLoop: @unchecked Sendable {
     final func scheduleTick() {
         if isTickScheduled { return }
         isTickScheduled = true
+        sharedReadNs = 0
         eventLoop.execute(tickTask)
+    }
+
+    /// The arrival time of input that has just been read. The reads before one tick share it.
+    @inline(__always)
+    final func readNs() -> UInt64 {
+        if sharedReadNs == 0 || !isTickScheduled { sharedReadNs = monotonicNowNs() }
+        return sharedReadNs
     }
 
     private final func tick() {
@@ -416,6 +429,7 @@ public class ServerLoop: @unchecked Sendable {
 
     private final func flushDirty() {
         closeRun()
+        if !dirty.isEmpty { releaseNs = monotonicNowNs() }
         var index = 0
         while index < dirty.count {
             dirty[index].flush()
@@ -490,6 +504,7 @@ public class ServerLoop: @unchecked Sendable {
         swap(&connections, &waiting)
         closeRun()
         releaseMail()
+        if !connections.isEmpty { releaseNs = monotonicNowNs() }
         for connection in connections { connection.release() }
         releaseAnswers()
         startedRooms?.releaseSignals(gate)

@@ -56,9 +56,12 @@ extension HTTPConnection {
         default: break
         }
         switch (route.method, fields.method) {
-        case (.get, .GET), (.get, .HEAD), (.post, .POST): serve(route, body)
+        case (.get, .GET), (.get, .HEAD), (.post, .POST):
+            begin(CommandLabel(route: route))
+            serve(route, body)
         case (_, .OPTIONS): preflight(route.method.allowed)
         default:
+            begin(.other)
             refuse(
                 .init(
                     .methodNotAllowed, "method-not-allowed",
@@ -78,6 +81,7 @@ extension HTTPConnection {
             ? "\(path.excerpt) has an invalid id: ids have 1 to 64 of A-Z a-z 0-9 . _ : -, "
                 + "and order ids have 13 letters and digits"
             : "no route for \(path.excerpt); routes begin with /v1/rains, /v1/stock or /v1/orders"
+        begin(.other)
         refuse(.init(.notFound, "not-found", detail))
     }
 
@@ -312,6 +316,7 @@ extension HTTPConnection {
     }
 
     private func preflight(_ methods: StaticString) {
+        begin(.untimed)
         guard current.origin != nil else { return reply(.noContent, "", allow: methods) }
         let exchange = current
         let headers = CORSPolicy.allowedHeaders(

@@ -99,6 +99,8 @@ final class HTTPConnection: ClientConnection, ChannelInboundHandler, RemovableCh
             current.isHead = decoder.beganWithHEAD
         }
         current.keepsAlive = false
+        // The time that a slow client has taken is not the node's.
+        begin(problem.status == .requestTimeout ? .untimed : .other)
         refuse(problem)
     }
 

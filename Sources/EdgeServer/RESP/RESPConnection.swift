@@ -174,6 +174,7 @@ final class RESPConnection: ClientConnection, ChannelInboundHandler {
 
     private func refuseProtocol(_ text: String) {
         loop.statistics.protocolErrors &+= 1
+        begin(.other)
         answer { RESPEncoder.append(error: "ERR", "Protocol error: \(text)", to: &$0) }
         finish()
     }
@@ -188,6 +189,7 @@ final class RESPConnection: ClientConnection, ChannelInboundHandler {
             let grab = RESPRequests.plainGrab(bytes, loop.arguments, ticket: ticket)
         {
             if grab.pool != subjects.rain { noteSubject(bytes, rain: grab.pool) }
+            begin(CommandLabel(.rainGrab))
             enqueue(grab)
             return true
         }
@@ -204,6 +206,7 @@ final class RESPConnection: ClientConnection, ChannelInboundHandler {
         else { return false }
         let rain = loop.batch.requests[loop.batch.requests.count - 1].pool
         if rain != subjects.rain { noteSubject(bytes, rain: rain) }
+        begin(CommandLabel(.rainGrab))
         sent()
         return true
     }
@@ -232,6 +235,7 @@ final class RESPConnection: ClientConnection, ChannelInboundHandler {
         guard let command = RESPRequests.command(bytes, loop.arguments) else {
             return declaredCommand(bytes)
         }
+        begin(CommandLabel(command))
         guard isPermitted(command.info.role, command.info.name) else { return true }
         if transactionCommand(command) { return true }
         let wasFast = takesPlainGrabs
@@ -258,6 +262,7 @@ final class RESPConnection: ClientConnection, ChannelInboundHandler {
 
     /// A command of the `CommandSpec` table, or an unknown one.
     private func declaredCommand(_ bytes: RawSpan) -> Bool {
+        begin(CommandLabel.declared[bytes, loop.arguments.range(0)] ?? .other)
         if let command = DomainCommands.byName[bytes, loop.arguments.range(0)] {
             return admit(command.spec.name, command.role, command.effect, bytes) {
                 submit(command, $0)

@@ -65,6 +65,8 @@ extension RESPConnection {
         case .multi, .exec, .discard, .watch, .quit, .reset: return false
         default: break
         }
+        // The command is timed when EXEC runs it.
+        begin(.untimed)
         if transaction.append(bytes, loop.arguments) {
             simple("QUEUED")
         } else {

@@ -124,6 +124,7 @@ final class ViewerConnection: ClientConnection, ChannelInboundHandler {
         guard !isFinishing, context != nil else { return }
         writeGathered()
         loop.rooms.remove(self)
+        begin(.untimed)
         answer { sink in
             ServerFrame.closing(code, reason: reason).withUnsafeReadableBytes { sink.append($0) }
         }
@@ -138,6 +139,7 @@ final class ViewerConnection: ClientConnection, ChannelInboundHandler {
 
     /// Appends an rpc to the loop's batch.
     func send(_ call: RoomEffects.PoolCall) {
+        begin(CommandLabel(task: call.task))
         guard loop.limits.httpUserRate.isOff || isWithinUserRate(call) else { return }
         switch call.task {
         case .request(var request):

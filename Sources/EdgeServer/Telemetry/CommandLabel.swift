@@ -1,0 +1,85 @@
+import EdgeMachine
+import EdgeTypes
+import EdgeWire
+import Rooms
+
+/// The name under which a request is timed. The set is fixed, so a client cannot add a series.
+///
+/// An HTTP route or a viewer's rpc has the name of the RESP command that does the same.
+package struct CommandLabel: Hashable, Sendable {
+    package let index: UInt16
+
+    /// The RESP listener's own commands come first, in the order of their raw values.
+    package static let names: [String] =
+        RESPCommand.allCases.map(\.info.name) + declaredNames + [
+            "other", "payment.callback", "rain.send", "ws.connect", "ws.subscribe", "ws.publish",
+            "ws.query", "ws.rpc",
+        ]
+    private static let declaredNames =
+        DomainCommands.all.map(\.spec.name) + RoomCommand.allCases.map(\.spec.name)
+    /// The commands that a `CommandSpec` declares.
+    static let declared = NameTable(declaredNames.map { ($0, CommandLabel(named: $0)) })
+
+    /// For replies that are not timed, such as those to health checks.
+    @inline(__always) static var untimed: CommandLabel { CommandLabel(index: .max) }
+    /// Equal to the label of no request.
+    @inline(__always) static var unset: CommandLabel { CommandLabel(index: .max - 1) }
+    /// An unknown command or route, or a request that cannot be read.
+    static let other = CommandLabel(named: "other")
+
+    private static let roomList = CommandLabel(named: "room.list")
+    private static let walletInfo = CommandLabel(named: "wallet.info")
+    private static let walletHistory = CommandLabel(named: "wallet.history")
+    private static let payment = CommandLabel(named: "payment.callback")
+    private static let giftList = CommandLabel(named: "gift.list")
+    private static let giftTop = CommandLabel(named: "gift.top")
+    private static let giftSend = CommandLabel(named: "gift.send")
+    private static let rainSend = CommandLabel(named: "rain.send")
+
+    package var name: String { Self.names[Int(index)] }
+
+    private init(index: UInt16) { self.index = index }
+
+    /// O(names).
+    init(named name: String) {
+        guard let index = Self.names.firstIndex(of: name) else {
+            preconditionFailure("no command is named \(name)")
+        }
+        self.index = UInt16(index)
+    }
+
+    @inline(__always)
+    init(_ command: RESPCommand) { index = UInt16(command.rawValue) }
+
+    init(route: HTTPRoute) {
+        switch route {
+        case .grab: self.init(.rainGrab)
+        case .rain: self.init(.rainInfo)
+        case .claims: self.init(.rainClaims)
+        case .reserve: self.init(.stockReserve)
+        case .stock: self.init(.stockInfo)
+        case .orders: self.init(.stockOrders)
+        case .order: self.init(.orderInfo)
+        case .cancel: self.init(.orderCancel)
+        case .rooms: self = .roomList
+        case .wallet: self = .walletInfo
+        case .walletHistory: self = .walletHistory
+        case .payment: self = .payment
+        case .health, .ready, .webSocket: self = .untimed
+        case .unknown, .badID: self = .other
+        }
+    }
+
+    init(task: RoomEffects.PoolCall.Task) {
+        switch task {
+        case .request(let request) where request.operation == .grab: self.init(.rainGrab)
+        case .request(let request) where request.operation == .reserve: self.init(.stockReserve)
+        case .request: self.init(.orderCancel)
+        case .money(.wallet): self = .walletInfo
+        case .money(.catalogue): self = .giftList
+        case .money(.top): self = .giftTop
+        case .money(.sendGift): self = .giftSend
+        case .money(.sendRain): self = .rainSend
+        }
+    }
+}
