@@ -35,6 +35,12 @@ let exampleFiles = [
     "local-3.yaml", "one-machine.yaml", "two-regions.yaml",
 ]
 let embeddedFiles = pageFiles.map { "Demo/Page/" + $0 } + exampleFiles.map { "Init/Examples/" + $0 }
+// Compiled into EdgeAdmin: the console.
+let consoleFiles = [
+    "index.html", "style.css", "icon.svg", "api.js", "app.js", "chart.js", "cluster.js", "dom.js",
+    "events.js", "format.js", "forms.js", "metrics.js", "overview.js", "pool.js", "pools.js",
+    "rooms.js", "shards.js",
+]
 
 func domain(_ name: String, uses libraries: [Target.Dependency] = []) -> Target {
     .target(
@@ -315,6 +321,7 @@ if !coreOnly {
                 .product(name: "Hummingbird", package: "hummingbird"),
                 .product(name: "HummingbirdCore", package: "hummingbird"),
             ],
+            resources: consoleFiles.map { .embedInCode("Console/Page/" + $0) },
             swiftSettings: strict),
         .executableTarget(
             name: "downpour",

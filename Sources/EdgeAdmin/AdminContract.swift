@@ -189,6 +189,7 @@ enum AdminContract {
         \(order("cancel", ""))
         \(order("extend", "request: {type: string}, seconds: " + quantity))
         \(order("refund", "request: {type: string}, fen: {type: integer}, restock: {type: integer}, payment: {type: string}"))
+        \(ConsoleRoutes.contract)
         \(AdminCommands.contract)
         """
 

@@ -33,6 +33,8 @@ package final class AdminServer: AdminListener {
         AdminLosses.add(to: guarded, runner)
         AdminHistory.add(to: guarded, runner)
         AdminTopology.add(to: guarded, runner)
+        ConsoleRoutes.add(to: guarded, runner)
+        ConsolePage.add(to: router)
         let secret = router.group()
             .addMiddleware { AdminTokens(options: runner.options, isSecret: true) }
         AdminJournal.add(to: secret, runner)
@@ -172,9 +174,9 @@ struct AdminErrors<Context: RequestContext>: RouterMiddleware {
     }
 }
 
-/// Bearer tokens: one for everything, one for reading. Without any, everybody may (on loopback,
-/// or with `--insecure`: the node refuses to start otherwise), but no page that a browser there has
-/// open: browsers say whose request it is (`Origin`) whenever it may change something.
+/// Bearer tokens: one for everything, one for reading. A node without tokens (on loopback, or with
+/// `--insecure`) accepts every request except changes from web pages, which carry `Origin`. The one
+/// exception is the node's own console on a loopback listener.
 struct AdminTokens<Context: RequestContext>: RouterMiddleware {
     let options: NodeOptions
     /// What the reading token does not open, though nothing is changed.
@@ -186,7 +188,7 @@ struct AdminTokens<Context: RequestContext>: RouterMiddleware {
     ) async throws -> Response {
         let isRead = request.method == .get || request.method == .head
         guard options.adminToken != nil || options.adminReadToken != nil else {
-            guard isRead || request.headers[.origin] == nil else {
+            guard isRead || request.headers[.origin] == nil || isFromOwnPage(request) else {
                 throw AdminProblem(
                     status: .forbidden, code: "forbidden",
                     detail: "requests from a browser cannot make changes unless the node has "
@@ -213,8 +215,18 @@ struct AdminTokens<Context: RequestContext>: RouterMiddleware {
                 : "the bearer token is neither this node's DOWNPOUR_ADMIN_TOKEN nor its read token")
     }
 
+    /// True for a same-origin request to a loopback listener. `AdminResponder` has checked its `Host`,
+    /// so the page did not get this origin by DNS rebinding.
+    private func isFromOwnPage(_ request: Hummingbird.Request) -> Bool {
+        let origins = request.headers[values: .origin]
+        guard NodeOptions.isLoopback(options.admin.host), origins.count == 1,
+            let host = request.head.authority?.trimmingHeaderSpace
+        else { return false }
+        return origins[0].trimmingHeaderSpace.lowercased() == "http://" + host.lowercased()
+    }
+
     /// Takes as long whatever is wrong.
-    private static func matches(_ header: String, _ token: String) -> Bool {
+    static func matches(_ header: String, _ token: String) -> Bool {
         let header = header.withOneSpaceAfterBearer
         guard header.prefix(7).lowercased() == "bearer " else { return false }
         let given = Array(header.utf8.dropFirst(7))

@@ -146,7 +146,8 @@ def test_every_spelling_of_a_target(client, listener):
         reply = client.ask("GET", target, USER)
         assert (reply.status, reply.json()["count"]) == (200, 10), target
     assert client.ask("GET", "/v1%2Frains/rain:1", USER).status == 404
-    assert client.ask("GET", "http://localhost", USER).status == 404
+    assert client.ask("GET", "http://localhost", USER).status == (
+        200 if listener == "admin" else 404)  # The admin listener has its console there.
 
 
 def test_an_order_id_may_be_percent_encoded(client, sku):

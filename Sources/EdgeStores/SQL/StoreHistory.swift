@@ -225,7 +225,7 @@ public final class StoreHistory {
     private static let pastSequences: UInt64 = (1 << 48) - 1
 
     /// Where the claims of a shard begin that were made at a time or later: a shard's times never fall.
-    private func firstClaim(of shard: ShardID, at timeMs: UnixMs) throws(StoreError) -> Int64 {
+    func firstClaim(of shard: ShardID, at timeMs: UnixMs) throws(StoreError) -> Int64 {
         var first = EntryID.of(shard: shard, sequence: 0)
         let last = try fetch(
             "SELECT sequence FROM watermarks WHERE shard = ?", [.integer(Int64(shard))]

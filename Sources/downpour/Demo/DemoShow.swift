@@ -31,12 +31,14 @@ struct DemoShow {
     /// Prints where the page and the nodes are.
     func announce(_ address: DemoAddress, json: Bool) throws {
         let urls = address.urls
+        let console = cluster.nodes[0].client.base + "/"
         if json {
             let nodes = cluster.nodes.map { node -> [String: Any] in
                 ["name": node.name, "pid": node.pid, "admin": node.client.base, "resp": node.resp]
             }
             let document: [String: Any] = [
                 "url": urls[0], "urls": urls, "room": DemoRoom.id, "sku": Self.sku, "nodes": nodes,
+                "console": console,
             ]
             let data = try JSONSerialization.data(
                 withJSONObject: document, options: [.sortedKeys, .withoutEscapingSlashes])
@@ -47,6 +49,7 @@ struct DemoShow {
         if urls.count == 1, address.origins != "*" {
             lines.append("To open the page on a phone, add --listen 0.0.0.0:\(address.port).")
         }
+        lines.append("The operator's console is at \(console)")
         lines += [""] + Figures.table([["", "pid", "admin API", "RESP"]] + rows)
         lines += [
             "", "The room is \(DemoRoom.id). Kill a node to see its viewers reconnect; it is",

@@ -1,0 +1,35 @@
+// Numbers, money and times as the console shows them. A missing value is a dash.
+
+const WHOLE = new Intl.NumberFormat("en", { maximumFractionDigits: 0 });
+const SHORT = new Intl.NumberFormat("en", { notation: "compact", maximumSignificantDigits: 3 });
+
+const orDash = (format) => (value) => (Number.isFinite(value) ? format(value) : "–");
+const two = (number) => String(number).padStart(2, "0");
+const threeDigits = (number) => Number(number.toPrecision(3));
+
+export const count = orDash((number) => WHOLE.format(number));
+export const short = orDash((number) => SHORT.format(number < 1 ? Math.round(number * 100) / 100 : number));
+export const yuan = orDash((fen) => `¥${WHOLE.format(Math.floor(fen / 100))}.${two(fen % 100)}`);
+export const plural = (number, noun) => `${count(number)} ${noun}${number === 1 ? "" : "s"}`;
+
+/** Rounded down, so that 100% means all. */
+export const percent = (part, total) => `${total ? Math.floor((1000 * part) / total) / 10 : 0}%`;
+
+export const duration = orDash((seconds) => {
+  if (seconds === 0) return "0 ms";
+  if (seconds < 0.001) return `${threeDigits(seconds * 1e6)} µs`;
+  if (seconds < 1) return `${threeDigits(seconds * 1e3)} ms`;
+  if (seconds < 120) return `${threeDigits(seconds)} s`;
+  return seconds < 7200 ? `${threeDigits(seconds / 60)} min` : `${threeDigits(seconds / 3600)} h`;
+});
+
+/** In the browser's time zone. */
+export const clock = orDash((ms) => {
+  const date = new Date(ms);
+  return [date.getHours(), date.getMinutes(), date.getSeconds()].map(two).join(":");
+});
+
+export const time = orDash((ms) => {
+  const date = new Date(ms);
+  return `${date.getFullYear()}-${two(date.getMonth() + 1)}-${two(date.getDate())} ${clock(ms)}`;
+});

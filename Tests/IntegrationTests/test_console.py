@@ -1,0 +1,282 @@
+"""The console, in headless Chromium against real nodes."""
+
+import re
+import shutil
+
+import pytest
+from playwright.sync_api import expect, sync_playwright
+
+import rooms
+from cluster import Cluster, free_ports
+from node import eventually
+from servers import Redis
+from viewer import Viewer
+
+WAIT_MS = 60_000
+expect.set_options(timeout=WAIT_MS)
+
+TOKENS = {"DOWNPOUR_ADMIN_TOKEN": "write-secret", "DOWNPOUR_ADMIN_READ_TOKEN": "read-secret"}
+MARKUP = "<img src=x onerror=alert(1)><b>&amp;</b>"
+
+REPORT_VIOLATIONS = """addEventListener("securitypolicyviolation", (event) => {
+  throw new Error(`${event.violatedDirective}: ${event.blockedURI}`);
+})"""
+SET_HIDDEN = """(hidden) => {
+  Object.defineProperty(document, "hidden", {value: hidden, configurable: true});
+  document.dispatchEvent(new Event("visibilitychange"));
+}"""
+
+
+@pytest.fixture(scope="module")
+def browser():
+    chromium = shutil.which("chromium")
+    assert chromium, "chromium is not installed: see ./topology/install-packages"
+    with sync_playwright() as playwright:
+        yield playwright.chromium.launch(executable_path=chromium)
+
+
+@pytest.fixture
+def open_tab(browser):
+    """Opens a console. A script error, a foreign request or a token in a URL fails the test."""
+    context = browser.new_context(viewport={"width": 1280, "height": 900})
+    context.set_default_timeout(WAIT_MS)
+    context.add_init_script(REPORT_VIOLATIONS)
+    problems = []
+
+    def open_one(node, view=""):
+        base = f"http://127.0.0.1:{node.port('admin')}/"
+
+        def check_request(request):
+            if not request.url.startswith(base) or "secret" in request.url:
+                problems.append(request.url)
+
+        tab = context.new_page()
+        tab.on("pageerror", lambda error: problems.append(error))
+        tab.on("dialog", lambda dialog: (problems.append(dialog.message), dialog.dismiss()))
+        tab.on("request", check_request)
+        tab.goto(f"{base}#/{view}")
+        return tab
+
+    yield open_one
+    context.close()
+    assert not problems
+
+
+def button(scope, name):
+    return scope.get_by_role("button", name=name, exact=True)
+
+
+def card(tab, title):
+    return tab.get_by_role("region", name=title)
+
+
+def tile(tab, label):
+    return tab.get_by_role("group", name=label, exact=True).locator("strong")
+
+
+def go(tab, view):
+    tab.get_by_role("navigation").get_by_role("link", name=view).click()
+
+
+def fill(tab, fields):
+    for label, text in fields.items():
+        tab.get_by_role("dialog").get_by_label(label, exact=True).fill(text)
+
+
+def sign_in(tab, token):
+    tab.get_by_label("Token").fill(token)
+    button(tab, "Sign in").click()
+
+
+def test_a_rain_is_created_watched_paused_and_closed(shared, resp, name, open_tab):
+    tab = open_tab(shared, "rains")
+    button(tab, "New rain").click()
+    fill(tab, {"Id": f"{name}:eve", "Total (¥)": "1,000", "Packets": "many"})
+    button(tab, "Create rain").click()
+    expect(tab.get_by_role("dialog").get_by_role("alert")).to_contain_text("many")
+    fill(tab, {"Packets": "200", "Closes": "2020-01-01T00:00"})
+    button(tab, "Create rain").click()
+    expect(tab.get_by_role("dialog").get_by_role("alert")).to_contain_text("in the past")
+    fill(tab, {"Closes": ""})
+    button(tab, "Create rain").click()
+    expect(card(tab, "Distribution")).to_contain_text("No packet has been won yet")
+    assert resp.mapping(f"RAIN.INFO {name}:eve")["amount"] == 100_000
+
+    won = [resp.call("RAIN.GRAB", f"{name}:eve", user)[1] for user in range(50)]
+    button(tab, "Pause").click()
+    expect(tab.locator("h1 .badge")).to_have_text("paused")
+    assert resp.call("RAIN.GRAB", f"{name}:eve", 99)[0] == "paused"
+    expect(tile(tab, "Money granted")).to_have_text(f"¥{sum(won) / 100:.2f}")
+    expect(card(tab, "Progress")).to_contain_text("25%")
+    expect(card(tab, "Distribution")).to_contain_text(
+        f"All 50 packets: smallest ¥{min(won) / 100:.2f}")
+    button(tab, "Resume").click()
+    expect(tab.locator("h1 .badge")).to_have_text("open")
+
+    button(tab, "Close").click()
+    expect(tab.get_by_role("dialog")).to_contain_text("150 remaining packets")
+    button(tab, "Cancel").click()
+    assert resp.mapping(f"RAIN.INFO {name}:eve")["state"] == "open"
+    button(tab, "Close").click()
+    button(tab, "Close rain").click()
+    expect(tab.locator("h1 .badge")).to_have_text("closed")
+
+
+def test_tokens_decide_what_the_console_allows_and_sales_are_paged(start_node, open_tab):
+    node = start_node(env=TOKENS)
+    with node.resp() as resp:
+        for number in range(17):
+            resp.call(f"STOCK.CREATE s{number:02} UNITS 10 PRICE 990")
+        resp.call("STOCK.PAUSE s01")
+        resp.call("STOCK.RESERVE s00 7 1 a")
+    tab = open_tab(node, "sales")
+    sign_in(tab, "wrong-secret")
+    expect(tab.locator("main [role=alert]")).to_contain_text("does not accept this token")
+    sign_in(tab, "read-secret")
+    ids = tab.locator("tbody a")
+    expect(ids).to_have_text([f"s{number:02}" for number in range(15)])
+    expect(tab.locator("tbody tr").first).to_contain_text("¥9.90")
+    expect(tab.locator("main button:enabled")).to_have_text(["Next"])
+    button(tab, "Next").click()
+    expect(ids).to_have_text(["s15", "s16"])
+
+    button(tab, "Sign out").click()
+    assert tab.evaluate("sessionStorage.length") == 0
+    sign_in(tab, "write-secret")
+    tab.reload()
+    button(tab, "New sale").click()
+    fill(tab, {"SKU": "tea", "Units": "1k", "Price (¥)": "199", "Time to pay": "15m"})
+    button(tab, "Create sale").click()
+    expect(tile(tab, "Price")).to_have_text("¥199.00")
+    button(tab, "Close").click()
+    button(tab, "Close sale").click()
+    expect(tab.locator("h1 .badge")).to_have_text("closed")
+    with node.resp() as resp:
+        sale = resp.mapping("STOCK.INFO tea")
+    assert (sale["units"], sale["price"], sale["hold"]) == (1000, 19_900, 900)
+    assert tab.evaluate("localStorage.length + document.cookie.length") == 0
+
+    node.kill()
+    expect(tab.locator("#problem")).to_contain_text("does not reply")
+
+
+def test_users_text_stays_text_in_rooms_and_dead_letters(directory, start_node, open_tab):
+    redis = Redis(directory / "redis", free_ports(1)[0]).start()
+    try:
+        node = start_node(env={**rooms.SIGNED, "DOWNPOUR_REDIS_URL": redis.url})
+        rooms.command(node, "ROOM.OPEN", "stage", "HOST", MARKUP, "TITLE", MARKUP)
+        viewer = Viewer(node.port("http"))
+        viewer.call("connect", token=rooms.token(MARKUP))
+        viewer.subscribe("stage")
+        letter = {"id": "3-7", "group": MARKUP, "reason": MARKUP, "event": MARKUP, "time": 1}
+        redis.client.xadd("downpour:dead", letter)
+
+        tab = open_tab(node, "rooms")
+        expect(tab.locator("td bdi")).to_have_text([MARKUP, MARKUP])
+        tab.get_by_role("link", name="stage").click()
+        expect(card(tab, "In the room").locator("li")).to_have_text([MARKUP])
+        expect(tab.locator("h1 bdi")).to_have_text(MARKUP)
+        go(tab, "Events")
+        expect(card(tab, "Dead letters").locator("td").nth(2)).to_have_text(MARKUP)
+        tab.get_by_text("3-7").click()
+        expect(tab.locator("pre")).to_have_text(MARKUP)
+        go(tab, "Rains")
+        tab.get_by_role("searchbox").fill(MARKUP)
+        tab.get_by_role("searchbox").press("Enter")
+        expect(tab.locator("h1")).to_have_text(MARKUP)
+        assert tab.locator("main img, main b").count() == 0
+        viewer.close()
+    finally:
+        redis.kill()
+
+
+def test_a_hidden_tab_sends_no_requests(shared, open_tab):
+    tab = open_tab(shared, "rooms")
+    tab.clock.install()
+    tab.reload()
+    expect(tab.locator("h1")).to_have_text("Rooms")
+    tab.evaluate(SET_HIDDEN, True)
+    tab.evaluate("() => { window.calls = 0; const real = fetch; "
+                 "window.fetch = (...all) => (calls += 1, real(...all)); }")
+    tab.clock.run_for(60_000)
+    assert tab.evaluate("calls") == 0
+    with tab.expect_request(re.compile("/v1/rooms")):
+        tab.evaluate(SET_HIDDEN, False)
+
+
+def test_percentiles_are_interpolated_within_buckets(shared, open_tab):
+    found = open_tab(shared).evaluate("""async () => {
+      const { percentile } = await import("./console/metrics.js");
+      const point = { buckets: new Map([
+        ["fast", new Map([[1, 50], [2, 100], [Infinity, 100]])],
+        ["slow", new Map([[1, 0], [2, 0], [Infinity, 100]])]]) };
+      return [["fast", 0.25], ["fast", 0.75], ["", 0.25], ["", 0.99], ["idle", 0.5]]
+        .map(([command, share]) => percentile(point, command, share));
+    }""")
+    assert found == [0.5, 1.5, 1, 2, None]
+
+
+@pytest.fixture
+def cluster(directory, make_node):
+    started = Cluster(directory, make_node, cores=1, replicas=2, shards=16).start()
+    started.wait_settled()
+    return started
+
+
+def drain_third_node_while_paused(cluster):
+    """The pause keeps the change from ending before the page has shown it."""
+    node = cluster.nodes["n1"]
+    version = node.request("POST", "/v1/topology/pause", listener="admin").json()["version"]
+    change = {"version": version, "members": [["n1", "n2"], ["n2", "n1"]] * 8}
+    assert node.request("POST", "/v1/topology", body=change, listener="admin").status == 200
+
+
+def copies_of_third_node(tab):
+    return card(tab, "Nodes").locator("tr", has_text="n3").locator("td").last
+
+
+def test_a_cluster_is_charted_and_its_topology_change_is_followed(cluster, open_tab):
+    first, other = cluster.nodes["n1"], cluster.nodes["n2"]
+    rooms.command(first, "RAIN.CREATE rain AMOUNT 10000000 COUNT 1000000 SLICES 16")
+    tab = open_tab(first)
+    expect(tile(tab, "Nodes alive")).to_have_text("3 of 3")
+    expect(card(tab, "Requests").locator(".legend li")).to_contain_text(["n1", "n2", "n3"])
+    users = iter(range(1_000_000))
+
+    def grabs_at_another_node_are_charted():
+        rooms.command(other, "RAIN.GRAB", "rain", next(users))
+        return re.fullmatch(r"[1-9][\d,]*", tile(tab, "Packets granted").text_content())
+
+    eventually(grabs_at_another_node_are_charted, 60, "a rate of grants")
+    expect(tab.get_by_label("Command")).to_contain_text(re.compile("grab", re.IGNORECASE))
+    expect(card(tab, "Latency").locator("path").first).to_have_attribute("d", re.compile(r"^M\d"))
+
+    go(tab, "Cluster")
+    topology = card(tab, "Topology")
+    expect(topology).to_contain_text("16 of 16 shards")
+    held = first.request("GET", "/v1/shards", listener="admin").json()["shards"]
+    card(tab, "Shard map").get_by_role("img").hover(position={"x": 20, "y": 20})
+    expect(card(tab, "Shard map")).to_contain_text(
+        "Shard 0: primary {}, copies on {}.".format(*held[0]["nodes"]))
+
+    drain_third_node_while_paused(cluster)
+    expect(topology.locator(".badge")).to_have_text("paused")
+    expect(copies_of_third_node(tab)).to_have_text(re.compile(r"^\d+ → 0$"))
+    expect(card(tab, "Shard map").locator("path.moving")).to_have_count(1)
+    button(tab, "Resume moves").click()
+    expect(topology.locator(".badge")).to_have_text("settled")
+    expect(copies_of_third_node(tab)).to_have_text("0")
+
+
+@pytest.mark.long
+def test_a_topology_change_is_aborted_and_a_dead_node_is_reported(cluster, open_tab):
+    drain_third_node_while_paused(cluster)
+    tab = open_tab(cluster.nodes["n1"], "cluster")
+    button(tab, "Abort").click()
+    button(tab, "Abort the change").click()
+    expect(card(tab, "Topology").locator(".badge")).to_have_text("settled")
+    expect(copies_of_third_node(tab)).to_have_text(re.compile(r"^[1-9]\d*$"))
+    cluster.nodes["n3"].kill()
+    go(tab, "Overview")
+    expect(tab.locator("main")).to_contain_text("Not alive: n3 (dead)")
+    expect(tile(tab, "Nodes alive")).to_have_text("2 of 3")
