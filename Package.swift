@@ -313,7 +313,7 @@ if !coreOnly {
             dependencies: [
                 "EdgeServer", "EdgeCore", "EdgeJournal", "EdgeReconciler", "EdgeStores",
                 "EdgeLedger", "EdgeWire", "EdgeCluster", "EdgeMemory", "EdgeTypes", "Rooms",
-                "EdgeMachine", "ViewerProtocol", "Quantities",
+                "EdgeMachine", "ViewerProtocol", "Quantities", "Pools",
                 .product(name: "NIOCore", package: "swift-nio"),
                 .product(name: "NIOPosix", package: "swift-nio"),
                 .product(name: "NIOHTTP1", package: "swift-nio"),

@@ -27,6 +27,7 @@ enum AdminCommands {
         router.on(RouterPath(spec.route.path), method: spec.isReadOnly ? .get : .post) {
             request, context in
             let given = try await arguments(of: spec, request, context)
+            AdminAction.describe(spec, given)
             do {
                 let answer = try await run(CommandArguments(spec, named: given))
                 return try AdminJSON.response(answer.named(as: spec.reply))

@@ -218,6 +218,7 @@ enum MetricsText {
         if let asked = runner.archive?.counters { addArchive(asked, &text) }
         if let redis = runner.follower?.status { addRedis(redis, &text) }
         try await addRooms(runner, &text)
+        try await addActivity(runner, &text)
         if let cluster = runner.cluster { try await addCluster(cluster, &text) }
         text.add(
             "downpour_ready", "gauge", "1 while the node takes traffic.", "",

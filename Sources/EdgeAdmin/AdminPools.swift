@@ -102,6 +102,7 @@ struct AdminPoolAPI: Sendable {
                     "durability", "regions", "dryRun",
                 ])
         let draft = try family == .rain ? rain(body) : stock(body)
+        AdminAction.describe(creating: draft.name.description, isDryRun: try body.flag("dryRun"))
         switch PoolSeed.definition(of: draft, profile: runner.shared.settings.profile) {
         case .failure(let refusal): throw AdminProblem.badRequest(refusal.text)
         case .success(let definition):

@@ -26,6 +26,7 @@ package final class AdminServer: AdminListener {
         AdminHealth.add(to: router, runner)
         AdminTopology.addReading(to: router, runner)
         let guarded = router.group().addMiddleware { AdminTokens(options: runner.options) }
+            .addMiddleware { AdminActionLog(log: runner.telemetry?.actions) }
         AdminPools.add(to: guarded, runner)
         AdminOrders.add(to: guarded, runner)
         AdminCommands.add(to: guarded, runner)
@@ -37,6 +38,7 @@ package final class AdminServer: AdminListener {
         ConsolePage.add(to: router)
         let secret = router.group()
             .addMiddleware { AdminTokens(options: runner.options, isSecret: true) }
+            .addMiddleware { AdminActionLog(log: runner.telemetry?.actions) }
         AdminJournal.add(to: secret, runner)
         let (channels, running) = AsyncThrowingStream<any Channel, any Error>.makeStream()
         let listener = runner.options.admin

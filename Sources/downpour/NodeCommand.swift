@@ -29,6 +29,7 @@ struct NodeCommand: AsyncParsableCommand {
     @OptionGroup(title: ListenerSection.title) var listeners: SettingFlags<ListenerSection>
     @OptionGroup(title: TokenSection.title) var tokens: SettingFlags<TokenSection>
     @OptionGroup(title: ClusterSection.title) var cluster: SettingFlags<ClusterSection>
+    @OptionGroup(title: TelemetrySection.title) var telemetry: SettingFlags<TelemetrySection>
     @OptionGroup(title: LimitSection.title) var limits: SettingFlags<LimitSection>
     @OptionGroup(title: ViewerSection.title) var rooms: SettingFlags<ViewerSection>
     @OptionGroup(title: JournalSection.title) var journal: SettingFlags<JournalSection>
@@ -72,7 +73,8 @@ struct NodeCommand: AsyncParsableCommand {
 
     private var flags: [String: String] {
         let sections = [
-            general.given, listeners.given, tokens.given, cluster.given, limits.given, rooms.given,
+            general.given, listeners.given, tokens.given, cluster.given, telemetry.given,
+            limits.given, rooms.given,
             journal.given,
             events.given,
         ]

@@ -24,10 +24,13 @@ struct NodeSettings {
     static let secrets = Set(Setting.all.filter(\.isSecret).map(\.name))
 
     private var values: [String: (text: String, origin: String)] = [:]
+    /// OpenTelemetry's own variables, where they are not empty.
+    let standardVariables: [String: String]
 
     init(
         flags: [String: String], environment: [String: String], file: String?
     ) throws {
+        standardVariables = environment.filter { $0.key.hasPrefix("OTEL_") && !$0.value.isEmpty }
         if let file { try read(file) }
         for name in Self.names.union(Self.secrets).sorted() {
             let variable =
@@ -131,6 +134,7 @@ struct NodeSettings {
         try takeSecrets(&options)
         try takeTokens(&options)
         try takeLimits(&options)
+        try takeTelemetry(&options)
         try takeRooms(&options)
         try takeWallets(&options)
         try takeCluster(&options)

@@ -45,6 +45,7 @@ struct RoomContext: ~Copyable {
     var isEnabled = true
     /// The monotonic clock.
     var nowMs: Int64 = 0
+    var nowNs: UInt64 = 0
     var wallMs: UnixMs = 0
     var outbox: [Letter] = []
     var effects = RoomEffects()
@@ -59,6 +60,7 @@ struct RoomContext: ~Copyable {
 
     mutating func setTime(_ now: Instant) {
         nowMs = Int64(now.monotonicNs / 1_000_000)
+        nowNs = now.monotonicNs
         wallMs = now.wallMs
     }
 

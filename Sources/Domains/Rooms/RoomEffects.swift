@@ -38,6 +38,11 @@ public struct RoomEffects: ~Copyable {
         public var message: RoomMessage
     }
 
+    /// The kinds of a viewer's commands that wait for a room's home or a user's directory.
+    public enum ViewerCall: Int, CaseIterable, Sendable {
+        case connect, subscribe, publish, query, rpc
+    }
+
     public var encoder = ReplyEncoder()
     /// In order.
     public var outputs: [Output] = []
@@ -53,6 +58,8 @@ public struct RoomEffects: ~Copyable {
     public var storeQueries: [(id: UInt64, query: RowQuery)] = []
     /// The results of `RoomCore.submit`, by its token.
     public var results: [(token: UInt64, result: RoomResult)] = []
+    /// The calls whose replies are among `outputs`, and when each began by the monotonic clock.
+    public var finishedCalls: [(call: ViewerCall, sinceNs: UInt64)] = []
 
     public init() {}
 
@@ -66,6 +73,7 @@ public struct RoomEffects: ~Copyable {
         if !logCalls.isEmpty { logCalls.removeAll(keepingCapacity: true) }
         if !storeQueries.isEmpty { storeQueries.removeAll(keepingCapacity: true) }
         if !results.isEmpty { results.removeAll(keepingCapacity: true) }
+        if !finishedCalls.isEmpty { finishedCalls.removeAll(keepingCapacity: true) }
     }
 }
 

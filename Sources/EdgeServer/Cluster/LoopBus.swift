@@ -261,6 +261,9 @@ final class LoopBus: BusOwner, @unchecked Sendable {
         else { return false }
         let id = asked.add(
             Asked(node: node, connection: connection, ticket: forward.request.ticket))
+        if let note = loop.tracer?.note(for: forward.request.ticket, id: id) {
+            _ = connection.append { note.encode(into: &$0) }
+        }
         let hops = forward.request.hops
         let isTaken = connection.append { sink in
             if let payload = forward.payload {
@@ -356,6 +359,8 @@ final class LoopBus: BusOwner, @unchecked Sendable {
                 break
             }
             replicas.received(message, attached, on: connection)
+        case .rooms(let key) where key == TraceNote.key:
+            loop.tracer?.receive(note: attached, on: connection)
         case .rooms(let key):
             if !loop.rooms.received(attached, key: key) { statistics.unknown &+= 1 }
         case .closing: fallSilent(connection)
@@ -405,6 +410,7 @@ final class LoopBus: BusOwner, @unchecked Sendable {
         request.ticket = Ticket(
             core: loop.index, generation: UInt16(truncatingIfNeeded: number >> 32),
             connection: Self.ticketSlot, position: UInt32(truncatingIfNeeded: number))
+        loop.tracer?.receive(request: id, as: request.ticket, on: connection)
         return request
     }
 
@@ -439,6 +445,7 @@ final class LoopBus: BusOwner, @unchecked Sendable {
             let request = owed.take(
                 slot: reply.ticket.position, generation: reply.ticket.generation)
         else { preconditionFailure("another node's request was answered twice") }
+        loop.tracer?.didServe(reply)
         self.reply(reply, body, request)
     }
 

@@ -6,6 +6,7 @@ import NIOCore
 extension ServerLoop {
     /// An answer that another node gave to a request that this loop passed on.
     func answered(_ reply: Reply, _ body: Value?) {
+        tracer?.forwardEnded(reply)
         if reply.ticket.core == index {
             forwardsInFlight -= 1
             precondition(forwardsInFlight >= 0)

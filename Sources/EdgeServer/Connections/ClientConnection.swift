@@ -25,6 +25,8 @@ class ClientConnection {
     /// The number of the first answer that may not leave yet.
     final private(set) var released: UInt32 = 0
     final var times = RequestTimes()
+    /// In the order of their positions. Empty for most connections.
+    final var watched: [WatchedRequest] = []
 
     private final var out = ByteBuffer()
     /// Bytes at the front of `out` that may leave.
@@ -136,6 +138,7 @@ class ClientConnection {
     /// Hands over the answer to one of this connection's requests.
     @inline(__always)
     final func deliver(_ reply: Reply, body: Value?, needs: Release) {
+        if !watched.isEmpty { noteResult(of: reply) }
         let offset = reply.ticket.position &- nextOut
         if offset == 0 {
             loop.openRun(self, needs: needs)
@@ -406,6 +409,7 @@ class ClientConnection {
     final func closed() {
         guard context != nil else { return }
         loop.remove(self)
+        if !watched.isEmpty { abandonWatched() }
         context = nil
         gate?.detach()
         ring = []

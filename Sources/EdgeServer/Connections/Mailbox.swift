@@ -16,9 +16,12 @@ struct Mail: Sendable {
     var frames: [ShardMessage] = []
     var replicas: [ReplicaInput] = []
     var rooms: [RoomMessage] = []
+    /// Those of `forwards` that are traced.
+    var traces: [(ticket: Ticket, leg: TraceLeg)] = []
 
     var isEmpty: Bool {
         forwards.isEmpty && replies.isEmpty && frames.isEmpty && replicas.isEmpty && rooms.isEmpty
+            && traces.isEmpty
     }
 
     mutating func removeAll() {
@@ -27,6 +30,7 @@ struct Mail: Sendable {
         frames.removeAll(keepingCapacity: true)
         replicas.removeAll(keepingCapacity: true)
         if !rooms.isEmpty { rooms.removeAll(keepingCapacity: true) }
+        if !traces.isEmpty { traces.removeAll(keepingCapacity: true) }
     }
 }
 
@@ -60,6 +64,7 @@ final class Mailbox: Sendable {
             state.mail.replies.append(contentsOf: mail.replies)
             state.mail.replicas.append(contentsOf: mail.replicas)
             state.mail.rooms.append(contentsOf: mail.rooms)
+            if !mail.traces.isEmpty { state.mail.traces.append(contentsOf: mail.traces) }
             let room = frameLimit - state.mail.frames.count
             state.mail.frames.append(contentsOf: mail.frames.prefix(room))
             state.droppedFrames += UInt64(max(0, mail.frames.count - room))

@@ -27,6 +27,7 @@ extension ServerLoop {
                 batch.requests.append(forward.request)
             }
         }
+        tracer?.adopt(incoming.traces)
         for frame in incoming.frames { batch.frames.append(frame) }
         batch.replicas.append(contentsOf: incoming.replicas)
         if !incoming.rooms.isEmpty {

@@ -29,6 +29,9 @@ public class ServerLoop: @unchecked Sendable {
     final let signatures = SignatureGate()
     final var statistics = LoopStatistics()
     final var durations = CommandDurations()
+    final var poolActivity: PoolActivity
+    /// Nil while tracing is off.
+    final var tracer: LoopTracer?
     /// When the replies that are being flushed were released.
     final private(set) var releaseNs: UInt64 = 0
     /// See `readNs`; 0 if the clock has not been read since the tick was scheduled.
@@ -119,6 +122,7 @@ public class ServerLoop: @unchecked Sendable {
         self.shared = shared
         self.journal = journal
         limits = shared.settings.limits
+        poolActivity = PoolActivity(isOn: shared.settings.telemetry?.options.topCount ?? 0 > 0)
         gate = CommitGate(isReplicated: shared.settings.profile.replicates)
         respUserBuckets = UserBuckets(limits.respUserRate, users: limits.ratedUsers)
         httpUserBuckets = UserBuckets(limits.httpUserRate, users: limits.ratedUsers)
@@ -221,7 +225,8 @@ public class ServerLoop: @unchecked Sendable {
         batch.laneEnd = gate.submitted
         statistics.steps &+= 1
         statistics.requests &+= UInt64(batch.requests.count)
-        stepCore(now: now)
+        if let tracer { tracer.step() } else { stepCore(now: now) }
+        poolActivity.count(batch, effects)
         batch.removeAll()
         execute()
     }
@@ -231,6 +236,7 @@ public class ServerLoop: @unchecked Sendable {
         submitEntries()
         if isReplicated { executeReplicas() }
         let end = gate.stepEnd
+        tracer?.didSubmit(upTo: end)
         deliverReplies(end)
         routeEffects(end)
         if !effects.signals.isEmpty { rooms.signals.add(effects.signals, position: end) }
@@ -503,6 +509,7 @@ public class ServerLoop: @unchecked Sendable {
         var connections: [ClientConnection] = []
         swap(&connections, &waiting)
         closeRun()
+        tracer?.didCommit()
         releaseMail()
         if !connections.isEmpty { releaseNs = monotonicNowNs() }
         for connection in connections { connection.release() }
@@ -518,6 +525,7 @@ public class ServerLoop: @unchecked Sendable {
     private final func failHeld(_ streams: UInt64) {
         closeRun()
         for connection in table { connection?.fail(on: streams) }
+        tracer?.didFail(streams)
         failMail(streams)
         failAnswers(streams)
         bus?.fail(streams)
@@ -527,6 +535,7 @@ public class ServerLoop: @unchecked Sendable {
     final func failAll() {
         closeRun()
         for connection in table { connection?.fail(on: .max) }
+        tracer?.didFail(.max)
         failReplies(.max)
         failAnswers(.max)
         startedRooms?.signals.lose(nil)

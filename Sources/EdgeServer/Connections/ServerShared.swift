@@ -33,6 +33,7 @@ public final class ServerShared: Sendable {
         public var log: Logger?
         /// The node's short logs; while a shard waits, the node is not ready.
         var losses: LossBook?
+        var telemetry: Telemetry?
 
         public init(profile: NodeProfile) { self.profile = profile }
     }

@@ -116,6 +116,7 @@ extension HTTPConnection {
                     retryAfterSeconds: (waitMs + 999) / 1_000))
         }
         if let trace = fields.trace {
+            continueTrace(trace)
             loop.shared.settings.log?.debug(
                 "request",
                 metadata: [

@@ -179,6 +179,7 @@ final class HTTPConnection: ClientConnection, ChannelInboundHandler, RemovableCh
     }
 
     func refuse(_ problem: HTTPProblem) {
+        noteRejection(problem.code)
         let exchange = closing(current)
         answer { write(problem, exchange, to: &$0) }
         if !exchange.keepsAlive { finish() }

@@ -45,7 +45,8 @@ struct NodeLog: LogHandler {
                 .init("level", .text(level.rawValue)), .init("node", .text(node)),
                 .init("message", .text("\(message)")),
             ]
-            return JSONText.of(.map(fields + pairs.map { .init($0.key, .text("\($0.value)")) }))
+            let more = pairs.map { Value.Field($0.key, .text(ClientText.unquoted($0.value))) }
+            return JSONText.of(.map(fields + more))
         }
     }
 }

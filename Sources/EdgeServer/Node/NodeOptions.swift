@@ -67,6 +67,7 @@ public struct NodeOptions: Sendable {
     /// Without the banned words, which are read from `bannedWordsPath`.
     public var rooms = RoomSettings()
     public var bannedWordsPath: String?
+    package var telemetry = TelemetryOptions()
 
     public init() {}
 

@@ -95,6 +95,8 @@ public final class NodeRunner: Sendable {
             &settings.limits, cores: options.cores, nodes: cluster?.nodes.count ?? 0, log: log)
         settings.hostNames = cluster?.nodes.map(\.host) ?? []
         settings.losses = losses
+        settings.telemetry = try Telemetry(options, log: log)
+        let traces = settings.telemetry?.traces
         shared = ServerShared(settings)
         shared.setReady(false)
         tls = try options.tlsCertificate.map {
@@ -121,12 +123,18 @@ public final class NodeRunner: Sendable {
         }
         loops.reverse()
         ServerLoop.connect(loops)
+        if let traces {
+            for loop in loops { loop.startTracing(to: traces, hasStore: settings.archive != nil) }
+        }
         self.loops = loops
         let follower = try Self.follower(options, log)
         self.follower = follower
         reconciler = try Self.reconciler(
             options, directory, writers, loops, parts?.shipping, losses, log,
-            follow: { follower?.take($0) })
+            follow: {
+                traces?.didStore($0.ranges)
+                follower?.take($0)
+            })
         let wake = reconciler.map { reconciler in { @Sendable in reconciler.wake() } }
         for core in 0..<options.cores { relays[core].connect(loops[core], wake: wake) }
         snapshotted = SavedSnapshots(try directory.snapshots.coveredSequences(keeping: 1))

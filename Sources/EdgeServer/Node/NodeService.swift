@@ -31,6 +31,8 @@ public enum NodeService {
         await issuerKeys?.load(log)
         let refreshing = Task { await issuerKeys?.follow(log) }
         defer { refreshing.cancel() }
+        let exporting = Task { await runner.telemetry?.traces?.run() }
+        defer { exporting.cancel() }
         let addresses = try await runner.listen()
         let admin = try await startAdmin(runner)
         runner.shared.addresses = {
@@ -68,6 +70,8 @@ public enum NodeService {
         await maintenance.value
         await admin.stop()
         let isClean = try await runner.stop()
+        exporting.cancel()
+        _ = await exporting.value
         log.info("stopped", metadata: ["clean": "\(isClean)"])
         return isClean
     }

@@ -236,7 +236,9 @@ final class RESPConnection: ClientConnection, ChannelInboundHandler {
             return declaredCommand(bytes)
         }
         begin(CommandLabel(command))
-        guard isPermitted(command.info.role, command.info.name) else { return true }
+        let needed = command.info.role
+        if needed == .operator { noteAction(bytes) }
+        guard isPermitted(needed, command.info.name) else { return true }
         if transactionCommand(command) { return true }
         let wasFast = takesPlainGrabs
         let effect = command.effect
@@ -284,6 +286,7 @@ final class RESPConnection: ClientConnection, ChannelInboundHandler {
         _ name: @autoclosure () -> String, _ role: RESPRole, _ effect: CommandSpec.Effect,
         _ bytes: RawSpan, submit: (RawSpan) -> Void
     ) -> Bool {
+        if role == .operator, effect != .read { noteAction(bytes) }
         guard isPermitted(role, name()) else { return true }
         guard mayStart(effect, bytes) else { return false }
         let waitMs = isRated ? bucket.take(loop.limits.respRate, nowMs: loop.nowMs) : 0
@@ -336,6 +339,7 @@ final class RESPConnection: ClientConnection, ChannelInboundHandler {
     }
 
     func refuse(_ refusal: RESPRefusal) {
+        noteRejection(refusal.code)
         answer { RESPEncoder.append(error: refusal.code, refusal.text, to: &$0) }
     }
 

@@ -188,9 +188,18 @@ package final class RoomLoop {
         for (id, query) in effects.storeQueries { read(query, id: id) }
         for (token, result) in effects.results { finish(token, result) }
         loop.closeRun()
+        if !effects.finishedCalls.isEmpty { recordFinishedCalls() }
         for output in effects.outputs { perform(output) }
         effects.removeAll()
         while let viewer = gathering.popLast() { viewer.writeGathered() }
+    }
+
+    private func recordFinishedCalls() {
+        let nowNs = now.monotonicNs
+        for (call, sinceNs) in effects.finishedCalls {
+            loop.durations.record(
+                CommandLabel(call: call), count: 1, durationNs: nowNs - min(nowNs, sinceNs))
+        }
     }
 
     private func perform(_ output: RoomEffects.Output) {

@@ -159,6 +159,7 @@ final class ViewerConnection: ClientConnection, ChannelInboundHandler {
         let waitMs = loop.httpUserBuckets.take(key ?? 0, nowMs: loop.nowMs)
         guard waitMs > 0 else { return true }
         loop.statistics.throttled &+= 1
+        noteRejection("throttled")
         var encoder = ReplyEncoder()
         encoder.begin(format)
         encoder.error(id: call.commandID, .http(429, "too many requests; wait \(waitMs) ms"))

@@ -15,8 +15,11 @@ package struct CommandLabel: Hashable, Sendable {
             "other", "payment.callback", "rain.send", "ws.connect", "ws.subscribe", "ws.publish",
             "ws.query", "ws.rpc",
         ]
-    private static let declaredNames =
-        DomainCommands.all.map(\.spec.name) + RoomCommand.allCases.map(\.spec.name)
+    private static let declaredSpecs: [CommandSpec] =
+        DomainCommands.all.map(\.spec) + RoomCommand.allCases.map(\.spec)
+    private static let declaredNames: [String] = declaredSpecs.map(\.name)
+    /// For the names that have one.
+    private static let specs: [CommandSpec] = RESPCommand.allCases.map(\.spec) + declaredSpecs
     /// The commands that a `CommandSpec` declares.
     static let declared = NameTable(declaredNames.map { ($0, CommandLabel(named: $0)) })
 
@@ -35,8 +38,14 @@ package struct CommandLabel: Hashable, Sendable {
     private static let giftTop = CommandLabel(named: "gift.top")
     private static let giftSend = CommandLabel(named: "gift.send")
     private static let rainSend = CommandLabel(named: "rain.send")
+    private static let hubCalls: [CommandLabel] = RoomEffects.ViewerCall.allCases.map {
+        CommandLabel(named: "ws.\($0)")
+    }
 
     package var name: String { Self.names[Int(index)] }
+
+    var isRead: Bool { Int(index) < Self.specs.count && Self.specs[Int(index)].isReadOnly }
+    var hasTarget: Bool { Int(index) < Self.specs.count && Self.specs[Int(index)].hasTarget }
 
     private init(index: UInt16) { self.index = index }
 
@@ -70,6 +79,8 @@ package struct CommandLabel: Hashable, Sendable {
         }
     }
 
+    init(call: RoomEffects.ViewerCall) { self = Self.hubCalls[call.rawValue] }
+
     init(task: RoomEffects.PoolCall.Task) {
         switch task {
         case .request(let request) where request.operation == .grab: self.init(.rainGrab)
@@ -81,5 +92,13 @@ package struct CommandLabel: Hashable, Sendable {
         case .money(.sendGift): self = .giftSend
         case .money(.sendRain): self = .rainSend
         }
+    }
+}
+
+extension CommandSpec {
+    /// True if the second argument names a user or a message in the room that the first one names.
+    package var hasTarget: Bool {
+        group == "room" && arguments.count > 1 && arguments[1].form == .positional
+            && arguments[1].kind != .request
     }
 }

@@ -22,6 +22,11 @@ struct RequestTimes {
     private var head = 0
     /// The position of the first request that is not recorded.
     private(set) var recorded: UInt32 = 0
+    /// The last position for which the tracer has decided whether to trace it.
+    var drawnFor = UInt32.max
+
+    /// The command of the request that has begun last.
+    var command: CommandLabel { last.command }
 
     @inline(__always)
     mutating func didRead(atNs nowNs: UInt64) {

@@ -35,7 +35,7 @@ struct Setting: Sendable {
     static var sections: [any SettingSection.Type] {
         [
             GeneralSection.self, ListenerSection.self, SecretSection.self, TokenSection.self,
-            ClusterSection.self,
+            ClusterSection.self, TelemetrySection.self,
             LimitSection.self, ViewerSection.self, JournalSection.self, EventSection.self,
         ]
     }

@@ -113,6 +113,9 @@ enum SecretSection: SettingSection {
             A cluster always needs it.
             """),
         .secret(
+            "otlp-headers", for: "traces",
+            "`name=value,…`, sent to the [collector](Monitoring.md#traces) with each request."),
+        .secret(
             "store-url", for: "the store",
             """
             `sqlite:PATH`, [`mysql://…`](../../topology/deploy/stores/README.md) or `none`. The \

@@ -22,6 +22,7 @@ struct RoomHome {
     let shard: ShardID
     private(set) var state: RoomState
     private var likes: UInt64 = 0
+    private(set) var chatCount: UInt64 = 0
 
     /// Ordered by node. One without members stays until it expires, to outrank late interests.
     private var listeners: [Listener] = []
@@ -59,9 +60,11 @@ struct RoomHome {
 
     var position: StreamPosition { state.position }
 
+    var members: UInt64 { listeners.reduce(0) { $0 + UInt64($1.members) } }
+
     var info: RoomInfo {
         RoomInfo(
-            members: listeners.reduce(0) { $0 + UInt64($1.members) },
+            members: members,
             users: listeners.reduce(0) { $0 + UInt64($1.users) }, likes: likes, position: position,
             isLive: state.isLive, broadcast: state.broadcast, slowMs: state.slowMs)
     }
@@ -140,6 +143,7 @@ struct RoomHome {
         let rate = Self.sampleRate(state, context.settings)
         let isSampledOut = !rate.isOff && sampler.take(rate, nowMs: context.nowMs) > 0
         context.counters.chatAccepted += 1
+        chatCount += 1
         if isSampledOut { context.counters.chatSampled += 1 }
         let data = JSONObject.chat(id: chat.id, user: chat.user.bytes, text: text, atMs: chat.atMs)
         enqueue(

@@ -5,16 +5,27 @@ struct PendingCalls {
     enum Purpose {
         /// A command of a back end, by the shell's token.
         case backEnd(UInt64)
-        case viewer(ViewerRef, commandID: UInt32, Command)
+        case viewer(ViewerRef, commandID: UInt32, Command, sinceNs: UInt64)
         case listPage(ListCache.Key)
     }
 
     enum Command {
         case connect
         case subscribe(RoomID, recoverFrom: StreamPosition?)
-        /// `publish`, `presence`, `presence_stats` or `history`.
-        case channel
+        case publish
+        /// `presence`, `presence_stats` or `history`.
+        case query
         case rpc
+
+        var kind: RoomEffects.ViewerCall {
+            switch self {
+            case .connect: .connect
+            case .subscribe: .subscribe
+            case .publish: .publish
+            case .query: .query
+            case .rpc: .rpc
+            }
+        }
     }
 
     private var purposes: [UInt64: Purpose] = [:]

@@ -104,7 +104,9 @@ extension RoomHub {
         guard context.isEnabled else { throw .unavailable(RoomResult.notEnabledText) }
         let (ref, identity) = (self[slot].ref, self[slot].identity)
         let caller = calls.add(
-            .viewer(ref, commandID: command.id, .subscribe(room, recoverFrom: command.position)),
+            .viewer(
+                ref, commandID: command.id, .subscribe(room, recoverFrom: command.position),
+                sinceNs: context.nowNs),
             timeoutMs: RoomTimes.callMs, context)
         self[slot].wait = .join(room)
         let joiner = Joiner(
@@ -129,7 +131,9 @@ extension RoomHub {
         if command.kind != .presenceStats, let user = self[slot].identity?.user {
             request = .asViewer(user, request)
         }
-        call(request, .viewer(self[slot].ref, commandID: command.id, .channel), &context)
+        call(
+            request, .viewer(self[slot].ref, commandID: command.id, .query, sinceNs: context.nowNs),
+            &context)
     }
 
     private mutating func publish(
@@ -149,7 +153,7 @@ extension RoomHub {
         call(
             .chat(
                 room, ref, identity.participant(in: room), text: try Self.filtered(text, &context)),
-            .viewer(ref, commandID: command.id, .channel), &context)
+            .viewer(ref, commandID: command.id, .publish, sinceNs: context.nowNs), &context)
     }
 
     static let textRule =

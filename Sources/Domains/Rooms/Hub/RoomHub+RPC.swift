@@ -35,7 +35,10 @@ extension RoomHub {
             self[slot].write(&context) { $0.rpcResult(id: command.id, JSONObject.make { _ in }) }
         } else {
             let request = try roomCall(method, data, user, slot, &context)
-            call(request, .viewer(self[slot].ref, commandID: command.id, .rpc), &context)
+            call(
+                request,
+                .viewer(self[slot].ref, commandID: command.id, .rpc, sinceNs: context.nowNs),
+                &context)
         }
     }
 

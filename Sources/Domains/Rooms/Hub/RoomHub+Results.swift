@@ -42,10 +42,11 @@ extension RoomHub {
             let (callers, page) = list.finish(key, result)
             for caller in callers { finish(caller, page, &context) }
             checkList(key, &context)
-        case .viewer(let ref, let id, let command):
+        case .viewer(let ref, let id, let command, let sinceNs):
             guard let slot = slot(of: ref) else { return }
+            context.effects.finishedCalls.append((command.kind, sinceNs))
             switch command {
-            case .channel: self[slot].write(&context) { $0.channelResult(id: id, result) }
+            case .publish, .query: self[slot].write(&context) { $0.channelResult(id: id, result) }
             case .rpc: self[slot].write(&context) { $0.rpcResult(id: id, result) }
             case .connect:
                 self[slot].wait = nil
@@ -65,10 +66,13 @@ extension RoomHub {
     }
 
     mutating func joined(callID: UInt64, _ result: JoinResult, _ context: inout RoomContext) {
-        guard case .viewer(let ref, let id, .subscribe(let room, let from))? = calls.take(callID),
+        guard
+            case .viewer(let ref, let id, .subscribe(let room, let from), let sinceNs)? =
+                calls.take(callID),
             let slot = slot(of: ref)
         else { return }
         self[slot].wait = nil
+        context.effects.finishedCalls.append((.subscribe, sinceNs))
         enter(room, slot, at: result.position)
         let wallMs = context.wallMs
         let data = JSONObject.make {

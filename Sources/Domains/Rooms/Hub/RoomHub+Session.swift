@@ -48,7 +48,8 @@ extension RoomHub {
         self[slot].wait = .admission
         let ref = self[slot].ref
         let caller = calls.add(
-            .viewer(ref, commandID: id, .connect), timeoutMs: RoomTimes.admissionMs, context)
+            .viewer(ref, commandID: id, .connect, sinceNs: context.nowNs),
+            timeoutMs: RoomTimes.admissionMs, context)
         context.send(
             .connected(identity.user, ref, caller), to: context.connections(of: identity.user))
     }

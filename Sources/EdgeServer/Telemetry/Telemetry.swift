@@ -1,0 +1,37 @@
+import Logging
+
+/// The settings of metrics and traces.
+package struct TelemetryOptions: Sendable {
+    /// How many pools, and how many rooms, get series of their own.
+    package var topCount = 20
+    /// Where spans are posted; nil turns tracing off.
+    package var tracesURL: OutboundURL?
+    package var headers: [(String, String)] = []
+    /// The share of requests that begin a trace.
+    package var traceRatio = 0.001
+    package var serviceName = "downpour"
+    /// Why some of OpenTelemetry's variables were ignored.
+    package var warnings: [String] = []
+
+    package init() {}
+}
+
+/// The parts of a node's telemetry that all its threads share.
+package final class Telemetry: Sendable {
+    package let options: TelemetryOptions
+    package let actions: OperatorLog
+    /// Nil while tracing is off.
+    package let traces: TraceExporter?
+    let pools = PoolRanking()
+    let transit = WalletTransit()
+
+    init(_ node: NodeOptions, log: Logger) throws {
+        let options = node.telemetry
+        self.options = options
+        actions = OperatorLog(log)
+        traces = try options.tracesURL.map {
+            try TraceExporter($0, options, node: node.name, log: log)
+        }
+        for warning in options.warnings { log.warning("\(warning)") }
+    }
+}

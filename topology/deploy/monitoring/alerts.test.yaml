@@ -1,0 +1,340 @@
+# Each test has a healthy node, n1, and a failing one, n2. An alert must fire for n2 alone, and not
+# before its time. The nodes have different jobs, so that rules for a whole cluster tell them apart.
+rule_files: [alerts.yaml]
+evaluation_interval: 15s
+tests:
+  - name: DownpourNodeDown
+    interval: 30s
+    input_series:
+      - series: 'up{job="downpour",instance="n1"}'
+        values: 1x30
+      - series: 'up{job="downpour",instance="n2"}'
+        values: 0x30
+    alert_rule_test:
+      - {alertname: DownpourNodeDown, eval_time: 45s, exp_alerts: []}
+      - alertname: DownpourNodeDown
+        eval_time: 3m
+        exp_alerts:
+          - exp_labels: {severity: critical, job: downpour, instance: n2}
+            exp_annotations: {summary: "n2 does not reply to scrapes."}
+
+  - name: DownpourNodeNotReady
+    interval: 30s
+    input_series:
+      - series: 'downpour_ready{job="other",instance="n1"}'
+        values: 1x30
+      - series: 'downpour_ready{job="downpour",instance="n2"}'
+        values: 0x30
+    alert_rule_test:
+      - {alertname: DownpourNodeNotReady, eval_time: 285s, exp_alerts: []}
+      - alertname: DownpourNodeNotReady
+        eval_time: 7m
+        exp_alerts:
+          - exp_labels: {severity: warning, job: downpour, instance: n2}
+            exp_annotations: {summary: "n2 runs, but takes no traffic."}
+
+  - name: DownpourPeerUnreachable
+    interval: 30s
+    input_series:
+      - series: 'downpour_member_alive{job="other",instance="n1",node="n3"}'
+        values: 1x30
+      - series: 'downpour_member_alive{job="downpour",instance="n2",node="n3"}'
+        values: 0x30
+    alert_rule_test:
+      - {alertname: DownpourPeerUnreachable, eval_time: 105s, exp_alerts: []}
+      - alertname: DownpourPeerUnreachable
+        eval_time: 4m
+        exp_alerts:
+          - exp_labels: {severity: warning, job: downpour, node: n3}
+            exp_annotations: {summary: "Some nodes cannot reach n3."}
+
+  - name: DownpourShardsShort
+    interval: 30s
+    input_series:
+      - series: 'downpour_short_shards{job="other",instance="n1"}'
+        values: 0x30
+      - series: 'downpour_short_shards{job="downpour",instance="n2"}'
+        values: 4x30
+    alert_rule_test:
+      - {alertname: DownpourShardsShort, eval_time: 585s, exp_alerts: []}
+      - alertname: DownpourShardsShort
+        eval_time: 12m
+        exp_alerts:
+          - exp_labels: {severity: warning, job: downpour}
+            exp_annotations: {summary: "Some shards have too few copies."}
+
+  - name: DownpourShardsWaiting
+    interval: 30s
+    input_series:
+      - series: 'downpour_shards_waiting{job="other",instance="n1"}'
+        values: 0x30
+      - series: 'downpour_shards_waiting{job="downpour",instance="n2"}'
+        values: 2x30
+    alert_rule_test:
+      - {alertname: DownpourShardsWaiting, eval_time: 105s, exp_alerts: []}
+      - alertname: DownpourShardsWaiting
+        eval_time: 4m
+        exp_alerts:
+          - exp_labels: {severity: critical, job: downpour, instance: n2}
+            exp_annotations: {summary: "n2 does not serve shards whose log is short."}
+
+  - name: DownpourEntriesMayBeLost
+    interval: 30s
+    input_series:
+      - series: 'downpour_shards_possibly_lost{job="other",instance="n1"}'
+        values: 0x30
+      - series: 'downpour_shards_possibly_lost{job="downpour",instance="n2"}'
+        values: 1x30
+    alert_rule_test:
+      - alertname: DownpourEntriesMayBeLost
+        eval_time: 2m
+        exp_alerts:
+          - exp_labels: {severity: critical, job: downpour, instance: n2}
+            exp_annotations: {summary: "n2 may have lost acknowledged entries."}
+
+  - name: DownpourJournalFull
+    interval: 30s
+    input_series:
+      - series: 'downpour_journal_full{job="other",instance="n1",core="0"}'
+        values: 0x30
+      - series: 'downpour_journal_full{job="downpour",instance="n2",core="0"}'
+        values: 1x30
+    alert_rule_test:
+      - alertname: DownpourJournalFull
+        eval_time: 2m
+        exp_alerts:
+          - exp_labels: {severity: critical, job: downpour, instance: n2}
+            exp_annotations: {summary: "n2 rejects grants because its disk is full."}
+
+  - name: DownpourSlowReplies
+    interval: 30s
+    input_series:
+      - series: 'downpour_command_duration_seconds_bucket{job="other",instance="n1",command="rain.grab",le="0.25"}'
+        values: 0+995x30
+      - series: 'downpour_command_duration_seconds_bucket{job="other",instance="n1",command="rain.grab",le="0.5"}'
+        values: 0+1000x30
+      - series: 'downpour_command_duration_seconds_bucket{job="other",instance="n1",command="rain.grab",le="+Inf"}'
+        values: 0+1000x30
+      - series: 'downpour_command_duration_seconds_bucket{job="downpour",instance="n2",command="rain.grab",le="0.25"}'
+        values: 0+900x30
+      - series: 'downpour_command_duration_seconds_bucket{job="downpour",instance="n2",command="rain.grab",le="0.5"}'
+        values: 0+1000x30
+      - series: 'downpour_command_duration_seconds_bucket{job="downpour",instance="n2",command="rain.grab",le="+Inf"}'
+        values: 0+1000x30
+    alert_rule_test:
+      - {alertname: DownpourSlowReplies, eval_time: 105s, exp_alerts: []}
+      - alertname: DownpourSlowReplies
+        eval_time: 4m
+        exp_alerts:
+          - exp_labels: {severity: warning, job: downpour, instance: n2, command: rain.grab}
+            exp_annotations: {summary: "Over 1 % of rain.grab on n2 take more than 250 ms."}
+
+  - name: DownpourManyErrors
+    interval: 30s
+    input_series:
+      - series: 'downpour_request_errors_total{job="other",instance="n1",core="0"}'
+        values: 0+10x30
+      - series: 'downpour_requests_total{job="other",instance="n1",core="0"}'
+        values: 0+20x30
+      - series: 'downpour_request_errors_total{job="downpour",instance="n2",core="0"}'
+        values: 0+100x30
+      - series: 'downpour_requests_total{job="downpour",instance="n2",core="0"}'
+        values: 0+1000x30
+    alert_rule_test:
+      - {alertname: DownpourManyErrors, eval_time: 285s, exp_alerts: []}
+      - alertname: DownpourManyErrors
+        eval_time: 7m
+        exp_alerts:
+          - exp_labels: {severity: warning, job: downpour, instance: n2}
+            exp_annotations: {summary: "Over 5 % of the requests on n2 get an error."}
+
+  - name: DownpourConnectionsNearLimit
+    interval: 30s
+    input_series:
+      - series: 'downpour_connections{job="other",instance="n1",core="0"}'
+        values: 400x30
+      - series: 'downpour_connections{job="other",instance="n1",core="1"}'
+        values: 400x30
+      - series: 'downpour_connections_limit{job="other",instance="n1",listener="client"}'
+        values: 1000x30
+      - series: 'downpour_connections_limit{job="other",instance="n1",listener="admin"}'
+        values: 256x30
+      - series: 'downpour_connections{job="downpour",instance="n2",core="0"}'
+        values: 460x30
+      - series: 'downpour_connections{job="downpour",instance="n2",core="1"}'
+        values: 460x30
+      - series: 'downpour_connections_limit{job="downpour",instance="n2",listener="client"}'
+        values: 1000x30
+      - series: 'downpour_connections_limit{job="downpour",instance="n2",listener="admin"}'
+        values: 256x30
+    alert_rule_test:
+      - {alertname: DownpourConnectionsNearLimit, eval_time: 285s, exp_alerts: []}
+      - alertname: DownpourConnectionsNearLimit
+        eval_time: 7m
+        exp_alerts:
+          - exp_labels: {severity: warning, job: downpour, instance: n2}
+            exp_annotations: {summary: "n2 holds over 90 % of the connections that it accepts."}
+
+  - name: DownpourFailedLogins
+    interval: 30s
+    input_series:
+      - series: 'downpour_auth_failures_total{job="other",instance="n1",listener="resp"}'
+        values: 7x30
+      - series: 'downpour_auth_failures_total{job="downpour",instance="n2",listener="resp"}'
+        values: 0+10x30
+    alert_rule_test:
+      - {alertname: DownpourFailedLogins, eval_time: 585s, exp_alerts: []}
+      - alertname: DownpourFailedLogins
+        eval_time: 12m
+        exp_alerts:
+          - exp_labels: {severity: warning, job: downpour, instance: n2, listener: resp}
+            exp_annotations: {summary: "n2 keeps getting wrong credentials on its resp listener."}
+
+  - name: DownpourStoreBehind
+    interval: 30s
+    input_series:
+      - series: 'downpour_store_lag_seconds{job="other",instance="n1"}'
+        values: 0.5x30
+      - series: 'downpour_store_lag_seconds{job="downpour",instance="n2"}'
+        values: 90x30
+    alert_rule_test:
+      - {alertname: DownpourStoreBehind, eval_time: 105s, exp_alerts: []}
+      - alertname: DownpourStoreBehind
+        eval_time: 4m
+        exp_alerts:
+          - exp_labels: {severity: warning, job: downpour, instance: n2}
+            exp_annotations: {summary: "The store is over a minute behind n2."}
+
+  - name: DownpourStoreIncomplete
+    interval: 30s
+    input_series:
+      - series: 'downpour_store_incomplete_shards{job="other",instance="n1"}'
+        values: 0x30
+      - series: 'downpour_store_incomplete_shards{job="downpour",instance="n2"}'
+        values: 3x30
+    alert_rule_test:
+      - {alertname: DownpourStoreIncomplete, eval_time: 285s, exp_alerts: []}
+      - alertname: DownpourStoreIncomplete
+        eval_time: 7m
+        exp_alerts:
+          - exp_labels: {severity: critical, job: downpour, instance: n2}
+            exp_annotations: {summary: "The store lacks entries that n2 cannot send."}
+
+  - name: DownpourBreakerOpen
+    interval: 30s
+    input_series:
+      - series: 'downpour_breaker_open{job="other",instance="n1",target="store"}'
+        values: 0x30
+      - series: 'downpour_breaker_open{job="downpour",instance="n2",target="store"}'
+        values: 1x30
+    alert_rule_test:
+      - {alertname: DownpourBreakerOpen, eval_time: 285s, exp_alerts: []}
+      - alertname: DownpourBreakerOpen
+        eval_time: 7m
+        exp_alerts:
+          - exp_labels: {severity: warning, job: downpour, instance: n2, target: store}
+            exp_annotations: {summary: "n2 has paused its calls to store."}
+
+  - name: DownpourSinkBehind
+    interval: 30s
+    input_series:
+      - series: 'downpour_sink_lag_seconds{job="other",instance="n1",sink="kafka"}'
+        values: 2x30
+      - series: 'downpour_sink_lag_seconds{job="downpour",instance="n2",sink="kafka"}'
+        values: 400x30
+    alert_rule_test:
+      - {alertname: DownpourSinkBehind, eval_time: 285s, exp_alerts: []}
+      - alertname: DownpourSinkBehind
+        eval_time: 7m
+        exp_alerts:
+          - exp_labels: {severity: warning, job: downpour, sink: kafka}
+            exp_annotations: {summary: "Events for kafka have waited for over five minutes."}
+
+  - name: DownpourSinkDeadLetters
+    interval: 30s
+    input_series:
+      - series: 'downpour_sink_dead_letters{job="other",instance="n1",sink="kafka"}'
+        values: 0x30
+      - series: 'downpour_sink_dead_letters{job="downpour",instance="n2",sink="kafka"}'
+        values: 1x30
+    alert_rule_test:
+      - {alertname: DownpourSinkDeadLetters, eval_time: 285s, exp_alerts: []}
+      - alertname: DownpourSinkDeadLetters
+        eval_time: 7m
+        exp_alerts:
+          - exp_labels: {severity: warning, job: downpour, sink: kafka}
+            exp_annotations: {summary: "Some events could not be delivered to kafka."}
+
+  - name: DownpourRedisDown
+    interval: 30s
+    input_series:
+      - series: 'downpour_redis_connected{job="other",instance="n1"}'
+        values: 1x30
+      - series: 'downpour_redis_connected{job="downpour",instance="n2"}'
+        values: 0x30
+    alert_rule_test:
+      - {alertname: DownpourRedisDown, eval_time: 105s, exp_alerts: []}
+      - alertname: DownpourRedisDown
+        eval_time: 4m
+        exp_alerts:
+          - exp_labels: {severity: warning, job: downpour, instance: n2}
+            exp_annotations: {summary: "n2 cannot reach Redis."}
+
+  - name: DownpourEventStreamFull
+    interval: 30s
+    input_series:
+      - series: 'downpour_redis_stream_full{job="other",instance="n1"}'
+        values: 0x30
+      - series: 'downpour_redis_stream_full{job="downpour",instance="n2"}'
+        values: 1x30
+    alert_rule_test:
+      - {alertname: DownpourEventStreamFull, eval_time: 105s, exp_alerts: []}
+      - alertname: DownpourEventStreamFull
+        eval_time: 4m
+        exp_alerts:
+          - exp_labels: {severity: critical, job: downpour}
+            exp_annotations: {summary: "The event stream in Redis is at its limit."}
+
+  - name: DownpourDeadLetters
+    interval: 30s
+    input_series:
+      - series: 'downpour_redis_dead_letters{job="other",instance="n1"}'
+        values: 0x30
+      - series: 'downpour_redis_dead_letters{job="downpour",instance="n2"}'
+        values: 2x30
+    alert_rule_test:
+      - {alertname: DownpourDeadLetters, eval_time: 285s, exp_alerts: []}
+      - alertname: DownpourDeadLetters
+        eval_time: 7m
+        exp_alerts:
+          - exp_labels: {severity: warning, job: downpour}
+            exp_annotations: {summary: "A consumer of the event stream has given up on some events."}
+
+  - name: DownpourChatNotStored
+    interval: 30s
+    input_series:
+      - series: 'downpour_room_chat_unstored_total{job="other",instance="n1"}'
+        values: 7x30
+      - series: 'downpour_room_chat_unstored_total{job="downpour",instance="n2"}'
+        values: 0+1x30
+    alert_rule_test:
+      - alertname: DownpourChatNotStored
+        eval_time: 2m
+        exp_alerts:
+          - exp_labels: {severity: warning, job: downpour, instance: n2}
+            exp_annotations: {summary: "Chat that n2 accepted is missing from the history."}
+
+  - name: DownpourMoneyStuckInTransit
+    interval: 30s
+    input_series:
+      - series: 'downpour_wallet_transit_fen{job="other",instance="n1"}'
+        values: 100+7x30
+      - series: 'downpour_wallet_transit_fen{job="downpour",instance="n2"}'
+        values: 100x30
+    alert_rule_test:
+      - {alertname: DownpourMoneyStuckInTransit, eval_time: 285s, exp_alerts: []}
+      - alertname: DownpourMoneyStuckInTransit
+        eval_time: 7m
+        exp_alerts:
+          - exp_labels: {severity: critical, job: downpour}
+            exp_annotations: {summary: "Money has left some wallets and does not arrive."}

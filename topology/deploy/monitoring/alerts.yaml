@@ -1,0 +1,158 @@
+# Alert rules for Prometheus. The manual's page Monitoring.md says what to do about each.
+# After a change: promtool test rules alerts.test.yaml
+groups:
+  - name: downpour
+    rules:
+      - alert: DownpourNodeDown
+        expr: up{job="downpour"} == 0
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }} does not reply to scrapes."
+
+      - alert: DownpourNodeNotReady
+        expr: downpour_ready == 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} runs, but takes no traffic."
+
+      - alert: DownpourPeerUnreachable
+        expr: min by (job, node) (downpour_member_alive) == 0
+        for: 2m
+        labels: {severity: warning}
+        annotations:
+          summary: "Some nodes cannot reach {{ $labels.node }}."
+
+      - alert: DownpourShardsShort
+        expr: max by (job) (downpour_short_shards) > 0
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "Some shards have too few copies."
+
+      - alert: DownpourShardsWaiting
+        expr: downpour_shards_waiting > 0
+        for: 2m
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }} does not serve shards whose log is short."
+
+      - alert: DownpourEntriesMayBeLost
+        expr: downpour_shards_possibly_lost > 0
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }} may have lost acknowledged entries."
+
+      - alert: DownpourJournalFull
+        expr: max by (job, instance) (downpour_journal_full) == 1
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }} rejects grants because its disk is full."
+
+      - alert: DownpourSlowReplies
+        expr: |-
+          histogram_quantile(0.99, sum by (job, instance, command, le) (
+            rate(downpour_command_duration_seconds_bucket{command=~"rain.grab|stock.reserve"}[1m])
+          )) > 0.25
+        for: 2m
+        labels: {severity: warning}
+        annotations:
+          summary: "Over 1 % of {{ $labels.command }} on {{ $labels.instance }} take more than 250 ms."
+
+      - alert: DownpourManyErrors
+        expr: |-
+          sum by (job, instance) (rate(downpour_request_errors_total[5m]))
+          / clamp_min(sum by (job, instance) (rate(downpour_requests_total[5m])), 10) > 0.05
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "Over 5 % of the requests on {{ $labels.instance }} get an error."
+
+      - alert: DownpourConnectionsNearLimit
+        expr: |-
+          sum by (job, instance) (downpour_connections)
+          / on (job, instance) downpour_connections_limit{listener="client"} > 0.9
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} holds over 90 % of the connections that it accepts."
+
+      - alert: DownpourFailedLogins
+        expr: rate(downpour_auth_failures_total[5m]) > 0.1
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} keeps getting wrong credentials on its {{ $labels.listener }} listener."
+
+      - alert: DownpourStoreBehind
+        expr: downpour_store_lag_seconds > 60
+        for: 2m
+        labels: {severity: warning}
+        annotations:
+          summary: "The store is over a minute behind {{ $labels.instance }}."
+
+      - alert: DownpourStoreIncomplete
+        expr: downpour_store_incomplete_shards > 0
+        for: 5m
+        labels: {severity: critical}
+        annotations:
+          summary: "The store lacks entries that {{ $labels.instance }} cannot send."
+
+      - alert: DownpourBreakerOpen
+        expr: downpour_breaker_open == 1
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} has paused its calls to {{ $labels.target }}."
+
+      - alert: DownpourSinkBehind
+        expr: max by (job, sink) (downpour_sink_lag_seconds) > 300
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "Events for {{ $labels.sink }} have waited for over five minutes."
+
+      - alert: DownpourSinkDeadLetters
+        expr: max by (job, sink) (downpour_sink_dead_letters) > 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "Some events could not be delivered to {{ $labels.sink }}."
+
+      - alert: DownpourRedisDown
+        expr: downpour_redis_connected == 0
+        for: 2m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} cannot reach Redis."
+
+      - alert: DownpourEventStreamFull
+        expr: max by (job) (downpour_redis_stream_full) == 1
+        for: 2m
+        labels: {severity: critical}
+        annotations:
+          summary: "The event stream in Redis is at its limit."
+
+      - alert: DownpourDeadLetters
+        expr: max by (job) (downpour_redis_dead_letters) > 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "A consumer of the event stream has given up on some events."
+
+      - alert: DownpourChatNotStored
+        expr: increase(downpour_room_chat_unstored_total[10m]) > 0
+        labels: {severity: warning}
+        annotations:
+          summary: "Chat that {{ $labels.instance }} accepted is missing from the history."
+
+      - alert: DownpourMoneyStuckInTransit
+        expr: |-
+          max by (job) (
+            abs(downpour_wallet_transit_fen) * (changes(downpour_wallet_transit_fen[5m]) == bool 0)
+          ) > 0
+        for: 5m
+        labels: {severity: critical}
+        annotations:
+          summary: "Money has left some wallets and does not arrive."
