@@ -30,6 +30,7 @@ let pageFiles = [
 let exampleFiles = [
     "default.json", "arrivals.csv", "rain-10m-16384.yaml", "rain-10m-500.yaml", "rain-1m-50.yaml",
     "rain-journal-losses.yaml", "rain-recorded.yaml", "room-1m-50.yaml", "sold-out-50.yaml",
+    "show-6.yaml",
     "cluster.yaml", "node.yaml", "replicas.yaml", "calm.yaml", "downpour.sysusers",
     "downpour.service", "haproxy.cfg", "nginx.conf", "secrets.env.example", "topology.yaml",
     "local-3.yaml", "one-machine.yaml", "two-regions.yaml",
@@ -323,6 +324,7 @@ if !coreOnly {
             ],
             resources: consoleFiles.map { .embedInCode("Console/Page/" + $0) },
             swiftSettings: strict),
+        .target(name: "CLoad"),
         .executableTarget(
             name: "downpour",
             dependencies: [
@@ -330,7 +332,7 @@ if !coreOnly {
                 "EdgeJournal", "EdgeLedger", "EdgeWire", "Pools", "EdgeMemory", "EdgeTypes",
                 "COpenSSL", "ScenarioFiles", "CapacitySimulator", "Simulator", "TopologyFiles",
                 "StrictYAML", "Rooms", "EdgeMachine", "Quantities", "Timers", "ViewerProtocol",
-                "EdgeAdmin", "Wallets",
+                "EdgeAdmin", "Wallets", "CLoad",
                 .product(name: "ArgumentParser", package: "swift-argument-parser"),
                 .product(name: "NIOCore", package: "swift-nio"),
                 .product(name: "NIOPosix", package: "swift-nio"),

@@ -16,7 +16,8 @@ struct RESPPipe: ~Copyable {
         let password: String
     }
 
-    let descriptor: Int32
+    private let socket: ClientSocket
+    var descriptor: Int32 { socket.descriptor }
     /// The node has answered, and knows who asks.
     private(set) var isOpen = false
     private var output: [UInt8] = []
@@ -25,43 +26,14 @@ struct RESPPipe: ~Copyable {
     private var parsed = 0
 
     /// Begins to connect; `open` goes on with it.
-    init(to address: SocketAddress, login: Login? = nil) throws {
-        guard let descriptor = Self.dial(address) else { throw Self.systemFailure }
-        self.descriptor = descriptor
+    init(to address: SocketAddress, login: Login? = nil, tls: ClientTLS? = nil) throws {
+        socket = try ClientSocket(to: address, tls: tls)
         if let login {
             append(parts: ["AUTH", login.name, login.password])
         } else {
             append("PING")
         }
     }
-
-    /// A socket that blocks never and is about to be connected.
-    private static func dial(_ address: SocketAddress) -> Int32? {
-        address.withSockAddr { pointer, size in
-            let type = Int32(SOCK_STREAM.rawValue | SOCK_NONBLOCK.rawValue)
-            let descriptor = socket(Int32(pointer.pointee.sa_family), type, 0)
-            guard descriptor >= 0 else { return nil }
-            guard connect(descriptor, pointer, socklen_t(size)) == 0 || errno == EINPROGRESS else {
-                close(descriptor)
-                return nil
-            }
-            // A machine that is gone does not even say so.
-            for (option, value) in [(TCP_NODELAY, 1), (TCP_USER_TIMEOUT, 5_000)] {
-                var value = Int32(value)
-                setsockopt(
-                    descriptor, Int32(IPPROTO_TCP), option, &value,
-                    socklen_t(MemoryLayout<Int32>.size))
-            }
-            return descriptor
-        }
-    }
-
-    /// What the last call to the system failed with.
-    private static var systemFailure: Failure {
-        Failure(description: String(cString: strerror(errno)))
-    }
-
-    deinit { close(descriptor) }
 
     /// Goes on with connecting, as far as that is possible now.
     mutating func open() throws {
@@ -94,13 +66,10 @@ struct RESPPipe: ~Copyable {
     /// Writes what the socket takes.
     mutating func flush() throws {
         while sent < output.count {
-            let count = output.withUnsafeBytes {
-                send(descriptor, $0.baseAddress! + sent, output.count - sent, Int32(MSG_NOSIGNAL))
+            let count = try output.withUnsafeBytes {
+                try socket.write(UnsafeRawBufferPointer(rebasing: $0[sent...]))
             }
-            if count < 0 {
-                if errno == EAGAIN { return }
-                throw Self.systemFailure
-            }
+            if count == 0 { return }
             sent += count
         }
         output.removeAll(keepingCapacity: true)
@@ -114,16 +83,14 @@ struct RESPPipe: ~Copyable {
             parsed = 0
         }
         let room = 65_536
-        var count = room
-        while count == room {
-            count = withUnsafeTemporaryAllocation(byteCount: room, alignment: 1) { buffer in
-                let count = recv(descriptor, buffer.baseAddress, room, 0)
-                if count > 0 { input.append(contentsOf: buffer[..<count]) }
+        var count = 0
+        repeat {
+            count = try withUnsafeTemporaryAllocation(byteCount: room, alignment: 1) { buffer in
+                let count = try socket.read(into: buffer)
+                input.append(contentsOf: buffer[..<count])
                 return count
             }
-        }
-        if count == 0 { throw Failure(description: "the node closed the connection") }
-        guard count > 0 || errno == EAGAIN else { throw Self.systemFailure }
+        } while count == room || (count > 0 && !socket.isDrainedByShortRead)
     }
 
     /// The next complete reply; nil where there is none yet.

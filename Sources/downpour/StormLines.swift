@@ -51,6 +51,7 @@ final class StormLines {
     let bounds: Bounds
     private let addresses: [SocketAddress]
     private let login: RESPPipe.Login?
+    private let tls: ClientTLS?
     /// nil: it broke. Neighbors lead to different nodes.
     private var lines: [Line?] = []
     /// When a line that is not open is dialled again.
@@ -58,6 +59,7 @@ final class StormLines {
     /// Who is sent again, by the millisecond in which that is.
     private var later = [[Job]](repeating: [], count: 1_024)
     private var laterMs: UInt64 = 0
+    var count: Int { lines.count }
     /// Commands that have not been answered.
     private(set) var open = 0
     /// Replies by node, and how often one was told to try again or lost its connection.
@@ -71,15 +73,17 @@ final class StormLines {
     /// Connects; ends with an error where one of the nodes does not answer within 5 s.
     init(
         _ addresses: [SocketAddress], count: Int, login: RESPPipe.Login? = nil,
-        bounds: Bounds = Bounds()
+        tls: ClientTLS? = nil, bounds: Bounds = Bounds()
     ) throws {
         self.addresses = addresses
         self.login = login
+        self.tls = tls
         self.bounds = bounds
         served = Array(repeating: 0, count: addresses.count)
         redialNs = Array(repeating: 0, count: count)
         for place in 0..<count {
-            lines.append(Line(try RESPPipe(to: addresses[place % addresses.count], login: login)))
+            lines.append(
+                Line(try RESPPipe(to: addresses[place % addresses.count], login: login, tls: tls)))
         }
         let deadlineNs = Self.now() + 5_000_000_000
         for (place, line) in lines.enumerated() {
@@ -94,11 +98,11 @@ final class StormLines {
     }
 
     /// Reads `HOST:PORT,…` and looks the hosts up.
-    static func addresses(_ text: String) throws -> [SocketAddress] {
+    static func addresses(_ text: String, flag: String = "--resp") throws -> [SocketAddress] {
         try text.split(separator: ",", omittingEmptySubsequences: false).map { address in
             guard let colon = address.lastIndex(of: ":"), colon > address.startIndex,
                 let port = UInt16(address[address.index(after: colon)...])
-            else { throw ValidationError("--resp HOST:PORT,…") }
+            else { throw ValidationError("\(flag) HOST:PORT,…") }
             let host = address[..<colon].drop { $0 == "[" }.prefix { $0 != "]" }
             do {
                 return try SocketAddress.makeAddressResolvingHost(String(host), port: Int(port))
@@ -244,7 +248,7 @@ final class StormLines {
             lines[place] = nil
             redialNs[place] = now + Self.redialAfterNs
             let address = addresses[place % addresses.count]
-            guard let pipe = try? RESPPipe(to: address, login: login) else { continue }
+            guard let pipe = try? RESPPipe(to: address, login: login, tls: tls) else { continue }
             lines[place] = Line(pipe)
             redialNs[place] = now + Self.connectWithinNs
         }

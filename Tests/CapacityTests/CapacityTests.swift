@@ -87,6 +87,7 @@ struct CapacityTests {
     func littlesLaw(batchLimit: Int) {
         var scenario = Self.scenario(users: 30_000, nodes: 4, slices: 8, spreadNs: 50_000_000)
         scenario.batchLimit = batchLimit
+        scenario.entrance = Entrance(via: .websocket, connections: .each, hasTokens: true)
         // Slow enough that queues build up.
         let result = scenario.run(seed: 5, calibration: .constant(messageNs: 20_000))
         #expect(result.contradictions.isEmpty)
@@ -253,6 +254,7 @@ struct StatisticsTests {
         scenario.objectives = [
             CapacityScenario.Objective(percentile: 99, atMostNs: 200_000_000)
         ]
+        scenario.entrance = Entrance(via: .websocket, connections: .each, hasTokens: true)
         let calibration = Calibration.constant(messageNs: 20_000)
         let need = CapacityPlan(scenario, calibration: calibration, seed: 1).need(losses: 0)
         guard let nodes = need.nodes else {

@@ -9,6 +9,12 @@ public struct ArrivalSchedule: Sendable {
         public let user: UserID
         /// The pool's place in the scenario.
         public let pool: UInt16
+
+        public init(sendNs: UInt64, user: UserID, pool: UInt16) {
+            self.sendNs = sendNs
+            self.user = user
+            self.pool = pool
+        }
     }
 
     /// In the order in which they send.
@@ -62,7 +68,9 @@ extension CapacityScenario {
         for index in pools.indices {
             scaled.pools[index].users = part(pools[index].users)
             scaled.pools[index].packets = Int64(part(UInt64(pools[index].packets)))
-            scaled.pools[index].amountFen = Int64(part(UInt64(pools[index].amountFen)))
+            if !pools[index].isSale {
+                scaled.pools[index].amountFen = Int64(part(UInt64(pools[index].amountFen)))
+            }
             scaled.pools[index].slices = UInt32(
                 min(Int64(pools[index].slices), scaled.pools[index].packets))
         }

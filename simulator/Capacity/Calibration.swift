@@ -9,6 +9,8 @@ public struct Calibration: Codable, Sendable, Hashable {
     /// ISO 8601.
     public var date: String
     public var measurements: [Measurement]
+    /// Nil in files that did not measure a node's process; the costs are then estimated.
+    public var node: NodeCosts?
 
     public init(
         name: String, cpu: String, cores: Int, commit: String, date: String,
@@ -77,16 +79,30 @@ public struct Calibration: Codable, Sendable, Hashable {
                 return "there is no measurement of \(operation.rawValue)"
             }
         }
-        for measurement in measurements {
-            let quantiles = measurement.quantiles
-            let rises = zip(quantiles, quantiles.dropFirst()).allSatisfy {
+        for measurement in measurements
+        where !Self.rise(measurement.quantiles) || measurement.batch < 1 {
+            return "\(measurement.operation.rawValue): quantiles must rise from 0 to 1"
+        }
+        return node?.problem
+    }
+
+    /// True if the quantiles describe a distribution of times up to a minute.
+    static func rise(_ quantiles: [Quantile]) -> Bool {
+        guard let first = quantiles.first, let last = quantiles.last else { return false }
+        return first.part >= 0 && last.part <= 1 && last.ns <= 60_000_000_000
+            && zip(quantiles, quantiles.dropFirst()).allSatisfy {
                 $0.part < $1.part && $0.ns <= $1.ns
             }
-            guard let first = quantiles.first, let last = quantiles.last, rises, first.part >= 0,
-                last.part <= 1, last.ns <= 60_000_000_000, measurement.batch >= 1
-            else { return "\(measurement.operation.rawValue): quantiles must rise from 0 to 1" }
-        }
-        return nil
+    }
+
+    static func distribution(_ quantiles: [Quantile]) -> Distribution {
+        .empirical(
+            QuantileTable(quantiles.map { QuantileTable.Point(probability: $0.part, ns: $0.ns) }))
+    }
+
+    /// The mean time of an operation in large batches.
+    public func meanNs(_ operation: Operation) -> UInt64 {
+        UInt64(distribution(operation, batch: .max).meanNs + 0.5)
     }
 
     /// The measurement of the largest batch that is not larger; of the smallest there is, else.
@@ -94,9 +110,7 @@ public struct Calibration: Codable, Sendable, Hashable {
         let all = measurements.filter { $0.operation == operation }.sorted { $0.batch < $1.batch }
         precondition(!all.isEmpty, "an operation that was not measured")
         let chosen = all.last { $0.batch <= batch } ?? all[0]
-        return .empirical(
-            QuantileTable(
-                chosen.quantiles.map { QuantileTable.Point(probability: $0.part, ns: $0.ns) }))
+        return Self.distribution(chosen.quantiles)
     }
 
     /// Round figures for where nothing was measured: every operation always takes the same time.

@@ -49,6 +49,7 @@ public struct CapacityPlan: Sendable {
         func holds(_ nodes: Int) -> Bool {
             var scenario = scenario
             scenario.nodes = nodes
+            scenario.cpus = nil
             scenario.losses = []
             if losses > 0 {
                 // As fast to be noticed as the scenario's own.
@@ -64,8 +65,8 @@ public struct CapacityPlan: Sendable {
                 "\(nodes) nodes, \(losses) lost: \(judgement.holds ? "holds" : "does not hold")")
             return judgement.holds
         }
-        let fewest = max(losses + 1, scenario.zones.count)
-        let most = min(scenario.shards, 10_000)
+        let fewest = max(losses + 1, scenario.zones.count, scenario.replicas)
+        let most = min(scenario.shards / scenario.cores, 10_000)
         guard fewest <= most else { return Need(losses: losses, nodes: nil, runs: 0) }
         // Doubling up to a count that holds, then halving what lies between.
         var enough = fewest

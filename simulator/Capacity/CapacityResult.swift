@@ -14,6 +14,7 @@ public struct CapacityResult: Sendable {
     public var nodes: [NodeResult]
     /// Answers of all pools.
     public var latencies: Histogram<UInt64>
+    public var firstSendNs: UInt64
     public var endNs: UInt64
     public var forwards: UInt64
     /// Requests that were not passed on, but refused by the node that they reached.
@@ -89,6 +90,12 @@ public struct CapacityResult: Sendable {
         percentile >= 100 ? latencies.maxRecorded : latencies.valueAtPercentile(percentile)
     }
 
+    /// Replies to users from the first request to the last reply. Under overload this is the
+    /// cluster's saturation throughput.
+    public var repliesPerSecond: Double {
+        Double(latencies.totalCount) * 1e9 / Double(max(1, endNs - min(endNs, firstSendNs)))
+    }
+
     public var unserved: UInt64 { pools.reduce(0) { $0 + $1.unserved } }
     public var stranded: Int64 { pools.reduce(0) { $0 + $1.stranded } }
     public var quarantined: Int64 { pools.reduce(0) { $0 + $1.quarantined } }
@@ -135,9 +142,10 @@ extension CapacityRun where Queue: ~Copyable {
         let nodeResults = (0..<scenario.nodes).map { nodeResult($0, &contradictions) }
         return CapacityResult(
             seed: seed, digest: Hash64.mix(digest, UInt64(journalChecksum)), events: events,
-            pools: poolResults, nodes: nodeResults, latencies: all, endNs: endNs,
+            pools: poolResults, nodes: nodeResults, latencies: all, firstSendNs: firstSendNs,
+            endNs: endNs,
             forwards: forwards,
-            refusedAtDoor: (0..<scenario.nodes).reduce(UInt64(0)) {
+            refusedAtDoor: (0..<scenario.loops).reduce(UInt64(0)) {
                 $0 + nodes[$1].counters.doorRefusals
             },
             doorsNs: doorsNs, frames: framesSent, retries: retries, peakInFlight: peakInFlight,
@@ -150,10 +158,10 @@ extension CapacityRun where Queue: ~Copyable {
 
     private var doorsNs: UInt64? {
         var firstNs: [UInt64] = []
-        for node in 0..<scenario.nodes where servers[node].firstRefusalNs > 0 {
+        for node in 0..<scenario.loops where servers[node].firstRefusalNs > 0 {
             firstNs.append(servers[node].firstRefusalNs)
         }
-        let wanted = (scenario.nodes * 99 + 99) / 100
+        let wanted = (scenario.loops * 99 + 99) / 100
         guard firstNs.count >= wanted else { return nil }
         firstNs.sort()
         let lastNs = firstNs[wanted - 1]
@@ -189,6 +197,7 @@ extension CapacityRun where Queue: ~Copyable {
         }
         let happy =
             pools[index].outcomes[Int(Outcome.granted.rawValue)]
+            + pools[index].outcomes[Int(Outcome.reserved.rawValue)]
             + pools[index].outcomes[Int(Outcome.repeat.rawValue)]
         let possible = min(pool.users, UInt64(pool.packets))
         return CapacityResult.PoolResult(
@@ -202,27 +211,35 @@ extension CapacityRun where Queue: ~Copyable {
             unserved: possible > happy ? possible - happy : 0)
     }
 
+    /// Sums up the event loops of a node. Peaks are those of its busiest loop.
     private mutating func nodeResult(
         _ node: Int, _ contradictions: inout [String]
     ) -> CapacityResult.NodeResult {
-        servers[node].touch(max(endNs, nowNs, servers[node].busyUntilNs))
-        let server = servers[node]
-        if server.presentNs != server.sojournNs {
-            contradictions.append(
-                "node \(node): Little's law: \(server.presentNs) ns present, "
-                    + "\(server.sojournNs) ns of sojourns")
-        }
-        let spanNs = Double(max(endNs, 1))
+        var loops: [NodeServer] = []
         var peak = 0.0
-        for interval in 0..<load.intervals { peak = max(peak, load.share(interval, node)) }
+        for loop in node * scenario.cores..<(node + 1) * scenario.cores {
+            servers[loop].touch(max(endNs, nowNs, servers[loop].busyUntilNs))
+            let server = servers[loop]
+            if server.presentNs != server.sojournNs {
+                contradictions.append(
+                    "node \(node): Little's law: \(server.presentNs) ns present, "
+                        + "\(server.sojournNs) ns of sojourns")
+            }
+            for interval in 0..<load.intervals { peak = max(peak, load.share(interval, loop)) }
+            loops.append(server)
+        }
+        func sum(_ value: (NodeServer) -> UInt64) -> UInt64 { loops.reduce(0) { $0 + value($1) } }
+        let spanNs = Double(max(endNs, 1))
+        let allSpansNs = spanNs * Double(scenario.cores)
+        let served = sum(\.served)
         return CapacityResult.NodeResult(
-            served: server.served, granted: server.granted, steps: server.steps,
-            isLost: server.isLost, utilisation: Double(server.busyNs) / spanNs,
-            peakUtilisation: peak, syncUtilisation: Double(server.syncBusyNs) / spanNs,
-            peakWaiting: Int(server.peakWaiting), longestNs: server.longestNs,
-            meanPresent: Double(server.presentNs) / spanNs,
-            meanSojournNs: server.served > 0
-                ? Double(server.sojournNs) / Double(server.served) : 0)
+            served: served, granted: sum(\.granted), steps: sum(\.steps), isLost: loops[0].isLost,
+            utilisation: min(1, Double(sum(\.busyNs)) / allSpansNs), peakUtilisation: peak,
+            syncUtilisation: min(1, Double(sum(\.syncBusyNs)) / allSpansNs),
+            peakWaiting: Int(loops.map(\.peakWaiting).max() ?? 0),
+            longestNs: loops.map(\.longestNs).max() ?? 0,
+            meanPresent: Double(sum(\.presentNs)) / spanNs,
+            meanSojournNs: served > 0 ? Double(sum(\.sojournNs)) / Double(served) : 0)
     }
 
     private func loadOverTime() -> [(mean: Double, highest: Double)] {

@@ -15,13 +15,13 @@ extension CapacityRun where Queue: ~Copyable {
             setup.append(
                 Request(
                     ticket: Ticket(core: 0, generation: 0, connection: 0, position: 0),
-                    operation: .poolCreate, pool: pools[index].key),
+                    operation: .poolCreate, family: pools[index].family, pool: pools[index].key),
                 payload: .definition(definition, actor: "capacity"))
             // Whoever is asked knows the home.
             let isOpen = settle(setup)
             precondition(isOpen, "a pool was refused: the scenario is not sound")
         }
-        guard closes else { return }
+        guard lastClosingNs > 0 else { return }
         for node in 0..<nodes.count { passTime(node) }
     }
 
@@ -109,7 +109,13 @@ extension CapacityRun where Queue: ~Copyable {
 
     mutating func deliver(_ sent: OutboundFrame) {
         let node = sent.to.core
-        if servers[node].isLost { return }
+        if servers[node].isDown {
+            guard scenario.replicas > 1 else { return }
+            // The sender repeats the frame until a backup has taken over.
+            return queue.push(
+                timeNs: detectionNs(node) + 1,
+                payload: Happening.rare(Happening.frame, frames.put(sent)))
+        }
         batch.removeAll()
         batch.frames.append(sent.frame)
         stepAside(node)
@@ -118,7 +124,9 @@ extension CapacityRun where Queue: ~Copyable {
     /// Time alone has something to bring about.
     mutating func passTime(_ node: Int) {
         if deadlinesMs[node] <= instant(nowNs).wallMs { deadlinesMs[node] = .max }
-        if servers[node].isLost { return }
+        // After the crowd and the last closing, only the holds of unpaid orders are left to expire.
+        let isOver = arrivingPools == 0 && inFlight == 0 && nowNs > lastClosingNs + 60_000_000_000
+        if servers[node].isDown || isOver { return }
         batch.removeAll()
         stepAside(node)
     }
@@ -128,10 +136,15 @@ extension CapacityRun where Queue: ~Copyable {
         nodes[node].step(batch, now: instant(nowNs), into: &effects)
         for index in 0..<effects.replies.count {
             let slot = Int(effects.replies[index].ticket.connection)
-            guard effects.replies[index].outcome == .granted else { continue }
+            let outcome = PoolProgress.outcome(effects.replies[index])
+            guard outcome == Outcome.granted.rawValue || outcome == Outcome.reserved.rawValue else {
+                continue
+            }
             pools[Int(flights[slot].pool)].waited(nowNs &- flights[slot].arrivedNs)
         }
-        leave(node, nowNs)
+        var clockNs = nowNs
+        route(node, &clockNs)
+        write(node, &clockNs)
         batch.removeAll()
     }
 
@@ -144,61 +157,6 @@ extension CapacityRun where Queue: ~Copyable {
             timeNs: max(atNs, nowNs), payload: Happening.rare(Happening.deadline, node))
     }
 
-    // MARK: Losses
-
-    func isKnownLost(_ node: Int) -> Bool {
-        guard servers[node].isLost else { return false }
-        for loss in losses where loss.isDetected && loss.nodes.contains(node) { return true }
-        return false
-    }
-
-    /// Nodes die, drawn among those that live, with all that waits there.
-    mutating func lose(_ index: Int) {
-        var draw: UInt64 = 0
-        while losses[index].nodes.count < scenario.losses[index].nodes {
-            let node = Int(
-                random.below(UInt64(scenario.nodes), .faultTargets, UInt64(index), draw))
-            draw += 1
-            if servers[node].isLost { continue }
-            losses[index].nodes.append(node)
-            servers[node].touch(nowNs)
-            servers[node].isLost = true
-            var slot = servers[node].head
-            for _ in 0..<servers[node].waiting {
-                let next = flights[Int(slot)].next
-                servers[node].sojournNs &+= nowNs &- flights[Int(slot)].arrivedNs
-                miss(slot)
-                slot = next
-            }
-            servers[node].waiting = 0
-        }
-    }
-
-    /// Nobody answers: the client tries another node after its time, as often as it takes.
-    @inline(never)
-    mutating func miss(_ slot: UInt32) {
-        retries += 1
-        let retryNs = losses.map(\.retryAfterNs).min() ?? 1_000_000_000
-        let sendNs = flights[Int(slot)].sendNs
-        // Counted from when the client sent, last time or the time before.
-        let waited = (nowNs - sendNs) / retryNs + 1
-        enter(slot, atNs: sendNs + waited * retryNs, attempt: waited)
-    }
-}
-
-/// One loss, as far as it has come.
-struct LossProgress {
-    let atNs: UInt64
-    let detectedNs: UInt64
-    let retryAfterNs: UInt64
-    var nodes: [Int] = []
-    var isDetected = false
-
-    init(_ loss: CapacityScenario.Loss) {
-        atNs = loss.atNs
-        detectedNs = loss.atNs + loss.detectedAfterNs
-        retryAfterNs = loss.retryAfterNs
-    }
 }
 
 /// Frames on their way.
@@ -241,23 +199,23 @@ extension CapacityRun where Queue: ~Copyable {
         question.requests.append(
             Request(
                 ticket: Ticket(core: 0, generation: 0, connection: 0, position: 0),
-                operation: .poolInfo, pool: pools[index].key))
+                operation: .poolInfo, family: pools[index].family, pool: pools[index].key))
         var books = PoolBooks()
         var reports: [ShardMessage] = []
         for field in settle(question, reports: &reports) {
             guard case .integer(let value) = field.value else { continue }
             switch field.key {
-            case "granted": books.granted = value
+            case "granted", "pending", "sold": books.granted += value
             case "granted_fen": books.grantedFen = value
-            case "remaining": books.held = value
+            case "remaining", "available": books.held = value
             case "returned": books.returned = value
             default: break
             }
         }
-        let placement = Placement(shards: scenario.shards, cores: scenario.nodes)
+        let placement = Placement(shards: scenario.shards, cores: scenario.loops)
         for case .report(let pool, let slice, _, let totals, _) in reports {
             let node = placement.core(of: placement.shard(of: pool, slice: slice))
-            if servers[node].isLost { books.lost += totals.held }
+            if servers[node].isLost, !survivesLoss(index) { books.lost += totals.held }
         }
         return books
     }

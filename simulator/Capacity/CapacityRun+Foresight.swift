@@ -24,7 +24,7 @@ extension CapacityRun where Queue: ~Copyable {
         if link == 0 { return flights.prefetch(slot) }
         let node = Int(flights[slot].node)
         if link == 1 { servers.prefetch(node) }
-        if flights[slot].stage == .answered { return }
+        guard flights[slot].stage == .entering || flights[slot].stage == .forwarded else { return }
         if link == 1 { return nodes.prefetch(node, bytes: EdgeNode.hotBytes) }
         let pool = Int(flights[slot].pool)
         let user = pools[pool].userID(flights[slot].user)

@@ -3,232 +3,218 @@ import EdgeMemory
 import EdgeTypes
 import Simulator
 
-/// A node serves: what has arrived when it becomes free is one batch, as in the real loop.
+/// An event loop's turn, as in the real server: it reads every socket that has input, steps the
+/// core, and writes once to every socket that has output.
 extension CapacityRun where Queue: ~Copyable {
-    /// A request comes to its node.
+    /// The viewers that a loop writes to between two polls, as in `RoomHub`.
+    private static var viewersPerTurn: Int { 256 }
+
+    /// A message reaches its event loop.
     @inline(__always)
     mutating func arrive(_ slot: UInt32) {
-        let node = Int(flights[Int(slot)].node)
-        if servers[node].isLost { return miss(slot) }
+        let loop = Int(flights[Int(slot)].node)
+        let isEntering = flights[Int(slot)].stage == .entering
+        if isEntering ? servers[loop].isLost : servers[loop].isDown { return miss(slot) }
+        if isEntering, !passesProxy(slot) { return }
         flights[Int(slot)].arrivedNs = nowNs
-        flights[Int(slot)].next = InFlight.none
-        servers[node].touch(nowNs)
-        if servers[node].waiting == 0 {
-            servers[node].head = slot
-        } else {
-            flights[Int(servers[node].tail)].next = slot
+        servers[loop].touch(nowNs)
+        servers[loop].queue.push(slot, &flights)
+        servers[loop].peakWaiting = max(servers[loop].peakWaiting, servers[loop].waiting)
+        // Other messages come in groups. The wake follows all that arrive at this instant.
+        if isEntering, !servers[loop].wakeIsDue, processors[servers[loop].cpu].freeNs <= nowNs {
+            return serve(loop)
         }
-        servers[node].tail = slot
-        servers[node].waiting &+= 1
-        servers[node].peakWaiting = max(servers[node].peakWaiting, servers[node].waiting)
-        if servers[node].wakeIsDue { return }
-        if servers[node].busyUntilNs <= nowNs { return serve(node) }
-        servers[node].wakeIsDue = true
+        scheduleWake(loop)
+    }
+
+    @inline(__always)
+    mutating func scheduleWake(_ loop: Int) {
+        if servers[loop].wakeIsDue { return }
+        servers[loop].wakeIsDue = true
+        let cpu = servers[loop].cpu
+        if processors[cpu].lastLoop != loop, !servers[loop].waitsForCPU {
+            servers[loop].waitsForCPU = true
+            processors[cpu].waitingLoops += 1
+        }
         queue.push(
-            timeNs: servers[node].busyUntilNs,
-            payload: (Happening.wakes << Happening.shift) | UInt32(truncatingIfNeeded: node))
+            timeNs: max(nowNs, processors[cpu].freeNs),
+            payload: (Happening.wakes << Happening.shift) | UInt32(truncatingIfNeeded: loop))
     }
 
-    /// A node ends its batch, and others wait.
-    mutating func wake(_ node: Int) {
-        servers[node].wakeIsDue = false
-        if servers[node].isLost { return }
-        servers[node].touch(nowNs)
-        serve(node)
+    /// The loop has work, and its CPU may be free.
+    mutating func wake(_ loop: Int) {
+        servers[loop].wakeIsDue = false
+        if servers[loop].isDown { return }
+        let cpu = servers[loop].cpu
+        let yields = processors[cpu].lastLoop == loop && processors[cpu].waitingLoops > 0
+        if yields || processors[cpu].freeNs > nowNs { return scheduleWake(loop) }
+        stopWaitingForCPU(loop)
+        servers[loop].touch(nowNs)
+        serve(loop)
     }
 
-    /// Takes all that waits, up to the limit, into one batch; steps the real node; and lets what
-    /// it wants leave when the batch is done.
-    mutating func serve(_ node: Int) {
-        var work = WorkDraws(key: serviceKey ^ UInt64(node), place: servers[node].served)
-        var costNs: UInt64 = 0
-        var arrivedNs: UInt64 = 0
+    @inline(__always)
+    mutating func stopWaitingForCPU(_ loop: Int) {
+        guard servers[loop].waitsForCPU else { return }
+        servers[loop].waitsForCPU = false
+        processors[servers[loop].cpu].waitingLoops -= 1
+    }
+
+    /// Runs one turn.
+    private mutating func serve(_ loop: Int) {
+        let cpu = servers[loop].cpu
+        let startNs = nowNs &+ processors[cpu].begin(atNs: nowNs, service, random)
+        processors[cpu].lastLoop = loop
+        var clockNs = startNs &+ service.costs.wakeNs
+        var arrivalsNs: UInt64 = 0
+        var firstNs = nowNs
         var count = 0
-        let firstNs = flights[Int(servers[node].head)].arrivedNs
-        answered.removeAll()
         batch.removeAll()
-        while servers[node].waiting > 0 && count < scenario.batchLimit {
-            let slot = servers[node].head
-            let flight = flights[Int(slot)]
-            servers[node].head = flight.next
-            servers[node].waiting &-= 1
-            arrivedNs &+= flight.arrivedNs
+        sockets.reset()
+        while count < turnLimit, let slot = servers[loop].queue.pop(flights) {
+            arrivalsNs &+= flights[Int(slot)].arrivedNs
+            firstNs = min(firstNs, flights[Int(slot)].arrivedNs)
             count += 1
-            work.next()
-            if flight.stage == .answered {
-                answered.append(slot)
-                costNs &+= service.sampleNs(.relay, 0, work.first)
-                costNs &+= service.sampleNs(.sendOff, 0, work.second)
-            } else {
-                batch.requests.append(request(slot, flight))
-                costNs &+= service.sampleNs(.takeIn, 0, work.first)
-            }
+            clockNs &+= read(slot, loop)
         }
-        if !batch.requests.isEmpty { costNs &+= step(node, &work) }
-        let doneNs = nowNs &+ costNs
-        finish(node, doneNs)
-        load.add(node, fromNs: nowNs, costNs: costNs)
-        servers[node].serving = UInt32(truncatingIfNeeded: count)
-        servers[node].served &+= UInt64(count)
-        servers[node].sojournNs &+= UInt64(count) &* doneNs &- arrivedNs
-        servers[node].longestNs = max(servers[node].longestNs, doneNs &- firstNs)
-        servers[node].busyNs &+= costNs
-        servers[node].busyUntilNs = doneNs
-        if servers[node].waiting > 0 {
-            servers[node].wakeIsDue = true
-            queue.push(
-                timeNs: doneNs,
-                payload: (Happening.wakes << Happening.shift) | UInt32(truncatingIfNeeded: node))
+        if !batch.requests.isEmpty {
+            nodes[loop].step(batch, now: instant(nowNs), into: &effects)
+            servers[loop].steps &+= 1
+            route(loop, &clockNs)
         }
+        write(loop, &clockNs)
+        let viewers = min(servers[loop].viewerWrites, Self.viewersPerTurn)
+        servers[loop].viewerWrites -= viewers
+        clockNs &+= UInt64(viewers) &* service.costs.viewerNs
+
+        let costNs = clockNs &- startNs
+        processors[cpu].end(atNs: clockNs, costNs: costNs, storeShare: service.costs.storeShare)
+        load.add(loop, fromNs: startNs, costNs: costNs)
+        servers[loop].serving = UInt32(truncatingIfNeeded: count)
+        servers[loop].served &+= UInt64(count)
+        servers[loop].sojournNs &+= UInt64(count) &* clockNs &- arrivalsNs
+        servers[loop].longestNs = max(servers[loop].longestNs, clockNs &- firstNs)
+        servers[loop].busyNs &+= costNs
+        servers[loop].busyUntilNs = clockNs
+        if servers[loop].waiting > 0 || servers[loop].viewerWrites > 0 { scheduleWake(loop) }
     }
 
-    @inline(__always)
-    private func request(_ slot: UInt32, _ flight: InFlight) -> Request {
-        let pool = Int(flight.pool)
-        return Request(
-            ticket: Ticket(core: flight.entry, generation: 0, connection: slot, position: 0),
-            operation: .grab, pool: pools[pool].key,
-            user: pools[pool].userID(flight.user),
-            requestHash: pools[pool].needsRequest ? UInt64(flight.user) &+ 1 : 0)
-    }
-
-    /// Steps the node with the batch.
+    /// Takes one message into the turn.
     ///
-    /// - Returns: what deciding, encoding and sending takes.
+    /// - Returns: the time that this takes.
     @inline(__always)
-    private mutating func step(_ node: Int, _ work: inout WorkDraws) -> UInt64 {
-        let kind = ServiceTimes.batchClass(batch.requests.count)
-        nodes[node].step(batch, now: instant(nowNs), into: &effects)
-        var costNs: UInt64 = 0
-        for index in 0..<effects.replies.count {
-            work.next()
-            let reply = effects.replies[index]
-            costNs &+= service.sampleNs(.of(reply), kind, work.first)
-            costNs &+= service.sampleNs(.sendOff, 0, work.second)
-        }
-        for _ in 0..<effects.forwards.count {
-            work.next()
-            costNs &+= service.sampleNs(.forward, kind, work.first)
-            costNs &+= service.sampleNs(.sendOff, 0, work.second)
-        }
-        servers[node].steps &+= 1
-        return costNs
-    }
-
-    /// What a batch brought about leaves the node.
-    @inline(__always)
-    private mutating func finish(_ node: Int, _ doneNs: UInt64) {
-        for index in 0..<answered.count { tell(answered[index], leavesNs: doneNs) }
-        answered.removeAll()
-        if !batch.requests.isEmpty { leave(node, doneNs) }
-    }
-
-    /// What a step brought about leaves the node.
-    @inline(__always)
-    mutating func leave(_ node: Int, _ doneNs: UInt64) {
-        let durableNs = journal(node, doneNs)
-        for index in 0..<effects.replies.count {
-            let slot = effects.replies[index].ticket.connection
-            let outcome = PoolProgress.outcome(effects.replies[index])
-            let fen = effects.replies[index].fen
-            digest = Hash64.mix(digest ^ UInt64(outcome), UInt64(bitPattern: fen))
-            if outcome == Outcome.granted.rawValue {
-                pools[Int(flights[Int(slot)].pool)].grant(fen)
-                servers[node].granted &+= 1
-                lastGrantNs = max(lastGrantNs, doneNs)
-                store.take(doneNs)
-            }
-            flights[Int(slot)].outcome = outcome
-            let leavesNs = effects.replies[index].waitsForJournal ? durableNs : doneNs
-            if Int(flights[Int(slot)].entry) == node {
-                tell(slot, leavesNs: leavesNs)
-            } else {
-                flights[Int(slot)].stage = .answered
-                send(slot, to: Int(flights[Int(slot)].entry), from: node, leavesNs: leavesNs)
-            }
-        }
-        for index in 0..<effects.forwards.count {
-            let slot = effects.forwards[index].request.ticket.connection
-            let owner = Int(effects.forwards[index].to.core)
-            forwards &+= 1
-            if !losses.isEmpty && isKnownLost(owner) {
-                flights[Int(slot)].outcome = Outcome.lost.rawValue
-                tell(slot, leavesNs: doneNs)
-            } else {
-                flights[Int(slot)].stage = .forwarded
-                send(slot, to: owner, from: node, leavesNs: doneNs)
-            }
-        }
-        if servers[node].firstRefusalNs == 0, nodes[node].counters.doorRefusals > 0 {
-            servers[node].firstRefusalNs = max(1, doneNs)
-        }
-        sendFrames(from: node, leavesNs: durableNs)
-        effects.removeAll()
-    }
-
-    /// Counts what the step journaled.
-    ///
-    /// - Returns: when replies that wait for it may leave.
-    @inline(__always)
-    private mutating func journal(_ node: Int, _ doneNs: UInt64) -> UInt64 {
-        var waits = false
-        for index in 0..<effects.replies.count where effects.replies[index].waitsForJournal {
-            waits = true
-        }
-        let appended = effects.journal.count
-        if appended > 0 {
-            journalBytes &+= UInt64(appended)
-            journalChecksum = Checksum.crc32c(
-                effects.journal.bytes, continuing: journalChecksum)
-            effects.journal.removeAll()
-        }
-        guard waits else { return doneNs }
-        // Nothing new: what was read waits for the sync that holds it, where one is going on.
-        if appended == 0 { return max(doneNs, servers[node].syncEndNs) }
-        let draw = random.word(.diskDelay, UInt64(node), servers[node].syncs)
-        let syncNs = service.sampleNs(.sync, 0, UInt32(truncatingIfNeeded: draw))
-        return servers[node].durableNs(appendedNs: doneNs, syncNs: syncNs)
-    }
-
-    /// One hop between nodes.
-    @inline(__always)
-    private mutating func send(_ slot: UInt32, to node: Int, from: Int, leavesNs: UInt64) {
+    private mutating func read(_ slot: UInt32, _ loop: Int) -> UInt64 {
         let flight = flights[Int(slot)]
-        let word = random.word(
-            .networkDelay, CapacityScenario.entity(Int(flight.pool), flight.user),
-            flight.stage == .answered ? 3 : 2)
+        switch flight.stage {
+        case .entering:
+            addRequest(flight, slot)
+            let requestNs = flight.isPayment ? service.paymentRequestNs : service.userRequestNs
+            return requestNs &+ (isFirstOnClientSocket(flight) ? service.readNs : 0)
+        case .forwarded:
+            addRequest(flight, slot)
+            return hopNs(Int(flight.peer), loop) &+ linkNs(Int(flight.peer), loop)
+        case .answered:
+            outgoing.append(slot)
+            return hopNs(Int(flight.peer), loop) &+ linkNs(Int(flight.peer), loop)
+        case .syncing:
+            reply(slot)
+            return 0
+        case .copying:
+            flights[Int(slot)].stage = .copied
+            flights[Int(slot)].node = flight.peer
+            outgoing.append(slot)
+            return service.costs.copyNs / 2 &+ linkNs(Int(flight.peer), loop)
+        case .copied:
+            reply(slot)
+            return linkNs(Int(flight.peer), loop)
+        case .copyOnly:
+            giveBack(slot)
+            // The acknowledgement is a write on the same link.
+            return service.costs.copyNs / 2 &+ 2 &* linkNs(Int(flight.peer), loop)
+        }
+    }
+
+    @inline(__always)
+    private mutating func addRequest(_ flight: InFlight, _ slot: UInt32) {
+        let request = pools[Int(flight.pool)].request(flight, slot: slot)
+        if flight.isPayment {
+            batch.append(request, payload: .text("payment"))
+        } else {
+            batch.requests.append(request)
+        }
+    }
+
+    /// Writes the turn's output. Each message leaves when its socket has been written.
+    @inline(__always)
+    mutating func write(_ loop: Int, _ clockNs: inout UInt64) {
+        sockets.reset()
+        for index in 0..<outgoing.count {
+            let slot = outgoing[index]
+            let flight = flights[Int(slot)]
+            if Int(flight.node) == loop {
+                if isFirstOnClientSocket(flight) { clockNs &+= service.writeNs }
+                tell(slot, leavesNs: clockNs)
+                continue
+            }
+            let peer = Int(flight.node)
+            if sockets.isFirstUse(of: peer) {
+                if !isSameNode(peer, loop) { clockNs &+= service.costs.linkNs }
+                linkArrivalsNs[peer] = clockNs &+ delayNs(from: loop, to: peer)
+            }
+            flights[Int(slot)].peer = UInt16(truncatingIfNeeded: loop)
+            let readyNs = flight.stage == .copied ? flight.durableNs : 0
+            queue.push(timeNs: max(linkArrivalsNs[peer], readyNs), payload: slot)
+        }
+        outgoing.removeAll()
+    }
+
+    /// Queues a reply for the client, or for the loop that holds the client's connection.
+    @inline(__always)
+    mutating func reply(_ slot: UInt32) {
+        flights[Int(slot)].stage = .answered
+        flights[Int(slot)].node = flights[Int(slot)].entry
+        outgoing.append(slot)
+    }
+
+    @inline(__always)
+    private mutating func isFirstOnClientSocket(_ flight: InFlight) -> Bool {
+        let socket = scenario.loops &+ Int(flight.connection)
+        if flight.isPayment { return sockets.isFirstUse(of: socket) }
+        guard scenario.entrance.via == .resp, connections > 0 else { return true }
+        return sockets.isFirstUse(of: socket &+ Entrance.backEndConnections)
+    }
+
+    @inline(__always)
+    private func isSameNode(_ first: Int, _ second: Int) -> Bool {
+        scenario.cores > 1 && first / scenario.cores == second / scenario.cores
+    }
+
+    /// Half of the work of forwarding a request and returning its reply.
+    @inline(__always)
+    private func hopNs(_ peer: Int, _ loop: Int) -> UInt64 {
+        (isSameNode(peer, loop) ? service.costs.mailNs : service.costs.forwardNs) / 2
+    }
+
+    /// The read from a peer's link, for the first of its messages in this turn.
+    @inline(__always)
+    private mutating func linkNs(_ peer: Int, _ loop: Int) -> UInt64 {
+        !isSameNode(peer, loop) && sockets.isFirstUse(of: peer) ? service.costs.linkNs : 0
+    }
+
+    @inline(__always)
+    private mutating func delayNs(from loop: Int, to peer: Int) -> UInt64 {
+        if isSameNode(peer, loop) { return 0 }
+        linkWrites &+= 1
+        let word = random.word(.links, linkWrites)
         var delayNs = links.node.sampleNs(high: word)
-        if zones.count > 1 && zones.zone(ofNode: node) != zones.zone(ofNode: from) {
+        if zones.count > 1 && zone(ofLoop: peer) != zone(ofLoop: loop) {
             delayNs &+= links.far.sampleNs(low: word)
         }
-        flights[Int(slot)].node = UInt16(truncatingIfNeeded: node)
-        queue.push(timeNs: leavesNs &+ delayNs, payload: slot)
+        return delayNs
     }
 
     @inline(__always)
     func instant(_ ns: UInt64) -> Instant {
         Instant(wallMs: Self.epochMs &+ Int64(ns / 1_000_000), monotonicNs: ns)
     }
-}
-
-/// Random fractions for a batch's service times: two a turn.
-struct WorkDraws {
-    private let key: UInt64
-    private var place: UInt64
-    private var word: UInt64 = 0
-
-    @inline(__always)
-    init(key: UInt64, place: UInt64) {
-        self.key = key
-        self.place = place << 2
-    }
-
-    @inline(__always)
-    mutating func next() {
-        word = Hash64.mix(place, key)
-        place &+= 1
-    }
-
-    var first: UInt32 { UInt32(truncatingIfNeeded: word >> 32) }
-    var second: UInt32 { UInt32(truncatingIfNeeded: word) }
 }

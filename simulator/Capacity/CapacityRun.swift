@@ -5,7 +5,7 @@ import Simulator
 
 /// One replication: every user of a scenario against its nodes, in one thread and one queue.
 ///
-/// Nodes are the real `EdgeNode`s; what is around them is counted in time and not in bytes. Events
+/// Each event loop has a real `EdgeNode`; what is around them is counted in time and not in bytes. Events
 /// come in order of (time, sequence), every draw is a function of the seed and of whom it is for,
 /// so a seed gives one digest, whatever queue and machine.
 ///
@@ -16,6 +16,7 @@ struct CapacityRun<Queue: ForeseeingQueue & ~Copyable>: ~Copyable {
     var queue = Queue()
     var nodes: SlotArray<EdgeNode>
     var servers: PlainList<NodeServer>
+    var processors: PlainList<Processor>
     var flights = PlainList<InFlight>(capacity: 65_536)
     var freeFlight = InFlight.none
     var inFlight = 0
@@ -25,15 +26,28 @@ struct CapacityRun<Queue: ForeseeingQueue & ~Copyable>: ~Copyable {
     // What one step is given and leaves.
     var batch = RequestBatch()
     var effects = EffectBuffer()
-    var answered = PlainList<UInt32>(capacity: 1_024)
+    /// What the current turn writes to clients and to other loops.
+    var outgoing = PlainList<UInt32>(capacity: 1_024)
+    var sockets: SocketTally
+    /// For each loop, when the current turn's write to it arrives.
+    var linkArrivalsNs: PlainList<UInt64>
+    var linkWrites: UInt64 = 0
+    /// The shared connections of one loop; 0 if each user has a connection.
+    let connections: Int
+    /// Most messages of one turn.
+    let turnLimit: Int
+    /// Most writes to viewers that a loop has before it merges further events into them.
+    let viewerWritesLimit: Int
 
     let service: ServiceTimes
-    let serviceKey: UInt64
     let links: LinkTimes
     let zones: ZonePlan
 
     var frames = FrameTable()
-    var closes = false
+    /// When the last pool closes; 0 if none does.
+    var lastClosingNs: UInt64 = 0
+    /// Pools whose users have not all sent yet.
+    var arrivingPools = 0
     /// Per node: the deadline that an event is queued for.
     var deadlinesMs: PlainList<UnixMs>
     var losses: [LossProgress] = []
@@ -52,6 +66,7 @@ struct CapacityRun<Queue: ForeseeingQueue & ~Copyable>: ~Copyable {
     /// Between pools' homes and slices.
     var framesSent: UInt64 = 0
     var nowNs: UInt64 = 0
+    var firstSendNs = UInt64.max
     /// When the last answer reaches its client.
     var endNs: UInt64 = 0
 
@@ -63,35 +78,51 @@ struct CapacityRun<Queue: ForeseeingQueue & ~Copyable>: ~Copyable {
         precondition(calibration.problem == nil)
         self.scenario = scenario
         random = RandomSource(seed: seed)
-        nodes = SlotArray(capacity: scenario.nodes)
-        servers = PlainList(capacity: scenario.nodes)
-        deadlinesMs = PlainList(capacity: scenario.nodes)
-        for index in 0..<scenario.nodes {
+        nodes = SlotArray(capacity: scenario.loops)
+        servers = PlainList(capacity: scenario.loops)
+        deadlinesMs = PlainList(capacity: scenario.loops)
+        linkArrivalsNs = PlainList(capacity: scenario.loops)
+        let cpus = scenario.cpus ?? scenario.loops
+        for index in 0..<scenario.loops {
             nodes.append(
                 EdgeNode(
                     NodeConfiguration(
-                        shards: scenario.shards, cores: scenario.nodes, core: index)))
-            servers.append(NodeServer())
+                        shards: scenario.shards, cores: scenario.loops, core: index)))
+            servers.append(NodeServer(cpu: index % cpus))
             deadlinesMs.append(.max)
+            linkArrivalsNs.append(0)
         }
-        service = ServiceTimes(calibration, sync: scenario.sync)
-        serviceKey = random.word(.service, 0)
+        let service = ServiceTimes(calibration, scenario)
+        processors = PlainList(capacity: cpus)
+        for index in 0..<cpus { processors.append(Processor(index: index, service, random)) }
+        self.service = service
+        // A local, because an autoclosure that reads `self` here makes Swift 6.3 free fields that
+        // are not initialised yet.
+        let connections = scenario.connectionsPerNode.map { max(1, $0 / scenario.cores) } ?? 0
+        self.connections = connections
+        sockets = SocketTally(sockets: scenario.loops + Entrance.backEndConnections + connections)
+        turnLimit = scenario.batchLimit ?? max(4_096, connections * Entrance.requestsPerTurn)
+        viewerWritesLimit = scenario.rooms.reduce(0) { $0 + 2 * ($1.viewers / scenario.loops + 1) }
         links = LinkTimes(scenario.links)
         zones = ZonePlan(scenario.zones, nodes: scenario.nodes)
         store = StoreDrain(rowsPerSecond: scenario.storeRows)
-        load = LoadMap(nodes: scenario.nodes)
+        load = LoadMap(nodes: scenario.loops)
         digest = random.word(.plan, 0)
         losses = scenario.losses.map { LossProgress($0) }
         for (index, pool) in scenario.pools.enumerated() {
             pools.append(PoolProgress(pool, index: index, random: random))
-            if pool.closesAfterNs != nil { closes = true }
+            if let closesNs = pool.closesAfterNs { lastClosingNs = max(lastClosingNs, closesNs) }
         }
     }
 
     /// Runs to the end: until every user is answered and nothing is queued.
     mutating func run() {
         openPools()
+        arrivingPools = pools.count
         for index in 0..<pools.count { scheduleWindow(index) }
+        for index in scenario.rooms.indices {
+            queue.push(timeNs: 0, payload: Happening.rare(Happening.roomEvent, index))
+        }
         for index in losses.indices {
             queue.push(timeNs: losses[index].atNs, payload: Happening.loss(index))
             queue.push(timeNs: losses[index].detectedNs, payload: Happening.detection(index))
@@ -121,7 +152,8 @@ struct CapacityRun<Queue: ForeseeingQueue & ~Copyable>: ~Copyable {
         case Happening.frame: deliver(frames.take(index))
         case Happening.deadline: passTime(index)
         case Happening.lossBegins: lose(index)
-        default: losses[index].isDetected = true
+        case Happening.roomEvent: publish(index)
+        default: detect(index)
         }
     }
 
@@ -138,6 +170,7 @@ struct CapacityRun<Queue: ForeseeingQueue & ~Copyable>: ~Copyable {
             }
             pools[index].window += 1
         }
+        arrivingPools -= 1
     }
 
     /// Makes the users of a pool's next window: each sends at its time, to a node of its choice.
@@ -148,62 +181,27 @@ struct CapacityRun<Queue: ForeseeingQueue & ~Copyable>: ~Copyable {
             pools[index].nextUser &+= 1
             let sendNs = pools[index].plan.sendNs(
                 of: CapacityScenario.entity(index, user), in: window, random)
-            let slot = takeFlight()
-            flights[Int(slot)].sendNs = sendNs
-            flights[Int(slot)].user = user
-            flights[Int(slot)].pool = UInt16(truncatingIfNeeded: index)
-            flights[Int(slot)].outcome = 0
-            enter(slot, atNs: sendNs, attempt: 0)
+            firstSendNs = min(firstSendNs, sendNs)
+            let flight = InFlight(
+                sendNs: sendNs, user: user, pool: UInt16(truncatingIfNeeded: index))
+            enter(takeFlight(flight), atNs: sendNs, attempt: 0)
         }
         pools[index].window += 1
         scheduleWindow(index)
     }
 
-    /// A client sends, for the first time or again, to a node that it does not know to be lost.
     @inline(__always)
-    mutating func enter(_ slot: UInt32, atNs: UInt64, attempt: UInt64) {
-        let index = Int(slot)
-        let entity = CapacityScenario.entity(Int(flights[index].pool), flights[index].user)
-        let word = random.word(.clients, entity, attempt)
-        let zone = zones.count == 1 ? 0 : zones.zone(ofUser: random.word(.clients, ~entity))
-        var node = zones.node(word, zone, scenario.entry)
-        if !losses.isEmpty { node = known(node, zone, entity, attempt) }
-        flights[index].node = UInt16(truncatingIfNeeded: node)
-        flights[index].entry = UInt16(truncatingIfNeeded: node)
-        flights[index].stage = .entering
-        var delayNs = links.client.sampleNs(low: word)
-        if zones.count > 1 && zones.zone(ofNode: node) != zone {
-            delayNs &+= links.far.sampleNs(high: word)
-        }
-        queue.push(timeNs: atNs &+ delayNs, payload: slot)
-    }
-
-    /// The node, or another where it is known to be lost.
-    private func known(_ node: Int, _ zone: Int, _ entity: UInt64, _ attempt: UInt64) -> Int {
-        var node = node
-        var draw: UInt64 = 0
-        while isKnownLost(node) {
-            draw += 1
-            // Where a whole zone is lost, any other node.
-            let entry = draw > 64 ? CapacityScenario.Entry.random : scenario.entry
-            node = zones.node(random.word(.retries, entity, (attempt << 20) | draw), zone, entry)
-        }
-        return node
-    }
-
-    private mutating func takeFlight() -> UInt32 {
+    mutating func takeFlight(_ flight: InFlight) -> UInt32 {
         inFlight += 1
         peakInFlight = max(peakInFlight, inFlight)
         if freeFlight != InFlight.none {
             let slot = freeFlight
             freeFlight = flights[Int(slot)].next
+            flights[Int(slot)] = flight
             return slot
         }
         precondition(flights.count < Int(Happening.mask), "too many requests in flight")
-        flights.append(
-            InFlight(
-                sendNs: 0, arrivedNs: 0, user: 0, next: InFlight.none, node: 0, entry: 0, pool: 0,
-                stage: .entering, outcome: 0))
+        flights.append(flight)
         return UInt32(truncatingIfNeeded: flights.count - 1)
     }
 
@@ -214,23 +212,19 @@ struct CapacityRun<Queue: ForeseeingQueue & ~Copyable>: ~Copyable {
         inFlight &-= 1
     }
 
-    /// The answer reaches its client: the latency counts from when the user meant to send.
-    @inline(__always)
-    mutating func tell(_ slot: UInt32, leavesNs: UInt64) {
-        let flight = flights[Int(slot)]
-        let pool = Int(flight.pool)
-        let entity = CapacityScenario.entity(pool, flight.user)
-        let word = random.word(.networkDelay, entity, 1)
-        var arrivesNs = leavesNs &+ links.client.sampleNs(high: word)
-        if zones.count > 1,
-            zones.zone(ofNode: Int(flight.entry))
-                != zones.zone(ofUser: random.word(.clients, ~entity))
-        {
-            arrivesNs &+= links.far.sampleNs(low: word)
+    /// Gives every loop the writes of a room's event, and schedules the room's next event.
+    private mutating func publish(_ index: Int) {
+        let room = scenario.rooms[index]
+        for loop in 0..<scenario.loops where !servers[loop].isLost {
+            let viewers = (room.viewers + scenario.loops - 1 - loop) / scenario.loops
+            servers[loop].viewerWrites = min(
+                servers[loop].viewerWrites + viewers, viewerWritesLimit)
+            if viewers > 0 { scheduleWake(loop) }
         }
-        pools[pool].tell(flight.outcome, latencyNs: arrivesNs &- flight.sendNs)
-        endNs = max(endNs, arrivesNs)
-        giveBack(slot)
+        guard arrivingPools > 0 else { return }
+        queue.push(
+            timeNs: nowNs + 1_000_000_000 / UInt64(room.eventsPerSecond),
+            payload: Happening.rare(Happening.roomEvent, index))
     }
 }
 
@@ -246,12 +240,13 @@ enum Happening {
     static let sends: UInt32 = 2
     static let rare: UInt32 = 3
 
-    static let rareShift: UInt32 = 28
+    static let rareShift: UInt32 = 27
     static let rareMask: UInt32 = (1 << rareShift) - 1
     static let frame: UInt32 = 0
     static let deadline: UInt32 = 1
     static let lossBegins: UInt32 = 2
     static let lossIsKnown: UInt32 = 3
+    static let roomEvent: UInt32 = 4
 
     static func rare(_ kind: UInt32, _ index: Int) -> UInt32 {
         precondition(index <= Int(rareMask))

@@ -1,21 +1,27 @@
 public import EdgeTypes
 public import Simulator
 
-/// What a capacity run is asked: so many users, so many nodes, does the SLO hold?
+/// A crowd, a cluster and the SLO that the cluster should keep.
 ///
-/// Every node has one core. Until the cluster's own protocols are built, the nodes are the cores
-/// of one `EdgeNode` placement: what a core forwards travels between nodes here, and so do the
-/// frames between a pool's home and its slices. Replicated pools are refused by the core for the
-/// same reason.
+/// The cluster's event loops are the cores of one `EdgeNode` placement, so requests and the frames
+/// between a pool's home and its slices take the routes that they take in a real cluster.
 public struct CapacityScenario: Sendable, Hashable {
     public var name: String
     public var nodes: Int
-    /// A power of two, at least as many as nodes.
+    /// Event loops of each node.
+    public var cores = 1
+    /// CPUs that all event loops share; nil gives each loop its own.
+    public var cpus: Int?
+    /// Copies of each shard.
+    public var replicas = 1
+    public var entrance = Entrance()
+    public var rooms: [Room] = []
+    /// A power of two, at least as many as event loops.
     public var shards: Int
     public var seed: UInt64 = 1
     public var replications = 1
-    /// Most requests a node takes into one step.
-    public var batchLimit = 1_024
+    /// Most messages that an event loop handles between two polls; nil: as many as a real node.
+    public var batchLimit: Int?
     public var entry = Entry.random
     /// Where users and nodes are. One zone: all in one place.
     public var zones: [Zone] = [Zone(users: 1, nodes: 1)]
@@ -24,6 +30,8 @@ public struct CapacityScenario: Sendable, Hashable {
     public var sync = Sync.calibrated
     /// Rows a second that the store takes from all nodes together.
     public var storeRows: UInt64 = 100_000
+    /// A node's CPU time for writing one row to the store; nil: as calibrated.
+    public var storeRowNs: UInt64?
     public var objectives: [Objective] = []
     /// Most users, as a part of those that units were there for, who go without.
     public var mostUnserved: Double?
@@ -39,6 +47,16 @@ public struct CapacityScenario: Sendable, Hashable {
     }
 
     public var users: UInt64 { pools.reduce(0) { $0 + $1.users } }
+    public var loops: Int { nodes * cores }
+
+    /// The shared connections to one node; nil if each user has a connection.
+    public var connectionsPerNode: Int? {
+        switch entrance.connections {
+        case .standard: max(1, Entrance.standardConnections / nodes)
+        case .perNode(let count): count
+        case .each: nil
+        }
+    }
 
     /// Which node a client talks to. It is the owner only by chance.
     public enum Entry: String, Sendable, Hashable, CaseIterable {
@@ -74,13 +92,45 @@ public struct CapacityScenario: Sendable, Hashable {
         case distributed(Distribution)
     }
 
-    /// A rain.
+    /// A live room whose events go to all viewers while the crowd arrives.
+    public struct Room: Sendable, Hashable {
+        public var name: String
+        public var viewers: Int
+        public var eventsPerSecond: Int
+
+        public init(name: String, viewers: Int, eventsPerSecond: Int) {
+            self.name = name
+            self.viewers = viewers
+            self.eventsPerSecond = eventsPerSecond
+        }
+    }
+
+    /// The payments that a back end reports over RESP for a sale's orders.
+    public struct Payments: Sendable, Hashable {
+        /// The part of the orders that are paid, 0 to 1.
+        public var share = 1.0
+        /// The time from a reservation's reply to its payment.
+        public var afterNs: UInt64 = 1_000_000_000
+
+        public init() {}
+
+        /// True if this user pays. The simulator and the load generator choose the same users.
+        public func covers(_ user: UserID) -> Bool {
+            RandomSource.unit(RandomSource(seed: 0).word(.users, user)) < share
+        }
+    }
+
+    /// A rain, or a sale in which each user reserves one unit.
     public struct Pool: Sendable, Hashable {
         public var name: String
         public var kind: PoolKind = .spread
         public var users: UInt64
+        /// A rain's packets, or a sale's units.
         public var packets: Int64
+        /// A rain's total, or a sale's price.
         public var amountFen: Fen
+        public var payments = Payments()
+        public var isSale: Bool { kind == .stock }
         public var durability: Durability = .memory
         public var slices: UInt32
         public var limit: UInt32 = 1
@@ -143,6 +193,19 @@ public struct CapacityScenario: Sendable, Hashable {
             return "shards must be a power of two up to \(Limits.shards)"
         }
         guard shards >= nodes else { return "there are more nodes than shards" }
+        guard cores >= 1, shards >= loops else {
+            return "\(nodes) nodes with \(cores) cores need at least \(loops) shards"
+        }
+        guard replicas >= 1, replicas <= min(3, nodes) else {
+            return "replicas must be 1 to 3, and at most the number of nodes"
+        }
+        guard (1...loops).contains(cpus ?? 1) else { return "cpus must be 1 to nodes × cores" }
+        if replicas == 1, let pool = pools.first(where: { $0.durability == .replicated }) {
+            return "\(pool.name) is replicated, which needs replicas: 2 or 3"
+        }
+        guard rooms.count <= 1_000 else { return "rooms must be at most 1000" }
+        guard Set(rooms.map(\.name)).count == rooms.count else { return "two rooms of one name" }
+        if let problem = entrance.problem { return problem }
         guard !pools.isEmpty, pools.count <= 1_000 else { return "pools must be 1 to 1000" }
         guard Set(pools.map(\.name)).count == pools.count else { return "two pools of one name" }
         guard users <= Self.usersLimit else { return "more than \(Self.usersLimit) users" }

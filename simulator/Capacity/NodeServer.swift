@@ -1,46 +1,102 @@
-/// A request on its way: 32 bytes, taken from a free list when its user sends and given back when
-/// the answer is told, so that memory follows those in flight and not all users.
+import EdgeMemory
+import EdgeTypes
+
+/// A request on its way. It is taken from a free list when its user sends and given back with the
+/// reply, so that memory follows the requests in flight and not all users.
 struct InFlight: BitwiseCopyable {
     /// When the user meant to send.
-    var sendNs: UInt64
-    /// When it came to the node where it is.
-    var arrivedNs: UInt64
+    var sendNs: UInt64 = 0
+    /// When it reached the event loop where it is.
+    var arrivedNs: UInt64 = 0
+    /// When the primary's disk holds its entry, if the reply waits for that.
+    var durableNs: UInt64 = 0
+    var order = OrderID(rawValue: 0)
     /// The user's number in its pool.
-    var user: UInt32
-    /// The next in the same node's queue, or in the free list.
-    var next: UInt32
-    /// Where it is, or is going.
-    var node: UInt16
-    /// The node that its client talks to.
-    var entry: UInt16
-    var pool: UInt16
-    var stage: Stage
-    var outcome: UInt8
+    var user: UInt32 = 0
+    /// The next request in the same list.
+    var next = InFlight.none
+    /// The event loop where it is, or is going.
+    var node: UInt16 = 0
+    /// The event loop that holds its client's connection.
+    var entry: UInt16 = 0
+    /// The event loop that sent it here.
+    var peer: UInt16 = 0
+    var pool: UInt16 = 0
+    /// Which of the entry's shared connections it uses.
+    var connection: UInt16 = 0
+    var stage = Stage.entering
+    var outcome: UInt8 = 0
+    var isPayment = false
+    /// True while it occupies one of a proxy's HTTP connections.
+    var holdsConnection = false
 
     enum Stage: UInt8, BitwiseCopyable {
-        /// From the client to any node.
+        /// From the client to any event loop.
         case entering
         /// From there to the owner.
         case forwarded
-        /// The owner's answer on its way back to where the client is.
+        /// The entry goes to a backup, and the reply waits for it.
+        case copying
+        /// The backup's acknowledgement goes to the owner.
+        case copied
+        /// An entry goes to a backup, and no reply waits for it.
+        case copyOnly
+        /// The reply waits at the owner for the disk.
+        case syncing
+        /// The owner's reply goes back to the client's event loop.
         case answered
     }
 
     static let none = UInt32.max
 }
 
-/// A node as a server with one queue: what waits, until when it is busy, and what it has done.
+/// A first-in, first-out list of requests, linked through `InFlight.next`.
+struct FlightQueue: BitwiseCopyable {
+    private var head = InFlight.none
+    private var tail = InFlight.none
+    private(set) var count: UInt32 = 0
+
+    @inline(__always)
+    mutating func push(_ slot: UInt32, _ flights: inout PlainList<InFlight>) {
+        if count == 0 { head = slot } else { flights[Int(tail)].next = slot }
+        tail = slot
+        count &+= 1
+    }
+
+    @inline(__always)
+    mutating func pop(_ flights: borrowing PlainList<InFlight>) -> UInt32? {
+        guard count > 0 else { return nil }
+        let slot = head
+        head = flights[Int(slot)].next
+        count &-= 1
+        return slot
+    }
+}
+
+/// An event loop as a server with one queue: what waits, until when it is busy, and what it has done.
 ///
 /// Time is told by touching it: between two events a queue changes only where a batch ends.
 struct NodeServer: BitwiseCopyable {
     /// Until then it serves a batch.
     var busyUntilNs: UInt64 = 0
-    var head = InFlight.none
-    var tail = InFlight.none
-    var waiting: UInt32 = 0
+    var queue = FlightQueue()
+    var waiting: UInt32 { queue.count }
     var serving: UInt32 = 0
+    /// The index of its `Processor`.
+    var cpu: Int
     var wakeIsDue = false
+    /// True while it is counted in `Processor.waitingLoops`.
+    var waitsForCPU = false
     var isLost = false
+    /// True once backups serve the shards of this lost loop. It then runs on a backup's CPU.
+    var isAdopted = false
+    var isDown: Bool { isLost && !isAdopted }
+
+    /// HTTP requests that wait in the proxy for a connection, and the connections that are in use.
+    var proxyQueue = FlightQueue()
+    var connectionsInUse = 0
+    /// Writes of room events to viewers that are still to be done.
+    var viewerWrites = 0
 
     /// Group commit: the last sync that was scheduled. What is appended before it begins is in it.
     var syncStartNs: UInt64 = 0
@@ -62,6 +118,8 @@ struct NodeServer: BitwiseCopyable {
     var presentNs: UInt64 = 0
     var sojournNs: UInt64 = 0
     private var countedUntilNs: UInt64 = 0
+
+    init(cpu: Int) { self.cpu = cpu }
 
     /// Counts who was here up to now.
     @inline(__always)

@@ -7,6 +7,8 @@ import Simulator
 struct PoolProgress: ~Copyable {
     let pool: CapacityScenario.Pool
     let key: PoolKey
+    let family: PoolFamily
+    let durability: Durability
     let plan: ArrivalPlan
     let needsRequest: Bool
     private let userSalt: UInt64
@@ -34,7 +36,9 @@ struct PoolProgress: ~Copyable {
 
     init(_ pool: CapacityScenario.Pool, index: Int, random: RandomSource) {
         self.pool = pool
-        key = PoolKey.of(.rain, Text64(pool.name))
+        family = pool.isSale ? .stock : .rain
+        durability = pool.durability
+        key = PoolKey.of(family, Text64(pool.name))
         switch pool.arrivals {
         case .notified(let notification, let reaction):
             plan = ArrivalPlan(
@@ -42,7 +46,7 @@ struct PoolProgress: ~Copyable {
                 pool: UInt64(index), random: random)
         case .recorded(let histogram): plan = ArrivalPlan(histogram, users: pool.users)
         }
-        needsRequest = pool.limit > 1
+        needsRequest = pool.limit > 1 || pool.isSale
         userSalt = random.word(.pools, UInt64(index), 4)
         seed = Bits256(
             random.word(.pools, UInt64(index), 0), random.word(.pools, UInt64(index), 1),
@@ -59,15 +63,45 @@ struct PoolProgress: ~Copyable {
         let closesMs = pool.closesAfterNs.map { opensMs + Int64($0 / 1_000_000) } ?? 0
         return PoolDefinition(
             name: Text64(pool.name), kind: pool.kind, units: pool.packets,
-            amountFen: pool.amountFen, minFen: 1, maxFen: 0, holdMs: 0, slices: pool.slices,
+            amountFen: pool.amountFen, minFen: pool.isSale ? 0 : 1, maxFen: 0,
+            holdMs: pool.isSale ? Limits.holdMs : 0, slices: pool.slices,
             regions: [], seed: seed, seedWasGiven: true, commitment: .zero,
-            durability: pool.durability,
+            // The run models backups around the core, which knows only of the journal.
+            durability: durability == .memory ? .memory : .journal,
             initial: PoolTerms(opensMs: opensMs, closesMs: closesMs, limit: pool.limit))
+    }
+
+    /// A user's grab or reservation, or the payment of the user's order.
+    @inline(__always)
+    func request(_ flight: InFlight, slot: UInt32) -> Request {
+        let ticket = Ticket(core: flight.entry, generation: 0, connection: slot, position: 0)
+        let requestHash = needsRequest ? UInt64(flight.user) &+ 1 : 0
+        if flight.isPayment {
+            return Request(
+                ticket: ticket, operation: .orderPay, family: .stock, order: flight.order,
+                requestHash: requestHash)
+        }
+        return Request(
+            ticket: ticket, operation: family == .stock ? .reserve : .grab, family: family,
+            pool: key, user: userID(flight.user), quantity: family == .stock ? 1 : 0,
+            requestHash: requestHash)
+    }
+
+    /// True if the reply to this request is followed by a payment.
+    @inline(__always)
+    func pays(_ flight: InFlight) -> Bool {
+        family == .stock
+            && (flight.outcome == Outcome.reserved.rawValue
+                || flight.outcome == Outcome.repeat.rawValue)
+            && pool.payments.covers(userID(flight.user))
     }
 
     @inline(__always)
     static func outcome(_ reply: Reply) -> UInt8 {
-        reply.shape == .grab ? reply.outcome.rawValue : error
+        switch reply.shape {
+        case .grab, .reserve, .outcome: reply.outcome.rawValue
+        default: error
+        }
     }
 
     @inline(__always)

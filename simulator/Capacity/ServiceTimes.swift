@@ -1,103 +1,61 @@
-import EdgeMemory
 import EdgeTypes
 import Simulator
 
-/// How long a node's work takes: draws from a calibration.
-///
-/// What always comes together is one draw: taking a message in, and sending one off.
+/// The time that each piece of an event loop's work takes in one scenario.
 struct ServiceTimes: ~Copyable {
-    /// Tables by work and size of batch.
-    private var tables = SlotArray<FastQuantiles>(capacity: 64)
+    let costs: NodeCosts
+    /// A read from a client's socket and a write to it, with TLS if the scenario has it.
+    let readNs: UInt64
+    let writeNs: UInt64
+    /// The work of the node that a user's request enters: all but the core's decision.
+    let userRequestNs: UInt64
+    /// The same for a back end's payment.
+    let paymentRequestNs: UInt64
+    let storeRowNs: UInt64
+    let sync: FastQuantiles
+    let stall: Distribution?
+    private let grantedNs: UInt64
+    private let repeatNs: UInt64
+    private let rejectedNs: UInt64
 
-    /// Classes of batch sizes: 1, 2, 4, … 32 and more.
-    private static let classes = 6
-
-    init(_ calibration: Calibration, sync: CapacityScenario.Sync) {
-        for work in Work.allCases {
-            for batchBits in 0..<Self.classes {
-                let times = Self.times(work, calibration, batch: 1 << batchBits, sync)
-                // A calibration has a dozen quantiles: small tables stay in the fastest cache.
-                tables.append(FastQuantiles(times, bits: 8))
+    init(_ calibration: Calibration, _ scenario: CapacityScenario) {
+        let costs = calibration.node ?? NodeCosts(estimatedFrom: calibration)
+        let entrance = scenario.entrance
+        self.costs = costs
+        let grantedNs = calibration.meanNs(.granted)
+        self.grantedNs = grantedNs
+        repeatNs = calibration.meanNs(.repeat)
+        rejectedNs = calibration.meanNs(.soldOut)
+        readNs = costs.readNs + (entrance.hasTLS ? costs.tlsNs : 0)
+        writeNs = costs.writeNs + (entrance.hasTLS ? costs.tlsNs : 0)
+        var requestNs =
+            switch entrance.via {
+            case .resp: costs.respNs
+            case .http: costs.httpNs + (entrance.hasTokens ? costs.tokenNs : 0)
+            case .websocket: costs.webSocketNs
             }
+        if entrance.connectsForEachRequest {
+            requestNs += costs.connectNs + (entrance.hasTLS ? costs.handshakeNs : 0)
         }
+        userRequestNs = requestNs - min(requestNs, grantedNs)
+        paymentRequestNs = costs.respNs - min(costs.respNs, grantedNs)
+        storeRowNs = scenario.storeRowNs ?? costs.storeRowNs
+        stall = costs.stallsPerSecond > 0 ? Calibration.distribution(costs.stalls) : nil
+        var syncs = calibration.distribution(.sync, batch: 1)
+        if !costs.commits.isEmpty { syncs = Calibration.distribution(costs.commits) }
+        if case .distributed(let given) = scenario.sync { syncs = given }
+        sync = FastQuantiles(syncs, bits: 8)
     }
 
-    private static func times(
-        _ work: Work, _ calibration: Calibration, batch: Int, _ sync: CapacityScenario.Sync
-    ) -> Distribution {
-        func measured(_ operation: Calibration.Operation) -> Distribution {
-            calibration.distribution(operation, batch: batch)
-        }
-        switch work {
-        case .granted: return measured(.granted)
-        case .repeat: return measured(.repeat)
-        case .soldOut: return measured(.soldOut)
-        case .forward: return measured(.forward)
-        case .takeIn: return batch == 1 ? sum(measured(.receive), measured(.decode)) : .zero
-        case .relay: return batch == 1 ? measured(.receive) : .zero
-        case .sendOff: return batch == 1 ? sum(measured(.encode), measured(.send)) : .zero
-        case .sync:
-            if case .distributed(let other) = sync { return other }
-            return measured(.sync)
-        }
-    }
-
-    /// The sum of two independent times: of 128 equal parts of each, every pair.
-    static func sum(_ first: Distribution, _ second: Distribution) -> Distribution {
-        let parts = 128
-        func quantiles(_ distribution: Distribution) -> [UInt64] {
-            (0..<parts).map { distribution.quantileNs((Double($0) + 0.5) / Double(parts)) }
-        }
-        let others = quantiles(second)
-        var sums: [UInt64] = []
-        for one in quantiles(first) { for other in others { sums.append(one + other) } }
-        sums.sort()
-        let points: [Double] = [
-            0.001, 0.01, 0.05, 0.1, 0.2, 0.3, 0.4, 0.5, 0.6, 0.7, 0.8, 0.9, 0.95, 0.99, 0.995,
-            0.999, 0.9999,
-        ]
-        return .empirical(
-            QuantileTable(
-                points.map { point in
-                    let place = min(Int(point * Double(sums.count)), sums.count - 1)
-                    return QuantileTable.Point(probability: point, ns: sums[place])
-                }))
-    }
-
-    /// The class of a batch.
+    /// The core's time for deciding a request that ends in this outcome.
     @inline(__always)
-    static func batchClass(_ count: Int) -> Int {
-        min(63 - (count | 1).leadingZeroBitCount, classes - 1)
-    }
-
-    @inline(__always)
-    func sampleNs(_ work: Work, _ batchClass: Int, _ fraction: UInt32) -> UInt64 {
-        tables[Int(work.rawValue) * Self.classes + batchClass].sampleNs(fraction)
-    }
-
-    enum Work: UInt8, CaseIterable {
-        case granted, `repeat`, soldOut, forward
-        /// A request comes in: receive and decode.
-        case takeIn
-        /// An answer comes in from its owner, to be passed on.
-        case relay
-        /// Something leaves: encode and send.
-        case sendOff
-        case sync
-
-        /// What deciding a grab takes: refusals are alike.
-        @inline(__always)
-        static func of(_ reply: Reply) -> Work {
-            guard reply.shape == .grab else { return .soldOut }
-            switch reply.outcome {
-            case .granted: return .granted
-            case .repeat: return .repeat
-            default: return .soldOut
-            }
+    func decisionNs(_ outcome: UInt8) -> UInt64 {
+        switch outcome {
+        case Outcome.granted.rawValue: grantedNs
+        case Outcome.reserved.rawValue: grantedNs &+ costs.reserveNs
+        case Outcome.paid.rawValue: grantedNs &+ costs.payNs
+        case Outcome.repeat.rawValue: repeatNs
+        default: rejectedNs
         }
     }
-}
-
-extension Distribution {
-    fileprivate static var zero: Distribution { .constant(ns: 0) }
 }

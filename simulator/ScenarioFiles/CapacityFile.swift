@@ -44,6 +44,14 @@ public struct CapacityFile: Sendable {
             var scenario = CapacityScenario(
                 name: name, nodes: nodes, shards: shards, pools: pools)
             try readCluster(&map, &scenario)
+            if let entrance = map.optional("entrance") {
+                scenario.entrance = try entrance.map(readEntrance)
+            }
+            if let rooms = map.optional("rooms") {
+                scenario.rooms = try rooms.list { (room) throws(StrictYAMLError) in
+                    try room.map(readRoom)
+                }
+            }
             if let losses = map.optional("losses") {
                 scenario.losses = try losses.list { (loss) throws(StrictYAMLError) in
                     try loss.map(readLoss)
@@ -66,6 +74,9 @@ public struct CapacityFile: Sendable {
         if let value = map.optional("batch") {
             scenario.batchLimit = try value.count(in: 1...65_536)
         }
+        if let value = map.optional("cores") { scenario.cores = try value.count(in: 1...64) }
+        if let value = map.optional("cpus") { scenario.cpus = try value.count(in: 1...65_536) }
+        if let value = map.optional("replicas") { scenario.replicas = try value.count(in: 1...3) }
         if let value = map.optional("entry") { scenario.entry = try value.choice() }
         if let zones = map.optional("zones") {
             scenario.zones = try zones.list { (zone) throws(StrictYAMLError) in
@@ -90,17 +101,61 @@ public struct CapacityFile: Sendable {
                 .distributed(try map.required("sync").distribution())
             }
         }
-        if let store = map.optional("store") {
-            scenario.storeRows = try store.map { (map) throws(StrictYAMLError) in
-                try map.required("rows").count(in: 1...1_000_000_000)
+        if let store = map.optional("store") { try store.map(readStore, into: &scenario) }
+    }
+
+    private static func readStore(
+        _ map: inout StrictMap, _ scenario: inout CapacityScenario
+    ) throws(StrictYAMLError) {
+        if let value = map.optional("rows") {
+            scenario.storeRows = try value.count(in: 1...1_000_000_000)
+        }
+        if let value = map.optional("cpu") {
+            let rowNs = try value.durationNs()
+            guard rowNs <= 1_000_000_000 else { throw value.unexpected("at most 1s is allowed") }
+            scenario.storeRowNs = rowNs
+        }
+    }
+
+    private static func readEntrance(_ map: inout StrictMap) throws(StrictYAMLError) -> Entrance {
+        var entrance = Entrance(via: try map.required("via").choice())
+        if entrance.via == .websocket { entrance.connections = .each }
+        if let value = map.optional("connections") {
+            let isEach = (try? value.text())?.lowercased() == "each"
+            entrance.connections = isEach ? .each : .perNode(try value.count(in: 1...10_000))
+        }
+        entrance.hasTokens = try map.optional("tokens")?.bool() ?? (entrance.via == .websocket)
+        entrance.hasTLS = try map.optional("tls")?.bool() ?? false
+        return entrance
+    }
+
+    private static func readRoom(
+        _ map: inout StrictMap
+    ) throws(StrictYAMLError) -> CapacityScenario.Room {
+        CapacityScenario.Room(
+            name: try map.required("name").word(),
+            viewers: try map.required("viewers").count(in: 1...100_000_000),
+            eventsPerSecond: try map.required("events-per-second").count(in: 1...1_000))
+    }
+
+    private static func readPayments(
+        _ map: inout StrictMap
+    ) throws(StrictYAMLError) -> CapacityScenario.Payments {
+        var payments = CapacityScenario.Payments()
+        if let value = map.optional("share") { payments.share = try value.ratio() }
+        if let value = map.optional("after") {
+            payments.afterNs = try value.durationNs()
+            guard payments.afterNs <= 600_000_000_000 else {
+                throw value.unexpected("at most 10m is allowed")
             }
         }
+        return payments
     }
 
     private static func readPool(
         _ map: inout StrictMap, _ load: (String) throws -> String?
     ) throws(StrictYAMLError) -> CapacityScenario.Pool {
-        _ = try map.required("kind").choice(PoolWord.self)
+        let isSale = try map.required("kind").choice(PoolWord.self) == .sale
         let name = try map.required("name").word()
         let arrivals = try map.required("arrivals")
         let times = try arrivals.map { (map) throws(StrictYAMLError) in
@@ -113,31 +168,42 @@ public struct CapacityFile: Sendable {
         } else {
             count = try map.required("users").count()
         }
-        let packets = try map.required("packets")
+        let packets = try map.required(isSale ? "units" : "packets")
         var pool = CapacityScenario.Pool(
             name: name, users: count,
             packets: Int64(try packets.count(in: 1...Int(Limits.unitsPerPool))),
-            amountFen: try map.required("amount").fen(),
+            amountFen: try map.required(isSale ? "price" : "amount").fen(),
             slices: UInt32(try map.required("slices").count(in: 1...Limits.slices)),
             arrivals: times)
         if let value = map.optional("limit") {
             pool.limit = UInt32(try value.count(in: 1...Int(Limits.packetsPerUser)))
         }
-        if let value = map.optional("durability") {
-            pool.durability = try value.choice(DurabilityWord.self) == .memory ? .memory : .journal
-        }
-        if let value = map.optional("amounts") {
+        if isSale {
+            (pool.kind, pool.durability) = (.stock, .journal)
+            if let value = map.optional("payments") { pool.payments = try value.map(readPayments) }
+        } else if let value = map.optional("amounts") {
             pool.kind = try value.choice(AmountsWord.self) == .spread ? .spread : .equal
+        }
+        if let value = map.optional("durability") {
+            switch try value.choice(DurabilityWord.self) {
+            case .memory where isSale: throw value.unexpected("a sale is journal or replicated")
+            case .memory: pool.durability = .memory
+            case .journal: pool.durability = .journal
+            case .replicated: pool.durability = .replicated
+            }
         }
         if let value = map.optional("closes") {
             let closesNs = try value.durationNs()
             guard closesNs >= 1_000_000 else { throw value.unexpected("at least 1ms is needed") }
             pool.closesAfterNs = closesNs
         }
-        guard pool.amountFen >= pool.packets else {
+        guard isSale || pool.amountFen >= pool.packets else {
             throw map.error(
                 "amount of \(pool.amountFen) fen is too small for \(pool.packets) packets of at least 1 fen"
             )
+        }
+        guard !isSale || pool.amountFen <= Limits.amountFen / pool.packets else {
+            throw map.error("price × units exceeds the limit of \(Limits.amountFen) fen")
         }
         guard pool.amountFen <= Limits.amountFen else {
             throw map.error("amount exceeds the limit of \(Limits.amountFen) fen")
@@ -209,8 +275,8 @@ public struct CapacityFile: Sendable {
         scenario.objectives.sort { $0.percentile < $1.percentile }
     }
 
-    private enum PoolWord: String, CaseIterable { case rain }
-    private enum DurabilityWord: String, CaseIterable { case memory, journal }
+    private enum PoolWord: String, CaseIterable { case rain, sale }
+    private enum DurabilityWord: String, CaseIterable { case memory, journal, replicated }
     private enum AmountsWord: String, CaseIterable { case spread, equal }
 }
 

@@ -136,7 +136,7 @@ final class DemoCluster: Sendable {
     }
 
     /// Ports that nobody has now, below those that the kernel gives to connections.
-    private static func freePorts(_ count: Int) -> [Int] {
+    static func freePorts(_ count: Int) -> [Int] {
         var held: [Int32] = []
         defer { for descriptor in held { close(descriptor) } }
         var found: [Int] = []
@@ -193,7 +193,7 @@ final class DemoCluster: Sendable {
 
     /// Runs the crowd to its end.
     ///
-    /// - Parameter halfway: called when half of the users have come; they go on meanwhile.
+    /// - Parameter halfway: called in the middle of the rain; the users go on meanwhile.
     func crowd(
         _ arguments: [String], halfway: @escaping @Sendable () async -> Void
     ) async throws -> [String: Any] {

@@ -17,6 +17,7 @@ enum ExampleFiles {
         ),
         ("simulator/scenarios/capacity/rain-recorded.yaml", PackageResources.rain_recorded_yaml),
         ("simulator/scenarios/capacity/room-1m-50.yaml", PackageResources.room_1m_50_yaml),
+        ("simulator/scenarios/capacity/show-6.yaml", PackageResources.show_6_yaml),
         ("simulator/scenarios/capacity/sold-out-50.yaml", PackageResources.sold_out_50_yaml),
         ("simulator/scenarios/faults/cluster.yaml", PackageResources.cluster_yaml),
         ("simulator/scenarios/faults/node.yaml", PackageResources.node_yaml),

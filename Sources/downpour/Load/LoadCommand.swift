@@ -1,6 +1,8 @@
 import ArgumentParser
+import CLoad
 import CapacitySimulator
 import EdgeMemory
+import EdgeServer
 import EdgeTypes
 import EdgeWire
 import Foundation
@@ -11,9 +13,13 @@ struct LoadCommand: ParsableCommand {
         commandName: "load",
         abstract: "Send a capacity scenario's users to a live cluster; does its SLO hold?",
         discussion: """
-            It creates the scenario's rains and closes them at the end. Users arrive at the \
-            scenario's times even if earlier ones are still waiting, and latency counts from those \
-            times. The scenario's packet loss and link settings apply only in the simulator.
+            It creates the scenario's rains and sales, and closes them at the end. Users arrive at \
+            the scenario's times even if earlier ones are still waiting, and latency counts from \
+            those times. They use the scenario's entrance: RESP, HTTP or WebSocket, with tokens and \
+            TLS or without. The scenario's links, zones and losses apply only in the simulator.
+
+            Tokens are signed with DOWNPOUR_TOKEN_KEY. HTTP without tokens needs nodes that run with \
+            --insecure and no token key.
 
             If the cluster has RESP users, set DOWNPOUR_RESP_USER (or DOWNPOUR_RESP_USER_FILE) to \
             the name:password of an operator.
@@ -25,72 +31,165 @@ struct LoadCommand: ParsableCommand {
     @Argument(help: "The scenario file (kind: capacity).") var scenario: String
     @Option(help: "HOST:PORT of the nodes' RESP listeners, with commas.")
     var resp = "127.0.0.1:7601"
+    @Option(help: "HOST:PORT of the nodes' HTTP listeners, if the scenario uses them.")
+    var http = "127.0.0.1:7600"
+    @Option(help: "With TLS: a PEM file of the authorities to trust instead of the system's.")
+    var tlsCa: String?
+    @Flag(help: "Also simulate the run, and print the prediction beside the measurement.")
+    var compare = false
+    @Option(help: "With --compare: a file from `simulate calibrate` instead of the scenario's.")
+    var calibration: String?
     @Option(
         help: "So many users instead, packets and money in proportion.",
         transform: FlagValue.unsigned) var users: UInt64?
-    @Option(help: "Connections to all nodes together.", transform: FlagValue.count)
-    var connections = 50
+    @Option(
+        help: "Shared connections to all nodes together; the scenario's, or 50, otherwise.",
+        transform: FlagValue.count)
+    var connections: Int?
     @Option(help: "Who comes when; the file's otherwise.") var seed: UInt64?
-    @Option(help: "What the rains' names begin with; load-TIME- otherwise.") var prefix: String?
+    @Option(help: "What the pools' names begin with; load-TIME- otherwise.") var prefix: String?
     @Flag(help: "Print one JSON document.") var json = false
 
     private static let mostUsers: UInt64 = 10_000_000
-    private static let bounds = StormLines.Bounds(attempts: 60, open: 1_000_000)
+    /// Their tokens are held in memory.
+    private static let mostUsersWithTokens: UInt64 = 2_000_000
+    private static let mostWebSockets = 100_000
 
     func validate() throws {
-        guard (1...10_000).contains(connections) else {
+        guard (1...10_000).contains(connections ?? 1) else {
             throw ValidationError("--connections: 1 to 10000")
         }
         guard users ?? 1 >= 1 else { throw ValidationError("--users: at least 1") }
+        guard compare || calibration == nil else {
+            throw ValidationError("--calibration needs --compare")
+        }
     }
 
     func run() throws {
-        let wanted = try wantedScenario()
-        let prefix = prefix ?? "load-\(Int(Date().timeIntervalSince1970))-"
-        for pool in wanted.pools {
-            guard let name = Text64((prefix + pool.name).utf8), PoolDraft.isName(name) else {
-                throw ValidationError("--prefix: \(prefix + pool.name) cannot name a rain")
-            }
-        }
-        let nodes: Int
-        let lines: StormLines
         do {
-            let addresses = try StormLines.addresses(resp)
-            nodes = addresses.count
-            lines = try StormLines(
-                addresses, count: max(connections, nodes), login: try login(), bounds: Self.bounds)
+            try load()
         } catch let failure as RESPPipe.Failure {
             Console.note("downpour load: \(failure)")
             throw failure.isRefusal ? Exit.refused : Exit.unreachable
         }
-        let run = LoadRun(wanted, seed: seed ?? wanted.seed, prefix: prefix, lines: lines)
+    }
+
+    private func load() throws {
+        let (wanted, costs) = try wantedScenario()
+        let target = try target(for: wanted)
+        let nodes = wanted.entrance.via == .resp ? target.resp.count : target.http.count
+        var shared = connections ?? Entrance.standardConnections
+        if connections == nil, case .perNode(let count) = wanted.entrance.connections {
+            shared = count * nodes
+        }
+        shared = max(shared, nodes)
+        let executed = LoadPrediction.executed(wanted, nodes: nodes, connections: shared)
+        if compare, let problem = executed.problem {
+            throw ValidationError("--compare: on \(nodes) nodes, \(problem)")
+        }
+        let (seed, prefix) = (seed ?? wanted.seed, try checkedPrefix(wanted))
+        let (login, keys) = (try login(), try keys(for: wanted))
+        let control = try StormLines(
+            target.resp, count: target.resp.count, login: login, tls: target.tls,
+            bounds: StormLines.Bounds(attempts: 60))
+        let requests = try LoadRequests(
+            wanted, arrivals: ArrivalSchedule(wanted, seed: seed).arrivals, prefix: prefix,
+            login: login, keys: keys)
+        let lines = LoadLines(requests, target, shared: shared)
+        guard lines.count + 100 < downpour_raise_file_limit() else {
+            throw ValidationError("\(lines.count) connections exceed the limit on open files")
+        }
+        let run = LoadRun(requests, lines: lines, control: control)
         try run.open()
+        let roundTripNs = compare ? try run.roundTripNs() : 0
         Console.note("\(wanted.users) users are coming …")
-        try run.play()
+        let progress = ProgressBar(total: wanted.users)
+        var replies = 0
+        try run.play { _ in
+            replies += 1
+            if replies % 10_000 == 0 { progress.advance(by: 10_000) }
+        }
+        progress.end()
         run.close()
-        let report = LoadReport(
-            wanted, file: scenario, nodes: nodes, connections: max(connections, nodes), run: run)
+        var report = LoadReport(wanted, file: scenario, nodes: nodes, connections: shared, run: run)
+        if compare {
+            Console.note("simulating the same run …")
+            report.prediction = LoadPrediction(
+                executed, seed: seed, calibration: costs, roundTripNs: roundTripNs)
+        }
         Console.say(json ? try CapacityInput.json(report) : report.text)
         guard report.holds else { throw Exit.failed }
     }
 
-    private func wantedScenario() throws -> CapacityScenario {
+    private func wantedScenario() throws -> (CapacityScenario, Calibration) {
         let root = try CapacityInput.root(scenario)
-        var wanted = try CapacityInput.scenario(root, path: scenario).scenario
+        var (wanted, costs) = try CapacityInput.scenario(root, path: scenario)
+        if let calibration { costs = try CapacityInput.calibration(at: calibration) }
         if let users {
             guard users <= wanted.users else {
                 throw ValidationError("--users: the scenario has \(wanted.users)")
             }
             wanted = wanted.scaled(toUsers: users)
         }
-        guard wanted.users <= Self.mostUsers,
+        let most = wanted.entrance.hasTokens ? Self.mostUsersWithTokens : Self.mostUsers
+        guard wanted.users <= most,
             wanted.pools.reduce(0, { $0 + $1.packets }) <= Limits.unitsPerPool
         else {
             throw ValidationError(
-                "--users: at most \(Self.mostUsers) can be sent, "
-                    + "for \(Limits.unitsPerPool) packets")
+                "--users: at most \(most) can be sent, for \(Limits.unitsPerPool) packets")
         }
-        return wanted
+        let webSockets =
+            wanted.rooms.reduce(0) { $0 + $1.viewers }
+            + (wanted.entrance.via == .websocket ? Int(wanted.users) : 0)
+        guard webSockets <= Self.mostWebSockets else {
+            throw ValidationError(
+                "the scenario has \(webSockets) WebSockets; at most \(Self.mostWebSockets) can be "
+                    + "opened, so use --users or fewer viewers")
+        }
+        return (wanted, costs)
+    }
+
+    private func target(for wanted: CapacityScenario) throws -> LoadTarget {
+        var target = LoadTarget(resp: try StormLines.addresses(resp))
+        if wanted.entrance.via != .resp || !wanted.rooms.isEmpty {
+            target.http = try StormLines.addresses(http, flag: "--http")
+        }
+        guard wanted.entrance.hasTLS || tlsCa == nil else {
+            throw ValidationError("--tls-ca needs a scenario whose entrance has tls: true")
+        }
+        do {
+            if wanted.entrance.hasTLS { target.tls = try ClientTLS(authorities: tlsCa) }
+        } catch {
+            throw ValidationError("--tls-ca: \(error)")
+        }
+        return target
+    }
+
+    private func checkedPrefix(_ wanted: CapacityScenario) throws -> String {
+        let prefix = prefix ?? "load-\(Int(Date().timeIntervalSince1970))-"
+        for own in wanted.pools.map(\.name) + wanted.rooms.map(\.name) {
+            guard let name = Text64((prefix + own).utf8), PoolDraft.isName(name) else {
+                throw ValidationError("--prefix: \(prefix + own) cannot name a pool or a room")
+            }
+        }
+        return prefix
+    }
+
+    /// - Returns: nil if the scenario needs no tokens.
+    private func keys(for wanted: CapacityScenario) throws -> TokenKeyRing? {
+        guard wanted.entrance.hasTokens || !wanted.rooms.isEmpty else { return nil }
+        guard let secret = try Secret.read("TOKEN_KEY") else {
+            Console.note(
+                "downpour load: the scenario needs tokens; set DOWNPOUR_TOKEN_KEY to the nodes' key"
+            )
+            throw Exit.configuration
+        }
+        do {
+            return try TokenKeyRing(secret)
+        } catch {
+            Console.note("downpour load: DOWNPOUR_TOKEN_KEY: \(error)")
+            throw Exit.configuration
+        }
     }
 
     private func login() throws -> RESPPipe.Login? {

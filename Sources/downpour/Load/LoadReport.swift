@@ -36,6 +36,8 @@ struct LoadReport: Encodable {
         let grantedFen: Int64
         let unserved: UInt64
         let outcomes: [String: UInt64]
+        /// For a sale, the orders that were paid.
+        let paid: UInt64?
         let answersPerSecond: Double
         let latency: Latency
     }
@@ -57,6 +59,16 @@ struct LoadReport: Encodable {
     let retries: Int
     /// How long after their moments users were sent.
     let generatorLate: Latency
+    /// The part of its busiest second in which the generator had work.
+    let generatorBusy: Double
+    let entrance: String
+    /// From the first user's intended time to the last reply.
+    let repliesPerSecond: Double
+    let unserved: UInt64
+    /// Room events that viewers received; nil without rooms.
+    let roomDeliveries: Int?
+    /// With `--compare`.
+    var prediction: LoadPrediction?
 
     init(
         _ scenario: CapacityScenario, file: String, nodes: Int, connections: Int, run: LoadRun
@@ -66,8 +78,16 @@ struct LoadReport: Encodable {
         self.nodes = nodes
         self.connections = connections
         users = scenario.users
-        retries = run.retries
-        generatorLate = Latency(run.lateness)
+        retries = run.driver.retries
+        generatorLate = Latency(run.driver.lateness)
+        generatorBusy = run.driver.peakBusy
+        let isShared = scenario.entrance.connections != .each
+        entrance = scenario.entrance.text(connectionsPerNode: isShared ? connections / nodes : nil)
+        let firstNs = run.tallies.map(\.firstNs).min() ?? 0
+        let lastNs = run.tallies.map(\.lastNs).max() ?? 0
+        repliesPerSecond = lastNs > firstNs ? Double(users) * 1e9 / Double(lastNs - firstNs) : 0
+        unserved = run.tallies.reduce(0) { $0 + $1.unserved }
+        roomDeliveries = scenario.rooms.isEmpty ? nil : run.driver.deliveries
         pools = run.tallies.map(Pool.init)
         var all = PoolTally.histogram()
         for tally in run.tallies { all.add(tally.latencies) }
@@ -77,7 +97,7 @@ struct LoadReport: Encodable {
             unservedPercent: run.tallies.map(\.unservedPercent).max() ?? 0, doorsMs: nil)
         objectives = judgement.objectives
         verdict = judgement.sentence
-        checks = Self.checks(run)
+        checks = Self.checks(run) + Self.furtherChecks(scenario, run)
         holds = judgement.holds && checks.allSatisfy(\.holds)
     }
 
@@ -109,20 +129,37 @@ struct LoadReport: Encodable {
         ]
     }
 
+    /// The checks of sales and rooms, for scenarios that have them.
+    private static func furtherChecks(_ scenario: CapacityScenario, _ run: LoadRun) -> [Check] {
+        var checks: [Check] = []
+        if scenario.pools.contains(where: \.isSale) {
+            let holds = zip(run.tallies, run.books).allSatisfy { tally, books in
+                tally.failedPayments == 0 && books?.sold == Int64(tally.paid)
+            }
+            checks.append(Check(name: "every payment was accepted and counted once", holds: holds))
+        }
+        if !scenario.rooms.isEmpty {
+            let holds = run.failedEvents == 0 && run.driver.deliveries == run.driver.deliveriesDue
+            checks.append(Check(name: "every viewer received every room event", holds: holds))
+        }
+        return checks
+    }
+
     var text: String {
         let heads = ["", "users", "packets", "granted", "unserved", "answers/s"]
         let times = ["p50", "p90", "p99", "p99.9", "max"]
         var lines = [
             verdict, "",
             "\(scenario): \(Figures.grouped(Int64(users))) users, "
-                + (nodes == 1 ? "one node" : "\(nodes) nodes") + ", \(connections) connections",
+                + (nodes == 1 ? "one node" : "\(nodes) nodes") + ", \(entrance)",
         ]
         lines += Figures.table([heads] + pools.map(\.cells))
         lines += ["", "Outcomes"]
         for pool in pools {
             let outcomes = pool.outcomes.sorted { ($1.value, $0.key) < ($0.value, $1.key) }
                 .map { "\($0.key) \(Figures.grouped(Int64($0.value)))" }
-            lines.append("  \(pool.name): \(outcomes.joined(separator: ", "))")
+            let paid = pool.paid.map { "; paid \(Figures.grouped(Int64($0)))" } ?? ""
+            lines.append("  \(pool.name): \(outcomes.joined(separator: ", "))\(paid)")
         }
         if retries > 0 { lines.append("  tried again \(Figures.grouped(Int64(retries))) times") }
         lines += ["", "Latency from the intended moment, ms"]
@@ -130,6 +167,7 @@ struct LoadReport: Encodable {
         if pools.count > 1 { rows.append(["all"] + latency.cells) }
         rows.append(["of it, the generator's own"] + generatorLate.cells)
         lines += Figures.table(rows)
+        if let prediction { lines += [""] + prediction.lines(beside: self) }
         lines += ["", "Checks"] + Figures.checks(checks.map { ($0.name, $0.holds) })
         return lines.joined(separator: "\n")
     }
@@ -144,6 +182,7 @@ extension LoadReport.Pool {
         grantedFen = tally.fen
         unserved = tally.unserved
         outcomes = tally.outcomes
+        paid = tally.pool.isSale ? tally.paid : nil
         answersPerSecond = tally.answersPerSecond
         latency = LoadReport.Latency(tally.latencies)
     }

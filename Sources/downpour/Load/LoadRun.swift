@@ -1,104 +1,124 @@
 import CapacitySimulator
 import EdgeTypes
 import Foundation
-import Histogram
 
-/// A scenario's users at a live cluster, in rains of their own.
+/// A scenario's users at a live cluster, in pools of their own.
 final class LoadRun {
-    private let lines: StormLines
-    private let names: [String]
-    private let arrivals: [ArrivalSchedule.Arrival]
-    private(set) var tallies: [PoolTally]
-    /// What the cluster says was granted in each pool; nil: it does not say.
-    private(set) var books: [(packets: Int64, fen: Fen)?] = []
-    /// How long after its intended moment each user was sent: the generator's own delay.
-    private(set) var lateness = PoolTally.histogram()
-    var retries: Int { lines.refused }
-
-    /// Without an answer for so long after the last one, those who still wait are given up.
-    private static let patienceNs: UInt64 = 15_000_000_000
-    /// Between the agreement on the moment at which the crowd begins, and that moment.
-    private static let leadMs: Int64 = 500
-
-    init(_ scenario: CapacityScenario, seed: UInt64, prefix: String, lines: StormLines) {
-        self.lines = lines
-        names = scenario.pools.map { prefix + $0.name }
-        arrivals = ArrivalSchedule(scenario, seed: seed).arrivals
-        tallies = scenario.pools.map { PoolTally($0) }
+    /// What the cluster says it granted in a pool, and for a sale how many units are paid.
+    struct Books {
+        let packets: Int64
+        let fen: Fen
+        let sold: Int64
     }
 
-    /// Creates the pools, and returns once every slice of them is ready.
+    let driver: LoadDriver
+    private(set) var tallies: [PoolTally]
+    /// Nil for a pool that the cluster did not report on.
+    private(set) var books: [Books?] = []
+    /// Room events that got an error or no reply.
+    private(set) var failedEvents = 0
+    private let requests: LoadRequests
+    private let lines: LoadLines
+    /// The operator's connections.
+    private let control: StormLines
+    private var names: [String] { requests.pools }
+
+    /// Between the agreement on the moment at which the crowd begins, and that moment.
+    static let leadMs: Int64 = 500
+
+    init(
+        _ requests: LoadRequests, lines: LoadLines, control: StormLines,
+        bounds: LoadDriver.Bounds = .init()
+    ) {
+        self.requests = requests
+        self.lines = lines
+        self.control = control
+        driver = LoadDriver(requests, lines, bounds: bounds)
+        tallies = requests.scenario.pools.map { PoolTally($0) }
+    }
+
+    /// One command for each pool, with the prefix `RAIN.` or `STOCK.`.
+    private func commands(_ verb: String) -> [String] {
+        zip(names, tallies).map { "\($1.pool.isSale ? "STOCK" : "RAIN").\(verb) \($0)" }
+    }
+
+    /// Creates the pools, waits until their slices are ready, and opens the users' connections.
     func open() throws {
-        let creations = zip(names, tallies).map { name, tally in
+        let creations = zip(commands("CREATE"), tallies).map { command, tally in
             let pool = tally.pool
-            return "RAIN.CREATE \(name) AMOUNT \(pool.amountFen) COUNT \(pool.packets) "
-                + "KIND \(pool.kind) LIMIT \(pool.limit) SLICES \(pool.slices) "
+            let size =
+                pool.isSale
+                ? "UNITS \(pool.packets) PRICE \(pool.amountFen)"
+                : "AMOUNT \(pool.amountFen) COUNT \(pool.packets) KIND \(pool.kind)"
+            return "\(command) \(size) LIMIT \(pool.limit) SLICES \(pool.slices) "
                 + "DURABILITY \(pool.durability)"
         }
         _ = try require(creations)
-        _ = try require(names.map { "RAIN.WARM \($0)" })
-        let infos = try require(names.map { "RAIN.INFO \($0)" })
-        for (name, info) in zip(names, infos) where info["granted"] != 0 {
+        _ = try require(commands("WARM"))
+        for (name, info) in zip(names, try require(commands("INFO")))
+        where Self.books(info)?.packets != 0 {
             Console.note("downpour load: \(name) was used before: name another --prefix")
             throw Exit.failed
         }
+        try lines.open()
     }
 
-    /// Sends every user at their moment, and waits for the last answers.
-    func play() throws {
-        let startNs = StormLines.now() + UInt64(Self.leadMs) * 1_000_000
-        let startMs = Int64(Date().timeIntervalSince1970 * 1_000) + Self.leadMs
+    /// Sends every user at their time, and waits for the last replies.
+    ///
+    /// - Parameter replied: called with the time of each reply to a user.
+    func play(leadMs: Int64 = LoadRun.leadMs, replied: (UInt64) -> Void) throws {
+        let startNs = StormLines.now() + UInt64(leadMs) * 1_000_000
+        let startMs = Int64(Date().timeIntervalSince1970 * 1_000) + leadMs
         _ = try require(
-            zip(names, tallies).compactMap { name, tally in
+            zip(commands("ALTER"), tallies).compactMap { command, tally in
                 tally.pool.closesAfterNs.map {
-                    "RAIN.ALTER \(name) load CLOSES \(startMs + Int64($0 / 1_000_000))"
+                    "\(command) load CLOSES \(startMs + Int64($0 / 1_000_000))"
                 }
             })
-        let progress = ProgressBar(total: UInt64(arrivals.count))
-        let unsent = lines.openLoop(
-            arrivals.count, patienceNs: Self.patienceNs,
-            job: { [arrivals] place in
-                StormLines.Job(
-                    number: UInt32(place), place: UInt32(place),
-                    meantNs: startNs + arrivals[place].sendNs)
-            },
-            command: grab,
-            sent: { count, lateNs in
-                lateness.record(lateNs)
-                if count % 1_000 == 0 { progress.advance(by: 1_000) }
-            },
-            answered: { job, reply in
-                note(reply, for: job)
-                return nil
-            })
-        progress.end()
-        for job in unsent + lines.abandon() { note(nil, for: job) }
-    }
-
-    private func grab(_ job: StormLines.Job) -> String {
-        let arrival = arrivals[Int(job.number)]
-        let pool = Int(arrival.pool)
-        let request = tallies[pool].pool.limit > 1 ? " r\(arrival.user)" : ""
-        return "RAIN.GRAB \(names[pool]) \(arrival.user)\(request)"
-    }
-
-    private func note(_ reply: RESPReply?, for job: StormLines.Job) {
-        tallies[Int(arrivals[Int(job.number)].pool)].note(reply, for: job, atNs: StormLines.now())
+        let arrivals = requests.arrivals
+        driver.run(startNs: startNs) { job, reply, nowNs in
+            guard job.kind != .roomEvent else {
+                return failedEvents += reply?.isError == false ? 0 : 1
+            }
+            let arrival = arrivals[Int(job.number)]
+            guard job.kind == .user else {
+                return tallies[Int(arrival.pool)].notePayment(reply, attempts: job.attempts)
+            }
+            tallies[Int(arrival.pool)].note(
+                reply, attempts: job.attempts, meantNs: startNs + arrival.sendNs, atNs: nowNs)
+            replied(nowNs)
+        }
     }
 
     /// Asks what was granted, and closes the pools.
     func close() {
-        books = ask(names.map { "RAIN.INFO \($0)" }).map { info in
-            guard let packets = info?["granted"], let fen = info?["granted_fen"] else { return nil }
-            return (packets, fen)
+        _ = lines.closeAll()
+        books = ask(commands("INFO")).map { $0.flatMap(Self.books) }
+        _ = ask(commands("CLOSE"))
+    }
+
+    private static func books(_ info: RESPReply) -> Books? {
+        if let packets = info["granted"], let fen = info["granted_fen"] {
+            return Books(packets: packets, fen: fen, sold: 0)
         }
-        _ = ask(names.map { "RAIN.CLOSE \($0)" })
+        guard let pending = info["pending"], let sold = info["sold"] else { return nil }
+        return Books(packets: pending + sold, fen: 0, sold: sold)
+    }
+
+    /// The median time of a `PING` to a node.
+    func roundTripNs() throws -> UInt64 {
+        let times = try (0..<101).map { _ in
+            let startNs = StormLines.now()
+            _ = try require(["PING"])
+            return StormLines.now() - startNs
+        }
+        return times.sorted()[times.count / 2]
     }
 
     private func ask(_ commands: [String]) -> [RESPReply?] {
         var replies = [RESPReply?](repeating: nil, count: commands.count)
-        lines.closedLoop(commands) { place, reply in replies[place] = reply }
-        _ = lines.abandon()
+        control.closedLoop(commands) { place, reply in replies[place] = reply }
+        _ = control.abandon()
         return replies
     }
 

@@ -5,8 +5,10 @@ import Histogram
 /// What a pool's users were told, and whether that can be.
 struct PoolTally {
     let pool: CapacityScenario.Pool
-    /// By outcome; errors by their code.
-    private(set) var outcomes: [String: UInt64] = [:]
+    /// Replies by the raw value of their outcome, and errors by their code.
+    private var outcomeCounts = [UInt64](repeating: 0, count: 256)
+    private var errors: [String: UInt64] = [:]
+    /// Packets granted, or units reserved.
     private(set) var granted: UInt64 = 0
     private(set) var fen: Fen = 0
     /// Grants of packets that somebody else has, or that there are not.
@@ -17,11 +19,15 @@ struct PoolTally {
     private(set) var latencies = Self.histogram()
     /// A bit for each packet that somebody has.
     private var taken: [UInt64]
-    private var firstNs = UInt64.max
-    private var lastNs: UInt64 = 0
+    private var orders: Set<String> = []
+    private(set) var paid: UInt64 = 0
+    /// Payments that got no reply, or another one than `paid`.
+    private(set) var failedPayments: UInt64 = 0
+    private(set) var firstNs = UInt64.max
+    private(set) var lastNs: UInt64 = 0
 
     static func histogram() -> Histogram<UInt64> {
-        Histogram(numberOfSignificantValueDigits: .three)
+        Histogram(highestTrackableValue: 1 << 48, numberOfSignificantValueDigits: .three)
     }
 
     init(_ pool: CapacityScenario.Pool) {
@@ -29,27 +35,44 @@ struct PoolTally {
         taken = Array(repeating: 0, count: Int(pool.packets / 64) + 1)
     }
 
-    /// - Parameter reply: nil: there was none.
-    mutating func note(_ reply: RESPReply?, for job: StormLines.Job, atNs nowNs: UInt64) {
-        latencies.record(nowNs - job.meantNs)
-        firstNs = min(firstNs, job.meantNs)
+    /// Counts by outcome; errors by their code.
+    var outcomes: [String: UInt64] {
+        var counts = errors
+        for (raw, count) in outcomeCounts.enumerated() where count > 0 {
+            counts[Outcome(rawValue: UInt8(raw))?.word ?? ""] = count
+        }
+        return counts
+    }
+
+    /// - Parameter reply: nil if the user got none.
+    mutating func note(_ reply: LoadReply?, attempts: UInt16, meantNs: UInt64, atNs nowNs: UInt64) {
+        latencies.record(nowNs - min(nowNs, meantNs))
+        firstNs = min(firstNs, meantNs)
         lastNs = max(lastNs, nowNs)
-        guard let reply, !reply.isError else {
+        guard let reply, var outcome = reply.outcome else {
             failed += 1
-            let code = reply?.text.split(separator: " ").first ?? "unanswered"
-            outcomes[String(code), default: 0] += 1
+            errors[reply.map { $0.isError ? $0.text : "unexpected" } ?? "unanswered", default: 0] +=
+                1
             return
         }
-        // The first answer got lost, and the second says what the first did.
-        let isLate = reply.text == "repeat" && job.attempts > 0
-        let outcome = isLate ? "granted" : reply.text
-        outcomes[outcome, default: 0] += 1
-        if outcome == "granted" { take(reply.number(2) ?? -1, fen: reply.number(1) ?? 0) }
+        // The first reply was lost, and the second repeats it.
+        if outcome == .repeat, attempts > 0 { outcome = pool.isSale ? .reserved : .granted }
+        outcomeCounts[Int(outcome.rawValue)] += 1
+        if outcome == .granted { take(reply.packet, fen: reply.fen) }
+        if outcome == .reserved {
+            granted += 1
+            if !orders.insert(reply.text).inserted { wrongPackets += 1 }
+        }
+    }
+
+    mutating func notePayment(_ reply: LoadReply?, attempts: UInt16) {
+        let isPaid = reply?.outcome == .paid || (reply?.outcome == .repeat && attempts > 0)
+        if isPaid { paid += 1 } else { failedPayments += 1 }
     }
 
     private mutating func take(_ packet: Int64, fen: Fen) {
         granted += 1
-        self.fen += fen
+        self.fen &+= fen
         guard packet >= 0, packet < pool.packets else {
             wrongPackets += 1
             return

@@ -7,12 +7,21 @@ struct CalibrateCommand: ParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "calibrate",
         abstract: "Measure the node's operations on this machine, for capacity scenarios.",
-        discussion: "Takes half a minute. The machine should have nothing else to do.")
+        discussion: """
+            It times the core and the kernel, and then starts nodes on loopback and measures the CPU \
+            that they use for each protocol, for forwarding, copies and the store, and how often the \
+            machine stalls them. The nodes' files go under the working directory, so run it on the disk \
+            that nodes will use.
+
+            It takes about two minutes and needs two CPUs that have nothing else to do.
+            """)
 
     @Option(
         help: "The file to write; by default NAME.json, in simulator/calibration if that exists.")
     var out: String?
     @Option(help: "The calibration's name; the host's otherwise.") var name: String?
+
+    @Flag(help: "Take a quarter of a minute, for rough figures.") var quick = false
 
     func run() throws {
         let name = name ?? ProcessInfo.processInfo.hostName
@@ -20,10 +29,12 @@ struct CalibrateCommand: ParsableCommand {
         let path = out ?? (isCheckout ? "simulator/calibration/" : "") + "\(name).json"
         var bench = CalibrationBench()
         let measurements = bench.measure { Console.note($0) }
-        let calibration = Calibration(
+        var calibration = Calibration(
             name: name, cpu: Self.cpu(), cores: ProcessInfo.processInfo.activeProcessorCount,
             commit: Self.commit(), date: ISO8601DateFormatter().string(from: Date()),
             measurements: measurements)
+        let costs = try measureNodes(calibration)
+        calibration.node = costs
         try CapacityInput.write(try CapacityInput.json(calibration) + "\n", to: path)
         for measurement in measurements {
             let median = measurement.quantiles.first { $0.part >= 0.5 }?.ns ?? 0
@@ -32,7 +43,48 @@ struct CalibrateCommand: ParsableCommand {
                 "\(measurement.operation.rawValue) in batches of \(measurement.batch): "
                     + "p50 \(median) ns, p99 \(high) ns")
         }
+        Console.say("\nA node's process\n" + Self.table(costs).joined(separator: "\n"))
         Console.say("written: \(path)")
+    }
+
+    private func measureNodes(_ core: Calibration) throws -> NodeCosts {
+        let directory = URL(fileURLWithPath: ".downpour-calibrate-\(getpid()).d")
+        let children = ChildProcesses()
+        let signals = EndSignals.handle { signal in
+            children.killAll()
+            usleep(100_000)
+            try? FileManager.default.removeItem(at: directory)
+            _exit(128 + signal)
+        }
+        defer { for source in signals { source.cancel() } }
+        var nodes = NodeCalibration(directory: directory, isQuick: quick, children)
+        do {
+            return try nodes.measure(core: core)
+        } catch let failure as RESPPipe.Failure {
+            Console.note("downpour simulate calibrate: \(failure)")
+            throw Exit.failed
+        }
+    }
+
+    private static func table(_ costs: NodeCosts) -> [String] {
+        let times: [(String, UInt64)] = [
+            ("a turn of the event loop", costs.wakeNs), ("a socket's read", costs.readNs),
+            ("a socket's write", costs.writeNs), ("a RESP grab", costs.respNs),
+            ("an HTTP grab", costs.httpNs), ("a WebSocket grab", costs.webSocketNs),
+            ("+ a reservation", costs.reserveNs), ("+ a payment", costs.payNs),
+            ("+ a token", costs.tokenNs), ("+ TLS, for each read or write", costs.tlsNs),
+            ("+ a new connection", costs.connectNs), ("+ a TLS handshake", costs.handshakeNs),
+            ("a sync of the journal", costs.syncNs), ("a forward to another loop", costs.mailNs),
+            ("a forward to another node", costs.forwardNs),
+            ("a read or write between nodes", costs.linkNs), ("a copy to a backup", costs.copyNs),
+            ("a room event for a viewer", costs.viewerNs), ("a row of the store", costs.storeRowNs),
+        ]
+        let rows = times.map { [$0, String(format: "%.2f", Double($1) / 1_000)] }
+        let longestMs = Double(costs.stalls.last?.ns ?? 0) / 1e6
+        return Figures.table([["", "CPU, µs"]] + rows) + [
+            String(
+                format: "  %.1f stalls a second, up to %.0f ms", costs.stallsPerSecond, longestMs)
+        ]
     }
 
     private static func cpu() -> String {

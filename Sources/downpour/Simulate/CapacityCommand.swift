@@ -9,13 +9,15 @@ struct CapacityCommand: ParsableCommand {
         abstract: "Replay a scenario's users against the node core; does its SLO hold?",
         discussion: """
             Exit 0: the SLO holds; 1: it does not; 2: the run contradicts itself; 65: bad file.
-            Nodes have one core each and are fed through one queue; journals and stores are
-            counted and take calibrated time.
+            Every request runs through the node's real core. Sockets, protocols, the journal, backups \
+            and the store take the times that `simulate calibrate` measured.
             """)
 
     @Argument(help: "The scenario file (kind: capacity or room).") var scenario: String
     @Option(help: "The first replication's seed; the file's otherwise.") var seed: UInt64?
     @Option(help: "Replications, each with the next seed.") var replications: Int?
+    @Option(help: "A file from `simulate calibrate` instead of the scenario's.")
+    var calibration: String?
     @Flag(help: "Print one JSON document.") var json = false
     @Option(help: "Write a page with plots.") var html: String?
     @Flag(help: "Also find how many nodes are needed, with none, one and more of them lost.")
@@ -37,7 +39,8 @@ struct CapacityCommand: ParsableCommand {
         HugePages.use()
         let root = try CapacityInput.root(scenario)
         if let room = try CapacityInput.room(root) { return try run(room) }
-        let (wanted, calibration) = try CapacityInput.scenario(root, path: scenario)
+        let (wanted, named) = try CapacityInput.scenario(root, path: scenario)
+        let calibration = try calibration.map(CapacityInput.calibration(at:)) ?? named
         let first = seed ?? wanted.seed
         var results: [CapacityResult] = []
         for number in 0..<(replications ?? wanted.replications) {
@@ -63,7 +66,7 @@ struct CapacityCommand: ParsableCommand {
     }
 
     private func run(_ room: RoomCapacityScenario) throws {
-        guard replications == nil, html == nil, !plan, queue == "ladder" else {
+        guard replications == nil, html == nil, calibration == nil, !plan, queue == "ladder" else {
             throw ValidationError("a scenario of kind room takes only --seed and --json")
         }
         var room = room

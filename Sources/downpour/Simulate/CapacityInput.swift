@@ -47,7 +47,10 @@ enum CapacityInput {
         guard let name else {
             return try JSONDecoder().decode(Calibration.self, from: Data(ExampleFiles.calibration))
         }
-        let place = beside(path, name)
+        return try calibration(at: beside(path, name))
+    }
+
+    static func calibration(at place: String) throws -> Calibration {
         do {
             let data = Data(try TextFile.read(place).utf8)
             let calibration = try JSONDecoder().decode(Calibration.self, from: data)

@@ -1,0 +1,1 @@
+../../../../simulator/scenarios/capacity/show-6.yaml

@@ -1,0 +1,150 @@
+import CapacitySimulator
+import NIOCore
+
+/// One of the load generator's connections, and the requests whose replies come next on it.
+final class LoadLine {
+    enum Role {
+        /// Many users' requests go over it.
+        case shared
+        /// It is opened for one request.
+        case single
+        /// A user's WebSocket, which may be in one of the scenario's rooms.
+        case viewer(user: String, room: Int?)
+    }
+
+    let via: Entrance.Via
+    let role: Role
+    /// Which node it leads to. A viewer moves on to the next node when its connection breaks.
+    var node: Int
+    /// Nil while it is broken.
+    private(set) var socket: ClientSocket?
+    var output = ByteBuffer()
+    var waiting = CircularBuffer<LoadJob>(initialCapacity: 2)
+    /// True while it is in the driver's list of lines to flush, or of idle lines.
+    var isDirty = false
+    var isIdle = false
+    /// The start of a reply whose end has not arrived.
+    private var partial: [UInt8] = []
+    /// Replies to the greeting that are still to come.
+    private var greetings = 0
+    private var isUpgraded = false
+
+    /// True once the node has accepted the greeting.
+    var isOpen: Bool { socket != nil && greetings == 0 }
+
+    private static let mostReplyBytes = 4 << 20
+
+    init(via: Entrance.Via, role: Role, node: Int) {
+        self.via = via
+        self.role = role
+        self.node = node
+    }
+
+    func connect(to address: SocketAddress, tls: ClientTLS?, _ requests: LoadRequests) throws {
+        let socket = try ClientSocket(to: address, tls: tls)
+        socket.resetOnClose()
+        self.socket = socket
+        let isShared = if case .shared = role { true } else { false }
+        switch via {
+        case .resp: greetings = requests.greetRESP(isShared: isShared, to: &output)
+        case .http:
+            if isShared { output.writeStaticString(LoadRequests.healthCheck) }
+            greetings = isShared ? 1 : 0
+        case .websocket:
+            output.writeString(LoadRequests.upgrade)
+            greetings = 1
+        }
+    }
+
+    /// Closes the socket, and returns the requests that got no reply.
+    func close() -> CircularBuffer<LoadJob> {
+        defer { waiting = CircularBuffer(initialCapacity: 2) }
+        (socket, partial, isUpgraded) = (nil, [], false)
+        output.clear()
+        return waiting
+    }
+
+    /// Writes as much as the socket takes.
+    func flush() throws {
+        guard let socket else { return }
+        while output.readableBytes > 0 {
+            let count = try output.readWithUnsafeReadableBytes(socket.write)
+            guard count == 0 else { continue }
+            if output.readerIndex > output.readableBytes { output.discardReadBytes() }
+            return
+        }
+        output.clear()
+    }
+
+    enum Input {
+        case reply(LoadJob, LoadReply)
+        case roomEvent
+    }
+
+    /// Reads all input, and passes on what it holds.
+    ///
+    /// - Parameter untilEnd: true if the node has closed its side, so that the end must be read.
+    func read(
+        into buffer: UnsafeMutableRawBufferPointer, untilEnd: Bool, _ requests: LoadRequests,
+        _ take: (Input) -> Void
+    ) throws {
+        while let socket, case let count = try socket.read(into: buffer), count > 0 {
+            let fresh = UnsafeRawBufferPointer(rebasing: buffer[..<count])
+            if partial.isEmpty {
+                partial.append(contentsOf: fresh[try parse(fresh, requests, take)...])
+            } else {
+                let bytes = partial + fresh
+                partial = Array(
+                    bytes[try bytes.withUnsafeBytes { try parse($0, requests, take) }...])
+            }
+            guard partial.count <= Self.mostReplyBytes else {
+                throw RESPPipe.Failure(description: "the reply is not \(via.rawValue)")
+            }
+            if count < buffer.count, socket.isDrainedByShortRead, !untilEnd { return }
+        }
+    }
+
+    /// - Returns: the number of bytes that complete replies took.
+    private func parse(
+        _ bytes: UnsafeRawBufferPointer, _ requests: LoadRequests, _ take: (Input) -> Void
+    ) throws -> Int {
+        var reader = ReplyReader(bytes)
+        while !isUpgraded, let reply = via == .resp ? reader.resp() : reader.http() {
+            try accept(reply, take)
+            guard case .viewer(let user, let room) = role else { continue }
+            isUpgraded = true
+            greetings = try requests.signIn(user, room: room, to: &output)
+        }
+        while isUpgraded, let frame = reader.frame() {
+            var payload = frame.payload
+            guard frame.opcode != 8 else {
+                let code = bytes[payload].prefix(2).reduce(0) { ($0 << 8) | Int($1) }
+                throw RESPPipe.Failure(
+                    description: "the node closed the WebSocket with code \(code)",
+                    isRefusal: code == 3_500)
+            }
+            while frame.opcode == 1, !payload.isEmpty {
+                switch reader.message(from: &payload) {
+                case .ping: LoadRequests.frame("{}", to: &output)
+                case .reply(let reply): try accept(reply, take)
+                case .event: take(.roomEvent)
+                case .other: break
+                }
+            }
+        }
+        return reader.position
+    }
+
+    @inline(__always)
+    private func accept(_ reply: LoadReply, _ take: (Input) -> Void) throws {
+        if greetings > 0 {
+            guard !reply.isError else {
+                throw RESPPipe.Failure(
+                    description: "the node replied \(reply.text)", isRefusal: !reply.isTemporary)
+            }
+            greetings -= 1
+        } else if let job = waiting.popFirst() {
+            take(.reply(job, reply))
+        }
+    }
+}

@@ -1,0 +1,283 @@
+import CLoad
+import CapacitySimulator
+import EdgeTypes
+import Glibc
+import NIOCore
+
+/// Where a cluster's nodes listen, and how to be admitted there.
+struct LoadTarget {
+    var resp: [SocketAddress]
+    /// Empty if the scenario has neither HTTP nor WebSockets.
+    var http: [SocketAddress] = []
+    var tls: ClientTLS?
+}
+
+/// All connections of a load run: opens them, picks one for each request, and repairs them.
+final class LoadLines {
+    /// The shared connections to one node.
+    private final class Lane {
+        var lines: [LoadLine] = []
+        /// For connections that carry one request at a time: the free ones, and the requests that
+        /// wait for one, as they would in a proxy.
+        var idle: [LoadLine] = []
+        var queue = CircularBuffer<LoadJob>()
+        var next = 0
+    }
+
+    /// Requests whose connection broke. The driver sends them again.
+    var lost: [LoadJob] = []
+    /// The connections that stay open for the whole run.
+    var count: Int { standing.count }
+
+    private let requests: LoadRequests
+    private let target: LoadTarget
+    private let via: Entrance.Via
+    private let isPipelined: Bool
+    private var users: [Lane] = []
+    private var backEnds: [Lane] = []
+    /// For WebSocket users, the line of each arrival.
+    private var ownLines: [LoadLine] = []
+    private var standing: [LoadLine] = []
+    private var broken: [LoadLine] = []
+    private var redialNs: UInt64 = 0
+    private var lastFailure: RESPPipe.Failure?
+    private var byDescriptor: [LoadLine?] = []
+    private var dirty: [LoadLine] = []
+    private let poll = downpour_poll_open()
+    private var events = [UInt32](repeating: 0, count: Int(DOWNPOUR_POLL_EVENTS))
+    // SAFETY: owned by this object, and freed with it.
+    private let buffer = UnsafeMutableRawBufferPointer.allocate(byteCount: 1 << 16, alignment: 8)
+
+    /// - Parameters:
+    ///   - shared: the users' shared connections to all nodes together.
+    ///   - pipelines: false keeps RESP to one request at a time on a connection, as HTTP is.
+    init(_ requests: LoadRequests, _ target: LoadTarget, shared: Int, pipelines: Bool = true) {
+        let scenario = requests.scenario
+        self.requests = requests
+        self.target = target
+        via = scenario.entrance.via
+        isPipelined = via == .resp && pipelines
+        if scenario.entrance.connections != .each { users = lanes(via, count: shared) }
+        if !scenario.rooms.isEmpty || scenario.pools.contains(where: \.isSale) {
+            backEnds = lanes(.resp, count: Entrance.backEndConnections * target.resp.count)
+        }
+        if via == .websocket {
+            var byUser: [UserID: LoadLine] = [:]
+            for arrival in requests.arrivals {
+                let line = byUser[arrival.user] ?? viewer("\(arrival.user)", room: nil)
+                byUser[arrival.user] = line
+                ownLines.append(line)
+            }
+        }
+        for (index, room) in scenario.rooms.enumerated() {
+            for number in 0..<room.viewers { _ = viewer("viewer-\(index)-\(number)", room: index) }
+        }
+    }
+
+    deinit {
+        buffer.deallocate()
+        close(poll)
+    }
+
+    private func addresses(_ via: Entrance.Via) -> [SocketAddress] {
+        via == .resp ? target.resp : target.http
+    }
+
+    private func lanes(_ via: Entrance.Via, count: Int) -> [Lane] {
+        let lanes = addresses(via).map { _ in Lane() }
+        for place in 0..<max(count, lanes.count) {
+            let line = LoadLine(via: via, role: .shared, node: place % lanes.count)
+            lanes[line.node].lines.append(line)
+            standing.append(line)
+        }
+        return lanes
+    }
+
+    private func viewer(_ user: String, room: Int?) -> LoadLine {
+        let node = standing.count % target.http.count
+        let line = LoadLine(via: .websocket, role: .viewer(user: user, room: room), node: node)
+        standing.append(line)
+        return line
+    }
+
+    // MARK: Opening
+
+    /// Opens the standing connections, a few hundred at a time.
+    ///
+    /// - Throws: `RESPPipe.Failure` if a node rejects one, or none opens for 10 s.
+    func open() throws {
+        var opening: [LoadLine] = []
+        var next = 0
+        var progressNs = StormLines.now()
+        while next < standing.count || !opening.isEmpty {
+            while opening.count < 256, next < standing.count {
+                dial(standing[next])
+                opening.append(standing[next])
+                next += 1
+            }
+            _ = exchange(waits: true) { _ in }
+            if let lastFailure, lastFailure.isRefusal { throw lastFailure }
+            let before = opening.count
+            opening.removeAll(where: \.isOpen)
+            if opening.count < before { progressNs = StormLines.now() }
+            guard StormLines.now() - progressNs < 10_000_000_000 else {
+                throw lastFailure ?? RESPPipe.Failure(description: "no reply within 10 s")
+            }
+        }
+    }
+
+    private func dial(_ line: LoadLine) {
+        do {
+            try line.connect(to: addresses(line.via)[line.node], tls: target.tls, requests)
+            guard let descriptor = line.socket?.descriptor, downpour_poll_add(poll, descriptor) == 0
+            else { throw RESPPipe.Failure(description: "cannot watch another connection") }
+            while byDescriptor.count <= descriptor { byDescriptor.append(nil) }
+            byDescriptor[Int(descriptor)] = line
+            markDirty(line)
+        } catch {
+            drop(line, error)
+        }
+    }
+
+    /// Closes a line. Its requests may or may not have been applied.
+    private func drop(_ line: LoadLine, _ error: (any Error)?) {
+        if let descriptor = line.socket?.descriptor, descriptor < byDescriptor.count {
+            byDescriptor[Int(descriptor)] = nil
+        }
+        lost += line.close()
+        if var failure = error as? RESPPipe.Failure {
+            let address = addresses(line.via)[line.node]
+            failure.description =
+                "\(address.ipAddress ?? ""):\(address.port ?? 0): \(failure.description)"
+            lastFailure = failure
+        }
+        switch line.role {
+        case .single: return
+        case .viewer: line.node = (line.node + 1) % target.http.count
+        case .shared:
+            guard let lane = proxyLane(of: line), !lane.lines.contains(where: \.isOpen) else {
+                break
+            }
+            lost += lane.queue
+            lane.queue.removeAll()
+        }
+        broken.append(line)
+    }
+
+    // MARK: Sending
+
+    /// Queues a request. A request that finds no open connection joins `lost`.
+    func send(_ job: LoadJob) {
+        let turn = Int(job.number) &+ Int(job.attempts)
+        if job.kind != .user { return send(job, over: backEnds, turn: turn, pipelines: true) }
+        if !users.isEmpty { return send(job, over: users, turn: turn, pipelines: isPipelined) }
+        if via == .websocket {
+            let line = ownLines[Int(job.number)]
+            return line.isOpen ? put(job, on: line) : lost.append(job)
+        }
+        let line = LoadLine(via: via, role: .single, node: turn % addresses(via).count)
+        dial(line)
+        if line.socket == nil { lost.append(job) } else { put(job, on: line) }
+    }
+
+    @inline(__always)
+    private func send(_ job: LoadJob, over lanes: [Lane], turn: Int, pipelines: Bool) {
+        for step in lanes.indices {
+            let lane = lanes[(turn &+ step) % lanes.count]
+            while !pipelines, let line = lane.idle.popLast() {
+                line.isIdle = false
+                if line.isOpen { return put(job, on: line) }
+            }
+            for _ in lane.lines.indices {
+                lane.next = lane.next + 1 == lane.lines.count ? 0 : lane.next + 1
+                guard lane.lines[lane.next].isOpen else { continue }
+                return pipelines ? put(job, on: lane.lines[lane.next]) : lane.queue.append(job)
+            }
+        }
+        lost.append(job)
+    }
+
+    @inline(__always)
+    private func put(_ job: LoadJob, on line: LoadLine) {
+        requests.write(job, to: &line.output)
+        line.waiting.append(job)
+        markDirty(line)
+    }
+
+    @inline(__always)
+    private func markDirty(_ line: LoadLine) {
+        if line.isDirty { return }
+        line.isDirty = true
+        dirty.append(line)
+    }
+
+    /// The lane of a line that carries one user's request at a time.
+    private func proxyLane(of line: LoadLine) -> Lane? {
+        guard !isPipelined, !users.isEmpty, line.via == via, case .shared = line.role else {
+            return nil
+        }
+        let isBackEnd =
+            via == .resp && !backEnds.isEmpty
+            && backEnds[line.node].lines.contains { $0 === line }
+        return isBackEnd ? nil : users[line.node]
+    }
+
+    // MARK: Exchanging
+
+    /// Writes what is queued, and reads what has arrived.
+    ///
+    /// - Parameter waits: true waits up to a millisecond for input.
+    /// - Returns: false if there was nothing to write or read.
+    func exchange(waits: Bool, _ take: (LoadLine.Input) -> Void) -> Bool {
+        if !broken.isEmpty, StormLines.now() >= redialNs {
+            redialNs = StormLines.now() + 50_000_000
+            let lines = broken.suffix(512)
+            broken.removeLast(lines.count)
+            for line in lines { dial(line) }
+        }
+        let wrote = !dirty.isEmpty
+        flush()
+        let count = downpour_poll_wait(poll, &events, waits && !wrote ? 1 : 0)
+        for event in events.prefix(Int(max(0, count))) {
+            guard let line = byDescriptor[Int(event & ~DOWNPOUR_POLL_HANGUP)] else { continue }
+            serve(line, hangsUp: event & DOWNPOUR_POLL_HANGUP != 0, take)
+        }
+        return wrote || count > 0
+    }
+
+    private func flush() {
+        for line in dirty {
+            line.isDirty = false
+            do { try line.flush() } catch { drop(line, error) }
+        }
+        dirty.removeAll(keepingCapacity: true)
+    }
+
+    private func serve(_ line: LoadLine, hangsUp: Bool, _ take: (LoadLine.Input) -> Void) {
+        do {
+            try line.read(into: buffer, untilEnd: hangsUp, requests, take)
+            if line.waiting.isEmpty, line.isOpen {
+                if case .single = line.role { return drop(line, nil) }
+                if let lane = proxyLane(of: line), !line.isIdle {
+                    if let job = lane.queue.popFirst() {
+                        requests.write(job, to: &line.output)
+                        line.waiting.append(job)
+                    } else {
+                        line.isIdle = true
+                        lane.idle.append(line)
+                    }
+                }
+            }
+            try line.flush()
+        } catch {
+            drop(line, error)
+        }
+    }
+
+    /// Closes every connection, and returns the requests that got no reply.
+    func closeAll() -> [LoadJob] {
+        for line in byDescriptor { if let line { drop(line, nil) } }
+        defer { (lost, broken) = ([], []) }
+        return lost
+    }
+}

@@ -1,0 +1,193 @@
+import EdgeTypes
+
+/// A node's reply to a generated request, whichever protocol carried it.
+struct LoadReply {
+    /// Nil for an error, and for a reply that has no outcome.
+    var outcome: Outcome?
+    var fen: Int64 = 0
+    var packet: Int64 = -1
+    /// The id of a reservation's order, or an error's code.
+    var text = ""
+    var isError = false
+    /// True if the same request should be sent again.
+    var isTemporary = false
+
+    static func error(_ code: String, isTemporary: Bool = false) -> LoadReply {
+        LoadReply(text: code, isError: true, isTemporary: isTemporary)
+    }
+}
+
+/// Reads replies from the front of a connection's input.
+///
+/// It allocates nothing for a grab, so that one core can load a node to its limit. Each method
+/// returns nil, and consumes nothing, until its input is complete.
+struct ReplyReader {
+    // SAFETY: the reader lives only within the closure that lends it the bytes, and every
+    // subscript follows a comparison with their count.
+    private let bytes: UnsafeRawBufferPointer
+    private(set) var position = 0
+
+    init(_ bytes: UnsafeRawBufferPointer) { self.bytes = bytes }
+
+    // MARK: RESP
+
+    mutating func resp() -> LoadReply? {
+        var cursor = position
+        guard let head = line(&cursor) else { return nil }
+        var reply = LoadReply()
+        if bytes[head.lowerBound] == UInt8(ascii: "-") {
+            let code = text(head.dropFirst().prefix { bytes[$0] != UInt8(ascii: " ") })
+            reply = .error(code, isTemporary: ["TRYAGAIN", "UNKNOWN", "THROTTLED"].contains(code))
+        } else if bytes[head.lowerBound] == UInt8(ascii: "*") {
+            for place in 0..<max(0, number(at: head.lowerBound + 1)) {
+                guard let item = line(&cursor) else { return nil }
+                let value = number(at: item.lowerBound + 1)
+                if bytes[item.lowerBound] == UInt8(ascii: ":") {
+                    if place == 1 { reply.fen = value } else if place == 2 { reply.packet = value }
+                } else if bytes[item.lowerBound] == UInt8(ascii: "$"), value >= 0 {
+                    guard value <= bytes.count - cursor - 2 else { return nil }
+                    let word = cursor..<cursor + Int(value)
+                    if place == 0 { reply.outcome = outcome(word) } else { reply.text = text(word) }
+                    cursor = word.upperBound + 2
+                }
+            }
+        }
+        position = cursor
+        return reply
+    }
+
+    // MARK: HTTP
+
+    mutating func http() -> LoadReply? {
+        var cursor = position
+        guard let first = line(&cursor) else { return nil }
+        var length = 0
+        while true {
+            guard let field = line(&cursor) else { return nil }
+            if field.isEmpty { break }
+            if has("content-length: ", at: field.lowerBound, foldsCase: true) {
+                length = Int(max(0, number(at: field.lowerBound + 16)))
+            }
+        }
+        guard length <= bytes.count - cursor else { return nil }
+        position = cursor + length
+        let status = number(at: first.lowerBound + 9)
+        guard status == 200 || status == 101 else { return Self.error(status: status) }
+        return json(cursor..<position)
+    }
+
+    // MARK: WebSocket
+
+    /// One frame from the server: its opcode and its payload.
+    mutating func frame() -> (opcode: UInt8, payload: Range<Int>)? {
+        guard bytes.count - position >= 2 else { return nil }
+        var length = UInt64(bytes[position + 1] & 0x7f)
+        let lengthBytes = length == 126 ? 2 : length == 127 ? 8 : 0
+        let start = position + 2 + lengthBytes
+        guard start <= bytes.count else { return nil }
+        if lengthBytes > 0 {
+            length = bytes[(position + 2)..<start].reduce(0) { ($0 << 8) | UInt64($1) }
+        }
+        guard length <= bytes.count - start else { return nil }
+        defer { position = start + Int(length) }
+        return (bytes[position] & 0x0f, start..<start + Int(length))
+    }
+
+    enum ViewerMessage {
+        case ping
+        case reply(LoadReply)
+        /// A room event that this generator published.
+        case event
+        case other
+    }
+
+    /// Takes the first of the JSON objects that a text frame holds, one on each line.
+    func message(from payload: inout Range<Int>) -> ViewerMessage {
+        let object = payload.prefix { bytes[$0] != UInt8(ascii: "\n") }
+        payload = min(object.upperBound + 1, payload.upperBound)..<payload.upperBound
+        if object.count == 2 { return .ping }
+        guard has(#"{"id":"#, at: object.lowerBound) else {
+            return end(of: #"{"load":"#, in: object) == nil ? .other : .event
+        }
+        guard let code = end(of: #""error":{"code":"#, in: object) else {
+            return .reply(json(object))
+        }
+        return .reply(Self.error(status: number(at: code)))
+    }
+
+    // MARK: Pieces
+
+    private static func error(status: Int64) -> LoadReply {
+        .error("\(status)", isTemporary: [100, 429, 503, 504].contains(status))
+    }
+
+    private func json(_ range: Range<Int>) -> LoadReply {
+        func string(after key: StaticString) -> Range<Int>? {
+            end(of: key, in: range).map { start in
+                (start..<range.upperBound).prefix { bytes[$0] != UInt8(ascii: "\"") }
+            }
+        }
+        var reply = LoadReply(outcome: string(after: #""outcome":""#).flatMap(outcome))
+        if reply.outcome == .granted {
+            reply.fen = end(of: #""amount":"#, in: range).map(number) ?? 0
+            reply.packet = end(of: #""packet":"#, in: range).map(number) ?? -1
+        } else if reply.outcome == .reserved {
+            reply.text = string(after: #""order":""#).map(text) ?? ""
+        }
+        if end(of: #""replayed":true"#, in: range) != nil { reply.outcome = .repeat }
+        return reply
+    }
+
+    private func outcome(_ word: Range<Int>) -> Outcome? {
+        if word.count == 7, has("granted", at: word.lowerBound) { return .granted }
+        if word.count == 7, has("soldout", at: word.lowerBound) { return .soldOut }
+        return Self.outcomes[text(word)]
+    }
+
+    private static let outcomes = Dictionary(
+        uniqueKeysWithValues: (0...UInt8.max).compactMap(Outcome.init).map { ($0.word, $0) })
+
+    /// Returns the next line without its CRLF, and moves the cursor behind it.
+    private func line(_ cursor: inout Int) -> Range<Int>? {
+        var end = cursor + 1
+        while end < bytes.count, bytes[end] != 10 { end += 1 }
+        guard end < bytes.count else { return nil }
+        defer { cursor = end + 1 }
+        return cursor..<end - 1
+    }
+
+    private func number(at start: Int) -> Int64 {
+        let isNegative = start < bytes.count && bytes[start] == UInt8(ascii: "-")
+        var (index, value) = (isNegative ? start + 1 : start, Int64(0))
+        while index < bytes.count, bytes[index] &- 48 < 10 {
+            value = value &* 10 &+ Int64(bytes[index] - 48)
+            index += 1
+        }
+        return isNegative ? 0 &- value : value
+    }
+
+    private func has(_ word: StaticString, at start: Int, foldsCase: Bool = false) -> Bool {
+        guard word.utf8CodeUnitCount <= bytes.count - start else { return false }
+        let fold: UInt8 = foldsCase ? 0x20 : 0
+        for index in 0..<word.utf8CodeUnitCount
+        where bytes[start + index] | fold != word.utf8Start[index] {
+            return false
+        }
+        return true
+    }
+
+    /// The position behind the first `word` in a range.
+    private func end(of word: StaticString, in range: Range<Int>) -> Int? {
+        range.dropLast(word.utf8CodeUnitCount - 1).first { has(word, at: $0) }
+            .map { $0 + word.utf8CodeUnitCount }
+    }
+
+    private func text(_ range: Range<Int>) -> String {
+        String(decoding: bytes[range], as: UTF8.self)
+    }
+}
+
+extension Outcome {
+    /// The outcome as clients see it.
+    var word: String { "\(self)".lowercased() }
+}

@@ -1,0 +1,196 @@
+import CapacitySimulator
+import EdgeServer
+import EdgeTypes
+import Foundation
+import NIOCore
+
+/// One generated request, for as many attempts as it takes.
+struct LoadJob {
+    enum Kind: UInt8 {
+        /// A user's grab or reservation.
+        case user
+        /// The payment of that user's order.
+        case payment
+        case roomEvent
+    }
+
+    var kind: Kind
+    /// The user's place among the arrivals, or a room event's number.
+    var number: UInt32
+    /// For an event, the room's place in the scenario.
+    var room: UInt16 = 0
+    var attempts: UInt16 = 0
+}
+
+/// Writes a crowd's requests in the protocol of its entrance.
+final class LoadRequests {
+    let scenario: CapacityScenario
+    let arrivals: [ArrivalSchedule.Arrival]
+    /// The names of the pools and of the rooms in the cluster.
+    let pools: [String]
+    let rooms: [String]
+    /// Orders that wait for their payment, by the buyer's place among the arrivals.
+    var orders: [UInt32: String] = [:]
+    private let login: RESPPipe.Login?
+    private let keys: TokenKeyRing?
+    /// The HTTP users' tokens. They are signed in advance, because signing takes longer than sending.
+    private var tokens: [String] = []
+    /// What precedes the user in a request to each pool.
+    private let heads: [ByteBuffer]
+    private let needsKey: [Bool]
+    private let claims: String
+
+    init(
+        _ scenario: CapacityScenario, arrivals: [ArrivalSchedule.Arrival], prefix: String,
+        login: RESPPipe.Login?, keys: TokenKeyRing?
+    ) throws {
+        self.scenario = scenario
+        self.arrivals = arrivals
+        self.login = login
+        self.keys = keys
+        pools = scenario.pools.map { prefix + $0.name }
+        rooms = scenario.rooms.map { prefix + $0.name }
+        heads = zip(scenario.pools, pools).map {
+            ByteBuffer(string: Self.head(of: $0, named: $1, scenario.entrance))
+        }
+        needsKey = scenario.pools.map { $0.isSale || $0.limit > 1 }
+        claims = try Self.commonClaims()
+        if scenario.entrance.via == .http, scenario.entrance.hasTokens {
+            tokens = try arrivals.map { try token(for: "\($0.user)") }
+        }
+    }
+
+    private static func head(
+        of pool: CapacityScenario.Pool, named name: String, _ entrance: Entrance
+    ) -> String {
+        switch entrance.via {
+        case .resp: return pool.isSale ? "STOCK.RESERVE \(name) " : "RAIN.GRAB \(name) "
+        case .http:
+            let path = pool.isSale ? "stock/\(name)/reserve" : "rains/\(name)/grab"
+            return "POST /v1/\(path) HTTP/1.1\r\nHost: localhost\r\n"
+                + (entrance.hasTokens ? "Authorization: Bearer " : "X-User: ")
+        case .websocket:
+            return pool.isSale
+                ? #"{"id":3,"rpc":{"method":"stock.reserve","data":{"sku":"\#(name)","qty":1"#
+                : #"{"id":3,"rpc":{"method":"rain.grab","data":{"id":"\#(name)""#
+        }
+    }
+
+    // MARK: Tokens
+
+    /// The claims beside `sub`, as the end of a JSON object.
+    private static func commonClaims() throws -> String {
+        let environment = ProcessInfo.processInfo.environment
+        var claims: [String: Any] = ["exp": Int(Date().timeIntervalSince1970) + 2 * 86_400]
+        claims["aud"] = NodeSettings.audiences(environment["DOWNPOUR_TOKEN_AUDIENCE"] ?? "").first
+        claims["iss"] = environment["DOWNPOUR_TOKEN_ISSUER"]
+        let object = try JSONSerialization.data(withJSONObject: claims)
+        return String(decoding: object.dropFirst(), as: UTF8.self)
+    }
+
+    private func token(for user: String) throws -> String {
+        guard let keys else { preconditionFailure("a scenario with tokens has a key") }
+        return try keys.token(
+            claims: Array(#"{"sub":"\#(user)",\#(claims)"#.utf8), algorithm: .hs256)
+    }
+
+    // MARK: Greetings
+
+    /// Writes what a new RESP connection sends first.
+    ///
+    /// - Parameter isShared: true if the connection is to prove that it works before it is used.
+    /// - Returns: the number of replies to expect.
+    func greetRESP(isShared: Bool, to output: inout ByteBuffer) -> Int {
+        if let login {
+            output.writeString("*3\r\n$4\r\nAUTH\r\n")
+            for part in [login.name, login.password] {
+                output.writeString("$\(part.utf8.count)\r\n\(part)\r\n")
+            }
+        } else if isShared {
+            output.writeStaticString("PING\r\n")
+        }
+        return login != nil || isShared ? 1 : 0
+    }
+
+    static let healthCheck: StaticString = "GET /healthz HTTP/1.1\r\nHost: localhost\r\n\r\n"
+    static let upgrade =
+        "GET /v1/ws HTTP/1.1\r\nHost: localhost\r\nConnection: Upgrade\r\nUpgrade: websocket\r\n"
+        + "Sec-WebSocket-Version: 13\r\nSec-WebSocket-Key: ZG93bnBvdXItbG9hZC1ydQ==\r\n\r\n"
+
+    /// Signs a WebSocket in, and enters a room if one is given.
+    ///
+    /// - Returns: the number of replies to expect.
+    func signIn(_ user: String, room: Int?, to output: inout ByteBuffer) throws -> Int {
+        Self.frame(#"{"id":1,"connect":{"token":"\#(try token(for: user))"}}"#, to: &output)
+        guard let room else { return 1 }
+        Self.frame(#"{"id":2,"subscribe":{"channel":"room:\#(rooms[room])"}}"#, to: &output)
+        return 2
+    }
+
+    /// Writes a text frame. Its mask is 0, which leaves the payload as it is.
+    static func frame(_ text: String, to output: inout ByteBuffer) {
+        output.writeInteger(UInt8(0x81))
+        if text.utf8.count < 126 {
+            output.writeInteger(UInt8(0x80 | text.utf8.count))
+        } else {
+            output.writeMultipleIntegers(UInt8(0xfe), UInt16(clamping: text.utf8.count))
+        }
+        output.writeInteger(UInt32(0))
+        output.writeString(text)
+    }
+
+    // MARK: Requests
+
+    func write(_ job: LoadJob, to output: inout ByteBuffer) {
+        switch job.kind {
+        case .user: writeUser(Int(job.number), to: &output)
+        case .payment:
+            output.writeString("ORDER.PAY \(orders[job.number] ?? "") p\(job.number)\r\n")
+        case .roomEvent:
+            let data = #"{"load":\#(job.number)}"#
+            output.writeString("*4\r\n")
+            for part in ["ROOM.PUBLISH", rooms[Int(job.room)], "e\(job.number)", data] {
+                output.writeString("$\(part.utf8.count)\r\n\(part)\r\n")
+            }
+        }
+    }
+
+    private func writeUser(_ place: Int, to output: inout ByteBuffer) {
+        let (user, pool) = (arrivals[place].user, Int(arrivals[place].pool))
+        let isSale = scenario.pools[pool].isSale
+        switch scenario.entrance.via {
+        case .resp:
+            output.writeImmutableBuffer(heads[pool])
+            Self.write(decimal: user, to: &output)
+            output.writeStaticString(isSale ? " 1 r\r\n" : needsKey[pool] ? " r\r\n" : "\r\n")
+        case .http:
+            output.writeImmutableBuffer(heads[pool])
+            if tokens.isEmpty {
+                Self.write(decimal: user, to: &output)
+            } else {
+                output.writeString(tokens[place])
+            }
+            if needsKey[pool] { output.writeStaticString("\r\nIdempotency-Key: r") }
+            output.writeStaticString(
+                isSale
+                    ? "\r\nContent-Type: application/json\r\nContent-Length: 9\r\n\r\n{\"qty\":1}"
+                    : "\r\n\r\n")
+        case .websocket:
+            let tail = needsKey[pool] ? #","key":"r"}}}"# : "}}}"
+            Self.frame(String(buffer: heads[pool]) + tail, to: &output)
+        }
+    }
+
+    private static func write(decimal number: UInt64, to output: inout ByteBuffer) {
+        withUnsafeTemporaryAllocation(of: UInt8.self, capacity: 20) { digits in
+            var (rest, start) = (number, digits.count)
+            repeat {
+                start -= 1
+                digits[start] = UInt8(truncatingIfNeeded: 48 + rest % 10)
+                rest /= 10
+            } while rest > 0
+            output.writeBytes(
+                UnsafeRawBufferPointer(UnsafeBufferPointer(rebasing: digits[start...])))
+        }
+    }
+}

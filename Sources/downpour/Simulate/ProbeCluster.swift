@@ -1,0 +1,179 @@
+import CLoad
+import Foundation
+import Glibc
+
+/// Fresh node processes on loopback for one measurement. They share one CPU, so that the load
+/// generator does not disturb them.
+final class ProbeCluster {
+    struct Shape {
+        var nodes = 1
+        var cores = 1
+        var replicas = 1
+        var hasTokens = false
+        var hasTLS = false
+    }
+
+    /// What the processes have used and done so far.
+    struct Usage {
+        /// CPU time of the threads that serve clients, and of those with low priority.
+        var servingNs = 0.0
+        var backgroundNs = 0.0
+        var steps = 0.0
+    }
+
+    static let tokenKey = String(repeating: "calibrate", count: 4)
+
+    let nodes: [DemoNode]
+    let target: LoadTarget
+    private let directory: URL
+    private let adminPorts: [Int]
+
+    /// - Parameter cpus: the CPU of the nodes and that of the calling thread; nil pins neither.
+    init(
+        _ shape: Shape, in directory: URL, cpus: (nodes: Int32, own: Int32)?,
+        _ children: ChildProcesses
+    ) throws {
+        self.directory = directory
+        try FileManager.default.createDirectory(at: directory, withIntermediateDirectories: true)
+        let ports = DemoCluster.freePorts(shape.nodes * 4)
+        guard ports.count == shape.nodes * 4 else {
+            throw RESPPipe.Failure(description: "no free ports on 127.0.0.1")
+        }
+        func listeners(_ offset: Int) -> [Int] { (0..<shape.nodes).map { ports[$0 * 4 + offset] } }
+        func addresses(_ offset: Int) -> String {
+            listeners(offset).map { "127.0.0.1:\($0)" }.joined(separator: ",")
+        }
+        let common = try Self.environment(shape, directory, ports)
+        nodes = (0..<shape.nodes).map { index in
+            var environment = common
+            for (offset, name) in ["HTTP", "RESP", "ADMIN"].enumerated() where shape.nodes == 1 {
+                environment["DOWNPOUR_" + name] = addresses(offset)
+            }
+            return DemoNode(
+                "n\(index)", directory: directory.appendingPathComponent("n\(index)"),
+                environment: environment, children)
+        }
+        adminPorts = listeners(2)
+        target = LoadTarget(
+            resp: try StormLines.addresses(addresses(1)),
+            http: try StormLines.addresses(addresses(0)),
+            tls: try common["DOWNPOUR_TLS_CERT"].map { try ClientTLS(authorities: $0) })
+        if let cpus { downpour_pin(cpus.nodes) }
+        defer { if let cpus { downpour_pin(cpus.own) } }
+        for node in nodes { try node.launch() }
+    }
+
+    deinit {
+        for node in nodes { node.kill() }
+        try? FileManager.default.removeItem(at: directory)
+    }
+
+    private static func environment(
+        _ shape: Shape, _ directory: URL, _ ports: [Int]
+    ) throws -> [String: String] {
+        var environment = ProcessInfo.processInfo.environment.filter {
+            !$0.key.hasPrefix("DOWNPOUR_") && !$0.key.hasPrefix("OTEL_")
+        }
+        func file(_ name: String) -> String { directory.appendingPathComponent(name).path }
+        environment["DOWNPOUR_CORES"] = "\(shape.cores)"
+        environment["DOWNPOUR_INSECURE"] = "true"
+        environment["DOWNPOUR_TOKEN_KEY"] = shape.hasTokens ? tokenKey : nil
+        environment["DOWNPOUR_STORE_URL"] = "sqlite:" + file("store.sqlite")
+        if shape.hasTLS {
+            try LoopbackCertificate.write(certificate: file("tls.crt"), key: file("tls.key"))
+            environment["DOWNPOUR_TLS_CERT"] = file("tls.crt")
+            environment["DOWNPOUR_TLS_KEY"] = file("tls.key")
+        }
+        guard shape.nodes > 1 else { return environment }
+        var text = "version: 1\ncluster: calibrate\nshards: 64\nreplicas: \(shape.replicas)\n"
+        text += "arbiter: \(shape.replicas > 1 ? "store" : "none")\n"
+        text += "regions:\n  - name: here\n    nodes:\n"
+        for index in 0..<shape.nodes {
+            let own = Array(ports[(index * 4)...])
+            text += "      - {name: n\(index), zone: z\(index), host: 127.0.0.1, http: \(own[0]), "
+            text += "resp: \(own[1]), admin: \(own[2]), bus: \(own[3])}\n"
+        }
+        try text.write(toFile: file("topology.yaml"), atomically: true, encoding: .utf8)
+        environment["DOWNPOUR_TOPOLOGY"] = file("topology.yaml")
+        environment["DOWNPOUR_CLUSTER_KEY"] = (0..<32).map { _ in
+            String(format: "%02x", UInt8.random(in: .min ... .max))
+        }.joined()
+        return environment
+    }
+
+    /// Waits until every node serves, and every shard has its copies.
+    func waitUntilReady() throws {
+        for _ in 0..<3_000 where nodes.allSatisfy(\.isRunning) {
+            let isReady = adminPorts.allSatisfy { port in
+                get("/readyz", port)?.hasPrefix("ready") == true
+                    && (nodes.count == 1 || number("short", in: "/v1/cluster", port) ?? 0 == 0)
+            }
+            if isReady { return }
+            usleep(20_000)
+        }
+        throw RESPPipe.Failure(description: "a node did not start\n" + nodes.map(\.log).joined())
+    }
+
+    var usage: Usage {
+        var usage = Usage()
+        let tickNs = 1e9 / Double(sysconf(Int32(_SC_CLK_TCK)))
+        for (node, port) in zip(nodes, adminPorts) {
+            let tasks = "/proc/\(node.pid)/task"
+            for task in (try? FileManager.default.contentsOfDirectory(atPath: tasks)) ?? [] {
+                func fields(_ file: String) -> [Double] {
+                    let text = try? String(
+                        contentsOfFile: "\(tasks)/\(task)/\(file)", encoding: .utf8)
+                    // In `stat`, the thread's name in parentheses may hold spaces.
+                    let numbers = text?.split(separator: ")").last?.split(separator: " ")
+                    return numbers?.map { Double($0) ?? 0 } ?? []
+                }
+                let status = fields("stat")
+                guard status.count > 16 else { continue }
+                let ns = fields("schedstat").first ?? (status[11] + status[12]) * tickNs
+                if status[16] > 0 { usage.backgroundNs += ns } else { usage.servingNs += ns }
+            }
+            for line in (get("/metrics", port) ?? "").split(separator: "\n")
+            where line.hasPrefix("downpour_steps_total") {
+                usage.steps += line.split(separator: " ").last.flatMap { Double($0) } ?? 0
+            }
+        }
+        return usage
+    }
+
+    /// Journal entries that the store lacks.
+    var storeLag: Double {
+        adminPorts.reduce(0) { $0 + (number("lagEntries", in: "/v1/status", $1) ?? 0) }
+    }
+
+    private func number(_ key: String, in path: String, _ port: Int) -> Double? {
+        let object = get(path, port).flatMap {
+            try? JSONSerialization.jsonObject(with: Data($0.utf8)) as? [String: Any]
+        }
+        return (object?[key] as? NSNumber)?.doubleValue
+    }
+
+    /// Returns the body of a reply from an admin listener; nil if there is none within 5 s.
+    private func get(_ path: String, _ port: Int) -> String? {
+        guard let address = try? StormLines.addresses("127.0.0.1:\(port)").first,
+            let socket = try? ClientSocket(to: address, tls: nil)
+        else { return nil }
+        var request = Array(
+            "GET \(path) HTTP/1.1\r\nHost: localhost\r\nConnection: close\r\n\r\n".utf8)
+        var reply: [UInt8] = []
+        var buffer = [UInt8](repeating: 0, count: 1 << 16)
+        for _ in 0..<5_000 {
+            do {
+                if !request.isEmpty {
+                    request.removeFirst(try request.withUnsafeBytes(socket.write))
+                }
+                let count = try buffer.withUnsafeMutableBytes(socket.read)
+                if count == 0 { usleep(1_000) } else { reply += buffer[..<count] }
+            } catch {
+                let parts = String(decoding: reply, as: UTF8.self).components(
+                    separatedBy: "\r\n\r\n")
+                return parts.count > 1 ? parts[1] : nil
+            }
+        }
+        return nil
+    }
+}

@@ -1,0 +1,106 @@
+import EdgeMemory
+import EdgeTypes
+import Simulator
+
+/// The way from a client to an event loop and back, through a proxy or not.
+extension CapacityRun where Queue: ~Copyable {
+    /// A client sends, for the first time or again, to a node that it does not know to be lost.
+    @inline(__always)
+    mutating func enter(_ slot: UInt32, atNs: UInt64, attempt: UInt64) {
+        let index = Int(slot)
+        let isPayment = flights[index].isPayment
+        let entity = CapacityScenario.entity(Int(flights[index].pool), flights[index].user)
+        let word = random.word(isPayment ? .operators : .clients, entity, attempt)
+        let zone = zones.count == 1 ? 0 : zones.zone(ofUser: random.word(.clients, ~entity))
+        var node = zones.node(word, zone, scenario.entry)
+        if !losses.isEmpty { node = known(node, zone, entity, attempt) }
+        let draw = Hash64.mix(word, entity)
+        let loop = node &* scenario.cores &+ Int(Hash64.reduce(draw, below: UInt64(scenario.cores)))
+        let choices = isPayment ? Entrance.backEndConnections : max(1, connections)
+        flights[index].connection = UInt16(
+            truncatingIfNeeded: (draw & 0xffff_ffff) % UInt64(choices))
+        flights[index].node = UInt16(truncatingIfNeeded: loop)
+        flights[index].entry = UInt16(truncatingIfNeeded: loop)
+        flights[index].stage = .entering
+        if isPayment { return queue.push(timeNs: atNs &+ links.frameNs, payload: slot) }
+        var delayNs = links.client.sampleNs(low: word)
+        if zones.count > 1 && zones.zone(ofNode: node) != zone {
+            delayNs &+= links.far.sampleNs(high: word)
+        }
+        // TCP's handshake takes a round trip before the request, and that of TLS 1.3 another.
+        if scenario.entrance.connectsForEachRequest { delayNs &*= scenario.entrance.hasTLS ? 5 : 3 }
+        queue.push(timeNs: atNs &+ delayNs, payload: slot)
+    }
+
+    /// Returns the node, or another one if it is known to be lost.
+    private func known(_ node: Int, _ zone: Int, _ entity: UInt64, _ attempt: UInt64) -> Int {
+        var node = node
+        var draw: UInt64 = 0
+        while isKnownLost(node * scenario.cores) {
+            draw += 1
+            // If a whole zone is lost, any other node will do.
+            let entry = draw > 64 ? CapacityScenario.Entry.random : scenario.entry
+            node = zones.node(random.word(.retries, entity, (attempt << 20) | draw), zone, entry)
+        }
+        return node
+    }
+
+    /// Gives an HTTP request one of the proxy's connections, or queues it in the proxy.
+    ///
+    /// - Returns: true if the request goes on to its event loop.
+    @inline(__always)
+    mutating func passesProxy(_ slot: UInt32) -> Bool {
+        let flight = flights[Int(slot)]
+        guard scenario.entrance.via == .http, connections > 0, !flight.isPayment,
+            !flight.holdsConnection
+        else { return true }
+        let loop = Int(flight.entry)
+        guard servers[loop].connectionsInUse < connections else {
+            servers[loop].proxyQueue.push(slot, &flights)
+            return false
+        }
+        servers[loop].connectionsInUse &+= 1
+        flights[Int(slot)].holdsConnection = true
+        return true
+    }
+
+    /// Hands a request's connection to the next request that waits in the proxy.
+    @inline(__always)
+    mutating func freeConnection(of slot: UInt32, atNs: UInt64) {
+        guard flights[Int(slot)].holdsConnection else { return }
+        flights[Int(slot)].holdsConnection = false
+        let loop = Int(flights[Int(slot)].entry)
+        guard let next = servers[loop].proxyQueue.pop(flights) else {
+            return servers[loop].connectionsInUse &-= 1
+        }
+        flights[Int(next)].holdsConnection = true
+        queue.push(timeNs: atNs &+ 2 &* links.frameNs, payload: next)
+    }
+
+    /// The reply reaches its client. Latency counts from when the user meant to send.
+    @inline(__always)
+    mutating func tell(_ slot: UInt32, leavesNs: UInt64) {
+        freeConnection(of: slot, atNs: leavesNs)
+        let flight = flights[Int(slot)]
+        if flight.isPayment { return giveBack(slot) }
+        let pool = Int(flight.pool)
+        let entity = CapacityScenario.entity(pool, flight.user)
+        let word = random.word(.networkDelay, entity, 1)
+        var arrivesNs = leavesNs &+ links.client.sampleNs(high: word)
+        if zones.count > 1,
+            zone(ofLoop: Int(flight.entry)) != zones.zone(ofUser: random.word(.clients, ~entity))
+        {
+            arrivesNs &+= links.far.sampleNs(low: word)
+        }
+        pools[pool].tell(flight.outcome, latencyNs: arrivesNs &- flight.sendNs)
+        endNs = max(endNs, arrivesNs)
+        guard pools[pool].pays(flight) else { return giveBack(slot) }
+        let paysNs = arrivesNs &+ pools[pool].pool.payments.afterNs
+        flights[Int(slot)].isPayment = true
+        flights[Int(slot)].sendNs = paysNs
+        enter(slot, atNs: paysNs, attempt: 0)
+    }
+
+    @inline(__always)
+    func zone(ofLoop loop: Int) -> Int { zones.zone(ofNode: loop / scenario.cores) }
+}

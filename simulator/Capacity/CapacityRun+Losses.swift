@@ -1,0 +1,97 @@
+import EdgeMemory
+import Simulator
+
+/// Nodes that die, and the backups that take over their shards.
+extension CapacityRun where Queue: ~Copyable {
+    func isKnownLost(_ loop: Int) -> Bool { servers[loop].isLost && loss(of: loop).isDetected }
+
+    /// When the other nodes know that this lost loop is gone.
+    func detectionNs(_ loop: Int) -> UInt64 { max(nowNs, loss(of: loop).detectedNs) }
+
+    private func loss(of loop: Int) -> LossProgress {
+        guard let loss = losses.first(where: { $0.nodes.contains(loop / scenario.cores) }) else {
+            preconditionFailure("a lost loop belongs to a loss")
+        }
+        return loss
+    }
+
+    /// Kills nodes, drawn among those that live. What waits there is lost.
+    mutating func lose(_ index: Int) {
+        var draw: UInt64 = 0
+        while losses[index].nodes.count < scenario.losses[index].nodes {
+            let node = Int(random.below(UInt64(scenario.nodes), .faultTargets, UInt64(index), draw))
+            draw += 1
+            if servers[node * scenario.cores].isLost { continue }
+            losses[index].nodes.append(node)
+            for loop in loops(of: node) { kill(loop) }
+        }
+    }
+
+    private func loops(of node: Int) -> Range<Int> {
+        node * scenario.cores..<(node + 1) * scenario.cores
+    }
+
+    private mutating func kill(_ loop: Int) {
+        servers[loop].touch(nowNs)
+        servers[loop].isLost = true
+        servers[loop].viewerWrites = 0
+        stopWaitingForCPU(loop)
+        while let slot = servers[loop].proxyQueue.pop(flights) { miss(slot) }
+        while let slot = servers[loop].queue.pop(flights) {
+            servers[loop].sojournNs &+= nowNs &- flights[Int(slot)].arrivedNs
+            miss(slot)
+        }
+    }
+
+    /// The other nodes learn of a loss. With replicas, each lost loop's work moves to the CPU of
+    /// one survivor.
+    mutating func detect(_ index: Int) {
+        losses[index].isDetected = true
+        guard scenario.replicas > 1 else { return }
+        for loop in losses[index].nodes.flatMap({ loops(of: $0) }) {
+            var heir = backup(of: loop, pool: 0, copy: 0)
+            while servers[heir].isLost { heir = (heir + scenario.cores) % scenario.loops }
+            let cpu = servers[heir].cpu
+            servers[loop].isAdopted = true
+            servers[loop].cpu = cpu
+            processors[cpu].freeNs = max(processors[cpu].freeNs, servers[loop].busyUntilNs)
+            passTime(loop)
+        }
+    }
+
+    /// A message has reached a lost loop.
+    @inline(never)
+    mutating func miss(_ slot: UInt32) {
+        let flight = flights[Int(slot)]
+        switch flight.stage {
+        case .copyOnly: giveBack(slot)
+        case .copying:
+            // The primary commits without this backup once it knows of the loss.
+            flights[Int(slot)].stage = .syncing
+            flights[Int(slot)].node = flight.peer
+            queue.push(timeNs: max(detectionNs(Int(flight.node)), flight.durableNs), payload: slot)
+        case .entering, .forwarded, .copied, .syncing, .answered:
+            // The client tries another node after its timeout, as often as it takes.
+            retries += 1
+            freeConnection(of: slot, atNs: nowNs)
+            let retryNs = losses.map(\.retryAfterNs).min() ?? 1_000_000_000
+            let attempt = (nowNs - flight.sendNs) / retryNs + 1
+            enter(slot, atNs: flight.sendNs + attempt * retryNs, attempt: attempt)
+        }
+    }
+}
+
+/// One loss, as far as it has come.
+struct LossProgress {
+    let atNs: UInt64
+    let detectedNs: UInt64
+    let retryAfterNs: UInt64
+    var nodes: [Int] = []
+    var isDetected = false
+
+    init(_ loss: CapacityScenario.Loss) {
+        atNs = loss.atNs
+        detectedNs = loss.atNs + loss.detectedAfterNs
+        retryAfterNs = loss.retryAfterNs
+    }
+}
