@@ -10,7 +10,7 @@ struct LoadWorker: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "load-worker", abstract: "The demo's users.", shouldDisplay: false)
 
-    /// The line that says that half of the users have come.
+    /// The line that says that the rain is half over.
     static let halfway = "halfway"
 
     @Option(help: "HOST:PORT of every node, with commas.") var resp: String
@@ -21,6 +21,7 @@ struct LoadWorker: AsyncParsableCommand {
     @Option var price: Int64
     @Option var spreadMs: Double = 3_000
     @Option var connections: Int = 50
+    @Option(help: "The rain's packets, if they are fewer than the users.") var packets: Int?
     @Option var seed: UInt64 = 1
     @Option(
         help: "Where each answer goes: its moment (monotonic, ns) and latency (µs), 64 bits each.")
@@ -31,7 +32,9 @@ struct LoadWorker: AsyncParsableCommand {
         let storm = try Storm(
             StormLines.addresses(resp), connections: connections, crowd: crowd,
             keepsAnswers: answers != nil)
-        try storm.rain(rain) { Console.say(Self.halfway) }
+        try storm.rain(rain, middle: min(users, max(2, packets ?? users)) / 2) {
+            Console.say(Self.halfway)
+        }
         if let answers {
             let bytes = storm.answers.withUnsafeBytes { Data($0) }
             try bytes.write(to: URL(fileURLWithPath: answers))
@@ -52,12 +55,15 @@ struct Crowd {
     let order: [UInt32]
     let arrivalMs: [UInt32]
 
+    /// Users are notified evenly over this part of the spread.
+    static let notifiedShare = 0.6
+
     init(users: Int, spreadMs: Double, seed: UInt64) {
         self.users = users
         self.seed = seed
         var times = [UInt32](repeating: 0, count: users)
         for user in 0..<users {
-            let notified = Self.draw(seed, UInt64(user), 1) * spreadMs * 0.6
+            let notified = Self.draw(seed, UInt64(user), 1) * spreadMs * Self.notifiedShare
             let u = max(Self.draw(seed, UInt64(user), 2), 1e-12)
             let normal = sqrt(-2 * log(u)) * cos(2 * .pi * Self.draw(seed, UInt64(user), 3))
             times[user] = UInt32(min(notified + 350 * exp(0.5 * normal), spreadMs * 4))

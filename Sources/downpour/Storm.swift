@@ -10,6 +10,7 @@ final class Storm {
     /// Of all users, and of those who were never told to try again.
     private var latency = Histogram<UInt64>(numberOfSignificantValueDigits: .three)
     private var smoothLatency = Histogram<UInt64>(numberOfSignificantValueDigits: .three)
+    private var timeline: LatencyTimeline
     private var outcomes: [String: Int] = [:]
     private var saleOutcomes: [String: Int] = [:]
     private var fen: Int64 = 0
@@ -32,14 +33,15 @@ final class Storm {
     ) throws {
         lines = try StormLines(nodes, count: max(connections, nodes.count))
         self.crowd = crowd
+        timeline = LatencyTimeline(users: crowd.users)
         self.keepsAnswers = keepsAnswers
         if keepsAnswers { answers.reserveCapacity(crowd.users) }
     }
 
     // MARK: The rain
 
-    /// - Parameter halfway: called once, when half of the users have come.
-    func rain(_ id: String, halfway: () -> Void) throws {
+    /// - Parameter halfway: called once, when `middle` users have come.
+    func rain(_ id: String, middle: Int, halfway: () -> Void) throws {
         let start = StormLines.now()
         lines.openLoop(
             crowd.users,
@@ -49,7 +51,11 @@ final class Storm {
                 return Job(number: user, place: user, meantNs: start + dueMs * 1_000_000)
             },
             command: { "RAIN.GRAB \(id) \($0.number)" },
-            sent: { count, _ in if count == crowd.users / 2 { halfway() } },
+            sent: { count, _ in
+                guard count == middle else { return }
+                timeline.crashMs = UInt32(clamping: (StormLines.now() - start) / 1_000_000)
+                halfway()
+            },
             answered: { job, reply in
                 let now = StormLines.now()
                 guard note(job, reply, at: now) else { return nil }
@@ -70,6 +76,9 @@ final class Storm {
             return false
         }
         latency.record((now - job.meantNs) / 1_000)
+        timeline.add(
+            sentMs: crowd.arrivalMs[Int(job.number)], latencyUs: (now - job.meantNs) / 1_000,
+            wasRetried: job.attempts > 0)
         if keepsAnswers { answers.append(SIMD2(now, (now - job.meantNs) / 1_000)) }
         if job.attempts == 0 {
             smoothLatency.record((now - job.meantNs) / 1_000)
@@ -130,6 +139,9 @@ final class Storm {
             "seconds": Double(elapsedNs) / 1e9,
             "latencyUs": percentiles.map { latency.valueAtPercentile($0) },
             "smoothLatencyUs": percentiles.map { smoothLatency.valueAtPercentile($0) },
+            "steadyLatencyUs": timeline.steadyLatencyUs(percentiles),
+            "failoverMs": timeline.failoverMs.map { [$0.lowerBound, $0.upperBound] } ?? [],
+            "timeline": timeline.intervals, "connections": lines.count,
             "amounts": amounts.map { [$0.key, Int64($0.value)] },
         ]
     }

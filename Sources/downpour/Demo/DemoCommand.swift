@@ -15,8 +15,8 @@ struct DemoCommand: AsyncParsableCommand {
         commandName: "demo",
         abstract: "Start nodes, let a crowd loose on a rain and a sale, kill one, audit it all.",
         discussion: """
-            With several nodes, each shard has two copies; one node is killed with kill -9 when half \
-            of the users have come, and the others take over. Some of the users are viewers in a live room: they \
+            With several nodes, each shard has two copies; one node is killed with kill -9 in the \
+            middle of the rain, and the others take over. Some of the users are viewers in a live room: they \
             chat, see the rain announced, grab over their WebSocket, and reconnect after the crash. The \
             rain is paid from a sponsor's wallet into the winners' wallets.
 
@@ -29,6 +29,10 @@ struct DemoCommand: AsyncParsableCommand {
     @Option(help: "Packets of the rain.", transform: FlagValue.count64) var packets: Int64 = 500_000
     @Option(help: "The rain's total: whole fen, or yuan such as ¥1,000.", transform: FlagValue.fen)
     var amount: Int64 = 1_000_000_000
+    @Option(
+        help: "Users a second at the crowd's height. (default: 30,000 for each CPU, up to 8)",
+        transform: FlagValue.count)
+    var rate: Int?
     @Option(help: "Units of the sale.", transform: FlagValue.count64) var units: Int64 = 1_000
     @Option(
         help: """
@@ -60,6 +64,15 @@ struct DemoCommand: AsyncParsableCommand {
     var rainEvery: Int?
 
     static let price: Int64 = 19_900
+    /// Few connections make large batches, as an app's back end does.
+    private static let connectionsPerNode = 2
+
+    /// The time over which users are notified. The nodes, their store and the crowd share this
+    /// machine, so a faster crowd would show a queue for its CPUs and not the cluster's latency.
+    private var crowdSeconds: Double {
+        let cpus = min(8, ProcessInfo.processInfo.activeProcessorCount)
+        return max(1.8, Double(users) / Double(rate ?? 30_000 * cpus))
+    }
 
     func validate() throws {
         guard (1...9).contains(nodes) else { throw ValidationError("--nodes: 1 to 9") }
@@ -68,6 +81,9 @@ struct DemoCommand: AsyncParsableCommand {
         }
         guard packets >= 1, amount >= packets, units >= 1 else {
             throw ValidationError("--packets, --amount and --units: at least 1, a fen a packet")
+        }
+        guard rate ?? users >= max(1, users / 3_600) else {
+            throw ValidationError("--rate: at least 1, and enough for all users to come in an hour")
         }
         guard (0...500).contains(viewers ?? 0) else { throw ValidationError("--viewers: 0 to 500") }
         guard serve || (listen == nil && rainEvery == nil) else {
@@ -196,7 +212,9 @@ struct DemoCommand: AsyncParsableCommand {
         try await first.retrying("POST", "/v1/rains", draft)
         _ = try await first.require(
             "POST", "/v1/stock", ["sku": "demo-sku", "units": units, "price": Self.price])
-        Console.note("\(users) users are coming for \(packets) packets and \(units) units …")
+        Console.note(
+            "\(users) users are coming for \(packets) packets and \(units) units, "
+                + "over \(Int(crowdSeconds.rounded())) s …")
         let watching = min(viewers ?? 300, users / 2)
         let room = watching > 0 ? DemoRoom(viewers: watching, cluster) : nil
         var seen = try await room?.open(rain: "demo-rain")
@@ -207,7 +225,9 @@ struct DemoCommand: AsyncParsableCommand {
             [
                 "load-worker", "--resp", cluster.nodes.map(\.resp).joined(separator: ","),
                 "--rain", "demo-rain", "--sku", "demo-sku", "--users", "\(users - watching)",
-                "--buyers", "\(buyers)", "--price", "\(Self.price)",
+                "--buyers", "\(buyers)", "--price", "\(Self.price)", "--packets", "\(packets)",
+                "--spread-ms", "\(crowdSeconds * 1_000 / Crowd.notifiedShare)",
+                "--connections", "\(Self.connectionsPerNode * nodes)",
             ],
             halfway: {
                 room?.startLateGrabs()

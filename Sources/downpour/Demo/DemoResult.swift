@@ -101,6 +101,8 @@ struct DemoResult {
             "outcomes": counts("outcomes"), "sale": counts("sale"),
             "latencyUs": load["latencyUs"] ?? [], "seconds": load["seconds"] ?? 0,
             "smoothLatencyUs": load["smoothLatencyUs"] ?? [], "delayed": delayed,
+            "steadyLatencyUs": load["steadyLatencyUs"] ?? [], "timeline": load["timeline"] ?? [],
+            "failoverMs": crash == nil ? [] : failoverMs,
             "stock": sale.body ?? [:], "rain": rain.body ?? [:], "audit": auditDocument,
             "shares": shares.map {
                 ["node": $0.node, "shards": $0.shards, "grants": $0.grants, "fen": $0.fen]
@@ -115,6 +117,8 @@ struct DemoResult {
     }
 
     private var delayed: Int { load["delayed"] as? Int ?? 0 }
+
+    private var failoverMs: [Int] { load["failoverMs"] as? [Int] ?? [] }
 
     private var auditDocument: Any {
         guard let audit else { return NSNull() }
@@ -154,7 +158,8 @@ struct DemoResult {
             "", "Red packet rain: \(Figures.grouped(packets)) packets, \(Figures.yuan(amountFen))",
             "  \(Figures.grouped(Int64(crowd))) users came within "
                 + "\(String(format: "%.1f", seconds)) s "
-                + "(\(Figures.grouped(Int64(rate))) grabs/s), \(nodes), 50 connections",
+                + "(\(Figures.grouped(Int64(rate))) grabs/s), \(nodes), "
+                + "\(load["connections"] as? Int ?? 0) connections",
         ] + viewers + Self.outcomes(counts("outcomes")) + [
             "  paid out  \(Figures.yuan(fen)), returned "
                 + Figures.yuan(rain.integer("returnedFen") ?? 0)
@@ -185,8 +190,11 @@ struct DemoResult {
             rows.append([name] + values)
         }
         add("all users", "latencyUs")
-        if crash != nil { add("not touched by the crash", "smoothLatencyUs") }
-        return ["", "Latency from the intended moment, ms"] + Figures.table(rows)
+        if crash != nil { add("outside the failover", "steadyLatencyUs") }
+        let plot = LatencyPlot(
+            intervals: load["timeline"] as? [[Int]] ?? [],
+            failoverMs: crash == nil ? [] : failoverMs)
+        return ["", "Latency from the intended moment, ms"] + Figures.table(rows) + plot.lines
     }
 
     private var shareLines: [String] {
