@@ -9,7 +9,7 @@ import tempfile
 import time
 from pathlib import Path
 
-from . import baseline, report, results, rooms, tokens
+from . import baseline, orders, report, results, rooms, tls, tokens
 from .chart import chart
 from .downpour import find_binary
 from .process import BenchError
@@ -17,7 +17,7 @@ from .rows import OURS, PEER, ROWS, Context, sampler
 
 BENCH = Path(__file__).resolve().parent.parent
 ROOT = BENCH.parent
-ALL_ROWS = ROWS + rooms.ROWS + tokens.ROWS + baseline.ROWS
+ALL_ROWS = ROWS + rooms.ROWS + tokens.ROWS + orders.ROWS + tls.ROWS + baseline.ROWS
 KEYS = [row.key for row in ALL_ROWS]
 
 
@@ -68,6 +68,10 @@ def any_sampler(row, context, options):
         return lambda side: rooms.sample(row, context, side), lambda: None
     if row in tokens.ROWS:
         return lambda side: tokens.sample(context, side), lambda: None
+    if row in orders.ROWS:
+        return lambda side: orders.sample(context, side), lambda: None
+    if row in tls.ROWS:
+        return lambda side: tls.sample(context, side), lambda: None
     if row in baseline.ROWS:
         return lambda side: baseline.sample(row, context, side, options.baseline), lambda: None
     return sampler(row, context)

@@ -6,7 +6,7 @@ from .report import amount, limit
 
 WIDTH, LEFT, RIGHT = 960, 330, 150
 TOP, STEP, BAR = 96, 62, 20
-COLOURS = {"aim": "#1a7f4b", "must": "#2f6fbf", "missed": "#c0392b"}
+COLOURS = {"aim": "#1a7f4b", "must": "#2f6fbf", "missed": "#c0392b", "no target": "#8a8f98"}
 STYLE = """
   text { font: 13px system-ui, sans-serif; fill: #222 }
   .title { font-size: 19px; font-weight: 600 }
@@ -32,7 +32,7 @@ def mark(x, y, colour, label, label_y, anchor):
 def lane(row, y):
     """One row: ours as a share of the peer's, on a scale that ends past every mark."""
     ratio = row["ratio"]
-    most = max(ratio["max"], row["must"], row["aim"], 1.0) * 1.12
+    most = max(ratio["max"], row["must"] or 0, row["aim"] or 0, 1.0) * 1.12
     span = WIDTH - LEFT - RIGHT
 
     def place(value):
@@ -53,10 +53,11 @@ def lane(row, y):
         f'<line x1="{place(ratio["min"]):.1f}" x2="{place(ratio["max"]):.1f}" y1="{middle}" '
         f'y2="{middle}" stroke="#111" stroke-width="1.5"/>',
         mark(place(1.0), y, "#888", "peer", y - 7, "middle"),
-        mark(place(row["must"]), y, "#d98200", f"must {limit(row['must'])}", below,
-             "start" if row["lower_is_better"] else "end"),
-        mark(place(row["aim"]), y, "#1a7f4b", f"aim {limit(row['aim'])}", below,
-             "end" if row["lower_is_better"] else "start"),
+        *([mark(place(row["must"]), y, "#d98200", f"must {limit(row['must'])}", below,
+                "start" if row["lower_is_better"] else "end"),
+           mark(place(row["aim"]), y, "#1a7f4b", f"aim {limit(row['aim'])}", below,
+                "end" if row["lower_is_better"] else "start")]
+          if row["must"] else [text(LEFT, below, "no target", "small")]),
         text(WIDTH - RIGHT + 12, y + 9, f"{ratio['median']:.2f}×", "value"),
         text(WIDTH - RIGHT + 12, y + 25, f"{amount(ours)} / {amount(peer)}", "small"),
     ])

@@ -1,4 +1,4 @@
-"""Compiles and drives the load generators of the room rows. client.h describes their dialogue."""
+"""Compiles and drives the load generators that use client.h, which describes their dialogue."""
 
 import functools
 import json
@@ -13,6 +13,7 @@ from .process import BenchError, die_with_parent
 from .rows import Context
 
 Sample = dict[str, float]
+LIBRARIES = {"handshakes": ["-lssl", "-lcrypto"]}
 
 
 @functools.cache
@@ -23,7 +24,8 @@ def compiled(name: str, directory: Path) -> Path:
         raise BenchError(f"no C compiler: install gcc to build the load generator {name}.c")
     program, source = directory / name, Path(__file__).with_name(f"{name}.c")
     result = subprocess.run(
-        [compiler, "-std=gnu11", "-O2", "-Wall", "-Wextra", "-Werror", "-o", program, source],
+        [compiler, "-std=gnu11", "-O2", "-Wall", "-Wextra", "-Werror", "-o", program, source,
+         *LIBRARIES.get(name, [])],
         stdin=subprocess.DEVNULL, capture_output=True, text=True, timeout=60, check=False)
     if result.returncode != 0:
         raise BenchError(f"{compiler} failed: {result.stderr[-1000:]}")

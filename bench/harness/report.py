@@ -8,6 +8,8 @@ import subprocess
 from datetime import datetime, timezone
 from pathlib import Path
 
+from .rows import NO_TARGET
+
 
 def summary(values):
     """Median, least and most."""
@@ -28,6 +30,8 @@ def judge(row, samples):
     result = {"key": row.key, "title": row.title, "peer": row.peer, "measure": row.measure,
               "unit": row.unit, "lower_is_better": row.lower, "must": row.must, "aim": row.aim,
               "sides": sides, "ratio": None, "verdict": "not compared"}
+    if row.must == NO_TARGET:
+        result["must"] = result["aim"] = None
     if len(sides) < 2:
         return result
     ours, peer = sides["ours"][row.measure], sides["peer"][row.measure]
@@ -38,7 +42,9 @@ def judge(row, samples):
     guarded = row.guard is None or (
         sides["ours"][row.guard]["median"] <= sides["peer"][row.guard]["median"])
     result["guard"] = {"field": row.guard, "holds": guarded} if row.guard else None
-    if row.holds(ratio, row.aim) and guarded:
+    if row.must == NO_TARGET:
+        result["verdict"] = "no target"
+    elif row.holds(ratio, row.aim) and guarded:
         result["verdict"] = "aim"
     elif row.holds(ratio, row.must) and guarded:
         result["verdict"] = "must"
@@ -85,7 +91,8 @@ def table(results):
             row["key"], f"{row['title']} ({row['unit']})", cell(row["sides"].get("ours"), shown),
             cell(row["sides"].get("peer"), shown), row["peer"],
             f"{row['ratio']['median']:.3g}" if row["ratio"] else "-",
-            f"{sign} {limit(row['must'])}", f"{sign} {limit(row['aim'])}", row["verdict"]])
+            *(f"{sign} {limit(row[name])}" if row[name] else "-" for name in ("must", "aim")),
+            row["verdict"]])
     widths = [max(len(line[column]) for line in lines) for column in range(len(header))]
     text = ["  ".join(word.ljust(width) for word, width in zip(line, widths)).rstrip()
             for line in lines]

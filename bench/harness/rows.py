@@ -3,6 +3,7 @@
 import contextlib
 import functools
 import json
+import math
 import shutil
 import tempfile
 import time
@@ -16,6 +17,8 @@ from .process import BenchError
 
 OURS, PEER = "ours", "peer"
 USER_FIELD = "__rand_int__"
+# The `must` and `aim` of a row that is only reported.
+NO_TARGET = math.inf
 
 
 @dataclass
@@ -399,7 +402,7 @@ ROWS = [
     Row("resp32", "RAIN.GRAB, memory, pipeline 32", "Redis EVALSHA", "cpu_us", "µs CPU",
         True, 1 / 4, 1 / 6),
     Row("resp1", "RAIN.GRAB, memory, pipeline 1", "Redis EVALSHA", "cpu_us", "µs CPU",
-        True, 1.0, 0.85),
+        True, 0.85, 0.75),
     Row("journal32", "RAIN.GRAB, journal, pipeline 32", "Redis, fsync always", "rate",
         "grabs/s", False, 5.0, 7.0, "p99_ms"),
     Row("journal1", "RAIN.GRAB, journal, pipeline 1", "Redis, fsync always", "rate",
@@ -407,7 +410,7 @@ ROWS = [
     Row("http", "HTTP grab, 64 connections", "nginx + Lua + Redis", "cpu_us", "µs CPU",
         True, 0.4, 1 / 3),
     Row("constant", "HTTP grab, against a constant", "nginx return 200", "cpu_us", "µs CPU",
-        True, 1.5, 1.3),
+        True, 1.2, 1.0),
     Row("memory", "Memory a claim, whole process", "Redis hash", "bytes", "bytes",
         True, 1 / 3, 1 / 4),
     Row("forward1", "Grab by way of another node, pipeline 1", "the node that has it", "cpu_us",
