@@ -19,6 +19,9 @@ public struct SQLiteOptions: Sendable {
 
 /// Opens SQLite files: pragmas, identity, schema.
 enum SQLiteFile {
+    /// Held while a file is created, so that no other thread has locked it when it is closed.
+    private static let making = NSLock()
+
     /// Opens a connection for writing, makes the file where there is none, brings its schema up.
     static func openForWriting(
         path: String, options: SQLiteOptions, migrations: [SchemaMigration],
@@ -121,7 +124,13 @@ enum SQLiteFile {
 
     /// The store holds what users won and paid, and seeds until their rains close: only its owner
     /// may read it. An existing file keeps its mode.
+    ///
+    /// A file that exists is not opened here: closing any descriptor of it would drop all locks that
+    /// SQLite holds in this process, and another process could then delete the write-ahead log.
     private static func make(_ path: String) throws(StoreError) {
+        making.lock()
+        defer { making.unlock() }
+        if faccessat(AT_FDCWD, path, R_OK | W_OK, AT_EACCESS) == 0 { return }
         let descriptor = descriptor(of: path)
         guard descriptor >= 0 else {
             let text = "\(path): \(String(cString: strerror(errno)))"
