@@ -108,6 +108,7 @@ enum AdminHealth {
             ]
         }
         if let redis = runner.follower?.status { fields += MetricsText.fields(redis) }
+        fields.append(MetricsText.field(await runner.breakers()))
         return fields
     }
 }
@@ -213,6 +214,7 @@ enum MetricsText {
         try await addDurations(runner, &text)
         try await addListeners(runner, &text)
         addStore(runner, &text)
+        addBreakers(await runner.breakers(), &text)
         addLosses(runner.losses, &text)
         if let reads = runner.history?.counters { addReads(reads, &text) }
         if let asked = runner.archive?.counters { addArchive(asked, &text) }

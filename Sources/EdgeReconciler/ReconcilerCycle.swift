@@ -33,7 +33,7 @@ public struct ReconcilerCycle {
     private var savedCursors: [SourceCursor?] = []
     /// Which lane of a generation is read first.
     private var turn = 0
-    private var failures = 0
+    private var breaker: CircuitBreaker
     /// The batch holds what the store needs next, or nothing.
     private var isSynchronised = false
     /// The kept cursors led to a gap: lanes are read from their start.
@@ -90,6 +90,9 @@ public struct ReconcilerCycle {
         self.publish = publish
         self.follow = follow
         batch = EntryBatch(capacity: configuration.batchEntries)
+        breaker = CircuitBreaker(
+            firstWaitMs: configuration.firstBackoffMs,
+            longestWaitMs: configuration.longestBackoffMs)
     }
 
     /// Reads one batch and applies it.
@@ -97,6 +100,8 @@ public struct ReconcilerCycle {
     /// - Parameter nowMs: Unix time; for gauges of lag only.
     public mutating func step(nowMs: Int64) -> Turn {
         self.nowMs = nowMs
+        breaker.beginCall()
+        if breaker.state == .halfOpen { publish { $0.breaker = .halfOpen } }
         do {
             return try round() ? .more : .idle
         } catch {
@@ -122,11 +127,12 @@ public struct ReconcilerCycle {
         if isCollecting { noteGaps(isOver: !wasFull) }
         guard !batch.isEmpty, let store else {
             if !wasFull, try hasGoneBack() { return true }
-            failures = 0
+            breaker.recordSuccess()
             publishLag()
             publish { status in
                 status.state = .running
                 status.consecutiveFailures = 0
+                status.breaker = .closed
             }
             return wasFull
         }
@@ -164,7 +170,7 @@ public struct ReconcilerCycle {
         let count = UInt64(batch.count)
         let marks = batch.marks
         batch.next()
-        failures = 0
+        breaker.recordSuccess()
         ignoresCursors = false
         foundGap = false
         publish { status in
@@ -172,6 +178,7 @@ public struct ReconcilerCycle {
             status.appliedEntries += count
             status.appliedBatches += 1
             status.consecutiveFailures = 0
+            status.breaker = .closed
             status.watermarks = marks
         }
         publishLag()
@@ -292,7 +299,7 @@ public struct ReconcilerCycle {
     // MARK: Failure
 
     private mutating func fail(_ error: any Error) {
-        failures += 1
+        breaker.recordFailure()
         switch error {
         case StoreError.refused(.ahead), StoreError.refused(.otherHistory),
             SourceError.refused(.otherHistory):
@@ -301,7 +308,7 @@ public struct ReconcilerCycle {
         }
         // The other shards go on without one that is fenced.
         if let shard = StoreWitness.contradicted(by: error), witness.fence(shard) {
-            failures = 1
+            breaker.reset(failures: 1)
             restart()
         }
         switch error {
@@ -327,23 +334,25 @@ public struct ReconcilerCycle {
             sources = []
         }
         let text = "\(error)"
-        let failures = failures
+        let breaker = breaker
+        let isUnreachable = if case StoreError.unreachable = error { true } else { false }
         let nowMs = nowMs
         publish { status in
             status.state = .failing
             status.lastError = text
             status.lastErrorMs = nowMs
             status.failures += 1
-            status.consecutiveFailures = failures
+            status.consecutiveFailures = breaker.failures
+            status.breaker = breaker.state
+            status.isUnreachable = isUnreachable
         }
         publishLag()
     }
 
     private var backoffMs: Int {
         // Once is normal where two reconcilers share a store: look again at once.
-        if failures == 1, !isSynchronised, store != nil { return 0 }
-        let doubled = configuration.firstBackoffMs << min(failures - 1, 16)
-        return max(1, min(doubled, configuration.longestBackoffMs))
+        if breaker.failures == 1, !isSynchronised, store != nil { return 0 }
+        return breaker.waitMs
     }
 
     // MARK: Lag

@@ -25,6 +25,9 @@ public struct ReconcilerStatus: Sendable {
     public var lastErrorMs: Int64 = 0
     /// Failures since the last time that all went well.
     public var consecutiveFailures = 0
+    public var breaker = CircuitBreaker.State.closed
+    /// True if the last failure was that the store could not be reached.
+    public var isUnreachable = false
     /// What is wrong now; nil: nothing.
     public var currentError: String? { consecutiveFailures > 0 ? lastError : nil }
     public var failures: UInt64 = 0

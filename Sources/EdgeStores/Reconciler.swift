@@ -66,6 +66,15 @@ public final class Reconciler: Sendable {
         return status
     }
 
+    /// Throws while the breaker is open because the store cannot be reached. Other users of the store
+    /// call this first, so that the reconciler's probe is their node's only call.
+    public func checkBreaker() throws(StoreError) {
+        guard shared.withLock({ $0.status.breaker != .closed && $0.status.isUnreachable }) else {
+            return
+        }
+        throw .unreachable("its breaker is open")
+    }
+
     private static var nowMs: Int64 { Int64(Date().timeIntervalSince1970 * 1_000) }
 
     /// - Precondition: called once.

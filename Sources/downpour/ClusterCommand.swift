@@ -12,21 +12,26 @@ struct ClusterCommand: AsyncParsableCommand {
 struct ClusterStatus: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "status",
-        abstract: "Members, their state, links, shards, epochs, and how far the store is behind.",
+        abstract:
+            "Members, their state, links, shards, epochs, lags, and the breakers of store and sinks.",
         discussion: """
             epoch: the newest of the shards that a node serves; it grows whenever a shard changes \
             hands. store lag: the age of what a node has committed and the store lacks. Every node \
             is asked for its own, over its admin API; of one that does not answer, --json has no lagMs.
 
             Exit code 0: every member is alive and linked, every shard has its copies, and none waits \
-            or may have lost entries; 1: otherwise.
+            or may have lost entries; 1: otherwise. An open breaker does not change it. A single \
+            node must be ready.
             """)
 
     @OptionGroup var options: AdminOptions
 
     func run() async throws {
-        let answer = try await options.client.require(
-            "GET", "/v1/cluster", timeoutSeconds: 5)
+        let reply = try await options.client.send("GET", "/v1/cluster", timeoutSeconds: 5)
+        if reply.string("type") == "urn:downpour:problem:no-cluster" {
+            return try await showSingleNode()
+        }
+        let answer = try options.client.checked(reply)
         var members = answer["nodes"] as? [[String: Any]] ?? []
         let lags = await Self.lags(members, options.client, own: answer.string("node"))
         for (index, lag) in lags {
@@ -34,22 +39,54 @@ struct ClusterStatus: AsyncParsableCommand {
             members[index]["lagEntries"] = lag.entries ?? NSNull()
             members[index]["shardsWaiting"] = lag.waiting
             members[index]["shardsPossiblyLost"] = lag.possiblyLost
+            members[index]["breakers"] = try JSONSerialization.jsonObject(with: lag.breakers)
         }
         let hasShortLogs = lags.values.contains { $0.waiting + $0.possiblyLost > 0 }
         if options.json {
             var document = answer.body as? [String: Any] ?? [:]
             document["nodes"] = members
-            let data = try JSONSerialization.data(
-                withJSONObject: document, options: [.sortedKeys, .withoutEscapingSlashes])
-            Console.say(String(decoding: data, as: UTF8.self))
+            try Self.say(document)
         } else {
             show(answer, members)
+            Self.showBreakers(members)
             if hasShortLogs {
                 for line in try await LossSurvey(options.client).shardLines { Console.say(line) }
             }
         }
         let isWhole = answer.integer("short") ?? 0 == 0
         if !members.allSatisfy(Self.isWell) || !isWhole || hasShortLogs { throw Exit.failed }
+    }
+
+    private func showSingleNode() async throws {
+        let status = try await options.client.require("GET", "/v1/status", timeoutSeconds: 5)
+        let name = status.string("name") ?? ""
+        let isReady = status["ready"] as? Bool ?? false
+        var member: [String: Any] = ["name": name, "state": "alive", "ready": isReady]
+        for key in ["lagMs", "lagEntries", "shardsWaiting", "shardsPossiblyLost", "breakers"] {
+            member[key] = status[key] ?? NSNull()
+        }
+        let hasShortLogs = ["shardsWaiting", "shardsPossiblyLost"].contains {
+            (status.integer($0) ?? 0) > 0
+        }
+        if options.json {
+            try Self.say(["cluster": NSNull(), "node": name, "nodes": [member]])
+        } else {
+            Console.say("\(name) is a single node, and is \(isReady ? "ready" : "not ready")")
+            if hasShortLogs { Console.say("some shards wait or may have lost entries") }
+            Self.showBreakers([member])
+        }
+        if !isReady || hasShortLogs { throw Exit.failed }
+    }
+
+    private static func say(_ document: [String: Any]) throws {
+        let data = try JSONSerialization.data(
+            withJSONObject: document, options: [.sortedKeys, .withoutEscapingSlashes])
+        Console.say(String(decoding: data, as: UTF8.self))
+    }
+
+    private static func showBreakers(_ members: [[String: Any]]) {
+        let lines = BreakerTable.lines(members)
+        if !lines.isEmpty { Console.say("\n" + lines.joined(separator: "\n")) }
     }
 
     static func isWell(_ member: [String: Any]) -> Bool {
@@ -69,6 +106,8 @@ struct ClusterStatus: AsyncParsableCommand {
         /// Its shards that wait because their log is short, and those that may have lost entries.
         var waiting: Int64
         var possiblyLost: Int64
+        /// A JSON array.
+        var breakers: Data
     }
 
     /// By a member's place. Who does not answer soon is missing.
@@ -89,10 +128,13 @@ struct ClusterStatus: AsyncParsableCommand {
                         ? try? await client.send("GET", "/v1/status", timeoutSeconds: 3)
                         : await node.ask("/v1/status", timeoutSeconds: 3)
                     guard let told else { return (index, nil) }
+                    let list: [Any] = told["breakers"] as? [Any] ?? []
+                    let breakers = try? JSONSerialization.data(withJSONObject: list)
                     let lag = Lag(
                         ms: told.integer("lagMs"), entries: told.integer("lagEntries"),
                         waiting: told.integer("shardsWaiting") ?? 0,
-                        possiblyLost: told.integer("shardsPossiblyLost") ?? 0)
+                        possiblyLost: told.integer("shardsPossiblyLost") ?? 0,
+                        breakers: breakers ?? Data("[]".utf8))
                     return (index, lag)
                 }
             }
@@ -127,13 +169,7 @@ struct ClusterStatus: AsyncParsableCommand {
         let rows =
             [Self.columns]
             + members.map { member in Self.columns.map { Self.text(member, $0) } }
-        let widths = rows[0].indices.map { column in rows.map { $0[column].count }.max() ?? 0 }
-        for row in rows {
-            let line = zip(row, widths).map { text, width in
-                text.padding(toLength: width, withPad: " ", startingAt: 0)
-            }.joined(separator: "  ")
-            Console.say(String(line.reversed().drop { $0 == " " }.reversed()))
-        }
+        for line in BreakerTable.aligned(rows) { Console.say(line) }
         explain(answer, members)
     }
 

@@ -196,7 +196,9 @@ struct NodeSettings {
         }
         options.redis = try redisAddress()
         options.redisSettings = try redisSettings()
+        options.sinks = try sinkOptions()
         for name in Self.redisNames.sorted() where options.redis == nil {
+            if Self.retryNames.contains(name), !options.sinks.isEmpty { continue }
             if let origin = values[name]?.origin {
                 throw SettingError(
                     description: "\(origin): needs DOWNPOUR_REDIS_URL; set that, or remove \(name)")

@@ -4,25 +4,34 @@ import EdgeStores
 import EdgeTypes
 import Foundation
 
-/// Events that consumers could not take.
+/// Dead letters, and the sinks that the store keeps positions for.
 struct OutboxCommand: ParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "outbox",
-        abstract: "List and replay dead letters: events that consumers failed to process.",
+        abstract: "List and replay dead letters: events that a consumer or sink failed to process.",
         discussion: """
-            Set DOWNPOUR_REDIS_URL or DOWNPOUR_REDIS_URL_FILE as on the nodes.
+            Set DOWNPOUR_REDIS_URL as on the nodes for the dead letters of Redis Streams, and \
+            DOWNPOUR_STORE_URL or --data for those of Kafka and webhooks. With _FILE appended, \
+            each variable names a file that holds the URL.
             """,
-        subcommands: [List.self, Replay.self])
+        subcommands: [List.self, Replay.self, Sinks.self, Drop.self])
 
     struct List: ParsableCommand {
         static let configuration = CommandConfiguration(
             abstract: "Show dead letters, oldest first, with the consumer's reason.")
         @Flag(help: "Print one JSON document, with the events.") var json = false
+        @OptionGroup var sources: OutboxSources
 
         func run() throws {
-            let letters = try OutboxCommand.connected { connection in
-                try DeadLetters.list(connection)
-            }
+            var letters: [ListedLetter] = []
+            let failure = try sources.visit(
+                inRedis: { letters += try DeadLetters.list($0).map { ListedLetter($0) } },
+                inStore: { letters += try $0.deadLetters() })
+            if failure == nil || !letters.isEmpty { show(letters.sorted { $0.timeMs < $1.timeMs }) }
+            if let failure { throw failure }
+        }
+
+        private func show(_ letters: [ListedLetter]) {
             if json { return Console.say(Self.json(letters)) }
             for letter in letters {
                 let reason = letter.reason.isEmpty ? "no reason given" : letter.reason
@@ -46,7 +55,7 @@ struct OutboxCommand: ParsableCommand {
                 })
         }
 
-        private static func json(_ letters: [DeadLetter]) -> String {
+        private static func json(_ letters: [ListedLetter]) -> String {
             let rows: [[String: Any]] = letters.map { letter in
                 let event = try? JSONSerialization.jsonObject(with: Data(letter.event.utf8))
                 return [
@@ -63,14 +72,16 @@ struct OutboxCommand: ParsableCommand {
 
     struct Replay: ParsableCommand {
         static let configuration = CommandConfiguration(
-            abstract: "Put dead letters back into the stream, under the same event ids.",
+            abstract: "Deliver dead letters again, under the same event ids.",
             discussion: """
-                All groups see the event again; those that processed it before recognise its id. \
-                Events that were already replayed are skipped.
+                A letter of Kafka or a webhook goes to that sink only. In Redis, all groups see the \
+                event again; those that processed it before recognise its id. Events that were already replayed are skipped.
                 """)
         @Argument(help: "Ids of events, as list shows them.") var ids: [String] = []
         @Flag(help: "Replay all dead letters.") var all = false
-        @Option(help: "Replay only the dead letters of this consumer group.") var group: String?
+        @Option(help: "Replay only the dead letters of this consumer group or sink.")
+        var group: String?
+        @OptionGroup var sources: OutboxSources
 
         func validate() throws {
             guard !ids.isEmpty || all || group != nil else {
@@ -82,45 +93,80 @@ struct OutboxCommand: ParsableCommand {
         }
 
         func run() throws {
-            let (found, replayed) = try OutboxCommand.connected { connection in
-                let found = try DeadLetters.list(connection).filter { letter in
-                    (ids.isEmpty || ids.contains(letter.id))
-                        && (group == nil || letter.group == group)
-                }
-                return (found, try DeadLetters.replay(connection, found))
-            }
-            Console.say("\(replayed) replayed")
+            var found: [ListedLetter] = []
+            var replayed = 0
+            let failure = try sources.visit(
+                inRedis: { connection in
+                    let letters = try DeadLetters.list(connection).filter {
+                        isNamed(ListedLetter($0))
+                    }
+                    found += letters.map { ListedLetter($0) }
+                    replayed += try DeadLetters.replay(connection, letters)
+                },
+                inStore: { catalog in
+                    let letters = try catalog.deadLetters().filter(isNamed)
+                    found += letters
+                    replayed += try catalog.replay(letters)
+                })
+            if failure == nil || replayed > 0 { Console.say("\(replayed) replayed") }
+            if let failure { throw failure }
             let unknown = ids.filter { id in !found.contains { $0.id == id } }
             for id in unknown {
                 Console.note("\(id) is not a dead letter; see `downpour outbox list`")
             }
             if !unknown.isEmpty { throw Exit.failed }
         }
-    }
 
-    private static func connected<T>(_ body: (RedisConnection) throws -> T) throws -> T {
-        do {
-            return try body(RedisConnection(try address(), name: "downpour-outbox"))
-        } catch let error as RedisError {
-            Console.note("downpour outbox: \(error)")
-            throw error.exit
+        private func isNamed(_ letter: ListedLetter) -> Bool {
+            (ids.isEmpty || ids.contains(letter.id)) && (group == nil || letter.group == group)
         }
     }
 
-    private static func address() throws -> RedisAddress {
-        let address: RedisAddress?
-        do {
-            address = try NodeSettings(
-                flags: [:], environment: ProcessInfo.processInfo.environment, file: nil
-            ).redisAddress()
-        } catch let error as SettingError {
-            Console.note("downpour outbox: \(error)")
-            throw Exit.configuration
+    struct Sinks: ParsableCommand {
+        static let configuration = CommandConfiguration(
+            abstract: "Show the sinks that the store keeps events for, including removed ones.")
+        @OptionGroup var sources: OutboxSources
+
+        func run() throws {
+            try sources.withStore { catalog in
+                var table = [["sink", "sender", "retrying", "dead letters"]]
+                for sink in try catalog.sinks() {
+                    let sender: String = OutboxCommand.sender(of: sink) ?? "-"
+                    let (retrying, dead) = (sink.health.retrying, sink.health.deadLetters)
+                    table.append([sink.name, sender, "\(retrying)", "\(dead)"])
+                }
+                for line in BreakerTable.aligned(table) { Console.say(line) }
+            }
         }
-        guard let address else {
-            Console.note("downpour outbox: DOWNPOUR_REDIS_URL is not set; set it as on the nodes")
-            throw Exit.configuration
+    }
+
+    struct Drop: ParsableCommand {
+        static let configuration = CommandConfiguration(
+            abstract: "Delete the position and the dead letters of a sink that no node has.")
+        @Argument(help: "kafka, or webhook:NAME.") var sink: String
+        @OptionGroup var sources: OutboxSources
+
+        func run() throws {
+            try sources.withStore { catalog in
+                guard let row = try catalog.sinks().first(where: { $0.name == sink }) else {
+                    Console.note("\(sink) is not a sink; see `downpour outbox sinks`")
+                    throw Exit.failed
+                }
+                if let sender = OutboxCommand.sender(of: row) {
+                    Console.note(
+                        "\(sender) still sends to \(sink); remove it from all nodes' settings first"
+                    )
+                    throw Exit.failed
+                }
+                try catalog.drop(sink)
+                Console.say("OK")
+            }
         }
-        return address
+    }
+
+    /// The node that holds the sink's lease, if it has renewed it in the last 30 s.
+    private static func sender(of sink: SinkRow) -> String? {
+        let nowMs = UnixMs(Date().timeIntervalSince1970 * 1_000)
+        return nowMs - sink.renewedMs < 30_000 ? sink.sender : nil
     }
 }

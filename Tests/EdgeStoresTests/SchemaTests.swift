@@ -79,6 +79,9 @@ struct SchemaTests {
         for table in ["groups", "positions", "deliveries"] {
             try tamper(path, "DROP TABLE event_\(table)")
         }
+        for table in ["sinks", "sink_positions", "sink_retries"] {
+            try tamper(path, "DROP TABLE \(table)")
+        }
         try tamper(path, "DELETE FROM schema_migrations WHERE number > 1")
         try tamper(path, "PRAGMA user_version = 1")
     }

@@ -98,7 +98,10 @@ enum ConsoleRoutes {
                 throw AdminProblem(status: .serviceUnavailable, code: "redis", detail: "\(error)")
             }
         }
-        let rows = letters.map { letter in
+        var listed = try await AdminStore.sinkLetters(runner, limit: Int(count))
+        listed += letters.map { ListedLetter($0) }
+        listed.sort { $0.timeMs < $1.timeMs }
+        let rows = listed.prefix(Int(count)).map { letter in
             Value.map([
                 .init("id", .text(letter.id)), .init("group", .text(letter.group)),
                 .init("deliveries", .integer(Int64(letter.deliveries))),

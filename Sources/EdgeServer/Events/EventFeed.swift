@@ -22,6 +22,7 @@ public final class EventFeed: @unchecked Sendable {
     private let thread = NIOThreadPool(numberOfThreads: 1)
     private let commandCount = Atomic(0)
     private let isStopping = Atomic(false)
+    private let reconciler = Mutex<Reconciler?>(nil)
     /// Opened at the first command, and again after an error.
     private var groups: EventGroups?
 
@@ -29,6 +30,9 @@ public final class EventFeed: @unchecked Sendable {
         self.store = store
         thread.start()
     }
+
+    /// Makes commands fail at once while the store's breaker is open.
+    func obeyBreaker(of reconciler: Reconciler?) { self.reconciler.withLock { $0 = reconciler } }
 
     /// Makes reads that wait reply now, so that their connections can close.
     func endWaits() { isStopping.store(true, ordering: .relaxed) }
@@ -96,6 +100,7 @@ public final class EventFeed: @unchecked Sendable {
     private func withGroups<Result: Sendable>(
         _ body: @escaping @Sendable (EventGroups) throws -> Result
     ) async throws -> Result {
+        try reconciler.withLock { $0 }?.checkBreaker()
         let queuedAt = ContinuousClock.now
         return try await thread.runIfActive { [self] in
             guard ContinuousClock.now - queuedAt < Self.queueTimeout else {

@@ -58,6 +58,10 @@ extension NodeOptions {
             let name = "the secret of \(provider) in DOWNPOUR_PAYMENT_SECRETS"
             found.append(Credential(name: name, bytes: key.bytes))
         }
+        for webhook in sinks.webhooks {
+            let name = "a secret of \(webhook.name) in DOWNPOUR_WEBHOOKS"
+            found += webhook.keys.map { Credential(name: name, bytes: $0.bytes) }
+        }
         if let key = clusterKeys?.first {
             let digits = key.bytes.map { String(format: "%02x", $0) }.joined()
             found.append(Credential(name: "DOWNPOUR_CLUSTER_KEY", bytes: Array(digits.utf8)))

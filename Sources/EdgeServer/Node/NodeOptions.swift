@@ -52,6 +52,7 @@ public struct NodeOptions: Sendable {
     public var redisSettings = RedisSettings()
     /// Events in the store's outbox beside the usual ones.
     public var extraEvents: ExtraEvents = []
+    package var sinks = SinkOptions()
     public var corsOrigins: [String] = []
     /// Who may say in `X-Forwarded-For` whose request it is.
     public var trustedProxies: [IPNetwork] = []
@@ -104,6 +105,7 @@ public struct NodeOptions: Sendable {
         }
         if cluster == nil, !join.isEmpty { found.append("--join needs --topology") }
         found += unreadable()
+        found += sinks.problems(hasStore: storeURL != "none")
         if drainMs < 0 || drainMs > 3_600_000 {
             found.append("--drain: expected 0s to 1h, got \(drainMs) ms")
         }

@@ -31,6 +31,7 @@ public final class NodeRunner: Sendable {
     /// Who asks the store for what has left memory; nil where there is none.
     public let archive: ArchiveReader?
     private let eventFeed: EventFeed?
+    let sinks: EventSinks
     /// nil where there is no Redis behind the store.
     public let follower: RedisFollower?
     public let tls: TLSHolder?
@@ -135,6 +136,8 @@ public final class NodeRunner: Sendable {
                 traces?.didStore($0.ranges)
                 follower?.take($0)
             })
+        eventFeed?.obeyBreaker(of: reconciler)
+        sinks = try EventSinks(options, reconciler, startedMs: settings.profile.startedMs, log: log)
         let wake = reconciler.map { reconciler in { @Sendable in reconciler.wake() } }
         for core in 0..<options.cores { relays[core].connect(loops[core], wake: wake) }
         snapshotted = SavedSnapshots(try directory.snapshots.coveredSequences(keeping: 1))
@@ -143,6 +146,7 @@ public final class NodeRunner: Sendable {
         Self.report(report, recovery.snapshots, log)
         follower?.start()
         reconciler?.start()
+        await sinks.start()
     }
 
     func removeReadyFile() { Self.removeReadyFile(options) }
@@ -417,6 +421,7 @@ public final class NodeRunner: Sendable {
                     metadata: ["entries": "\(reconciler.status.lagEntries)"])
             }
         }
+        await sinks.stop()
         // What it does not get now, it reads from the store at the next start.
         if let follower, !follower.stop() { log.info("Redis lags behind the store at the stop") }
         try await group.shutdownGracefully()

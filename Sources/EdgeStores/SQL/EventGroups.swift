@@ -5,10 +5,9 @@ import EdgeTypes
 
 /// Consumer groups that read the store's `outbox` at least once.
 ///
-/// A group has one position for each shard. A shard's entries commit in order, together with its
-/// watermark, so a position never passes a row that commits later. An event that was delivered stays
-/// in `event_deliveries` until it is acknowledged. All of this is in the store, and every change
-/// locks the group's row, so any number of nodes can serve one group.
+/// A group has one position for each shard. An event that was delivered stays in `event_deliveries`
+/// until it is acknowledged. All of this is in the store, and every change locks the group's row, so
+/// any number of nodes can serve one group.
 ///
 /// Used from one thread at a time. Its methods block.
 public final class EventGroups {
@@ -44,12 +43,15 @@ public final class EventGroups {
 
     private let engine: any SQLEngine
     private var reader: LedgerReader { LedgerReader(engine: engine) }
-    /// For each shard, its last event as of a watermark. It saves idle readers a query a shard.
-    private var latest: [ShardID: (watermark: UInt64, event: UInt64)] = [:]
+    private var scanner: OutboxScanner
     /// The shard that the previous read ended with. The next one starts behind it, so none starves.
     private var lastShard = ShardID.max
 
-    public init(_ store: StoreURL) throws(StoreError) { engine = try store.openForWriting() }
+    public init(_ store: StoreURL) throws(StoreError) {
+        let engine = try store.openForWriting()
+        self.engine = engine
+        scanner = OutboxScanner(engine)
+    }
 
     deinit { engine.close() }
 
@@ -168,11 +170,12 @@ public final class EventGroups {
 
     private func exists(_ group: String, locking: Bool) throws -> Bool {
         let query = "SELECT 1 FROM event_groups WHERE name = ?" + (locking ? engine.forUpdate : "")
-        return try !integers(query, [.text(group)]).isEmpty
+        return try !engine.integers(query, [.text(group)]).isEmpty
     }
 
     private func create(_ group: String, skipsHistory: Bool, nowMs: UnixMs) throws {
-        guard try integers("SELECT COUNT(*) FROM event_groups", [])[0] < Self.groupLimit else {
+        guard try engine.integers("SELECT COUNT(*) FROM event_groups", [])[0] < Self.groupLimit
+        else {
             throw TooManyGroups()
         }
         try engine.write(Self.groups, rows: 1) { _, sink in
@@ -183,44 +186,17 @@ public final class EventGroups {
     }
 
     private func move(_ group: String, to places: [(shard: ShardID, sequence: UInt64)]) throws {
-        if places.isEmpty { return }
-        try engine.write(Self.positions, rows: places.count) { index, sink in
-            sink.put(group)
-            sink.put(Int64(places[index].shard))
-            sink.put(Int64(places[index].sequence))
-        }
+        try scanner.move(group, in: Self.positions, to: places)
     }
 
     /// The shards that have events behind the group's position, in order.
-    private func unread(_ group: String) throws -> [(
-        shard: ShardID, position: UInt64, last: UInt64
-    )] {
-        var positions: [Int64: UInt64] = [:]
-        try engine.read(
-            "SELECT shard, sequence FROM event_positions WHERE name = ?", [.text(group)]
-        ) { positions[$0.integer(0)] = UInt64(clamping: $0.integer(1)) }
-        let watermarks = try reader.watermarks()
-        return try watermarks.shards.sorted().compactMap { shard in
-            let last = try lastEvent(of: shard, upTo: watermarks[shard].sequence)
-            let position = positions[Int64(shard)] ?? 0
-            return last > position ? (shard, position, last) : nil
-        }
-    }
-
-    private func lastEvent(of shard: ShardID, upTo watermark: UInt64) throws -> UInt64 {
-        if let known = latest[shard], known.watermark == watermark { return known.event }
-        let found = try integers(
-            """
-            SELECT entry_id FROM outbox WHERE entry_id > ? AND entry_id <= ?
-            ORDER BY entry_id DESC LIMIT 1
-            """, [0, watermark].map { .integer(EntryID.of(shard: shard, sequence: $0)) })
-        let event = found.first.map { EntryID.sequence(of: $0) } ?? 0
-        latest[shard] = (watermark, event)
-        return event
+    private func unread(_ group: String) throws -> [OutboxScanner.Backlog] {
+        let positions = try scanner.positions(of: group, in: Self.positions)
+        return try scanner.backlog(behind: positions)
     }
 
     private func overdue(_ group: String, limit: Int, nowMs: UnixMs) throws -> [Int64] {
-        try integers(
+        try engine.integers(
             """
             SELECT entry_id FROM event_deliveries WHERE name = ? AND due_at <= ?
             ORDER BY due_at, entry_id LIMIT ?
@@ -230,7 +206,7 @@ public final class EventGroups {
     /// How many more unacknowledged events the group may have.
     private func room(in group: String) throws -> Int {
         let query = "SELECT COUNT(*) FROM event_deliveries WHERE name = ?"
-        return try Self.deliveryLimit - Int(integers(query, [.text(group)])[0])
+        return try Self.deliveryLimit - Int(engine.integers(query, [.text(group)])[0])
     }
 
     @discardableResult
@@ -245,11 +221,5 @@ public final class EventGroups {
                     "DELETE FROM event_deliveries WHERE name = ? AND entry_id IN (\(marks))",
                     [.text(group)] + values.map { .integer($0) })
         }
-    }
-
-    private func integers(_ query: String, _ values: [SQLValue]) throws -> [Int64] {
-        var found: [Int64] = []
-        try engine.read(query, values) { found.append($0.integer(0)) }
-        return found
     }
 }

@@ -63,12 +63,14 @@ struct LedgerReader {
     }
 
     /// Deletes events after one entry and up to another, that are older than a time; at most
-    /// `limit`.
+    /// `limit`. Events that a sink has yet to send stay.
     ///
     /// - Returns: how many were deleted.
     func deleteEvents(
         after first: Int64, upTo end: Int64, olderThanMs: UnixMs, limit: Int
     ) throws -> Int {
+        let passed = try SinkTables.passedEntry(of: EntryID.shard(of: first), engine)
+        let end = min(end, passed ?? end)
         var last: Int64?
         try engine.read(
             """

@@ -6,7 +6,8 @@ import EdgeTypes
 enum ProjectedTables {
     static let declared = Projection.all.flatMap(\.tables)
     /// Downpour's own tables of the same form. They have no view, and no records write to them.
-    private static let bookkeeping = [MessageRetention.horizons] + EventGroups.tables
+    private static let bookkeeping =
+        [MessageRetention.horizons] + EventGroups.tables + SinkTables.declared
     private static let tables = declared.map { table in
         let names = table.columns.map(\.name)
         return SQLTable(

@@ -101,6 +101,13 @@ enum SecretSection: SettingSection {
             "payment-secrets", for: "payment callbacks",
             "`provider:whsec_…,…`; see [callbacks](Wallets.md#payment-callbacks)."),
         .secret(
+            "webhooks", for: "webhooks",
+            "One `NAME URL whsec_… [events=TYPE,…]` a line; see [webhooks](EventSinks.md#webhooks)."
+        ),
+        .secret(
+            "kafka-properties", for: "Kafka",
+            "One `name=value` of librdkafka a line, for [SASL and TLS](EventSinks.md#kafka)."),
+        .secret(
             "admin-token", for: "admin API",
             "A bearer token that allows everything on the admin API."),
         .secret(
@@ -284,11 +291,28 @@ enum EventSection: SettingSection {
             "extra-events", "events",
             "`rain.claimed` and `gift.sent` add an [event](Store.md#events) for each."),
         .value(
+            "kafka-brokers", "addresses",
+            "`HOST:PORT,…` of the [Kafka](EventSinks.md#kafka) cluster that gets the events."),
+        .value("kafka-topic", "topic", default: "`downpour.events`", "The topic of the events."),
+        .value(
+            "kafka-events", "types", default: "all",
+            "The types of events that Kafka gets, such as `order.*,refund.due`."),
+        .value(
+            "webhook-concurrency", "n", default: "8",
+            "Requests in progress to one webhook, up to 64."),
+        .value(
+            "sink-timeout", "duration", default: "`10s`",
+            "How long Kafka or a webhook may take to acknowledge an event, `100ms` to `5m`."),
+        .value(
+            "sink-start", "start", default: "`next`",
+            "Where a [new sink](EventSinks.md#adding-and-removing-a-sink) starts: `next` or `oldest`."
+        ),
+        .value(
             "event-stream-limit", "n", default: "1000000",
             "The most entries in `downpour:events`, 1,000 to 100,000,000."),
         .value(
             "dead-letter-limit", "n", default: "100000",
-            "The most dead letters. Further events stay pending in their group."),
+            "The most dead letters of Redis, and of each sink. Further events stay pending."),
         .value(
             "event-deliveries", "n", default: "3",
             "Deliveries before an event becomes a dead letter, up to 16."),

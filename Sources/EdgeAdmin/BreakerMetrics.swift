@@ -1,0 +1,48 @@
+import EdgeReconciler
+import EdgeServer
+import EdgeTypes
+
+/// The breakers of the store and the sinks, as metrics and in `/v1/status`.
+extension MetricsText {
+    static func addBreakers(_ breakers: [BreakerStatus], _ page: inout Page) {
+        for breaker in breakers {
+            page.add(
+                "downpour_breaker_open", "gauge",
+                "1 while calls to the store or a sink are paused, apart from probes.",
+                "target=\"\(breaker.target)\"", breaker.state == .closed ? 0 : 1)
+            guard let sink = breaker.sink else { continue }
+            let label = "sink=\"\(breaker.target)\""
+            page.add(
+                "downpour_sink_delivered_total", "counter", "Events that this node has delivered.",
+                label, Double(sink.deliveredCount))
+            page.add(
+                "downpour_sink_dead_total", "counter",
+                "Events that this node has made dead letters.", label, Double(sink.deadCount))
+            page.add(
+                "downpour_sink_lag_seconds", "gauge", "Age of the oldest undelivered event.", label,
+                Double(breaker.lagMs) / 1_000)
+            page.add(
+                "downpour_sink_dead_letters", "gauge", "Dead letters that wait for a replay.",
+                label, Double(sink.deadLetters))
+        }
+    }
+
+    static func field(_ breakers: [BreakerStatus]) -> Value.Field {
+        let values = breakers.map { (breaker: BreakerStatus) -> Value in
+            var fields: [Value.Field] = [
+                .init("target", .text(breaker.target)),
+                .init("state", .text(breaker.state.rawValue)),
+                .init("failures", .integer(Int64(breaker.failures))),
+                .init("error", breaker.error.map { Value.text($0) } ?? .null),
+                .init("lag_ms", .integer(breaker.lagMs)),
+            ]
+            if let sink = breaker.sink {
+                fields.append(.init("sender", sink.sender.map { Value.text($0) } ?? .null))
+                fields.append(.init("retrying", .integer(sink.retrying)))
+                fields.append(.init("dead_letters", .integer(sink.deadLetters)))
+            }
+            return .map(fields)
+        }
+        return Value.Field("breakers", .array(values))
+    }
+}

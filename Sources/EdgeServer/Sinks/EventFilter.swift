@@ -1,0 +1,34 @@
+/// The types of events that a sink gets.
+package struct EventFilter: Sendable {
+    private static let knownTypes = [
+        "order.reserved", "order.paid", "order.expired", "order.cancelled", "order.refunded",
+        "refund.due", "refund.settled", "rain.closed", "rain.claimed", "timer.fired", "room.opened",
+        "room.closed", "wallet.topped_up", "gift.sent",
+    ]
+
+    private var patterns = ["*"]
+
+    /// Matches every event.
+    package init() {}
+
+    /// Reads types and prefixes such as `order.*`, separated by commas.
+    ///
+    /// - Throws: if an item matches no type, because a misspelt one would silently skip events.
+    package init(_ text: String) throws(SinkOptions.Problem) {
+        patterns = text.split(separator: ",", omittingEmptySubsequences: false).map {
+            String($0.filter { !$0.isWhitespace })
+        }
+        for (index, pattern) in patterns.enumerated()
+        where !Self.knownTypes.contains(where: { Self.matches($0, pattern) }) {
+            throw SinkOptions.Problem(
+                "item \(index + 1) of the events matches no type; use a prefix such as order.*, or "
+                    + Self.knownTypes.joined(separator: ", "))
+        }
+    }
+
+    func matches(_ type: String) -> Bool { patterns.contains { Self.matches(type, $0) } }
+
+    private static func matches(_ type: String, _ pattern: String) -> Bool {
+        pattern.hasSuffix("*") ? type.starts(with: pattern.dropLast()) : type == pattern
+    }
+}

@@ -1,0 +1,42 @@
+import EdgeStores
+
+/// A system to which events are pushed. `SinkWorker` decides what is sent, and when.
+protocol EventSink: Sendable {
+    /// The most fresh events of one `send`.
+    var pageCount: Int { get }
+    /// True if a shard's later events must wait while one of its events is retried.
+    var keepsOrder: Bool { get }
+
+    /// Sends some or all of `events`. It is not called again before it has returned.
+    func send(_ events: [SinkEvent]) async -> SinkReport
+    /// Makes a `send` in progress return soon. The node is stopping.
+    func interrupt()
+    /// Closes connections. A later `send` opens them again.
+    func rest() async
+}
+
+/// The result of one `EventSink.send`.
+struct SinkReport: Sendable {
+    enum Outcome: Sendable {
+        case delivered
+        /// Not attempted, or not acknowledged. The event keeps its place.
+        case unsent
+        /// The sink works, and does not accept this event.
+        case rejected(String)
+        /// The cause may be the event or the sink.
+        case failed(String)
+        /// The sink was unavailable. The event is retried out of order, and that costs no delivery.
+        case deferred(String)
+    }
+
+    /// One for each event.
+    var outcomes: [Outcome]
+    /// Why the sink is unavailable. It is logged, so it holds no secret.
+    var outage: String?
+    /// The last `.failed`, in words that can be logged.
+    var failure: String?
+    /// How long the sink has asked not to be called.
+    var retryAfterMs: Int?
+
+    init(count: Int) { outcomes = Array(repeating: .unsent, count: count) }
+}

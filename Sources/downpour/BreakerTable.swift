@@ -1,0 +1,65 @@
+import Foundation
+
+/// The breakers in the output of `cluster status`.
+enum BreakerTable {
+    private struct Row {
+        let target: String
+        let state: String
+        var nodes: [String] = []
+        var lagMs: Int64 = 0
+        var deadLetters: Int64?
+        var error: String?
+    }
+
+    /// One line for each target and state, under a header; nothing if no node reports a breaker.
+    ///
+    /// - Parameter members: nodes with their `name`, and the `breakers` of their `/v1/status`.
+    static func lines(_ members: [[String: Any]]) -> [String] {
+        var reports: [(node: String, breaker: [String: Any])] = []
+        for member in members {
+            for breaker in member["breakers"] as? [[String: Any]] ?? [] {
+                reports.append((member["name"] as? String ?? "", breaker))
+            }
+        }
+        // A sink's sender knows best. The other nodes repeat what it has stored.
+        let senders = reports.filter { $0.breaker["sender"] as? String == $0.node }
+        let sent = Set(senders.compactMap { $0.breaker["target"] as? String })
+        var rows: [Row] = []
+        for (node, breaker) in reports {
+            let target = breaker["target"] as? String ?? ""
+            let state = breaker["state"] as? String ?? ""
+            if sent.contains(target), breaker["sender"] as? String != node { continue }
+            let index = rows.firstIndex { $0.target == target && $0.state == state } ?? rows.count
+            if index == rows.count { rows.append(Row(target: target, state: state)) }
+            var row = rows[index]
+            row.nodes.append(node)
+            row.lagMs = max(row.lagMs, (breaker["lagMs"] as? NSNumber)?.int64Value ?? 0)
+            if let count = (breaker["deadLetters"] as? NSNumber)?.int64Value {
+                row.deadLetters = max(row.deadLetters ?? 0, count)
+            }
+            if let error = breaker["error"] as? String { row.error = error }
+            rows[index] = row
+        }
+        if rows.isEmpty { return [] }
+        var table = [["target", "breaker", "nodes", "lag", "dead letters", "error"]]
+        for row in rows {
+            let isAll = row.nodes.count == members.count && members.count > 1
+            let nodes: String = isAll ? "all" : row.nodes.joined(separator: ",")
+            let dead: String = row.deadLetters.map { "\($0)" } ?? "-"
+            let lag = "\(Double(row.lagMs / 100) / 10) s"
+            table.append([row.target, row.state, nodes, lag, dead, row.error ?? "-"])
+        }
+        return aligned(table)
+    }
+
+    /// Pads the cells of each column to one width.
+    static func aligned(_ rows: [[String]]) -> [String] {
+        let widths = rows[0].indices.map { column in rows.map { $0[column].count }.max() ?? 0 }
+        return rows.map { (row: [String]) -> String in
+            let cells = zip(row, widths).map { text, width in
+                text + String(repeating: " ", count: width - text.count)
+            }
+            return cells.joined(separator: "  ").trimmingCharacters(in: .whitespaces)
+        }
+    }
+}

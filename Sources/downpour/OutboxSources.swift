@@ -1,0 +1,77 @@
+import ArgumentParser
+import EdgeReconciler
+import EdgeStores
+import Foundation
+
+/// Where `downpour outbox` finds dead letters: in Redis, and in the store for Kafka and webhooks.
+struct OutboxSources: ParsableArguments {
+    @Option(help: "The data directory of a node that has no DOWNPOUR_STORE_URL.") var data: String?
+
+    /// Calls `inRedis` and `inStore` for those of the two that are configured.
+    ///
+    /// - Returns: the exit code of the one that failed, which was reported. The other still runs.
+    func visit(
+        inRedis: (RedisConnection) throws -> Void, inStore: (SinkCatalog) throws -> Void
+    ) throws -> ExitCode? {
+        let address = try redisAddress()
+        let url = try storeURL()
+        guard address != nil || url != nil else {
+            throw Self.misconfigured(
+                "set DOWNPOUR_REDIS_URL or DOWNPOUR_STORE_URL as on the nodes, or give --data")
+        }
+        var failure: ExitCode?
+        do {
+            if let address { try inRedis(RedisConnection(address, name: "downpour-outbox")) }
+        } catch let error as RedisError {
+            Console.note("downpour outbox: \(error)")
+            failure = error.exit
+        }
+        do {
+            if let url { try inStore(SinkCatalog(url)) }
+        } catch StoreError.olderSchema(let found, _, _) where found > 0 {
+            // The nodes of that schema have no sinks.
+        } catch let error as StoreError {
+            Console.note("downpour outbox: \(error)")
+            failure = error.exit
+        }
+        return failure
+    }
+
+    func withStore(_ body: (SinkCatalog) throws -> Void) throws {
+        guard let url = try storeURL() else {
+            throw Self.misconfigured("set DOWNPOUR_STORE_URL as on the nodes, or give --data")
+        }
+        do { try body(SinkCatalog(url)) } catch let error as StoreError {
+            Console.note("downpour outbox: \(error)")
+            throw error.exit
+        }
+    }
+
+    private func storeURL() throws -> StoreURL? {
+        if let data { return .sqlite(path: data + "/store.sqlite") }
+        if let text = try Secret.read("STORE_URL") {
+            if text == "none" { return nil }
+            do { return try StoreURL(text) } catch {
+                throw Self.misconfigured("DOWNPOUR_STORE_URL: \(error)")
+            }
+        }
+        let directory = ProcessInfo.processInfo.environment["DOWNPOUR_DATA"] ?? "downpour-data"
+        let path = directory + "/store.sqlite"
+        return FileManager.default.fileExists(atPath: path) ? .sqlite(path: path) : nil
+    }
+
+    private func redisAddress() throws -> RedisAddress? {
+        do {
+            return try NodeSettings(
+                flags: [:], environment: ProcessInfo.processInfo.environment, file: nil
+            ).redisAddress()
+        } catch let error as SettingError {
+            throw Self.misconfigured("\(error)")
+        }
+    }
+
+    private static func misconfigured(_ text: String) -> ExitCode {
+        Console.note("downpour outbox: \(text)")
+        return Exit.configuration
+    }
+}

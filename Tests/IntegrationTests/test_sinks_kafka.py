@@ -1,0 +1,172 @@
+"""Events to Kafka, against librdkafka's mock cluster, read back with kcat."""
+
+import json
+import threading
+
+import pytest
+
+from cluster import Cluster
+from node import downpour, eventually
+from resp import encode
+from sinks import PAST_MS, Kafka, breaker, dead_letters, fire, metric, wait_for
+from test_replicas import insist
+
+QUICK = ("--event-backoff", "20ms:200ms", "--segment-bytes", 1 << 20)
+STEPS = ["order.reserved", "order.paid", "order.refunded"]
+INVALID_RECORD, NOT_ENOUGH_REPLICAS, TOPIC_AUTHORIZATION_FAILED = 87, 19, 29
+
+
+@pytest.fixture
+def kafka():
+    with Kafka() as made:
+        yield made
+
+
+def open_sale(node):
+    with node.resp() as connection:
+        insist(connection, "STOCK.CREATE", "s", "UNITS", 100_000, "PRICE", 100, "SLICES", 8)
+
+
+def shop(node, users):
+    """Three events for each user, with the order's id as their subject."""
+    with node.resp() as connection:
+        for user in users:
+            order = insist(connection, "STOCK.RESERVE", "s", user, 1, f"r{user}")[1]
+            insist(connection, "ORDER.PAY", order, f"p{user}", 100)
+            insist(connection, "ORDER.REFUND", order, f"b{user}", 100)
+
+
+def check_order(records, orders):
+    """Each order's events are in one partition, and first appear in the order they happened."""
+    seen, partitions = {}, {}
+    for record in records:
+        assert record.key == record.event["subject"]
+        assert partitions.setdefault(record.key, record.partition) == record.partition
+        seen.setdefault(record.key, {}).setdefault(record.event["id"], record.event["type"])
+    assert [list(types.values()) for types in seen.values()] == [STEPS] * orders
+
+
+def test_events_stay_in_order_through_an_outage_and_a_kill(start_node, kafka):
+    node = start_node("--kafka-brokers", kafka.brokers, "--kafka-events", "order.*",
+                      "--sink-timeout", "1s", *QUICK)
+    open_sale(node)
+    fire(node, "filtered-out")
+    shop(node, range(1, 21))
+    records = kafka.wait_for(60)
+    check_order(records, 20)
+    assert len({record.partition for record in records}) > 1
+    assert records[0].headers == ["content-type", "application/cloudevents+json; charset=UTF-8"]
+    eventually(lambda: metric(node, 'downpour_sink_delivered_total{sink="kafka"}') == 60)
+
+    kafka.set_down()
+    shop(node, range(21, 41))
+    eventually(lambda: metric(node, 'downpour_breaker_open{target="kafka"}') == 1)
+    assert "no acknowledgement" in breaker(node, "kafka")["error"]
+    node.kill()
+    kafka.set_up()
+    node.start()
+    check_order(kafka.wait_for(120), 40)
+    wait_for(node, "kafka", state="closed", lagMs=0, deadLetters=0)
+    assert node.stop() == 0
+
+
+@pytest.mark.long
+def test_a_record_that_is_too_large_becomes_a_dead_letter(start_node, kafka):
+    node = start_node("--kafka-brokers", kafka.brokers, "--shards", 2, *QUICK,
+                      env={"DOWNPOUR_KAFKA_PROPERTIES": "# small\nmessage.max.bytes = 1000"})
+    with node.resp() as connection:
+        connection.call("TIMER.SET", "large", "AT", PAST_MS, "DATA", json.dumps("x" * 1000))
+    fire(node, *(f"t{number}" for number in range(10)))
+    assert len(kafka.wait_for(10)) == 10
+    wait_for(node, "kafka", state="closed", deadLetters=1)
+    [letter] = dead_letters("--data", node.data)
+    assert (letter["group"], letter["event"]["subject"]) == ("kafka", "large")
+    assert "too large" in letter["reason"]
+
+    assert node.stop() == 0
+    assert downpour("outbox", "replay", "--all", "--data", node.data).returncode == 0
+    node.env = None
+    node.start()
+    assert "large" in [record.key for record in kafka.wait_for(11)]
+
+
+def test_bad_settings_and_a_missing_library_are_explained(directory):
+    def check(**env):
+        return downpour("node", "--check-config", "--kafka-brokers", "127.0.0.1:9092", env=env)
+
+    def properties(text):
+        return check(DOWNPOUR_KAFKA_PROPERTIES=text)
+
+    (directory / "librdkafka.so.1").write_text("not a library")
+    for result, expected in [
+        (check(LD_LIBRARY_PATH=str(directory)), "install the package librdkafka1"),
+        (check(DOWNPOUR_KAFKA_TOPIC="a b"), "expected 1 to 249"),
+        (properties("acks=1"), "Downpour sets acks itself"),
+        (properties("linger.ms=1\nt0ps3cret"), "line 2 must be name=value"),
+        (properties("sasl.pasword=t0ps3cret"), "has no property sasl.pasword"),
+        (properties("security.protocol=t0ps3cret"), "rejects the value of security.protocol"),
+        (properties(f"security.protocol=ssl\nssl.ca.location={directory}/none"), "ssl.ca.location"),
+    ]:
+        assert result.returncode == 78 and expected in result.stderr, result.stderr
+        assert "t0ps3cret" not in result.stderr
+    good = properties("security.protocol=sasl_ssl\nsasl.mechanism=SCRAM-SHA-512\n"
+                      "sasl.username=downpour\nsasl.password=t0p=s3cret")
+    assert good.returncode == 0, good.stderr
+
+
+@pytest.mark.long
+def test_errors_of_brokers_neither_reorder_events_nor_bury_good_ones(start_node, kafka):
+    node = start_node("--kafka-brokers", kafka.brokers, *QUICK)
+    open_sale(node)
+    for turn, codes in enumerate([[INVALID_RECORD], [0, 0, NOT_ENOUGH_REPLICAS] * 3,
+                                  [0, TOPIC_AUTHORIZATION_FAILED] * 4], start=1):
+        kafka.fail_produce_requests(*codes)
+        shop(node, range(turn * 100, turn * 100 + 50))
+        check_order(kafka.wait_for(turn * 150, 15), turn * 50)
+    wait_for(node, "kafka", state="closed", lagMs=0, deadLetters=0)
+
+    kafka.fail_produce_requests(*[INVALID_RECORD] * 3)
+    fire(node, "invalid")
+    wait_for(node, "kafka", state="closed", deadLetters=1)
+    assert "validate record" in dead_letters("--data", node.data)[0]["reason"]
+
+
+@pytest.mark.long
+def test_a_cluster_keeps_the_order_when_a_broker_and_the_sender_fail(directory, make_node, kafka):
+    cluster = Cluster(directory, make_node, replicas=2, env={
+        "DOWNPOUR_KAFKA_BROKERS": kafka.brokers, "DOWNPOUR_SINK_TIMEOUT": "3s",
+        "DOWNPOUR_EVENT_BACKOFF": "20ms:200ms"}).start()
+    cluster.wait_settled()
+    sender = eventually(lambda: breaker(cluster.nodes["n1"], "kafka")["sender"])
+    other = next(node for name, node in cluster.nodes.items() if name != sender)
+    open_sale(other)
+    shop(other, range(1, 51))
+    assert len(kafka.wait_for(150)) == 150
+
+    kafka.set_down([2])
+    shoppers = threading.Thread(target=shop, args=[other, range(51, 401)])
+    shoppers.start()
+    eventually(lambda: breaker(cluster.nodes[sender], "kafka")["failures"] > 0, 30)
+    cluster.nodes[sender].kill()
+    kafka.set_up()
+    shoppers.join()
+    check_order(kafka.wait_for(1200, 60), 400)
+    assert wait_for(other, "kafka", state="closed", lagMs=0, deadLetters=0)["sender"] != sender
+
+
+@pytest.mark.long
+def test_a_backlog_of_many_pages_arrives_once_and_in_order(start_node, kafka):
+    kafka.set_down()
+    node = start_node("--kafka-brokers", kafka.brokers, "--extra-events", "rain.claimed",
+                      "--sink-timeout", "2s", *QUICK)
+    with node.resp() as connection:
+        connection.call("RAIN.CREATE r AMOUNT 900000 COUNT 9000 SLICES 1")
+        for start in range(1, 9001, 500):
+            connection.send(b"".join(
+                encode("RAIN.GRAB", "r", user) for user in range(start, start + 500)))
+            assert {connection.read()[0] for _ in range(500)} == {"granted"}
+    eventually(lambda: breaker(node, "kafka")["state"] != "closed")
+    kafka.set_up()
+    claims = [record.event for record in kafka.wait_for(9000, 60)
+              if record.event["type"] == "rain.claimed"]
+    assert [int(event["data"]["user"]) for event in claims] == list(range(1, 9001))

@@ -1,0 +1,313 @@
+"""Events to signed webhooks: signatures, retries, dead letters and the breaker."""
+
+import json
+import re
+import sqlite3
+import threading
+import time
+from contextlib import closing
+from email.utils import formatdate
+
+import pytest
+from standardwebhooks import Webhook
+
+from cluster import Cluster, free_ports
+from node import ROOT, downpour, eventually
+from operators import operate, operate_json
+from servers import MariaDB, Redis, wait_for_lag
+from sinks import (
+    SECRET_PATH,
+    Receiver,
+    breaker,
+    dead_letters,
+    fire,
+    make_secret,
+    metric,
+    wait_for,
+)
+from store_fixtures import make_certificates
+from test_replicas import insist
+
+SHOP = "webhook:shop"
+QUICK = ("--event-backoff", "20ms:200ms", "--segment-bytes", 1 << 20)
+NAMES = [f"t{number:02}" for number in range(40)]
+
+
+@pytest.fixture
+def receiver():
+    with Receiver() as made:
+        yield made
+
+
+def test_events_are_signed_filtered_and_sent_over_tls(start_node, directory):
+    certificates = make_certificates(directory)
+    second = make_secret()
+    with Receiver(certificates) as shop, Receiver() as rains:
+        node = start_node("--webhook-concurrency", 2, env={
+            "SSL_CERT_FILE": str(certificates.ca),
+            "DOWNPOUR_WEBHOOKS": f"# all events\nshop {shop.url} {shop.secret} {second}\r\n\n"
+                                 f"rains {rains.url} {rains.secret} events=rain.*,order.paid"})
+        fire(node, *NAMES)
+        with node.resp() as connection:
+            connection.call("RAIN.CREATE r AMOUNT 100 COUNT 2")
+            connection.call("RAIN.CLOSE r")
+        shop.wait_for([*NAMES, "r"])
+        rains.wait_for(["r"])
+        assert "librdkafka" not in open(f"/proc/{node.process.pid}/maps").read()
+        eventually(lambda: metric(node, f'downpour_sink_delivered_total{{sink="{SHOP}"}}') == 41)
+        assert node.stop() == 0
+    assert shop.accepted() == ["r", *NAMES] and rains.accepted() == ["r"]
+    assert len({request.port for request in shop.requests}) <= 2
+    for request in shop.requests:
+        assert request.path == SECRET_PATH
+        assert request.headers["webhook-id"] == request.event["id"]
+        assert request.headers["Content-Type"].startswith("application/cloudevents+json")
+        for secret in (shop.secret, second):
+            assert Webhook(secret).verify(request.body, request.headers) == request.event
+
+
+def test_a_certificate_that_is_not_trusted_gets_no_event(start_node, directory):
+    with Receiver(make_certificates(directory)) as shop:
+        node = start_node(*QUICK, env=shop.env)
+        fire(node, "t")
+        assert "CERTIFICATE_VERIFY_FAILED" in wait_for(node, SHOP, state="open")["error"]
+    assert shop.requests == []
+
+
+def test_a_rejected_event_becomes_a_dead_letter_and_is_replayed(start_node, receiver):
+    bad = {"t03": 422, "t17": 500}
+    receiver.reply = lambda event: bad.get(event["subject"], 204)
+    node = start_node(*QUICK, env=receiver.env)
+    fire(node, *NAMES)
+    receiver.wait_for(set(NAMES) - set(bad))
+    wait_for(node, SHOP, state="closed", deadLetters=2, retrying=0, lagMs=0)
+    assert sorted(one.status for one in receiver.requests if one.status != 204) == (
+        [422] * 3 + [500] * 3)
+    assert metric(node, f'downpour_sink_dead_total{{sink="{SHOP}"}}') == 2
+    letters = {one["event"]["subject"]: one for one in dead_letters("--data", node.data)}
+    assert {(one["group"], one["deliveries"]) for one in letters.values()} == {(SHOP, 3)}
+    assert "replied 422: no luck at" in letters["t03"]["reason"]
+    [oldest] = node.request("GET", "/v1/dead-letters?count=1", listener="admin").json()["letters"]
+    assert oldest["id"] == next(iter(letters.values()))["id"]
+    assert "t0ps3cret" not in json.dumps(letters) + node.log()
+
+    bad.clear()
+    replay = downpour("outbox", "replay", letters["t03"]["id"], "--data", node.data)
+    assert replay.stdout == "1 replayed\n"
+    receiver.wait_for(["t03"])
+    store = {"DOWNPOUR_STORE_URL": f"sqlite:{node.data}/store.sqlite"}
+    assert downpour("outbox", "replay", "--group", SHOP, env=store).stdout == "1 replayed\n"
+    receiver.wait_for(NAMES)
+    # SQLite deletes this file if the command finds no lock of the running node.
+    assert (node.data / "store.sqlite-wal").exists()
+    assert receiver.accepted() == NAMES and dead_letters(env=store) == []
+
+
+@pytest.mark.parametrize("status", [
+    500, *(pytest.param(one, marks=pytest.mark.long) for one in (503, 302))])
+def test_an_outage_opens_the_breaker_and_loses_nothing_through_a_kill(start_node, receiver, status):
+    receiver.reply = lambda event: (status, {"Location": receiver.url})
+    node = start_node(*QUICK, "--event-deliveries", 1, env=receiver.env)
+    fire(node, *NAMES)
+    eventually(lambda: breaker(node, SHOP)["failures"] >= 6 and breaker(node, SHOP)["lagMs"] > 0)
+    assert metric(node, f'downpour_breaker_open{{target="{SHOP}"}}') == 1
+    assert metric(node, 'downpour_breaker_open{target="store"}') == 0
+    assert metric(node, f'downpour_sink_lag_seconds{{sink="{SHOP}"}}') > 0
+    text = operate(node, "cluster", "status").stdout
+    assert re.search(r"^store +closed +test-1", text, re.M)
+    assert re.search(rf"^{SHOP} +(half-)?open +test-1 .* replied {status}$", text, re.M)
+    [shown] = operate_json(node, "cluster", "status")["nodes"]
+    assert [one["target"] for one in shown["breakers"]] == ["store", SHOP]
+    assert "t0ps3cret" not in text + node.log()
+
+    node.kill()
+    assert dead_letters("--data", node.data) == []
+    receiver.reply = lambda event: 204
+    node.start()
+    receiver.wait_for(NAMES)
+    wait_for(node, SHOP, state="closed", error=None, lagMs=0, deadLetters=0)
+    assert receiver.accepted() == NAMES
+
+
+@pytest.mark.parametrize("form", ["seconds", pytest.param("date", marks=pytest.mark.long)])
+def test_retry_after_is_obeyed_and_followed_by_one_probe(start_node, receiver, form):
+    arrivals, may_reply = [], threading.Event()
+
+    def reply(event):
+        arrivals.append(time.monotonic())
+        if len(arrivals) == 1:
+            wait = 1 if form == "seconds" else formatdate(time.time() + 3, usegmt=True)
+            return 429, {"Retry-After": wait}
+        may_reply.wait(20)
+        return 204
+
+    receiver.reply = reply
+    node = start_node(*QUICK, env=receiver.env)
+    fire(node, "first")
+    eventually(lambda: breaker(node, SHOP)["state"] != "closed")
+    fire(node, *NAMES)
+    wait_for(node, SHOP, state="half-open")
+    eventually(lambda: len(arrivals) > 1)
+    wait_for_lag([node])
+    assert len(arrivals) == 2 and arrivals[1] - arrivals[0] >= 1
+    may_reply.set()
+    receiver.wait_for(["first", *NAMES])
+
+
+def count_rows(node, table):
+    with closing(sqlite3.connect(node.data / "store.sqlite", timeout=10)) as store:
+        return store.execute(f"SELECT COUNT(*) FROM {table}").fetchone()[0]
+
+
+def test_a_new_sink_starts_with_the_next_event_in_a_store_of_schema_13(start_node, receiver):
+    node = start_node()
+    fire(node, "old")
+    with node.resp() as connection:
+        eventually(lambda: insist(connection, "EVENTS.READ", "g", "WAIT", 1000))
+    assert node.stop() == 0
+    with closing(sqlite3.connect(node.data / "store.sqlite")) as store:
+        store.executescript("""
+            DROP TABLE sinks; DROP TABLE sink_positions; DROP TABLE sink_retries;
+            DELETE FROM schema_migrations WHERE number > 13; PRAGMA user_version = 13""")
+    assert dead_letters("--data", node.data) == []
+    node.env = receiver.env
+    node.start()
+    fire(node, "new")
+    receiver.wait_for(["new"])
+    refused = downpour("outbox", "drop", SHOP, "--data", node.data)
+    assert refused.returncode == 1 and "test-1 still sends" in refused.stderr
+    assert node.stop() == 0
+    assert receiver.accepted() == ["new"]
+
+    assert SHOP in downpour("outbox", "sinks", "--data", node.data).stdout
+    assert downpour("outbox", "drop", SHOP, "--data", node.data).returncode == 0
+    node.options += ["--sink-start", "oldest"]
+    node.start()
+    eventually(lambda: receiver.accepted() == ["new", "new", "old"])
+
+
+def test_bad_settings_are_explained_without_their_secrets(directory):
+    def check(webhooks, *options, **env):
+        return downpour("node", "--check-config", "--data", directory, *options,
+                        env={"DOWNPOUR_WEBHOOKS": webhooks, **env})
+
+    url, secret = f"https://127.0.0.1{SECRET_PATH}", make_secret()
+    good = f"shop {url} {secret}"
+    for result, expected in [
+        (check(f"{url} {secret}"), "line 1: expected NAME URL"),
+        (check(f"shop ftp:/{SECRET_PATH} {secret}"), "http:// or https://"),
+        (check(f"shop {url} whsec_t0ps3cret"), "at least 16 bytes"),
+        (check(f"{good}\n{good}"), "line 2: the name shop is used twice"),
+        (check(f"{good} events=order.payed"), "matches no type"),
+        (check(good, "--kafka-topic", "t"), "needs --kafka-brokers"),
+        (check(good, DOWNPOUR_STORE_URL="none"), "need a store"),
+    ]:
+        assert result.returncode == 78 and expected in result.stderr, result.stderr
+        assert "t0ps3cret" not in result.stderr and secret not in result.stderr
+    page = (ROOT / "Sources/Manual.docc/Store.md").read_text()
+    table = page.split("| type | when |")[1].split("\n\n")[0]
+    types = [name for row in table.splitlines()[2:] for name in re.findall(
+        r"`(.+?)`", row.split("|")[1])]
+    assert len(types) >= 14
+    assert check(f"{good} events={','.join(types)}").returncode == 0
+
+
+@pytest.mark.long
+def test_a_webhook_that_hangs_delays_neither_another_one_nor_a_stop(start_node, receiver):
+    released = threading.Event()
+    with Receiver() as slow:
+        slow.reply = lambda event: released.wait(60) and 204
+        hooks = receiver.env["DOWNPOUR_WEBHOOKS"] + f"\nslow {slow.url} {slow.secret}"
+        node = start_node(*QUICK, "--sink-timeout", "500ms", env={"DOWNPOUR_WEBHOOKS": hooks})
+        fire(node, *NAMES)
+        receiver.wait_for(NAMES)
+        found = wait_for(node, "webhook:slow", state="open", deadLetters=0)
+        assert "no complete reply within 500 ms" in found["error"]
+        assert node.stop() == 0
+        released.set()
+
+
+@pytest.mark.long
+def test_redis_does_not_prune_events_that_a_sink_lacks(start_node, receiver, directory, request):
+    redis = Redis(directory / "redis", free_ports(1)[0]).start()
+    request.addfinalizer(redis.kill)
+    redis.client.xgroup_create("downpour:events", "g", "0", mkstream=True)
+    node = start_node(*QUICK, env={**receiver.env, "DOWNPOUR_REDIS_URL": redis.url})
+    fire(node, "sent")
+    receiver.wait_for(["sent"])
+    assert node.stop() == 0
+    node.env = {"DOWNPOUR_REDIS_URL": redis.url}
+    node.start()
+    fire(node, *NAMES)
+    eventually(lambda: redis.client.xlen("downpour:events") == 41)
+    redis.client.xreadgroup("g", "c", {"downpour:events": ">"}, noack=True)
+    with closing(sqlite3.connect(node.data / "store.sqlite", timeout=10)) as store:
+        store.executescript("UPDATE outbox SET time = time - 2 * 86400000")
+    eventually(lambda: count_rows(node, "outbox") < 41, 90, "the pruning")
+    assert node.stop() == 0
+    assert count_rows(node, "outbox") == 40
+    node.env |= receiver.env
+    node.start()
+    receiver.wait_for(NAMES)
+
+    redis.kill()
+    wait_for(node, "redis", state="open")
+    redis.start()
+    wait_for(node, "redis", state="closed")
+
+
+@pytest.mark.long
+def test_a_cluster_sends_each_event_once_through_a_kill_and_a_store_outage(
+        directory, make_node, receiver, request):
+    maria = MariaDB(directory / "maria", free_ports(1)[0]).start()
+    request.addfinalizer(maria.kill)
+    cluster = Cluster(directory, make_node, replicas=2, store=maria.url, env={
+        **receiver.env, "DOWNPOUR_EVENT_BACKOFF": "20ms:200ms"}).start()
+    cluster.wait_settled()
+    first = cluster.nodes["n1"]
+    receiver.reply = lambda event: 422 if event["subject"] == "bad" else 204
+    fire(first, *NAMES, "bad")
+    receiver.wait_for(NAMES)
+    for node in cluster.nodes.values():
+        sender = wait_for(node, SHOP, deadLetters=1, lagMs=0)["sender"]
+    assert receiver.accepted() == NAMES
+    text = operate(first, "cluster", "status").stdout
+    assert re.search(rf"^store +closed +all .*\n{SHOP} +closed +{sender} +0.0 s +1 ", text, re.M)
+
+    cluster.nodes[sender].kill()
+    other = next(node for node in cluster.nodes.values() if node.alive())
+    later = [name + "-later" for name in NAMES]
+    fire(other, *later)
+    receiver.wait_for(later, 60)
+    cluster.nodes[sender].start()
+    cluster.wait_settled()
+
+    maria.kill()
+    fire(other, "during")
+    eventually(lambda: breaker(other, "store")["state"] == "open", 30)
+    assert metric(other, 'downpour_breaker_open{target="store"}') == 1
+    maria.start()
+    wait_for(other, "store", 30, state="closed")
+    receiver.reply = lambda event: 204
+    store = {"DOWNPOUR_STORE_URL": maria.url}
+    assert downpour("outbox", "replay", "--all", env=store).stdout == "1 replayed\n"
+    receiver.wait_for(["during", "bad"], 60)
+    assert receiver.accepted() == sorted([*NAMES, *later, "during", "bad"])
+
+
+@pytest.mark.long
+def test_a_node_that_cannot_reach_a_sink_lets_another_one_send(directory, make_node):
+    certificates = make_certificates(directory)
+    with Receiver(certificates) as shop:
+        cluster = Cluster(directory, make_node, replicas=2, env={
+            **shop.env, "DOWNPOUR_EVENT_BACKOFF": "20ms:200ms", "DOWNPOUR_SINK_TIMEOUT": "500ms"})
+        cluster.start().wait_settled()
+        sender = eventually(lambda: breaker(cluster.nodes["n1"], SHOP)["sender"])
+        # Only this node will trust the receiver's certificate.
+        name = next(name for name in cluster.names if name != sender)
+        assert cluster.nodes[name].stop() == 0
+        cluster.nodes[name].env["SSL_CERT_FILE"] = str(certificates.ca)
+        cluster.nodes[name].start()
+        fire(cluster.nodes[sender], *NAMES)
+        shop.wait_for(NAMES, 60)
+        wait_for(cluster.nodes[sender], SHOP, state="closed", sender=name)
