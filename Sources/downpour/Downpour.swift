@@ -10,6 +10,7 @@ struct Downpour: AsyncParsableCommand {
         version: NodeRunner.version,
         subcommands: [
             InitCommand.self, NodeCommand.self, ManualSettings.self, TokenCommand.self,
+            HealthCommand.self,
             RainCommand.self,
             StockCommand.self,
             OrderCommand.self,

@@ -1,0 +1,64 @@
+import ArgumentParser
+import Foundation
+import FoundationNetworking
+
+/// The health check of a container image that has neither a shell nor curl.
+struct HealthCommand: AsyncParsableCommand {
+    static let configuration = CommandConfiguration(
+        commandName: "health",
+        abstract: "Exit with 0 if a node is alive, and with 1 if not.",
+        discussion: """
+            Without --admin, the node's address comes from the ready file that \
+            DOWNPOUR_READY_FILE names, or is 127.0.0.1:7603 if that is not set. No token is needed.
+            """)
+
+    @Option(help: "The node's admin API: a URL, or HOST:PORT.")
+    var admin: String?
+
+    @Flag(help: "Check that the node is ready for requests (/readyz), not only alive (/healthz).")
+    var ready = false
+
+    private static let timeoutSeconds = 2.0
+
+    private struct ReadyFile: Decodable {
+        let admin: String
+    }
+
+    func run() async throws {
+        let base = AdminClient(base: try admin ?? Self.localAddress()).base
+        guard let url = URL(string: base + (ready ? "/readyz" : "/healthz")) else {
+            throw ValidationError("\(base) is not a URL or HOST:PORT.")
+        }
+        let request = URLRequest(url: url, timeoutInterval: Self.timeoutSeconds)
+        guard let (status, body) = await HTTPExchange(request).answer() else {
+            throw Self.unhealthy("no reply from \(base)")
+        }
+        guard status == 200 else {
+            let text = String(decoding: body.prefix(500), as: UTF8.self)
+            throw Self.unhealthy("\(url) replied with status \(status): \(text)")
+        }
+        Console.say(ready ? "ready" : "alive")
+    }
+
+    private static func localAddress() throws -> String {
+        guard let path = ProcessInfo.processInfo.environment["DOWNPOUR_READY_FILE"], !path.isEmpty
+        else { return "127.0.0.1:7603" }
+        guard let data = FileManager.default.contents(atPath: path) else {
+            throw unhealthy("cannot read \(path); the node writes it once it has started")
+        }
+        guard let address = try? JSONDecoder().decode(ReadyFile.self, from: data).admin else {
+            throw unhealthy("\(path) is not a node's ready file; check DOWNPOUR_READY_FILE")
+        }
+        for (wildcard, loopback) in [("0.0.0.0:", "127.0.0.1:"), ("[::]:", "[::1]:")]
+        where address.hasPrefix(wildcard) {
+            return loopback + String(address.dropFirst(wildcard.count))
+        }
+        return address
+    }
+
+    /// Container engines define only the exit codes 0 and 1 for a health check.
+    private static func unhealthy(_ reason: String) -> ExitCode {
+        Console.note("downpour health: \(reason)")
+        return Exit.failed
+    }
+}
