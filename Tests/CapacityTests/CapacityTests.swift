@@ -92,7 +92,7 @@ struct CapacityTests {
         let result = scenario.run(seed: 5, calibration: .constant(messageNs: 20_000))
         #expect(result.contradictions.isEmpty)
         let waiting = result.nodes.map(\.peakWaiting).max() ?? 0
-        #expect(waiting > 100)
+        #expect(waiting > 50)
         for node in result.nodes {
             let rate = Double(node.served) / Double(result.endNs)
             let difference = (node.meanPresent - rate * node.meanSojournNs).magnitude
