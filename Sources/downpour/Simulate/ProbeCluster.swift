@@ -105,7 +105,7 @@ final class ProbeCluster {
     func waitUntilReady() throws {
         for _ in 0..<3_000 where nodes.allSatisfy(\.isRunning) {
             let isReady = adminPorts.allSatisfy { port in
-                get("/readyz", port)?.hasPrefix("ready") == true
+                get("/readyz", port)?.hasPrefix("ok") == true
                     && (nodes.count == 1 || number("short", in: "/v1/cluster", port) ?? 0 == 0)
             }
             if isReady { return }
