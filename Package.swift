@@ -291,13 +291,14 @@ if !coreOnly {
             name: "WebSocketEcho",
             dependencies: ["EdgeWebSocket", .product(name: "NIOPosix", package: "swift-nio")],
             path: "Tests/WebSocketEcho", swiftSettings: strict),
+        .target(name: "CSendRing"),
         .target(
             name: "EdgeServer",
             dependencies: [
                 "EdgeRecovery", "EdgeCore", "EdgeJournal", "EdgeReconciler", "EdgeStores",
                 "EdgeLedger", "EdgeWire", "Pools", "EdgeCluster", "EdgeMemory", "EdgeTypes",
                 "Rooms", "EdgeMachine", "ViewerProtocol", "WordFilter", "EdgeWebSocket", "COpenSSL",
-                "Quantities", "Timers", "RoomTypes", "Wallets",
+                "Quantities", "Timers", "RoomTypes", "Wallets", "CSendRing",
                 .product(name: "NIOConcurrencyHelpers", package: "swift-nio"),
                 .product(name: "NIOCore", package: "swift-nio"),
                 .product(name: "NIOPosix", package: "swift-nio"),

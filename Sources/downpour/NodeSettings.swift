@@ -271,6 +271,12 @@ struct NodeSettings {
         try take("http-rate") { options.limits.httpRate = try Self.rate($0) }
         try take("resp-user-rate") { options.limits.respUserRate = try Self.rate($0) }
         try take("http-user-rate") { options.limits.httpUserRate = try Self.rate($0) }
+        try take("io-uring") {
+            guard ["auto", "off"].contains($0) else {
+                throw SettingError(description: "expected auto or off, got '\($0)'")
+            }
+            options.limits.usesIOUring = $0 == "auto"
+        }
         try take("max-buffered-bytes") {
             options.limits.bufferedBytes = try Self.integer($0, (1 << 20)...(1 << 40))
         }

@@ -15,6 +15,8 @@ class ClientConnection {
     final let id: UInt64
     final var context: ChannelHandlerContext?
     final var gate: InputGate?
+    /// The socket, if the loop's `WriteBatch` may write to it while `context` is set; otherwise -1.
+    final var descriptor: Int32 = -1
 
     /// The number of the next request, and of the next answer.
     final var nextIn: UInt32 = 0
@@ -117,6 +119,11 @@ class ClientConnection {
     /// Writes an answer, whose turn it is.
     func encode(_ reply: Reply, body: Value?, to sink: inout ByteSink) {
         preconditionFailure("no protocol")
+    }
+
+    /// Takes input from the gate, whose `context` leads to this connection's decoder.
+    func receive(_ input: ByteBuffer, through context: ChannelHandlerContext) {
+        context.fireChannelRead(NIOAny(input))
     }
 
     /// Decodes what has been read and not decoded. Nothing pauses decoding when it is called.
@@ -258,7 +265,7 @@ class ClientConnection {
     /// Writes what may leave, with one call.
     final func flush() {
         isDirty = false
-        guard let context else { return }
+        guard context != nil else { return }
         if hasOverflowed { return cutOff() }
         if !marks.isEmpty, !isWaiting {
             // The commit may have come between a step and this flush, and be the last one.
@@ -269,22 +276,47 @@ class ClientConnection {
             }
         }
         if released != times.recorded { recordReleased() }
-        if !isBlocked, releasable > 0, !pauses.contains(.penalty) { write(context) }
+        if descriptor >= 0, let batch = loop.writeBatch, batch.isGathering, mayWrite {
+            return batch.add(self)
+        }
+        if var bytes = takeWritable() { return didWrite(&bytes, count: 0) }
         if isFinishing { finishIfDone() }
     }
 
-    private final func write(_ context: ChannelHandlerContext) {
+    @inline(__always) private final var mayWrite: Bool {
+        releasable > 0 && !isBlocked && !pauses.contains(.penalty) && context != nil
+    }
+
+    /// Removes the bytes that may leave from the output. `didWrite` must follow.
+    @inline(__always)
+    final func takeWritable() -> ByteBuffer? {
+        guard mayWrite else { return nil }
         let size = releasable
         releasable = 0
         if size == out.readableBytes {
-            var buffer = out
-            out = ByteBuffer()
-            if transmit(&buffer) { loop.giveBack(buffer) }
-        } else if let slice = out.readSlice(length: size) {
-            for index in marks.indices { marks[index].end -= size }
-            context.writeAndFlush(NIOAny(slice), promise: nil)
+            defer { out = ByteBuffer() }
+            return out
+        }
+        for index in marks.indices { marks[index].end -= size }
+        // A copy, because `transmit` needs a buffer of its own.
+        var bytes = loop.takeBuffer()
+        out.readWithUnsafeReadableBytes {
+            bytes.writeBytes(UnsafeRawBufferPointer(rebasing: $0[..<size]))
+        }
+        if out.readerIndex > out.readableBytes { out.discardReadBytes() }
+        return bytes
+    }
+
+    /// Has NIO write what follows the first `count` bytes, which the socket has taken already.
+    final func didWrite(_ bytes: inout ByteBuffer, count: Int) {
+        bytes.moveReaderIndex(forwardBy: count)
+        if bytes.readableBytes == 0 || transmit(&bytes) {
+            var spare = ByteBuffer()
+            swap(&spare, &bytes)
+            loop.giveBack(spare)
         }
         if pauses.contains(.output) { mayResume() }
+        if isFinishing { finishIfDone() }
     }
 
     /// Writes a buffer that has no other owner. If the socket does not take all of it, the

@@ -111,14 +111,22 @@ public final class ClientListeners: Sendable {
     ) throws {
         let pipeline = channel.pipeline.syncOperations
         if let tls { try pipeline.addHandler(NIOSSLServerHandler(context: tls.context)) }
+        var descriptor: Int32?
+        if tls == nil, loop.writeBatch != nil {
+            descriptor = try pipeline.withUnsafeTransportIfAvailable(of: NIOBSDSocket.Handle.self) {
+                $0
+            }
+        }
         switch kind {
         case .resp:
             let connection = RESPConnection(loop: loop)
+            connection.descriptor = descriptor ?? -1
             try pipeline.addHandler(
                 InputGate(for: connection, quantumBytes: loop.limits.respQuantumBytes))
             try pipeline.addHandler(connection)
         case .http:
             let connection = HTTPConnection(loop: loop)
+            connection.descriptor = descriptor ?? -1
             try pipeline.addHandler(
                 InputGate(for: connection, quantumBytes: loop.limits.httpQuantumBytes))
             try pipeline.addHandler(ByteToMessageHandler(connection.decoder))

@@ -60,7 +60,7 @@ final class InputGate: ChannelInboundHandler {
         if held == nil { connection.times.didRead(atNs: connection.loop.readNs()) }
         if connection.pauses.isEmpty, size <= quantumBytes, turns.admits(size) {
             connection.unparsedBytes &+= size
-            return context.fireChannelRead(data)
+            return connection.receive(buffer, through: context)
         }
         let isEnough = held != nil || size >= Self.longReadBytes
         held.setOrWriteImmutableBuffer(buffer)
@@ -84,7 +84,7 @@ final class InputGate: ChannelInboundHandler {
         guard let slice = held?.readSlice(length: size) else { return }
         if heldBytes == 0 { held = nil }
         connection?.unparsedBytes &+= size
-        context?.fireChannelRead(wrapInboundOut(slice))
+        if let context { connection?.receive(slice, through: context) }
     }
 
     /// Tells the decoder if the client has closed its output. Nothing may be held.

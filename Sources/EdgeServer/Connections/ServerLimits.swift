@@ -63,6 +63,8 @@ public struct ServerLimits: Sendable {
     public var ratedUsers = 65_536
     /// Length of the kernel's queue of connections not yet accepted.
     public var backlog: Int32 = 4_096
+    /// True if a tick's replies are written with one call to io_uring, where the kernel allows it.
+    public var usesIOUring = true
 
     public init() {}
 }

@@ -46,6 +46,8 @@ public class ServerLoop: @unchecked Sendable {
     private final var dirty: [ClientConnection] = []
     private final var waiting: [ClientConnection] = []
     private final var resumable: [ClientConnection] = []
+    /// Nil if io_uring is turned off or not available.
+    final let writeBatch: WriteBatch?
     final private(set) var turns: TurnQueue!
 
     // Connections by slot.
@@ -123,6 +125,7 @@ public class ServerLoop: @unchecked Sendable {
         self.journal = journal
         limits = shared.settings.limits
         poolActivity = PoolActivity(isOn: shared.settings.telemetry?.options.topCount ?? 0 > 0)
+        writeBatch = shared.settings.limits.usesIOUring ? WriteBatch() : nil
         gate = CommitGate(isReplicated: shared.settings.profile.replicates)
         respUserBuckets = UserBuckets(limits.respUserRate, users: limits.ratedUsers)
         httpUserBuckets = UserBuckets(limits.httpUserRate, users: limits.ratedUsers)
@@ -436,12 +439,14 @@ public class ServerLoop: @unchecked Sendable {
     private final func flushDirty() {
         closeRun()
         if !dirty.isEmpty { releaseNs = monotonicNowNs() }
+        writeBatch?.begin()
         var index = 0
         while index < dirty.count {
             dirty[index].flush()
             index &+= 1
         }
         dirty.removeAll(keepingCapacity: true)
+        writeBatch?.submit()
     }
 
     final func waitForCommit(_ connection: ClientConnection) { waiting.append(connection) }
@@ -512,7 +517,9 @@ public class ServerLoop: @unchecked Sendable {
         tracer?.didCommit()
         releaseMail()
         if !connections.isEmpty { releaseNs = monotonicNowNs() }
+        writeBatch?.begin()
         for connection in connections { connection.release() }
+        writeBatch?.submit()
         releaseAnswers()
         startedRooms?.releaseSignals(gate)
         bus?.release()

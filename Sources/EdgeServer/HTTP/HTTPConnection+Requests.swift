@@ -15,10 +15,7 @@ extension HTTPConnection {
         current.keepsAlive = head.isKeepAlive
         fields = HTTPFields(head)
         current.isHead = head.method == .HEAD
-        if let origin = fields.origin {
-            current.isListed = loop.shared.cors.origins.contains(origin)
-            if current.isListed || loop.shared.cors.allowsAny { current.origin = origin }
-        }
+        readOrigin()
         ignoresUpgrade = fields.hasUpgrade && RequestDecoder.canIgnoreUpgrade(head)
         // The decoder stops after any other request that asks for another protocol.
         if fields.hasUpgrade || head.method == .CONNECT, !ignoresUpgrade {
@@ -26,6 +23,21 @@ extension HTTPConnection {
         }
         current.expectsContinue = fields.expectsContinue && !current.isOld
         if let problem = problemOfHead() { refuseAndClose(problem) }
+    }
+
+    /// The same for a request that keeps its connection, and has no upgrade and no `Expect`.
+    func readHead(plain: consuming HTTPFields) {
+        current = HTTPExchange()
+        fields = plain
+        ignoresUpgrade = false
+        readOrigin()
+        if let problem = problemOfHead() { refuseAndClose(problem) }
+    }
+
+    private func readOrigin() {
+        guard let origin = fields.origin else { return }
+        current.isListed = loop.shared.cors.origins.contains(origin)
+        if current.isListed || loop.shared.cors.allowsAny { current.origin = origin }
     }
 
     private func problemOfHead() -> HTTPProblem? {

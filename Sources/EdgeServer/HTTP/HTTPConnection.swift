@@ -14,6 +14,8 @@ final class HTTPConnection: ClientConnection, ChannelInboundHandler, RemovableCh
     var current = HTTPExchange()
     var fields = HTTPFields()
     private var isReading = false
+    /// True if NIO's decoder is known to hold no part of a request.
+    private var isDecoderEmpty = true
     private var bodyBytes: [UInt8] = []
     private var awaitsContinue = false
     /// The request being read offers an upgrade, and the connection goes on without it.
@@ -120,17 +122,47 @@ final class HTTPConnection: ClientConnection, ChannelInboundHandler, RemovableCh
             }
             bodyBytes.append(contentsOf: part.readableBytesView)
         case .end:
-            isReading = false
-            awaitsContinue = false
-            partialSinceMs = 0
-            lastRequestMs = loop.nowMs
-            unparsedBytes = 0
             decoder.requestEnded(ignoringUpgrade: ignoresUpgrade)
-            dispatch(bodyBytes)
-            if bodyBytes.count > 1_024 { bodyBytes = [] }
-            // The rest of the quantum is still served: NIO's decoder cannot be stopped within it.
-            if outstanding >= UInt32(loop.limits.pipelineDepth) { pause(.depth) }
+            endRequest()
         }
+    }
+
+    /// Serves plain requests at once, and gives NIO's decoder the rest from the first other one.
+    override func receive(_ input: ByteBuffer, through gate: ChannelHandlerContext) {
+        var input = input
+        while isDecoderEmpty, context != nil,
+            let request = input.withUnsafeReadableBytes(PlainRequest.init)
+        {
+            let body = request.body
+            isReading = true
+            readHead(plain: request.fields)
+            if isFinishing { return }
+            if !bodyBytes.isEmpty { bodyBytes.removeAll(keepingCapacity: true) }
+            if !body.isEmpty {
+                input.withUnsafeReadableBytes { bodyBytes.append(contentsOf: $0[body]) }
+            }
+            endRequest()
+            input.moveReaderIndex(forwardBy: body.upperBound)
+            if isFinishing || input.readableBytes == 0 { return }
+        }
+        let endsWithEmptyLine =
+            input.readableBytes >= 4
+            && input.getInteger(at: input.writerIndex - 4) == UInt32(0x0d0a_0d0a)
+        gate.fireChannelRead(NIOAny(input))
+        // After an empty line the decoder is within a body, or else between two requests.
+        isDecoderEmpty = endsWithEmptyLine && !isReading && !decoder.hasBegun
+    }
+
+    private func endRequest() {
+        isReading = false
+        awaitsContinue = false
+        partialSinceMs = 0
+        lastRequestMs = loop.nowMs
+        unparsedBytes = 0
+        dispatch(bodyBytes)
+        if bodyBytes.count > 1_024 { bodyBytes = [] }
+        // The rest of the quantum is still served: NIO's decoder cannot be stopped within it.
+        if outstanding >= UInt32(loop.limits.pipelineDepth) { pause(.depth) }
     }
 
     override var protocolBytes: Int { unparsedBytes }

@@ -41,17 +41,24 @@ struct HTTPFields {
     init(_ head: HTTPRequestHead) {
         method = head.method
         target = head.uri
-        for (name, value) in head.headers {
-            count += 1
-            sizeBytes += name.utf8.count + value.utf8.count
-            add(name, value.trimmingHeaderSpace)
-            if name.utf8.count == 15, Self.equal(name, "idempotency-key"), value != idempotencyKey {
-                verbatimKey = value
-            }
-        }
+        for (name, value) in head.headers { take(name, value) }
         guard hasUpgrade else { return }
         upgradeHead = head
         upgradeHead?.headers = HTTPHeaders(head.headers.map { ($0, $1.trimmingHeaderSpace) })
+    }
+
+    mutating func take(_ name: String, _ value: String) {
+        skip(bytes: name.utf8.count + value.utf8.count)
+        add(name, value.trimmingHeaderSpace)
+        if name.utf8.count == 15, Self.equal(name, "idempotency-key"), value != idempotencyKey {
+            verbatimKey = value
+        }
+    }
+
+    /// Counts a field towards the limits.
+    mutating func skip(bytes: Int) {
+        count += 1
+        sizeBytes += bytes
     }
 
     func isTooLarge(_ limits: ServerLimits) -> Bool {

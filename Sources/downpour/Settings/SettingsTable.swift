@@ -193,6 +193,10 @@ enum LimitSection: SettingSection {
             "max-buffered-bytes", "n", default: "268435456",
             "Unfinished requests and unread replies of all client connections together."),
         .value(
+            "io-uring", "auto|off", default: "auto",
+            "With `auto`, replies to many clients are written with one system call if the kernel allows it."
+        ),
+        .value(
             "http-rate", "rate", default: "off",
             """
             Requests on one HTTP connection, or of one client address behind a trusted proxy.
