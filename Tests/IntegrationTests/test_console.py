@@ -10,6 +10,7 @@ import rooms
 from cluster import Cluster, free_ports
 from node import eventually
 from servers import Redis
+from sinks import Receiver, fire
 from viewer import Viewer
 
 WAIT_MS = 60_000
@@ -188,6 +189,24 @@ def test_users_text_stays_text_in_rooms_and_dead_letters(directory, start_node, 
         viewer.close()
     finally:
         redis.kill()
+
+
+@pytest.mark.long
+def test_a_webhooks_dead_letter_and_open_breaker_are_shown(start_node, open_tab):
+    with Receiver() as shop:
+        shop.reply = lambda event: 422 if event["subject"] == "bad" else 204
+        node = start_node("--event-backoff", "20ms:200ms", env=shop.env)
+        fire(node, "bad", *(f"good-{number}" for number in range(20)))
+        tab = open_tab(node, "events")
+        expect(card(tab, "Dead letters")).to_contain_text("replied 422")
+        shop.reply = lambda event: 503
+        fire(node, "later")
+        go(tab, "Overview")
+        expect(tab.locator("main")).to_contain_text("paused its calls to: webhook:shop")
+        expect(tab.locator("main")).to_contain_text("1 event could not be delivered")
+        go(tab, "Events")
+        row = card(tab, "Delivery").locator("tr", has_text="webhook:shop")
+        expect(row).to_contain_text("breaker open")
 
 
 def test_a_hidden_tab_sends_no_requests(shared, open_tab):

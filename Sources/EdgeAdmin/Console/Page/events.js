@@ -9,15 +9,7 @@ const LETTERS_MS = 15_000;
 
 const NAMES = new Map([["store", "Store"], ["redis", "Redis"], ["kafka", "Kafka"]]);
 
-/** The store and each sink, with the state of its breaker. */
-function destinations(status) {
-  return status.breakers ?? [
-    status.store && { target: "store", lagMs: status.lagMs, error: status.storeError },
-    status.redis && { target: "redis", lagMs: status.redisLagMs, error: status.redisError, deadLetters: status.deadLetters },
-  ].filter(Boolean);
-}
-
-export const deadLetterCount = (status) => destinations(status).reduce((sum, row) => sum + (row.deadLetters ?? 0), 0);
+export const deadLetterCount = (status) => status.breakers.reduce((sum, row) => sum + (row.deadLetters ?? 0), 0);
 
 function health({ state, error }) {
   if (state === "open") return badge("breaker open", "bad");
@@ -45,9 +37,9 @@ const LETTER_COLUMNS = [
 function lettersBody({ letters, problem }, status) {
   if (problem) return notice("bad", `The dead letters cannot be read: ${problem}`);
   if (!letters.length) {
-    return destinations(status).length > 1
+    return status.breakers.length > 1
       ? empty("No dead letters", "An event appears here when a consumer or sink has failed on it too often.")
-      : empty("No dead letters", "This node sends events to no sink. Set one, such as ", code("DOWNPOUR_REDIS_URL"), ", to publish them.");
+      : empty("No dead letters", "This node sends events to no sink. To add one, set ", code("DOWNPOUR_REDIS_URL"), " or ", code("DOWNPOUR_WEBHOOKS"), ", or configure Kafka.");
   }
   return [
     table(LETTER_COLUMNS, letters),
@@ -69,7 +61,7 @@ export function events() {
     draw: () => [
       heading("Events", "Where results and events go, and what could not be delivered"),
       card(`Delivery from ${status.name}`, null, status.store
-        ? table(DESTINATION_COLUMNS, destinations(status))
+        ? table(DESTINATION_COLUMNS, status.breakers)
         : empty("This node has no store", "Set ", code("DOWNPOUR_STORE_URL"), " to keep results and events in a database.")),
       card("Dead letters", null, lettersBody(dead, status)),
     ],
