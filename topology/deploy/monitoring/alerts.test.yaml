@@ -263,7 +263,7 @@ tests:
         eval_time: 7m
         exp_alerts:
           - exp_labels: {severity: warning, job: downpour, sink: kafka}
-            exp_annotations: {summary: "Some events could not be delivered to kafka."}
+            exp_annotations: {summary: "Some events for kafka have become dead letters."}
 
   - name: DownpourRedisDown
     interval: 30s
@@ -294,21 +294,6 @@ tests:
         exp_alerts:
           - exp_labels: {severity: critical, job: downpour}
             exp_annotations: {summary: "The event stream in Redis is at its limit."}
-
-  - name: DownpourDeadLetters
-    interval: 30s
-    input_series:
-      - series: 'downpour_redis_dead_letters{job="other",instance="n1"}'
-        values: 0x30
-      - series: 'downpour_redis_dead_letters{job="downpour",instance="n2"}'
-        values: 2x30
-    alert_rule_test:
-      - {alertname: DownpourDeadLetters, eval_time: 285s, exp_alerts: []}
-      - alertname: DownpourDeadLetters
-        eval_time: 7m
-        exp_alerts:
-          - exp_labels: {severity: warning, job: downpour}
-            exp_annotations: {summary: "A consumer of the event stream has given up on some events."}
 
   - name: DownpourChatNotStored
     interval: 30s

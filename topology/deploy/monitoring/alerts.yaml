@@ -118,7 +118,7 @@ groups:
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: "Some events could not be delivered to {{ $labels.sink }}."
+          summary: "Some events for {{ $labels.sink }} have become dead letters."
 
       - alert: DownpourRedisDown
         expr: downpour_redis_connected == 0
@@ -133,13 +133,6 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "The event stream in Redis is at its limit."
-
-      - alert: DownpourDeadLetters
-        expr: max by (job) (downpour_redis_dead_letters) > 0
-        for: 5m
-        labels: {severity: warning}
-        annotations:
-          summary: "A consumer of the event stream has given up on some events."
 
       - alert: DownpourChatNotStored
         expr: increase(downpour_room_chat_unstored_total[10m]) > 0
