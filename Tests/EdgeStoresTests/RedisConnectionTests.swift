@@ -20,6 +20,18 @@ struct RedisAddressTests {
         #expect(secret.user == nil && secret.password == "a@b" && secret.host == "host")
     }
 
+    @Test("reads the hosts of a cluster, and sentinels with their primary")
+    func parsesSeveralHosts() throws {
+        let cluster = try RedisAddress("rediss+cluster://u:a,b/c@d@r1,[::1]:7001/0")
+        #expect(cluster.kind == .cluster && cluster.password == "a,b/c@d")
+        #expect("\(cluster)" == "rediss+cluster://u@r1:6379,[::1]:7001")
+        let watched = try RedisAddress(
+            "redis+sentinel://:a/b@s1,s2:5000/main/3?sentinel_username=w&sentinel_password=x%26y")
+        #expect(watched.password == "a/b" && watched.sentinelUser == "w")
+        #expect(watched.sentinelPassword == "x&y")
+        #expect("\(watched)" == "redis+sentinel://@s1:26379,s2:5000/main/3")
+    }
+
     @Test("never shows the password")
     func hidesPassword() throws {
         let address = try RedisAddress("redis://edge:geheim@host:1/2")
@@ -150,7 +162,7 @@ struct RedisConnectionTests {
         #expect(text.contains("200 ms"))
     }
 
-    @Test("a full server, a replica and a cluster are told apart")
+    @Test("a full server, a replica and a cluster without slots are told apart")
     func otherStates() throws {
         let server = try RedisServer("--maxmemory", "1", "--maxmemory-policy", "noeviction")
         let connection = try server.connect()
@@ -171,11 +183,11 @@ struct RedisConnectionTests {
         let cluster = try RedisServer(
             "--cluster-enabled", "yes", "--cluster-port", "\(RedisServer.freePort())")
         let refusal = failure { _ = try cluster.connect() }
-        guard case .unsupported(let text) = refusal else {
+        guard case .notReady(let text) = refusal else {
             Issue.record("a cluster: \(String(describing: refusal))")
             return
         }
-        #expect(text.contains("Redis Cluster"))
+        #expect(text.contains("the cluster is down"))
     }
 
     @Test("TLS: only with a certificate of a known authority and of the host asked for")

@@ -22,15 +22,38 @@ struct RedisModelTests {
         }
 
         mutating func run(
-            _ script: RedisScript, _ arguments: [String], model other: [String]? = nil
+            _ script: RedisScript, _ arguments: [String], model other: [String]? = nil,
+            subject: String = ""
         ) throws -> (real: RedisValue, model: RedisValue) {
             var command = RedisCommand()
             for word in arguments { command.append(word) }
             nowMs += 1
             return (
-                try real.run(script, command),
-                model.run(script, other ?? arguments, nowMs: nowMs)
+                try real.run(script, keys: Self.keys(script, subject), command),
+                model.run(
+                    script, keys: Self.keys(script, subject), other ?? arguments, nowMs: nowMs)
             )
+        }
+
+        /// - Parameter subject: what an invalidation is about.
+        private static func keys(_ script: RedisScript, _ subject: String) -> [String] {
+            let layout = RedisLayout.single
+            switch script {
+            case .mirror:
+                let pools = ["rain:a", "rain:b", "stock:a", "stock:b"].map { "downpour:" + $0 }
+                return [layout.marks, layout.pools] + pools.flatMap { [$0, layout.parts(of: $0)] }
+            case .publish: return [RedisKeys.events, layout.published]
+            case .noteGroups: return [RedisKeys.events, layout.groups]
+            case .trim: return [RedisKeys.events, layout.groups, layout.kept, layout.trimmed]
+            case .bury: return [RedisKeys.events, layout.dead, layout.kept, RedisKeys.reasons]
+            case .revive: return [RedisKeys.events, layout.dead]
+            case .listDue: return [layout.delayed]
+            case .invalidate, .invalidateAgain:
+                return [
+                    RedisKeys.invalidations, layout.delayed, layout.floors,
+                    layout.invalidated(subject), "cache:" + subject,
+                ]
+            }
         }
 
         /// Ids of a stream's entries, in order.
@@ -144,9 +167,8 @@ struct RedisModelTests {
         case 16: return try pair.run(.trim, ["\(1 + random.below(20))"])
         case 17: return try bury(&pair, &random)
         case 18: return try revive(&pair, &random)
-        case 19: return try pair.run(.invalidate, invalidate(&random))
-        case 20:
-            return try pair.run(.invalidate, ["100000", "600000", "0", "2", "500"])
+        case 19: return try invalidate(&pair, &random)
+        case 20: return try invalidateAgain(&pair, &random)
         default:
             if random.chance(80) {
                 return try pair.command(
@@ -282,12 +304,23 @@ struct RedisModelTests {
             .revive, [ids.real[place], "1-1"], model: [ids.model[place], "1-1"])
     }
 
-    private func invalidate(_ random: inout SplitMix) -> [String] {
-        var words = ["100000", "600000", "1", "stock", "cache:{id}:x", "1"]
+    private func invalidate(
+        _ pair: inout Pair, _ random: inout SplitMix
+    ) throws -> (real: RedisValue, model: RedisValue) {
         // Due at once, and in an order that clocks do not change: or never.
-        words.append(random.chance(30) ? "0" : "100000000")
-        words.append("1")
+        var words = ["100000", "1", "600000", random.chance(30) ? "0" : "100000000"]
         let (version, key) = (mark(&random), random.chance(70) ? pool(&random) : "shard:3")
-        return words + [key, "1", "\(random.below(3))", version.epoch, version.sequence]
+        words += [key, "1", "\(random.below(3))", version.epoch, version.sequence]
+        _ = try pair.command("SET", "cache:" + key, "old")
+        return try pair.run(.invalidate, words, subject: key)
+    }
+
+    private func invalidateAgain(
+        _ pair: inout Pair, _ random: inout SplitMix
+    ) throws -> (real: RedisValue, model: RedisValue) {
+        let due = try pair.run(.listDue, ["500"])
+        #expect(Set(due.real.array) == Set(due.model.array))
+        let key = random.chance(70) ? pool(&random) : "shard:3"
+        return try pair.run(.invalidateAgain, ["100000", "1", key], subject: key)
     }
 }

@@ -87,7 +87,7 @@ public enum DeadLetters {
             }
             let pending = answer.array
             guard let last = pending.last?.array.first?.text else { break }
-            var due = RedisCommand()
+            var due: [String] = []
             for entry in pending.map(\.array) where entry.count == 4 {
                 let deliveries = Int(entry[3].integer ?? 0)
                 guard let id = entry[0].text,
@@ -95,17 +95,46 @@ public enum DeadLetters {
                 else { continue }
                 due.append(id)
             }
-            if due.count > 0 {
-                var arguments = RedisCommand(
+            if !due.isEmpty {
+                let head = RedisCommand(
                     group, "\(limit)", "\(rules.deliveries)", "\(rules.firstMs)",
                     "\(rules.longestMs)")
-                arguments.append(contentsOf: due)
-                moved += Int(try connection.run(.bury, arguments).integer ?? 0)
+                moved += try move(due, of: group, head, connection)
             }
             guard pending.count == page else { break }
             start = "(" + last
         }
         return moved
+    }
+
+    /// Runs the script `bury` on entries of the stream.
+    ///
+    /// - Parameter head: the script's arguments before the entries.
+    private static func move(
+        _ entries: [String], of group: String, _ head: RedisCommand, _ connection: any RedisLink
+    ) throws(RedisError) -> Int {
+        let layout = connection.layout
+        let keys = [RedisKeys.events, layout.dead, layout.kept]
+        var arguments = head
+        guard layout.isCluster else {
+            for entry in entries { arguments.append(entry) }
+            let reply = try connection.run(.bury, keys: keys + [RedisKeys.reasons], arguments)
+            return Int(reply.integer ?? 0)
+        }
+        // The reasons are in another slot, so they are read before the script and deleted after.
+        let found = try connection.call(
+            entries.map { RedisCommand("XRANGE", RedisKeys.events, $0, $0) })
+        var read = RedisCommand("HMGET", RedisKeys.reasons)
+        for (entry, reply) in zip(entries, found) {
+            read.append(group + ":" + (reply.array.first?.array.last?.pairs["id"]?.text ?? entry))
+        }
+        for (entry, reason) in zip(entries, try connection.call(read).array) {
+            arguments.append(entry)
+            arguments.append(reason.text ?? "")
+        }
+        let names = try connection.run(.bury, keys: keys, arguments).array.compactMap(\.text)
+        try connection.call(names.map { RedisCommand("HDEL", RedisKeys.reasons, $0) })
+        return names.count
     }
 
     /// What is dead, oldest first.
@@ -116,7 +145,8 @@ public enum DeadLetters {
         var start = "-"
         while letters.count < limit {
             let found = try connection.call(
-                "XRANGE", RedisKeys.dead, start, "+", "COUNT", "\(min(page, limit - letters.count))"
+                "XRANGE", connection.layout.dead, start, "+", "COUNT",
+                "\(min(page, limit - letters.count))"
             ).array
             guard let last = found.last?.array.first?.text else { break }
             for entry in found.map(\.array) where entry.count == 2 {
@@ -147,28 +177,34 @@ public enum DeadLetters {
         _ connection: any RedisLink, _ letters: [DeadLetter]
     ) throws(RedisError) -> Int {
         var replayed = 0
+        let keys = [RedisKeys.events, connection.layout.dead]
         for start in stride(from: 0, to: letters.count, by: page) {
             var arguments = RedisCommand()
             for letter in letters[start..<min(start + page, letters.count)] {
                 arguments.append(letter.entry)
             }
-            replayed += Int(try connection.run(.revive, arguments).integer ?? 0)
+            replayed += Int(try connection.run(.revive, keys: keys, arguments).integer ?? 0)
         }
+        // The replay has succeeded either way, and the nodes update the copy every second.
+        try? DeadLetterCopy(connection)?.update()
         return replayed
     }
 
     /// What is asked before was asked of another moment: the script looks again. HDEL is the first
     /// write, so that it runs in a full Redis: see `RedisCycle.freeMemory`.
+    ///
+    /// Without the key of the reasons, each entry is followed by its reason, and the reply is the
+    /// reasons' fields instead of their number.
     static let bury = """
-        local stream = 'downpour:events'
+        local stream, dead, kept, reasons = KEYS[1], KEYS[2], KEYS[3], KEYS[4]
         local group, limit, retries = ARGV[1], tonumber(ARGV[2]), tonumber(ARGV[3])
         local first, longest = tonumber(ARGV[4]), tonumber(ARGV[5])
         local now = redis.call('TIME')
         local ms = string.format('%.0f', tonumber(now[1]) * 1000 + math.floor(now[2] / 1000))
-        local room = limit - redis.call('XLEN', 'downpour:dead')
-        local moved = 0
-        for index = 6, #ARGV do
-          if moved >= room then break end
+        local room = limit - redis.call('XLEN', dead)
+        local moved = {}
+        for index = 6, #ARGV, reasons and 1 or 2 do
+          if #moved >= room then break end
           local id = ARGV[index]
           local pending = redis.call('XPENDING', stream, group, id, id, 1)[1]
           local wait = pending and pending[4] == retries
@@ -179,30 +215,32 @@ public enum DeadLetters {
               local fields = {}
               for at = 1, #found[2], 2 do fields[found[2][at]] = found[2][at + 1] end
               local name = group .. ':' .. (fields['id'] or id)
-              local reason = redis.call('HGET', 'downpour:reasons', name) or ''
-              redis.call('HDEL', 'downpour:reasons', name)
-              redis.call('XADD', 'downpour:dead', '*', 'id', fields['id'] or id, 'event',
+              local reason = ARGV[index + 1]
+              if reasons then reason = redis.call('HGET', reasons, name) or '' end
+              redis.call('HDEL', reasons or kept, reasons and name or '')
+              redis.call('XADD', dead, '*', 'id', fields['id'] or id, 'event',
                 fields['event'] or '', 'group', group, 'deliveries', pending[4], 'reason', reason,
                 'time', ms)
-              redis.call('HINCRBY', 'downpour:kept', fields['id'] or id, 1)
-              moved = moved + 1
+              redis.call('HINCRBY', kept, fields['id'] or id, 1)
+              moved[#moved + 1] = name
             end
             redis.call('XACK', stream, group, id)
           end
         end
-        return moved
+        return reasons and #moved or moved
         """
 
     static let revive = """
+        local stream, dead = KEYS[1], KEYS[2]
         local replayed = 0
         for index = 1, #ARGV do
-          local found = redis.call('XRANGE', 'downpour:dead', ARGV[index], ARGV[index])[1]
+          local found = redis.call('XRANGE', dead, ARGV[index], ARGV[index])[1]
           if found then
             local fields = {}
             for at = 1, #found[2], 2 do fields[found[2][at]] = found[2][at + 1] end
-            redis.call('XADD', 'downpour:events', '*', 'id', fields['id'], 'event',
+            redis.call('XADD', stream, '*', 'id', fields['id'], 'event',
               fields['event'], 'replayed-for', fields['group'])
-            redis.call('XDEL', 'downpour:dead', ARGV[index])
+            redis.call('XDEL', dead, ARGV[index])
             replayed = replayed + 1
           end
         end

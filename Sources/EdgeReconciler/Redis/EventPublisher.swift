@@ -94,7 +94,8 @@ package struct EventPublisher {
     ) throws(RedisError) {
         var all = RedisCommand("\(streamLimit)", "\(shards)")
         all.append(contentsOf: arguments)
-        let answer = try connection.run(.publish, all).array
+        let keys = [RedisKeys.events, connection.layout.published]
+        let answer = try connection.run(.publish, keys: keys, all).array
         guard answer.count == 3 else { throw .malformed("an answer of \(answer.count) parts") }
         outcome.published += Int(answer[0].integer ?? 0)
         if answer[1].integer == 1 { outcome.isFull = true }
@@ -104,18 +105,19 @@ package struct EventPublisher {
     }
 
     static let script = """
+        local stream, published = KEYS[1], KEYS[2]
         local position = 0
         local function take()
           position = position + 1
           return ARGV[position]
         end
         local limit = tonumber(take())
-        local length = redis.call('XLEN', 'downpour:events')
+        local length = redis.call('XLEN', stream)
         local added, full, lagging = 0, 0, {}
         for _ = 1, tonumber(take()) do
           local shard, from, to = take(), tonumber(take()), tonumber(take())
           local count = tonumber(take())
-          local mark = tonumber(redis.call('HGET', 'downpour:published', shard) or '0')
+          local mark = tonumber(redis.call('HGET', published, shard) or '0')
           local reached, open = to, mark >= from
           for _ = 1, count do
             local sequence, id, event = tonumber(take()), take(), take()
@@ -123,7 +125,7 @@ package struct EventPublisher {
               if length >= limit then
                 full, open = 1, false
               else
-                redis.call('XADD', 'downpour:events', '*', 'id', id, 'event', event)
+                redis.call('XADD', stream, '*', 'id', id, 'event', event)
                 length, added, mark = length + 1, added + 1, sequence
               end
             end
@@ -132,9 +134,9 @@ package struct EventPublisher {
             lagging[#lagging + 1] = shard
             reached = mark
           end
-          local known = tonumber(redis.call('HGET', 'downpour:published', shard) or '0')
+          local known = tonumber(redis.call('HGET', published, shard) or '0')
           if reached > known then
-            redis.call('HSET', 'downpour:published', shard, string.format('%.0f', reached))
+            redis.call('HSET', published, shard, string.format('%.0f', reached))
           end
         end
         return {added, full, lagging}

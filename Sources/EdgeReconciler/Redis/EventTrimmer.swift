@@ -10,7 +10,9 @@ package enum EventTrimmer {
     package static func trim(
         _ connection: any RedisLink, limit: Int = 1_000
     ) throws(RedisError) -> Int {
-        let answer = try connection.run(.trim, RedisCommand("\(limit)"))
+        let layout = connection.layout
+        let keys = [RedisKeys.events, layout.groups, layout.kept, layout.trimmed]
+        let answer = try connection.run(.trim, keys: keys, RedisCommand("\(limit)"))
         return Int(answer.integer ?? 0)
     }
 
@@ -18,7 +20,7 @@ package enum EventTrimmer {
     package static func trimmed(
         _ connection: any RedisLink
     ) throws(RedisError) -> [(shard: ShardID, sequence: UInt64)] {
-        let pairs = try connection.call("HGETALL", RedisKeys.trimmed).pairs
+        let pairs = try connection.call("HGETALL", connection.layout.trimmed).pairs
         var found: [(shard: ShardID, sequence: UInt64)] = []
         for (name, value) in pairs {
             guard let shard = ShardID(name), Int(shard) < Limits.shards,
@@ -35,7 +37,7 @@ package enum EventTrimmer {
         _ connection: any RedisLink
     ) throws(RedisError) -> [(shard: ShardID, sequence: UInt64)] {
         var found: [(shard: ShardID, sequence: UInt64)] = []
-        for (name, _) in try connection.call("HGETALL", RedisKeys.kept).pairs {
+        for (name, _) in try connection.call("HGETALL", connection.layout.kept).pairs {
             let parts = name.split(separator: "-")
             guard parts.count == 2, let shard = ShardID(parts[0]), let sequence = UInt64(parts[1])
             else { continue }
@@ -48,8 +50,8 @@ package enum EventTrimmer {
     /// delivered last is the last to go. XTRIM is the first write, so that the script runs in a full
     /// Redis: see `RedisCycle.freeMemory`.
     static let script = """
-        local stream = 'downpour:events'
-        if redis.call('EXISTS', stream, 'downpour:groups') < 2 then return 0 end
+        local stream, groups, kept, trimmed = KEYS[1], KEYS[2], KEYS[3], KEYS[4]
+        if redis.call('EXISTS', stream, groups) < 2 then return 0 end
         local function parts(id)
           local ms, number = string.match(id, '^(%d+)-(%d+)$')
           return tonumber(ms), tonumber(number)
@@ -87,16 +89,16 @@ package enum EventTrimmer {
           local shard, sequence = string.match(fields['id'] or '', '^(%d+)-(%d+)$')
           sequence = tonumber(sequence)
           if shard and sequence > (furthest[shard] or 0) then furthest[shard] = sequence end
-          if fields['replayed-for'] and redis.call('HEXISTS', 'downpour:kept', fields['id']) == 1
-            and redis.call('HINCRBY', 'downpour:kept', fields['id'], -1) <= 0
+          if fields['replayed-for'] and redis.call('HEXISTS', kept, fields['id']) == 1
+            and redis.call('HINCRBY', kept, fields['id'], -1) <= 0
           then
-            redis.call('HDEL', 'downpour:kept', fields['id'])
+            redis.call('HDEL', kept, fields['id'])
           end
         end
         for shard, sequence in pairs(furthest) do
-          local known = tonumber(redis.call('HGET', 'downpour:trimmed', shard) or '0')
+          local known = tonumber(redis.call('HGET', trimmed, shard) or '0')
           if sequence > known then
-            redis.call('HSET', 'downpour:trimmed', shard, string.format('%.0f', sequence))
+            redis.call('HSET', trimmed, shard, string.format('%.0f', sequence))
           end
         end
         return #gone

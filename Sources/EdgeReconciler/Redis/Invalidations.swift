@@ -64,24 +64,12 @@ package struct Invalidations {
         self.cacheKeys = cacheKeys
     }
 
-    private var head: RedisCommand {
-        var head = RedisCommand(
-            "\(Self.kept)", "\(Self.rememberedMs + 2 * delayMs)", "\(cacheKeys.count)")
-        for key in cacheKeys {
-            head.append(key.kind)
-            head.append(key.pattern)
-        }
-        return head
-    }
-
     /// Phase 1, now; phase 2 will be due.
     package func send(_ items: [Item]) throws(RedisError) {
         for start in stride(from: 0, to: items.count, by: Self.itemsAtOnce) {
             let part = items[start..<min(start + Self.itemsAtOnce, items.count)]
-            var arguments = head
-            arguments.append("1")
-            arguments.append(delayMs)
-            arguments.append(part.count)
+            var arguments = RedisCommand(
+                "\(Self.kept)", "\(part.count)", "\(Self.rememberedMs + 2 * delayMs)", "\(delayMs)")
             for item in part {
                 arguments.append(item.key)
                 arguments.append(item.versions.count)
@@ -91,7 +79,11 @@ package struct Invalidations {
                     arguments.append(mark.sequence)
                 }
             }
-            _ = try connection.run(.invalidate, arguments)
+            let subjects = part.map(\.key)
+            _ = try connection.run(.invalidate, keys: keys(subjects), arguments)
+            // After the script: a reader that fills its cache and then checks the version either
+            // sees the new version, or has its value deleted here.
+            if connection.layout.isCluster { try deleteCached(subjects) }
         }
     }
 
@@ -99,76 +91,118 @@ package struct Invalidations {
     ///
     /// - Returns: how many keys were due, at most 500.
     package func sendDue() throws(RedisError) -> Int {
-        var arguments = head
-        arguments.append("2")
-        arguments.append(Self.itemsAtOnce)
-        return Int(try connection.run(.invalidate, arguments).integer ?? 0)
+        // A script must declare its keys, so the subjects are listed first.
+        let subjects = try connection.run(
+            .listDue, keys: [connection.layout.delayed], RedisCommand("\(Self.itemsAtOnce)")
+        ).array.compactMap(\.text)
+        guard !subjects.isEmpty else { return 0 }
+        // Before the script: the subjects stay due if this node dies in between.
+        if connection.layout.isCluster { try deleteCached(subjects) }
+        var arguments = RedisCommand("\(Self.kept)", "\(subjects.count)")
+        for subject in subjects { arguments.append(subject) }
+        let reply = try connection.run(.invalidateAgain, keys: keys(subjects), arguments)
+        return Int(reply.integer ?? 0)
     }
 
-    static let script = """
+    /// Deletes the users' cache keys of these subjects, one command each as their slots differ.
+    func deleteCached(_ subjects: [String]) throws(RedisError) {
+        try connection.call(cached(subjects).map { RedisCommand("DEL", $0) })
+    }
+
+    private func cached(_ subjects: [String]) -> [String] {
+        cacheKeys.flatMap { cache in
+            subjects.filter { $0.hasPrefix(cache.kind + ":") }.map { subject in
+                cache.pattern.replacing("{id}", with: subject.dropFirst(cache.kind.count + 1))
+            }
+        }
+    }
+
+    /// The keys of both phases: three fixed ones, one for each subject, then those to delete.
+    private func keys(_ subjects: [String]) -> [String] {
+        let layout = connection.layout
+        let own =
+            [RedisKeys.invalidations, layout.delayed, layout.floors]
+            + subjects.map(layout.invalidated)
+        return layout.isCluster ? own : own + cached(subjects)
+    }
+
+    private static let clock = """
+        local clock = redis.call('TIME')
+        local now = tonumber(clock[1]) * 1000 + math.floor(tonumber(clock[2]) / 1000)
+        local function text(number) return string.format('%.0f', number) end
+        """
+
+    private static let prelude = """
+        \(clock)
+        local stream, delayed, floors = KEYS[1], KEYS[2], KEYS[3]
         local position = 0
         local function take()
           position = position + 1
           return ARGV[position]
         end
-        local kept, remembered = take(), take()
-        local caches = {}
-        for _ = 1, tonumber(take()) do caches[#caches + 1] = {take(), take()} end
-        local phase = take()
-        local clock = redis.call('TIME')
-        local now = tonumber(clock[1]) * 1000 + math.floor(tonumber(clock[2]) / 1000)
-        local function text(number) return string.format('%.0f', number) end
-        local function tell(key, version)
-          redis.call('XADD', 'downpour:invalidations', 'MAXLEN', '~', kept, '*', 'key', key,
-            'version', version, 'phase', phase, 'time', text(now))
-          local kind, id = string.match(key, '^(%a+):(.*)$')
-          for _, cache in ipairs(caches) do
-            if cache[1] == kind then
-              local from, to = string.find(cache[2], '{id}', 1, true)
-              redis.call('DEL', string.sub(cache[2], 1, from - 1) .. id
-                .. string.sub(cache[2], to + 1))
-            end
-          end
-        end
-        if phase == '2' then
-          local due = redis.call('ZRANGEBYSCORE', 'downpour:delayed', '-inf', text(now), 'LIMIT',
-            0, take())
-          for _, key in ipairs(due) do
-            local versions = {}
-            local known = redis.call('HGETALL', 'downpour:invalidated:' .. key)
-            for index = 1, #known, 2 do
-              versions[#versions + 1] = known[index] .. ':' .. known[index + 1]
-            end
-            tell(key, table.concat(versions, ' '))
-            redis.call('ZREM', 'downpour:delayed', key)
-          end
-          return #due
-        end
-        local delay = tonumber(take())
+        local kept = take()
         local count = tonumber(take())
-        for _ = 1, count do
-          local key, versions = take(), {}
-          local mark = 'downpour:invalidated:' .. key
-          local function raise(name, shard, epoch, sequence)
-            local known = redis.call('HGET', name, shard) or '0-0'
-            local knownEpoch, knownSequence = string.match(known, '^(%d+)-(%d+)$')
-            if tonumber(epoch) > tonumber(knownEpoch) or (tonumber(epoch) == tonumber(knownEpoch)
-                and tonumber(sequence) > tonumber(knownSequence)) then
-              redis.call('HSET', name, shard, epoch .. '-' .. sequence)
-            end
+        local function tell(key, versions, phase)
+          redis.call('XADD', stream, 'MAXLEN', '~', kept, '*', 'key', key,
+            'version', table.concat(versions, ' '), 'phase', phase, 'time', text(now))
+        end
+        local function deleteCached()
+          for index = 4 + count, #KEYS do redis.call('DEL', KEYS[index]) end
+        end
+        """
+
+    static let firstPhase = """
+        \(prelude)
+        local remembered = take()
+        local delay = tonumber(take())
+        local function raise(name, shard, epoch, sequence)
+          local known = redis.call('HGET', name, shard) or '0-0'
+          local knownEpoch, knownSequence = string.match(known, '^(%d+)-(%d+)$')
+          if tonumber(epoch) > tonumber(knownEpoch) or (tonumber(epoch) == tonumber(knownEpoch)
+              and tonumber(sequence) > tonumber(knownSequence)) then
+            redis.call('HSET', name, shard, epoch .. '-' .. sequence)
           end
+        end
+        for item = 1, count do
+          local key, mark, versions = take(), KEYS[3 + item], {}
           for _ = 1, tonumber(take()) do
             local shard, epoch, sequence = take(), take(), take()
             versions[#versions + 1] = shard .. ':' .. epoch .. '-' .. sequence
             raise(mark, shard, epoch, sequence)
-            if string.sub(key, 1, 6) == 'shard:' then
-              raise('downpour:floors', shard, epoch, sequence)
-            end
+            if string.sub(key, 1, 6) == 'shard:' then raise(floors, shard, epoch, sequence) end
           end
           redis.call('PEXPIRE', mark, remembered)
-          tell(key, table.concat(versions, ' '))
-          redis.call('ZADD', 'downpour:delayed', 'GT', text(now + delay), key)
+          tell(key, versions, '1')
+          redis.call('ZADD', delayed, 'GT', text(now + delay), key)
         end
+        deleteCached()
         return count
+        """
+
+    static let listDue = """
+        \(clock)
+        return redis.call('ZRANGEBYSCORE', KEYS[1], '-inf', text(now), 'LIMIT', 0, ARGV[1])
+        """
+
+    /// Skips a subject that another node has handled, or that has changed again, since `listDue`.
+    /// It frees more than it adds, so ZREM is the first write: see `RedisCycle.freeMemory`.
+    static let secondPhase = """
+        \(prelude)
+        local sent = 0
+        for item = 1, count do
+          local key, versions = take(), {}
+          local due = redis.call('ZSCORE', delayed, key)
+          if due and tonumber(due) <= now then
+            local known = redis.call('HGETALL', KEYS[3 + item])
+            for index = 1, #known, 2 do
+              versions[#versions + 1] = known[index] .. ':' .. known[index + 1]
+            end
+            redis.call('ZREM', delayed, key)
+            tell(key, versions, '2')
+            sent = sent + 1
+          end
+        end
+        deleteCached()
+        return sent
         """
 }

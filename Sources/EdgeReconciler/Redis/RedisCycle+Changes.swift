@@ -61,10 +61,17 @@ extension RedisCycle {
         _ connection: any RedisLink, _ pools: [MirroredPool], _ shards: [RedisMirror.Shard]
     ) throws -> RedisMirror.Outcome {
         let facts = facts
-        var mirror = RedisMirror(connection, rowsAtOnce: settings.rowsAtOnce) { facts[$0]?.name }
-        for pool in introduced + pools { try mirror.add(pool) }
-        for shard in shards { try mirror.add(shard) }
-        let outcome = try mirror.finish()
+        let outcome: RedisMirror.Outcome
+        if let cluster = ClusterMirror(connection) {
+            outcome = try cluster.send(introduced + pools, shards) { facts[$0]?.name }
+        } else {
+            var mirror = RedisMirror(connection, rowsAtOnce: settings.rowsAtOnce) {
+                facts[$0]?.name
+            }
+            for pool in introduced + pools { try mirror.add(pool) }
+            for shard in shards { try mirror.add(shard) }
+            outcome = try mirror.finish()
+        }
         introduced = []
         stale.formUnion(outcome.lagging)
         if outcome.isDamaged { stale.formUnion(try opened().watermarks().shards) }

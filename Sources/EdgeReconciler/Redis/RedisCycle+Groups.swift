@@ -8,7 +8,7 @@ extension RedisCycle {
     /// Only where they are all there: one that arrives late may come to a Redis that has lost them
     /// since. The HDEL lets the script run in a full Redis: see `freeMemory`.
     static let noteGroups = """
-        local stream = 'downpour:events'
+        local stream, groups = KEYS[1], KEYS[2]
         if redis.call('EXISTS', stream) == 0 then return 0 end
         local present = {}
         for _, group in ipairs(redis.call('XINFO', 'GROUPS', stream)) do
@@ -20,8 +20,8 @@ extension RedisCycle {
           if not present[name] then return 0 end
         end
         for _, name in ipairs(ARGV) do
-          redis.call('HDEL', 'downpour:groups', name)
-          redis.call('HSET', 'downpour:groups', name, '1')
+          redis.call('HDEL', groups, name)
+          redis.call('HSET', groups, name, '1')
         end
         return 1
         """
@@ -31,7 +31,7 @@ extension RedisCycle {
     mutating func keepGroups(_ connection: any RedisLink) throws {
         let answers = try connection.send([
             RedisCommand("XINFO", "GROUPS", RedisKeys.events),
-            RedisCommand("HGETALL", RedisKeys.groups),
+            RedisCommand("HGETALL", connection.layout.groups),
         ])
         var hasStream = true
         if case .error(let text) = answers[0] {
@@ -48,7 +48,7 @@ extension RedisCycle {
         for name in kept.subtracting(present).sorted() {
             if hasStream, known.contains(name) {
                 try source.forget(eventGroup: name)
-                try connection.call("HDEL", RedisKeys.groups, name)
+                try connection.call("HDEL", connection.layout.groups, name)
             } else if mutant != .groupsForgotten {
                 try make(name, connection)
                 present.insert(name)
@@ -57,7 +57,8 @@ extension RedisCycle {
         if !present.isSubset(of: known) {
             var names = RedisCommand()
             for name in present.sorted() { names.append(name) }
-            _ = try connection.run(.noteGroups, names)
+            _ = try connection.run(
+                .noteGroups, keys: [RedisKeys.events, connection.layout.groups], names)
         }
         // Last: whoever is destroyed from now on is known to have been there.
         for name in new.prefix(max(0, Self.mostGroups - kept.count)) {

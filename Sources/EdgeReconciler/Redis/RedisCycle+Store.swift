@@ -15,11 +15,13 @@ extension RedisCycle {
     mutating func look(_ connection: any RedisLink) throws {
         try connection.check()
         try claim(connection)
+        try ClusterMirror(connection)?.inspect()
         let store = try opened().watermarks()
+        let layout = connection.layout
         let answers = try connection.send([
-            RedisCommand("HGETALL", RedisKeys.marks),
-            RedisCommand("HGETALL", RedisKeys.published),
-            RedisCommand("XLEN", RedisKeys.events), RedisCommand("XLEN", RedisKeys.dead),
+            RedisCommand("HGETALL", layout.marks),
+            RedisCommand("HGETALL", layout.published),
+            RedisCommand("XLEN", RedisKeys.events), RedisCommand("XLEN", layout.dead),
         ])
         for case .error(let text) in answers { throw RedisError(answer: text) }
         let redis = Self.marks(answers[0])
@@ -127,6 +129,9 @@ extension RedisCycle {
             let page = try source.pools(after: last, limit: Self.poolsAtOnce)
             for pool in page { remember(pool) }
             _ = try mirror(connection, page, [])
+            // A failover may have undone the deletion of their cached copies.
+            try Invalidations(connection, delayMs: 0, cacheKeys: settings.cacheKeys)
+                .deleteCached(page.map { RedisKeys.subject($0.row.family, $0.row.name) })
             guard page.count == Self.poolsAtOnce else { break }
             last = page.last?.row.key
         }
@@ -165,7 +170,7 @@ extension RedisCycle {
         guard !unpublished.isEmpty, !streamIsFull else { return }
         let source = try opened()
         let shards = Array(unpublished.sorted().prefix(Self.shardsAtOnce))
-        var command = RedisCommand("HMGET", RedisKeys.published)
+        var command = RedisCommand("HMGET", connection.layout.published)
         for shard in shards { command.append(shard) }
         let marks = try connection.call(command).array
         let store = try source.watermarks()
@@ -233,7 +238,7 @@ extension RedisCycle {
         }
         if trimmed > 0 { streamIsFull = false }
         guard buried + trimmed > 0 else { return 0 }
-        let dead = try connection.call("XLEN", RedisKeys.dead).integer ?? 0
+        let dead = try connection.call("XLEN", connection.layout.dead).integer ?? 0
         publish { status in
             status.buriedEvents += UInt64(buried)
             status.trimmedEvents += UInt64(trimmed)

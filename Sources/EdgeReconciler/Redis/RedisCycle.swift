@@ -128,10 +128,12 @@ package struct RedisCycle {
         }
         if isDue(sweptMs, nowMs, settings.sweepMs) {
             try sweep(connection)
+            try DeadLetterCopy(connection)?.update()
             sweptMs = nowMs
         }
         if isDue(cleanedMs, nowMs, settings.cleanMs) {
             try clean(connection, nowMs)
+            try DeadLetterCopy(connection)?.update(comparingAll: true)
             cleanedMs = nowMs
         }
         return !stale.isEmpty || (!unpublished.isEmpty && !streamIsFull)

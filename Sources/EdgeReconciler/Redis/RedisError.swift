@@ -6,11 +6,12 @@ public enum RedisError: Error, Hashable, Sendable {
     case unreachable(String)
     /// It does not take these credentials, or they lack a right.
     case denied(String)
-    /// It is loading its data, has become a replica, cannot save, or has too many clients.
+    /// It is loading its data, has become a replica, cannot save, has too many clients, or is in a
+    /// failover.
     case notReady(String)
     /// `maxmemory` is reached, and nothing may be evicted.
     case outOfMemory(String)
-    /// It is a Redis Cluster, or too old.
+    /// It is too old, or not set up as Downpour needs it.
     case unsupported(String)
     /// Any other error that it has answered.
     case refused(String)
@@ -32,16 +33,18 @@ public enum RedisError: Error, Hashable, Sendable {
             self = .notReady(text)
         } else if says("OOM") {
             self = .outOfMemory(text)
-        } else if says("MOVED") || says("ASK") || says("CROSSSLOT") || says("CLUSTERDOWN") {
-            self = .unsupported(Self.noCluster)
+        } else if says("MOVED") || says("ASK") || says("TRYAGAIN") || says("CLUSTERDOWN")
+            || text.contains("non local key") || text.contains("while the cluster is down")
+        {
+            self = .notReady(text)
+        } else if says("CROSSSLOT") {
+            self = .unsupported(
+                "this Redis is sharded but does not report cluster mode; enable its cluster API "
+                    + "(CLUSTER SLOTS), or use a database with one shard")
         } else {
             self = .refused(text)
         }
     }
-
-    package static let noCluster =
-        "Redis Cluster is not supported, because one script changes keys of several slots; use "
-        + "a Redis with one primary (alone, with replicas, or behind Sentinel)"
 }
 
 extension RedisError: CustomStringConvertible {

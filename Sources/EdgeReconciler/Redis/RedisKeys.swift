@@ -2,9 +2,7 @@ import EdgeTypes
 
 /// What Downpour's keys in a Redis are called. All begin with `downpour:`.
 ///
-/// Scripts compute some of these names, and change many keys at once: one server with its replicas
-/// holds all of them, never a Redis Cluster, whose slots would part them. (A hash tag in every name
-/// would put all keys in one slot, where a cluster is of no use; and the streams' names are fixed.)
+/// These are the names on a single Redis. On a Redis Cluster some get a hash tag: see `RedisLayout`.
 package enum RedisKeys {
     /// Hash by shard: how far the mirror has taken it, `epoch-sequence`.
     package static let marks = "downpour:marks"
@@ -49,10 +47,5 @@ package enum RedisKeys {
     /// Hash of a pool's totals.
     package static func pool(_ family: PoolFamily, _ name: Text64) -> String {
         "downpour:" + subject(family, name)
-    }
-
-    /// Hash by slice of what a pool's totals are made of.
-    package static func parts(_ family: PoolFamily, _ name: Text64) -> String {
-        "downpour:parts:" + subject(family, name)
     }
 }

@@ -3,19 +3,20 @@
 /// Once a call has failed as `unreachable` or `malformed` the connection is of no more use: whether
 /// what was asked last was done is not known.
 package protocol RedisLink: AnyObject {
+    var layout: RedisLayout { get }
+
     /// Sends commands one after the other and returns their answers, errors among them, in order.
+    /// On a cluster, only the commands of one slot run in order.
     func send(_ commands: [RedisCommand]) throws(RedisError) -> [RedisValue]
 
-    /// Runs a script, which nothing interrupts.
+    /// Runs scripts in a pipeline. Each is atomic, but they may run in any order.
     ///
-    /// - Throws: also what Redis answers as an error.
-    func run(
-        _ script: RedisScript, _ arguments: RedisCommand
-    ) throws(RedisError) -> RedisValue
+    /// - Throws: also the first error reply.
+    func run(_ calls: [RedisScriptCall]) throws(RedisError) -> [RedisValue]
 
     /// Looks whether the server still keeps what it is given: its settings may change at any time.
     ///
-    /// - Throws: `unsupported`.
+    /// - Throws: `unsupported`; `notReady` after a failover.
     func check() throws(RedisError)
 
     /// Idempotent.
@@ -23,6 +24,21 @@ package protocol RedisLink: AnyObject {
 }
 
 extension RedisLink {
+    /// Runs one script.
+    package func run(
+        _ script: RedisScript, keys: [String], _ arguments: RedisCommand
+    ) throws(RedisError) -> RedisValue {
+        try run([RedisScriptCall(script, keys: keys, arguments)])[0]
+    }
+
+    /// Like `send`, but throws the first error reply.
+    @discardableResult
+    package func call(_ commands: [RedisCommand]) throws(RedisError) -> [RedisValue] {
+        let replies = try send(commands)
+        for case .error(let text) in replies { throw RedisError(answer: text) }
+        return replies
+    }
+
     /// - Throws: also what Redis answers as an error.
     @discardableResult
     package func call(_ command: RedisCommand) throws(RedisError) -> RedisValue {
@@ -37,6 +53,20 @@ extension RedisLink {
         var command = RedisCommand()
         for word in words { command.append(word) }
         return try call(command)
+    }
+}
+
+/// A script with its arguments.
+package struct RedisScriptCall: Sendable {
+    package var script: RedisScript
+    /// Every key that the script may touch; on a cluster, all in one slot.
+    package var keys: [String]
+    package var arguments: RedisCommand
+
+    package init(_ script: RedisScript, keys: [String], _ arguments: RedisCommand) {
+        self.script = script
+        self.keys = keys
+        self.arguments = arguments
     }
 }
 
@@ -59,6 +89,10 @@ package enum RedisScript: CaseIterable, Sendable {
     case revive
     /// Tells caches of changes, see `Invalidations`.
     case invalidate
+    /// Lists the subjects whose second invalidation is due.
+    case listDue
+    /// Sends the second invalidation.
+    case invalidateAgain
 
     package var source: String {
         switch self {
@@ -68,7 +102,9 @@ package enum RedisScript: CaseIterable, Sendable {
         case .trim: EventTrimmer.script
         case .bury: DeadLetters.bury
         case .revive: DeadLetters.revive
-        case .invalidate: Invalidations.script
+        case .invalidate: Invalidations.firstPhase
+        case .listDue: Invalidations.listDue
+        case .invalidateAgain: Invalidations.secondPhase
         }
     }
 }

@@ -45,6 +45,14 @@ package struct RedisMirror {
         /// A pool's keys did not fit together, or were not there; they are gone now, and so are all
         /// shards' marks. All rows have to come again.
         package var isDamaged = false
+
+        /// Adds a reply of the script.
+        mutating func add(_ reply: RedisValue) throws(RedisError) {
+            let parts = reply.array
+            guard parts.count == 2 else { throw .malformed("an answer of \(parts.count) parts") }
+            lagging += parts[0].array.compactMap { $0.integer.flatMap { ShardID(exactly: $0) } }
+            if parts[1].integer == 1 { isDamaged = true }
+        }
     }
 
     /// A pool's hash, without what names it.
@@ -67,6 +75,8 @@ package struct RedisMirror {
     private var shards = RedisCommand()
     private var shardCount = 0
     private var rowCount = 0
+    /// The keys of the pools that the next script names.
+    private var poolKeys: Set<String> = []
     private var outcome = Outcome()
 
     /// - Parameters:
@@ -82,6 +92,13 @@ package struct RedisMirror {
     }
 
     package mutating func add(_ pool: MirroredPool) throws(RedisError) {
+        Self.encode(pool, into: &pools)
+        poolKeys.insert(RedisKeys.pool(pool.row.family, pool.row.name))
+        poolCount += 1
+        try count(1)
+    }
+
+    static func encode(_ pool: MirroredPool, into pools: inout RedisCommand) {
         let row = pool.row
         let control = row.standing.control
         pools.append(RedisKeys.pool(row.family, row.name))
@@ -99,8 +116,6 @@ package struct RedisMirror {
         pools.append(row.standing.closedMs)
         pools.append(row.treasury.funded)
         pools.append(row.treasury.withdrawn)
-        poolCount += 1
-        try count(1)
     }
 
     package mutating func add(_ shard: Shard) throws(RedisError) {
@@ -121,12 +136,22 @@ package struct RedisMirror {
     }
 
     private mutating func encode(_ shard: Shard) throws(RedisError) {
+        let known = shard.rows.compactMap { row in name(row.key.pool).map { (row, $0) } }
+        Self.encode(shard, rows: known, into: &shards)
+        for (_, pool) in known { poolKeys.insert(RedisKeys.pool(pool.family, pool.name)) }
+        shardCount += 1
+        try count(known.count + 1)
+    }
+
+    /// Encodes a shard's range, followed by `known` instead of the shard's own rows.
+    static func encode(
+        _ shard: Shard, rows known: [(SliceRow, PoolName)], into shards: inout RedisCommand
+    ) {
         shards.append(shard.shard)
         shards.append(shard.from.map(Self.text) ?? "*")
         shards.append(shard.to.epoch)
         shards.append(shard.to.sequence)
         shards.append(shard.mark.map(Self.text) ?? "")
-        let known = shard.rows.compactMap { row in name(row.key.pool).map { (row, $0) } }
         shards.append(known.count)
         for (row, pool) in known {
             shards.append(RedisKeys.pool(pool.family, pool.name))
@@ -142,8 +167,6 @@ package struct RedisMirror {
             shards.append(row.books.quarantined)
             shards.append(row.books.retired)
         }
-        shardCount += 1
-        try count(known.count + 1)
     }
 
     private mutating func count(_ rows: Int) throws(RedisError) {
@@ -164,15 +187,14 @@ package struct RedisMirror {
         arguments.append(contentsOf: pools)
         arguments.append(shardCount)
         arguments.append(contentsOf: shards)
+        let layout = connection.layout
+        let keys =
+            [layout.marks, layout.pools] + poolKeys.sorted().flatMap { [$0, layout.parts(of: $0)] }
         pools = RedisCommand()
         shards = RedisCommand()
+        poolKeys = []
         (poolCount, shardCount, rowCount) = (0, 0, 0)
-        let answer = try connection.run(.mirror, arguments).array
-        guard answer.count == 2 else { throw .malformed("an answer of \(answer.count) parts") }
-        outcome.lagging += answer[0].array.compactMap {
-            $0.integer.flatMap { ShardID(exactly: $0) }
-        }
-        if answer[1].integer == 1 { outcome.isDamaged = true }
+        try outcome.add(try connection.run(.mirror, keys: keys, arguments))
     }
 
     package static func text(_ mark: Watermark) -> String { "\(mark.epoch)-\(mark.sequence)" }
@@ -188,6 +210,10 @@ package struct RedisMirror {
 
     /// Amounts may be beyond 2^53, where Lua's numbers are not exact: totals move by HINCRBY, long
     /// ones by their texts. Sequences are below 2^48.
+    ///
+    /// KEYS are pairs: the marks and the list of pools, then each pool's totals and parts. On a
+    /// cluster a call has only one pair (see `ClusterMirror`), and a call that moves marks has the
+    /// generation as its last argument.
     static let script = """
         local position = 0
         local function take()
@@ -199,7 +225,12 @@ package struct RedisMirror {
           stock = {'pending', 'sold', 'quarantined', 'retired'},
         }
         local function family(key) return string.match(key, '^downpour:(%a+):') end
-        local function parts(key) return 'downpour:parts:' .. string.sub(key, 10) end
+        local marks, pools, partsOf = nil, nil, {}
+        if family(KEYS[1]) ~= 'rain' and family(KEYS[1]) ~= 'stock' then
+          marks, pools = KEYS[1], KEYS[2]
+        end
+        for index = marks and 3 or 1, #KEYS, 2 do partsOf[KEYS[index]] = KEYS[index + 1] end
+        local function parts(key) return partsOf[key] end
         local touched, keys = {}, {}
         local function touch(key)
           if not touched[key] then
@@ -243,14 +274,14 @@ package struct RedisMirror {
           if redis.call('HEXISTS', key, 'slices') == 0 then
             -- Somebody has deleted the hash: what it was the sum of has to come again.
             if redis.call('DEL', parts(key)) == 1
-              or redis.call('HEXISTS', 'downpour:pools', key) == 1 then damaged = 1 end
+              or (pools and redis.call('HEXISTS', pools, key) == 1) then damaged = 1 end
             redis.call('HSET', key, isRain and 'amount' or 'price', amount, total, units,
               'slices', slices, 'parts', '0', 'created_at', '0', 'closed', '0', 'closed_at', '0')
             for _, field in ipairs(fields[family(key)]) do
               redis.call('HINCRBY', key, field, '0')
             end
           end
-          redis.call('HSET', 'downpour:pools', key, '1')
+          if pools then redis.call('HSET', pools, key, '1') end
           local known = redis.call('HGET', key, 'version')
           if not known or tonumber(known) < tonumber(version) then
             redis.call('HSET', key, 'version', version, 'opens', opens, 'closes', closes,
@@ -279,7 +310,7 @@ package struct RedisMirror {
             local count = redis.call('HGET', key, 'parts')
             if not count or tonumber(count) ~= redis.call('HLEN', parts(key)) then
               redis.call('DEL', key, parts(key))
-              redis.call('HDEL', 'downpour:pools', key)
+              if pools then redis.call('HDEL', pools, key) end
               deltas[key] = nil
               damaged = 1
               return
@@ -311,7 +342,7 @@ package struct RedisMirror {
         local function shard()
           local number, from, epoch, sequence, mark = take(), take(), take(), take(), take()
           local rows = tonumber(take())
-          local markEpoch, markSequence = split(redis.call('HGET', 'downpour:marks', number)
+          local markEpoch, markSequence = split(marks and redis.call('HGET', marks, number)
             or '0-0')
           local applies = true
           if from ~= '*' then
@@ -325,7 +356,7 @@ package struct RedisMirror {
           if applies and mark ~= '' then
             local newEpoch, newSequence = split(mark)
             if later(newEpoch, newSequence, markEpoch, markSequence) then
-              redis.call('HSET', 'downpour:marks', number, mark)
+              redis.call('HSET', marks, number, mark)
             end
           end
         end
@@ -351,7 +382,9 @@ package struct RedisMirror {
           end
         end
         -- Whoever asked may never hear of it: all shards are to be read again, by anybody.
-        if damaged == 1 then redis.call('DEL', 'downpour:marks') end
+        if marks and damaged == 1 then redis.call('DEL', marks) end
+        local generation = take()
+        if generation then redis.call('HSET', marks, 'generation:' .. generation, '1') end
         return {lagging, damaged}
         """
 }

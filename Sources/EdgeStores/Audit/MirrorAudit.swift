@@ -60,12 +60,14 @@ public enum MirrorAudit {
         mutating func waitUntilReached() throws {
             let deadline = ContinuousClock.now + MirrorAudit.patience
             while true {
-                let told = try connection.call("HGETALL", RedisKeys.marks).pairs
+                let reply = try connection.call("HGETALL", connection.layout.marks)
+                let told = reply.pairs
                 let behind = marks.shards.filter { shard in
                     let text = told["\(shard)"]?.text ?? "0-0"
                     return (RedisMirror.mark(text)?.sequence ?? 0) < marks[shard].sequence
                 }
-                if behind.isEmpty { return }
+                // After a failover in a cluster, the nodes are about to reload the totals.
+                if behind.isEmpty, !connection.layout.isOutdated(marks: reply) { return }
                 guard ContinuousClock.now < deadline else {
                     for shard in behind {
                         report.add(
@@ -83,16 +85,26 @@ public enum MirrorAudit {
             for pool in pools where pool.row.created { try compare(pool) }
         }
 
+        private static let readBoth = LuaScript(
+            "return {redis.call('HGETALL', KEYS[1]), redis.call('HGETALL', KEYS[2])}")
+
+        /// Reads a pool's totals and parts at one moment. On a cluster a script does that, as a
+        /// transaction cannot be redirected command by command.
+        private func totalsAndParts(_ key: String) throws -> [RedisValue] {
+            let parts = connection.layout.parts(of: key)
+            if connection.layout.isCluster {
+                return try connection.run(Self.readBoth, keys: [key, parts]).array
+            }
+            return try connection.call([
+                RedisCommand("MULTI"), RedisCommand("HGETALL", key),
+                RedisCommand("HGETALL", parts), RedisCommand("EXEC"),
+            ]).last?.array ?? []
+        }
+
         private mutating func compare(_ mirrored: MirroredPool) throws {
             let pool = mirrored.row
             let key = RedisKeys.pool(pool.family, pool.name)
-            let answers = try connection.send([
-                RedisCommand("MULTI"), RedisCommand("HGETALL", key),
-                RedisCommand("HGETALL", RedisKeys.parts(pool.family, pool.name)),
-                RedisCommand("EXEC"),
-            ])
-            for case .error(let text) in answers { throw RedisError(answer: text) }
-            let both = answers.last?.array ?? []
+            let both = try totalsAndParts(key)
             guard both.count == 2 else {
                 throw RedisError.malformed("MULTI was answered with \(both.count) parts")
             }

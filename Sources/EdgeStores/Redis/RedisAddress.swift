@@ -3,15 +3,42 @@ public import EdgeReconciler
 /// Where a Redis is, and who asks: `redis://user:password@host:port/db?name=value…`, `rediss://` for
 /// TLS.
 ///
+/// `redis+cluster://user:password@host:port,host:port` names nodes of a Redis Cluster, and
+/// `redis+sentinel://user:password@host:port,host:port/name/db` names sentinels and their primary.
+/// Both take `rediss+` for TLS.
+///
 /// Parameters: `ca=FILE` (PEM; the system's authorities otherwise), `servername=NAME` (what the
 /// certificate must be of; the host otherwise), `cert=FILE` and `key=FILE` (PEM; the client's
 /// certificate, and its key unless that is in the same file), `connect-timeout=MS` (2000),
-/// `timeout=MS` (5000; of one read or write).
+/// `timeout=MS` (5000; of one read or write), `sentinel_username` and `sentinel_password`.
 public struct RedisAddress: Hashable, Sendable {
+    public enum Kind: Hashable, Sendable {
+        /// One host, which may turn out to be a node of a cluster.
+        case server
+        case cluster
+        /// The hosts are sentinels that monitor a primary of this name.
+        case sentinel(primary: String)
+    }
+
+    public struct Endpoint: Hashable, Sendable, CustomStringConvertible {
+        public var host: String
+        public var port: UInt16
+
+        public var description: String { (host.contains(":") ? "[\(host)]" : host) + ":\(port)" }
+    }
+
+    private static let mostHosts = 32
+    static let onlyDatabaseZero = "a Redis Cluster has only database 0; remove the URL's /DB"
+
+    public var kind = Kind.server
+    /// The first host of the URL.
     public var host = "127.0.0.1"
     public var port: UInt16 = 6379
+    public var otherEndpoints: [Endpoint] = []
     public var user: String?
     public var password: String?
+    public var sentinelUser: String?
+    public var sentinelPassword: String?
     public var database = 0
     public var isTLS = false
     public var caFile: String?
@@ -20,6 +47,7 @@ public struct RedisAddress: Hashable, Sendable {
     public var serverName: String?
     public var connectTimeoutMs = 2_000
     public var timeoutMs = 5_000
+    let knownNodes = KnownRedisNodes()
 
     /// Reads a URL. User, password and values may be percent-encoded.
     ///
@@ -32,21 +60,36 @@ public struct RedisAddress: Hashable, Sendable {
         }
     }
 
+    /// All hosts of the URL, in order.
+    var endpoints: [Endpoint] { [Endpoint(host: host, port: port)] + otherEndpoints }
+
+    /// The same account and parameters for one server.
+    func at(_ endpoint: Endpoint) -> RedisAddress {
+        var address = self
+        (address.host, address.port) = (endpoint.host, endpoint.port)
+        (address.kind, address.otherEndpoints) = (.server, [])
+        return address
+    }
+
     private typealias Problem = ServerURL.Problem
 
     private mutating func read(_ text: String) throws(Problem) {
-        guard let mark = text.firstRange(of: "://"),
-            ["redis", "rediss"].contains(text[..<mark.lowerBound].lowercased())
+        let mark = text.firstRange(of: "://")
+        let scheme = mark.map { text[..<$0.lowerBound].lowercased() } ?? ""
+        let (transport, suffix) = (scheme.prefix { $0 != "+" }, scheme.drop { $0 != "+" })
+        guard let mark, ["redis", "rediss"].contains(transport),
+            ["", "+cluster", "+sentinel"].contains(suffix)
         else {
             throw Problem(
-                "it must have the form redis://USER:PASSWORD@HOST:PORT/DB, or rediss://… for TLS")
+                "it must have the form redis://USER:PASSWORD@HOST:PORT/DB, or rediss://… for TLS, "
+                    + "or redis+cluster://HOST:PORT,… or redis+sentinel://HOST:PORT,…/NAME")
         }
-        isTLS = text[..<mark.lowerBound].lowercased() == "rediss"
-        let url = ServerURL(text[mark.upperBound...]) { (try? Self.place($0)) != nil }
-        let place = try Self.place(url.place)
-        host = place.host
-        port = place.port ?? port
-        database = place.database
+        isTLS = transport == "rediss"
+        let url = ServerURL(text[mark.upperBound...]) { (try? Self.place($0, suffix)) != nil }
+        let place = try Self.place(url.place, suffix)
+        (host, port) = (place.endpoints[0].host, place.endpoints[0].port)
+        otherEndpoints = Array(place.endpoints.dropFirst())
+        (kind, database) = (place.kind, place.database)
         try readParameters(url)
         if let account = url.account { try readAccount(account) }
         guard isTLS || [caFile, certificateFile, keyFile, serverName].allSatisfy({ $0 == nil })
@@ -54,21 +97,47 @@ public struct RedisAddress: Hashable, Sendable {
         guard keyFile == nil || certificateFile != nil else {
             throw Problem("key needs the certificate that belongs to it; add cert=FILE")
         }
+        guard sentinelPassword == nil || suffix == "+sentinel" else {
+            throw Problem("sentinel_password needs redis+sentinel://")
+        }
+        guard sentinelUser == nil || sentinelPassword != nil else {
+            throw Problem("sentinel_username needs sentinel_password")
+        }
     }
 
+    /// - Parameter suffix: the scheme from its `+` on.
     private static func place(
-        _ text: Substring
-    ) throws(Problem) -> (host: String, port: UInt16?, database: Int) {
-        let server = text.prefix { $0 != "/" }
-        guard !server.contains(",") else {
-            throw Problem("it names several hosts; name one that always leads to the primary")
+        _ text: Substring, _ suffix: Substring
+    ) throws(Problem) -> (endpoints: [Endpoint], kind: Kind, database: Int) {
+        let hosts = text.prefix { $0 != "/" }
+        let servers = hosts.split(separator: ",", omittingEmptySubsequences: false)
+        guard servers.count == 1 || !suffix.isEmpty else {
+            throw Problem("several hosts need redis+cluster:// or redis+sentinel://")
         }
-        let endpoint = try ServerURL.endpoint(server)
-        let digits = text[server.endIndex...].dropFirst()
-        guard let database = digits.isEmpty ? 0 : UInt16(digits) else {
+        guard servers.count <= mostHosts else {
+            throw Problem("it names more than \(mostHosts) hosts")
+        }
+        var endpoints: [Endpoint] = []
+        for server in servers {
+            let (host, port) = try ServerURL.endpoint(server)
+            let usual: UInt16 = suffix == "+sentinel" ? 26379 : 6379
+            endpoints.append(Endpoint(host: host, port: port ?? usual))
+        }
+        var path = text[hosts.endIndex...].dropFirst()
+        var kind: Kind = suffix.isEmpty ? .server : .cluster
+        if suffix == "+sentinel" {
+            let name = path.prefix { $0 != "/" }
+            guard !name.isEmpty, !name.contains("@") else {
+                throw Problem("the sentinels must be followed by /NAME, the name of the primary")
+            }
+            kind = .sentinel(primary: try ServerURL.decode(name, "the name of the primary"))
+            path = path[name.endIndex...].dropFirst()
+        }
+        guard let database = path.isEmpty ? 0 : UInt16(path) else {
             throw Problem("the database after the / must be a number from 0 to 65535")
         }
-        return (endpoint.host, endpoint.port, Int(database))
+        guard database == 0 || kind != .cluster else { throw Problem(onlyDatabaseZero) }
+        return (endpoints, kind, Int(database))
     }
 
     private mutating func readAccount(_ account: Substring) throws(Problem) {
@@ -91,12 +160,14 @@ public struct RedisAddress: Hashable, Sendable {
             case ("cert", false), ("ssl_certfile", false): certificateFile = value
             case ("key", false), ("ssl_keyfile", false): keyFile = value
             case ("servername", false): serverName = value
+            case ("sentinel_username", false): sentinelUser = value
+            case ("sentinel_password", false): sentinelPassword = value
             case ("connect-timeout", _): connectTimeoutMs = try Self.milliseconds(value, name)
             case ("timeout", _): timeoutMs = try Self.milliseconds(value, name)
             default:
                 throw Problem(
                     "the supported parameters are ca=FILE, cert=FILE, key=FILE, servername=NAME, "
-                        + "connect-timeout=MS and timeout=MS"
+                        + "connect-timeout=MS, timeout=MS, sentinel_username and sentinel_password"
                         + (url.query.contains("@") ? "; \(ServerURL.escapes)" : ""))
             }
         }
@@ -114,8 +185,13 @@ public struct RedisAddress: Hashable, Sendable {
 extension RedisAddress: CustomStringConvertible, CustomDebugStringConvertible, CustomReflectable {
     public var description: String {
         let who = password == nil ? "" : "\(user ?? "")@"
-        let place = host.contains(":") ? "[\(host)]" : host
-        return "\(isTLS ? "rediss" : "redis")://\(who)\(place):\(port)/\(database)"
+        let scheme = isTLS ? "rediss" : "redis"
+        let place = who + endpoints.map(\.description).joined(separator: ",")
+        switch kind {
+        case .server: return "\(scheme)://\(place)/\(database)"
+        case .cluster: return "\(scheme)+cluster://\(place)"
+        case .sentinel(let primary): return "\(scheme)+sentinel://\(place)/\(primary)/\(database)"
+        }
     }
 
     public var debugDescription: String { description }

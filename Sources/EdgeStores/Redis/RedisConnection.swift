@@ -8,189 +8,158 @@ package struct LuaScript: Sendable {
 
     package init(_ source: String) {
         self.source = source
+        sha1 = Self.digest(source)
+    }
+
+    /// The SHA-1 of a text, in hexadecimal.
+    static func digest(_ source: String) -> String {
         var digest = [UInt8](repeating: 0, count: 20)
         let bytes = Array(source.utf8)
         // SAFETY: SHA-1 has 20 bytes.
         _ = SHA1(bytes, bytes.count, &digest)
-        sha1 = digest.map { byte in
+        return digest.map { byte in
             let text = String(byte, radix: 16)
             return byte < 16 ? "0" + text : text
         }.joined()
     }
 }
 
-/// A connection to a Redis, on which every call blocks: for a thread of its own.
+/// Takes commands to the Redis process that must run them.
+protocol RedisRoute: AnyObject {
+    var layout: RedisLayout { get }
+    /// The `run_id` of a process on the route.
+    var runID: String { get }
+
+    /// Returns one reply for each command, in order, errors included.
+    func send(_ commands: [RedisCommand]) throws(RedisError) -> [RedisValue]
+    /// As `RedisLink.check`.
+    func check() throws(RedisError)
+    func close()
+}
+
+/// A connection to a single Redis, to the primary that sentinels name, or to a Redis Cluster.
+/// Every call blocks: for a thread of its own.
 ///
-/// Once a call has failed as `unreachable` or `malformed` the connection is of no more use.
+/// Once a call has failed as `unreachable`, `malformed` or `notReady`, make a new connection.
 package final class RedisConnection: RedisLink {
-    /// Commands that are sent before answers are read: neither side's buffers grow beyond it.
-    private static let inFlightBytes = 1 << 20
-    private static let readBytes = 64 << 10
-
     package let address: RedisAddress
-    /// Changes whenever the server's process does.
-    package let runID: String
-    private let transport: any RedisTransport
-    private let reader = RedisReplyReader()
-    private var buffer = [UInt8](repeating: 0, count: readBytes)
+    private let route: any RedisRoute
 
-    /// Connects, and shows who asks.
+    /// Finds the servers, connects and authenticates.
     ///
     /// - Parameter name: what `CLIENT LIST` shows.
     package init(_ address: RedisAddress, name: String) throws(RedisError) {
         self.address = address
-        let socket = try RedisSocket(address)
-        do throws(RedisError) {
-            transport = address.isTLS ? try RedisTLS(socket, address) : socket
-        } catch {
-            throw Self.explained(error, address)
+        if case .sentinel(let primary) = address.kind {
+            route = try SentinelRoute(address, primaryName: primary, name: name)
+            return
         }
-        var hello: [RedisCommand] = []
-        if let password = address.password {
-            if let user = address.user {
-                hello.append(RedisCommand("AUTH", user, password))
-            } else {
-                hello.append(RedisCommand("AUTH", password))
-            }
+        let session = try Self.firstHealthy(address, name)
+        if session.mode == .cluster {
+            route = try ClusterRoute(address, name: name, first: session)
+        } else {
+            route = session
         }
-        if address.database != 0 { hello.append(RedisCommand("SELECT", "\(address.database)")) }
-        hello.append(RedisCommand("CLIENT", "SETNAME", name))
-        hello.append(RedisCommand("INFO", "server"))
-        let answers: [RedisValue]
-        do throws(RedisError) {
-            answers = try Self.exchange(hello, transport, reader, &buffer)
-        } catch {
-            throw Self.explained(error, address)
-        }
-        for answer in answers {
-            if case .error(let text) = answer { throw RedisError(answer: text) }
-        }
-        let facts = Self.facts(answers.last?.text ?? "")
-        guard facts["redis_mode"] != "cluster" else { throw .unsupported(RedisError.noCluster) }
-        let version = (facts["redis_version"] ?? "").split(separator: ".").compactMap { Int($0) }
-        guard version.count >= 2, (version[0], version[1]) >= (6, 2) else {
-            throw .unsupported(
-                "Redis \(facts["redis_version"] ?? "?") is too old: streams need 6.2 or later")
-        }
-        runID = facts["run_id"] ?? ""
     }
 
-    /// A Redis that wants a client certificate ends the connection in or just after the handshake,
-    /// and its TLS alert is not always received.
-    private static func explained(_ error: RedisError, _ address: RedisAddress) -> RedisError {
-        guard address.isTLS, address.certificateFile == nil, case .unreachable(let text) = error,
-            !text.hasPrefix("its certificate"), !text.hasPrefix("ca=")
-        else { return error }
-        return .unreachable(
-            text + "; if it requires a client certificate (tls-auth-clients), add "
-                + "cert=FILE&key=FILE to the URL")
+    /// Tries the URL's hosts, then the known nodes. A node that is cut off from its cluster is
+    /// skipped, because its slot map may be old.
+    private static func firstHealthy(
+        _ address: RedisAddress, _ name: String
+    ) throws(RedisError) -> RedisSession {
+        let seeds = address.endpoints
+        var problem: RedisError?
+        for endpoint in seeds + address.knownNodes.endpoints.filter({ !seeds.contains($0) }) {
+            let isSeed = seeds.contains(endpoint)
+            do throws(RedisError) {
+                let session = try RedisSession(address.at(endpoint), name: name)
+                switch session.mode {
+                case .cluster:
+                    try ClusterRoute.expectHealthy(session)
+                case .standalone:
+                    guard address.kind == .server, isSeed else {
+                        throw .unsupported(
+                            "\(endpoint) is not a node of a Redis Cluster; write redis://")
+                    }
+                case .sentinel:
+                    throw .unsupported(
+                        "\(endpoint) is a sentinel; write redis+sentinel://\(endpoint)/NAME, with "
+                            + "the name under which it monitors the primary")
+                }
+                return session
+            } catch {
+                switch error {
+                case .notReady: problem = error
+                case .unreachable, .malformed: problem = problem ?? error
+                case .badURL, .denied, .outOfMemory, .unsupported, .refused:
+                    if isSeed { throw error }
+                }
+            }
+        }
+        throw problem ?? .unreachable("\(address)")
     }
 
     deinit { close() }
 
-    package func close() { transport.close() }
+    package var layout: RedisLayout { route.layout }
 
-    package func check() throws(RedisError) {
-        let memory = Self.facts(try call("INFO", "memory").text ?? "")
-        guard memory["maxmemory"] == "0" || memory["maxmemory_policy"]?.hasPrefix("allkeys") != true
-        else {
-            throw .unsupported(
-                "this Redis evicts any key once its memory is full (maxmemory-policy allkeys-…); "
-                    + "set the policy to noeviction or volatile-…")
-        }
-    }
+    /// Changes whenever the server's process does.
+    package var runID: String { route.runID }
 
-    private static func facts(_ info: String) -> [String: String] {
-        var found: [String: String] = [:]
-        for line in info.split(whereSeparator: \.isNewline) {
-            let pair = line.split(separator: ":", maxSplits: 1)
-            if pair.count == 2 { found[String(pair[0])] = String(pair[1]) }
-        }
-        return found
-    }
+    package func close() { route.close() }
 
-    /// Sends commands one after the other and returns their answers, errors among them, in order.
+    package func check() throws(RedisError) { try route.check() }
+
     package func send(_ commands: [RedisCommand]) throws(RedisError) -> [RedisValue] {
-        try Self.exchange(commands, transport, reader, &buffer)
+        try route.send(commands)
     }
 
     /// Each by its text, read once.
     private static let scripts: [RedisScript: LuaScript] = Dictionary(
         uniqueKeysWithValues: RedisScript.allCases.map { ($0, LuaScript($0.source)) })
 
-    package func run(
-        _ script: RedisScript, _ arguments: RedisCommand
-    ) throws(RedisError) -> RedisValue {
-        guard let text = Self.scripts[script] else { preconditionFailure("all are there") }
-        return try run(text, arguments)
+    package func run(_ calls: [RedisScriptCall]) throws(RedisError) -> [RedisValue] {
+        try evaluate(
+            calls.map { call in
+                guard let script = Self.scripts[call.script] else {
+                    preconditionFailure("all are there")
+                }
+                return Evaluation(script: script, keys: call.keys, arguments: call.arguments)
+            })
     }
 
     /// Runs a script, which Redis is given where it does not know it.
     package func run(
-        _ script: LuaScript, _ arguments: RedisCommand = RedisCommand()
+        _ script: LuaScript, keys: [String] = [], _ arguments: RedisCommand = RedisCommand()
     ) throws(RedisError) -> RedisValue {
-        var command = RedisCommand("EVALSHA", script.sha1, "0")
-        command.append(contentsOf: arguments)
-        let answers = try send([command])
-        guard case .error(let text) = answers[0] else { return answers[0] }
-        guard text.hasPrefix("NOSCRIPT") else { throw RedisError(answer: text) }
-        try call("SCRIPT", "LOAD", script.source)
-        return try call(command)
+        try evaluate([Evaluation(script: script, keys: keys, arguments: arguments)])[0]
     }
 
-    private static func exchange(
-        _ commands: [RedisCommand], _ transport: any RedisTransport, _ reader: RedisReplyReader,
-        _ buffer: inout [UInt8]
-    ) throws(RedisError) -> [RedisValue] {
-        var answers: [RedisValue] = []
-        answers.reserveCapacity(commands.count)
-        var next = 0
-        while next < commands.count {
-            var out: [UInt8] = []
-            var sent = 0
-            while next + sent < commands.count, sent == 0 || out.count < inFlightBytes {
-                commands[next + sent].encode(into: &out)
-                sent += 1
-            }
-            next += sent
-            try write(out, transport)
-            while answers.count < next {
-                if let answer = try reader.next() {
-                    answers.append(answer)
-                } else {
-                    try read(transport, reader, &buffer)
-                }
-            }
-        }
-        return answers
-    }
+    private struct Evaluation {
+        let script: LuaScript
+        let keys: [String]
+        let arguments: RedisCommand
 
-    private static func write(
-        _ bytes: [UInt8], _ transport: any RedisTransport
-    ) throws(RedisError) {
-        do {
-            try bytes.withUnsafeBytes { try transport.write($0) }
-        } catch let error as RedisError {
-            transport.close()
-            throw error
-        } catch {
-            throw .unreachable("\(error)")
+        func command(withSource: Bool) -> RedisCommand {
+            var command =
+                withSource
+                ? RedisCommand("EVAL", script.source) : RedisCommand("EVALSHA", script.sha1)
+            command.append(keys.count)
+            for key in keys { command.append(key) }
+            command.append(contentsOf: arguments)
+            return command
         }
     }
 
-    private static func read(
-        _ transport: any RedisTransport, _ reader: RedisReplyReader, _ buffer: inout [UInt8]
-    ) throws(RedisError) {
-        do {
-            let count = try buffer.withUnsafeMutableBytes { try transport.read(into: $0) }
-            try buffer.withUnsafeBytes { raw in
-                try reader.feed(UnsafeRawBufferPointer(rebasing: raw[..<count]))
-            }
-        } catch let error as RedisError {
-            transport.close()
-            throw error
-        } catch {
-            throw .unreachable("\(error)")
+    /// After NOSCRIPT it sends EVAL, which loads the script on whichever node has the keys.
+    private func evaluate(_ calls: [Evaluation]) throws(RedisError) -> [RedisValue] {
+        var replies = try send(calls.map { $0.command(withSource: false) })
+        let unknown = replies.indices.filter { index in
+            if case .error(let text) = replies[index] { text.hasPrefix("NOSCRIPT") } else { false }
         }
+        let again = try send(unknown.map { calls[$0].command(withSource: true) })
+        for (index, reply) in zip(unknown, again) { replies[index] = reply }
+        for case .error(let text) in replies { throw RedisError(answer: text) }
+        return replies
     }
 }

@@ -133,7 +133,8 @@ enum SecretSection: SettingSection {
             "`mysql://…`, used for queries about history."),
         .secret(
             "redis-url", for: "Redis",
-            "[`redis://…` or `rediss://…`](../../topology/deploy/redis/README.md)."),
+            "[`redis://…`, `rediss://…`, `redis+cluster://…` or `redis+sentinel://…`]"
+                + "(../../topology/deploy/redis/README.md)."),
     ]
 }
 

@@ -143,27 +143,40 @@ extension RedisKeyspace {
 
     // MARK: Caches
 
-    mutating func invalidate(_ arguments: inout ScriptArguments, _ nowMs: Int64) -> RedisValue {
+    func listDue(_ arguments: inout ScriptArguments, _ nowMs: Int64) -> RedisValue {
+        let due = (sortedSets[RedisKeys.delayed]?.elements ?? [])
+            .filter { $0.value <= nowMs }
+            .sorted { ($0.value, $0.key) < ($1.value, $1.key) }.prefix(arguments.count())
+        return .array(due.map { .text($0.key) })
+    }
+
+    mutating func invalidateAgain(
+        _ keys: [String], _ arguments: inout ScriptArguments, _ nowMs: Int64
+    ) -> RedisValue {
+        _ = arguments.text()
+        let count = arguments.count()
+        var sent: Int64 = 0
+        for key in arguments.rest() {
+            guard var left = sortedSets[RedisKeys.delayed], let dueMs = left[key], dueMs <= nowMs
+            else { continue }
+            let known = hashes[RedisKeys.invalidated + key]?.elements ?? []
+            tell(key, known.map { "\($0.key):\($0.value)" }, "2", nowMs)
+            left[key] = nil
+            sortedSets[RedisKeys.delayed] = left.isEmpty ? nil : left
+            sent += 1
+        }
+        for cached in keys.dropFirst(3 + count) { delete(cached) }
+        return .integer(sent)
+    }
+
+    mutating func invalidate(
+        _ keys: [String], _ arguments: inout ScriptArguments, _ nowMs: Int64
+    ) -> RedisValue {
         // The stream's limit is approximate: it is not modelled.
         _ = arguments.text()
-        let rememberedMs = Int64(arguments.count())
-        let caches = (0..<arguments.count()).map { _ in (arguments.text(), arguments.text()) }
-        if arguments.text() == "2" {
-            let due = (sortedSets[RedisKeys.delayed]?.elements ?? [])
-                .filter { $0.value <= nowMs }
-                .sorted { ($0.value, $0.key) < ($1.value, $1.key) }.prefix(arguments.count())
-            for key in due.map(\.key) {
-                let known = hashes[RedisKeys.invalidated + key]?.elements ?? []
-                let versions = known.map { "\($0.key):\($0.value)" }
-                tell(key, versions, "2", caches, nowMs)
-                var left = sortedSets[RedisKeys.delayed]
-                left?[key] = nil
-                sortedSets[RedisKeys.delayed] = left?.isEmpty == true ? nil : left
-            }
-            return .integer(Int64(due.count))
-        }
-        let delayMs = Int64(arguments.count())
         let count = arguments.count()
+        let rememberedMs = Int64(arguments.count())
+        let delayMs = Int64(arguments.count())
         for _ in 0..<count {
             let key = arguments.text()
             var versions: [String] = []
@@ -176,11 +189,12 @@ extension RedisKeyspace {
                 if key.hasPrefix("shard:") { raise(RedisKeys.floors, shard, version) }
             }
             expire(RedisKeys.invalidated + key, atMs: nowMs + rememberedMs)
-            tell(key, versions, "1", caches, nowMs)
+            tell(key, versions, "1", nowMs)
             var waiting = sortedSets[RedisKeys.delayed] ?? SortedTable()
             waiting[key] = max(waiting[key] ?? .min, nowMs + delayMs)
             sortedSets[RedisKeys.delayed] = waiting
         }
+        for cached in keys.dropFirst(3 + count) { delete(cached) }
         return .integer(Int64(count))
     }
 
@@ -189,8 +203,7 @@ extension RedisKeyspace {
     }
 
     private mutating func tell(
-        _ key: String, _ versions: [String], _ phase: String, _ caches: [(String, String)],
-        _ nowMs: Int64
+        _ key: String, _ versions: [String], _ phase: String, _ nowMs: Int64
     ) {
         append(
             RedisKeys.invalidations,
@@ -198,12 +211,5 @@ extension RedisKeyspace {
                 "key", key, "version", versions.joined(separator: " "), "phase", phase, "time",
                 String(nowMs),
             ], nowMs: nowMs)
-        guard let colon = key.firstIndex(of: ":") else { return }
-        let (kind, name) = (key[..<colon], String(key[key.index(after: colon)...]))
-        for (cached, pattern) in caches where cached == kind {
-            delete(
-                pattern.split(separator: "{id}", omittingEmptySubsequences: false)
-                    .joined(separator: name))
-        }
     }
 }

@@ -5,7 +5,7 @@ import EdgeTypes
 extension RedisKeyspace {
     /// - Returns: what Redis answers.
     package mutating func run(
-        _ script: RedisScript, _ arguments: [String], nowMs: Int64
+        _ script: RedisScript, keys: [String], _ arguments: [String], nowMs: Int64
     ) -> RedisValue {
         expire(nowMs: nowMs)
         var arguments = ScriptArguments(arguments)
@@ -17,7 +17,9 @@ extension RedisKeyspace {
         case .trim: return trim(&arguments)
         case .bury: return bury(&arguments, nowMs)
         case .revive: return revive(&arguments, nowMs)
-        case .invalidate: return invalidate(&arguments, nowMs)
+        case .invalidate: return invalidate(keys, &arguments, nowMs)
+        case .listDue: return listDue(&arguments, nowMs)
+        case .invalidateAgain: return invalidateAgain(keys, &arguments, nowMs)
         }
     }
 

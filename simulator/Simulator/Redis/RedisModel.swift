@@ -6,6 +6,8 @@ import EdgeTypes
 struct RedisWork {
     var script: RedisScript?
     var words: [String]
+    /// The keys that a script declares.
+    var keys: [String] = []
 }
 
 /// A Redis as its clients see it: one keyspace, connections that break, and the ways in which it
@@ -72,7 +74,7 @@ final class RedisModel {
     func execute(_ work: RedisWork) -> RedisValue {
         let before = keyspace
         let answer =
-            work.script.map { keyspace.run($0, work.words, nowMs: nowMs) }
+            work.script.map { keyspace.run($0, keys: work.keys, work.words, nowMs: nowMs) }
             ?? keyspace.execute(work.words, nowMs: nowMs)
         for oracle in world.oracles { oracle.executed(world, self, work, before: before) }
         return answer
@@ -167,6 +169,7 @@ private final class RedisModelLink: RedisLink {
     private let incarnation: Int
     private unowned let node: SimulatedNode?
     private var isBroken = false
+    let layout = RedisLayout.single
 
     init(_ server: RedisModel, _ node: SimulatedNode?) {
         self.server = server
@@ -191,10 +194,18 @@ private final class RedisModelLink: RedisLink {
         return answers
     }
 
-    func run(_ script: RedisScript, _ arguments: RedisCommand) throws(RedisError) -> RedisValue {
-        let answer = try receive(RedisWork(script: script, words: arguments.words))
-        if case .error(let text) = answer { throw RedisError(answer: text) }
-        return answer
+    func run(_ calls: [RedisScriptCall]) throws(RedisError) -> [RedisValue] {
+        var replies: [RedisValue] = []
+        for call in calls {
+            let work = RedisWork(script: call.script, words: call.arguments.words, keys: call.keys)
+            // The second invalidation is one step with the `listDue` before it, which takes the
+            // faults. No oracle reads invalidations.
+            let reply =
+                call.script == .invalidateAgain ? server.execute(work) : try receive(work)
+            if case .error(let text) = reply { throw RedisError(answer: text) }
+            replies.append(reply)
+        }
+        return replies
     }
 
     /// It has memory without end.

@@ -3,6 +3,8 @@
 
     consumer.py --group billing --name billing-1 [--url redis://127.0.0.1:6379/0]
 
+The URL may also be redis+cluster://… or redis+sentinel://…, as for the nodes.
+
 Prints each event once. What matters in it:
 
 * An event comes at least once. Its `id` says whether it was seen: here in a key of the same Redis,
@@ -19,12 +21,15 @@ Prints each event once. What matters in it:
   name can lead it to the new primary.
 """
 
+from __future__ import annotations
+
 import argparse
 import json
 import os
 import signal
 import sys
 import time
+from urllib.parse import parse_qsl, unquote, urlsplit
 
 import redis
 
@@ -71,7 +76,7 @@ class Consumer:
             except redis.ResponseError as error:
                 if not is_full(error):
                     raise
-                self.client.eval(JOIN_WHEN_FULL, 2, STREAM, REASONS, self.group)
+                self.client.eval(JOIN_WHEN_FULL, 2, STREAM, f"{REASONS}:{{{STREAM}}}", self.group)
         except redis.ResponseError as error:
             if "BUSYGROUP" not in str(error):
                 raise
@@ -134,23 +139,68 @@ class Consumer:
                 self.take(entry, fields)
 
 
+def connect(url: str) -> redis.Redis | redis.RedisCluster:
+    """Connects to a single Redis, a Redis Cluster or the primary that sentinels name."""
+    # Without a timeout it would wait for ever on a primary that has lost power.
+    options: dict = {"decode_responses": True, "socket_timeout": 10, "socket_connect_timeout": 5}
+    scheme, _, kind = url.partition("://")[0].partition("+")
+    if not kind:
+        client = redis.Redis.from_url(url, **options)
+        return redis.RedisCluster.from_url(url, **options) if is_cluster(client) else client
+    parts = urlsplit(url)
+    account, _, hosts = parts.netloc.rpartition("@")
+    places = [(place.hostname, place.port or (26379 if kind == "sentinel" else 6379))
+              for place in (urlsplit(f"//{host}") for host in hosts.split(","))]
+    parameters = dict(parse_qsl(parts.query.replace("+", "%2B")))
+    if scheme == "rediss":
+        options |= {"ssl": True} | {k: v for k, v in parameters.items() if k.startswith("ssl_")}
+    user, _, password = account.partition(":")
+    login = {"username": unquote(user) or None, "password": unquote(password) or None}
+    if kind == "cluster":
+        nodes = [redis.cluster.ClusterNode(*place) for place in places]
+        return redis.RedisCluster(startup_nodes=nodes, **login, **options)
+    name, _, database = parts.path[1:].partition("/")
+    sentinels = redis.Sentinel(places, sentinel_kwargs=options | {
+        "username": parameters.get("sentinel_username"),
+        "password": parameters.get("sentinel_password")})
+    return sentinels.master_for(unquote(name), db=int(database or 0), **login, **options)
+
+
+def is_cluster(client: redis.Redis) -> bool:
+    try:
+        return bool(client.info("cluster").get("cluster_enabled"))
+    except redis.exceptions.NoPermissionError:
+        return False
+
+
+def follow_sentinels(client: redis.Redis | redis.RedisCluster) -> None:
+    """Drops the connections to a replaced primary, which may still accept commands."""
+    pool = getattr(client, "connection_pool", None)
+    if isinstance(pool, redis.SentinelConnectionPool):
+        try:
+            pool.get_master_address()
+        except redis.sentinel.MasterNotFoundError:
+            pass  # The primary stays in use while no sentinel replies.
+
+
 def main():
     parser = argparse.ArgumentParser(description=__doc__.splitlines()[0])
     parser.add_argument("--url", default=os.environ.get("REDIS_URL", "redis://127.0.0.1:6379/0"))
     parser.add_argument("--group", required=True)
     parser.add_argument("--name", required=True)
     options = parser.parse_args()
-    # Without a timeout it would wait for ever on a primary that has lost power.
-    client = redis.Redis.from_url(
-        options.url, decode_responses=True, socket_timeout=10, socket_connect_timeout=5)
-    consumer = Consumer(client, options.group, options.name)
-    has_run = False
+    consumer = Consumer(None, options.group, options.name)
+    has_run, followed = False, time.monotonic()
     signal.signal(signal.SIGTERM, lambda *_: sys.exit(0))
     while True:
         try:
+            consumer.client = consumer.client or connect(options.url)
+            if time.monotonic() - followed > 5:
+                follow_sentinels(consumer.client)
+                followed = time.monotonic()
             consumer.run_once()
             has_run = True
-        except redis.RedisError as error:
+        except (redis.RedisError, redis.exceptions.RedisClusterException) as error:
             if isinstance(error, redis.AuthenticationError) and not has_run:
                 sys.exit(f"consumer: {error}")
             # Redis may have been emptied or replaced: what is not acknowledged comes again.
@@ -158,7 +208,9 @@ def main():
             if str(error).startswith(("NOGROUP", "UNBLOCKED")):
                 continue
             print(f"consumer: {error}", file=sys.stderr, flush=True)
-            client.connection_pool.disconnect()
+            # A cluster's client finds the new primary by itself, through the nodes that it knows.
+            if isinstance(consumer.client, redis.Redis):
+                consumer.client.connection_pool.disconnect()
             time.sleep(1)
 
 

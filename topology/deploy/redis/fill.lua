@@ -6,6 +6,8 @@
 -- from whichever replica it was read.
 --
 --   KEYS[1]  the cache's key
+--   KEYS[2…] downpour:invalidated:SUBJECT, downpour:floors and downpour:marks, with SUBJECT as in
+--            ARGV[1]. They may be left out where scripts need not declare their keys.
 --   ARGV[1]  what it is about: rain:ID, stock:SKU or order:ID
 --   ARGV[2]  the value
 --   ARGV[3]  how long it may stay, ms
@@ -18,7 +20,17 @@
 --
 -- Returns 1 where the value is in the cache now, 0 where it was refused: use it, and do not keep it.
 -- It takes the same Redis that Downpour writes to. redis-cli --eval fill.lua KEY , rain:ID VALUE …
+--
+-- On a Redis Cluster the cache's key is in another slot. Pass only the other three keys, each with
+-- the suffix :{downpour:invalidations}; the script then checks the version and writes nothing.
 local subject = ARGV[1]
+local cache, invalidated, floors, marks = KEYS[1], KEYS[2], KEYS[3], KEYS[4]
+if #KEYS == 3 then
+  cache, invalidated, floors, marks = nil, KEYS[1], KEYS[2], KEYS[3]
+elseif #KEYS == 1 then
+  invalidated = 'downpour:invalidated:' .. subject
+  floors, marks = 'downpour:floors', 'downpour:marks'
+end
 local versions, count = {}, 0
 for index = 4, #ARGV do
   local shard, epoch, sequence = string.match(ARGV[index], '^(%d+):(%d+)-(%d+)$')
@@ -39,20 +51,20 @@ local function knows(shard, mark)
   return version[1] > epoch or (version[1] == epoch and version[2] >= sequence)
 end
 
-local last = redis.call('HGETALL', 'downpour:invalidated:' .. subject)
+local last = redis.call('HGETALL', invalidated)
 for index = 1, #last, 2 do
   if not knows(last[index], last[index + 1]) then return 0 end
 end
 for shard in pairs(versions) do
   -- Where changes of a shard were lost on their way, everything older is suspect.
-  local floor = redis.call('HGET', 'downpour:floors', shard)
+  local floor = redis.call('HGET', floors, shard)
   if floor and not knows(shard, floor) then return 0 end
   -- Not invalidated within a minute, or Redis has lost that: then only what is as new as all that
   -- Redis knows of.
   if #last == 0 then
-    local mark = redis.call('HGET', 'downpour:marks', shard)
+    local mark = redis.call('HGET', marks, shard)
     if not mark or not knows(shard, mark) then return 0 end
   end
 end
-redis.call('SET', KEYS[1], ARGV[2], 'PX', ARGV[3])
+if cache then redis.call('SET', cache, ARGV[2], 'PX', ARGV[3]) end
 return 1
