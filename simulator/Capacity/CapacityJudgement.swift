@@ -1,7 +1,6 @@
 /// Whether a scenario's SLO holds over all replications.
 ///
-/// Of several replications the upper end of the confidence interval counts: what one run happens
-/// to reach is no promise.
+/// With several replications, the upper end of the confidence interval is judged.
 public struct CapacityJudgement: Sendable {
     public var objectives: [CapacityReport.Judged] = []
 
@@ -25,11 +24,11 @@ public struct CapacityJudgement: Sendable {
         doorsMs: Double?
     ) {
         for objective in scenario.objectives {
-            let name = Text.number(objective.percentile)
             add(
-                objective.percentile >= 100 ? "max" : "p\(name)",
+                Self.name(ofPercentile: objective.percentile),
                 percentileMs(objective.percentile),
-                limit: CapacityReport.ms(objective.atMostNs), "ms")
+                limit: CapacityReport.ms(objective.atMostNs), "ms", percentile: objective.percentile
+            )
         }
         if let most = scenario.mostUnserved {
             add("unserved", unservedPercent, limit: most * 100, "%")
@@ -39,11 +38,19 @@ public struct CapacityJudgement: Sendable {
         }
     }
 
-    private mutating func add(_ name: String, _ value: Double, limit: Double, _ unit: String) {
+    /// For example "p99.9", or "max" for 100.
+    static func name(ofPercentile percentile: Double) -> String {
+        percentile >= 100 ? "max" : "p" + Text.number(percentile, digits: 7)
+    }
+
+    private mutating func add(
+        _ name: String, _ value: Double, limit: Double, _ unit: String, percentile: Double? = nil
+    ) {
         objectives.append(
             CapacityReport.Judged(
                 name: name, value: value, limit: limit, unit: unit, holds: value <= limit,
-                margin: limit > 0 ? (limit - value) / limit : value > 0 ? -1 : 0))
+                margin: limit > 0 ? (limit - value) / limit : value > 0 ? -1 : 0,
+                percentile: percentile))
     }
 
     public var holds: Bool { objectives.allSatisfy(\.holds) }
@@ -55,6 +62,10 @@ public struct CapacityJudgement: Sendable {
         let value = "\(worst.name) is \(Text.number(worst.value)) \(worst.unit)"
         let limit = "\(Text.number(worst.limit)) \(worst.unit)"
         let margin = Text.number(worst.margin.magnitude * 100, digits: 3)
+        if worst.margin < -1 {
+            let times = Text.number(1 - worst.margin, digits: 3)
+            return "The SLO does not hold: \(value), \(times) times its limit of \(limit)."
+        }
         return holds
             ? "The SLO holds: \(value) of \(limit), \(margin) % to spare where it is tightest."
             : "The SLO does not hold: \(value), \(margin) % over its limit of \(limit)."

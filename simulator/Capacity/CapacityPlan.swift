@@ -1,17 +1,34 @@
 import Simulator
 
-/// How many nodes a scenario needs, found by running it with others.
+/// Finds the fewest nodes with which a scenario keeps its SLO, by running it with other counts.
 ///
 /// Assumes that more nodes never break an SLO that fewer keep. Slices stay as they are: a node
-/// without one still takes clients in and forwards.
+/// without one still accepts clients and forwards their requests.
 public struct CapacityPlan: Sendable {
     public struct Need: Codable, Sendable, Hashable {
         /// Nodes that are lost at the busiest moment.
         public var losses: Int
-        /// The fewest nodes, with those lost among them; nil where not even the most are enough.
+        /// The fewest nodes, including those that are lost; nil if no number is enough.
         public var nodes: Int?
-        /// Runs it took.
-        public var runs: Int
+        /// The number of runs in `trials`.
+        public var runs = 0
+        /// The runs of the search, by number of nodes.
+        public var trials: [Trial] = []
+        /// Why no number of nodes is enough, and what would help.
+        public var causes: [String] = []
+        /// The loss that was simulated.
+        public var assumption: String?
+    }
+
+    /// One run of the search.
+    public struct Trial: Codable, Sendable, Hashable {
+        public var nodes: Int
+        public var seed: UInt64
+        public var holds: Bool
+        public var p99Ms: Double
+        /// The use of all CPUs in the busiest 100 ms, 0 to 1.
+        public var utilisation: Double
+        public var objectives: [CapacityReport.Judged]
     }
 
     private let scenario: CapacityScenario
@@ -41,45 +58,130 @@ public struct CapacityPlan: Sendable {
         return UInt64(busiest) * LoadMap.intervalNs
     }
 
-    /// - Parameter progress: told of every run.
-    /// Complexity: two runs for every doubling of nodes between 1 and the answer.
-    public func need(losses: Int, progress: (String) -> Void = { _ in }) -> Need {
-        var runs = 0
-        let own = scenario.losses.first
-        func holds(_ nodes: Int) -> Bool {
-            var scenario = scenario
-            scenario.nodes = nodes
-            scenario.cpus = nil
-            scenario.losses = []
-            if losses > 0 {
-                // As fast to be noticed as the scenario's own.
-                var loss = own ?? CapacityScenario.Loss(nodes: losses, atNs: busiestNs)
-                loss.nodes = losses
-                loss.atNs = busiestNs
-                scenario.losses = [loss]
+    /// Searches for each number of losses, in rising order. Each search begins at the answer of the
+    /// one before.
+    public func needs(losses: [Int], progress: (String) -> Void = { _ in }) -> [Need] {
+        var needs: [Need] = []
+        for count in Set(losses).sorted() {
+            if let last = needs.last, last.nodes == nil {
+                let cause = "No number is enough with fewer nodes lost either."
+                needs.append(Need(losses: count, causes: [cause]))
+            } else {
+                needs.append(
+                    need(losses: count, atLeast: needs.last?.nodes ?? 1, progress: progress))
             }
-            runs += 1
-            let result = scenario.run(seed: seed, calibration: calibration)
-            let judgement = CapacityJudgement(scenario, [result])
-            progress(
-                "\(nodes) nodes, \(losses) lost: \(judgement.holds ? "holds" : "does not hold")")
-            return judgement.holds
         }
-        let fewest = max(losses + 1, scenario.zones.count, scenario.replicas)
+        return needs
+    }
+
+    /// Doubles the scenario's nodes until the SLO holds, and then bisects.
+    ///
+    /// - Parameter progress: receives a line for each run.
+    /// - Complexity: logarithmic in the number of nodes.
+    public func need(losses: Int, atLeast: Int = 1, progress: (String) -> Void = { _ in }) -> Need {
+        var need = Need(losses: losses, assumption: loss(of: losses).map(Self.text))
+        let fewest = max(losses + 1, scenario.zones.count, scenario.replicas, atLeast)
         let most = min(scenario.shards / scenario.cores, 10_000)
-        guard fewest <= most else { return Need(losses: losses, nodes: nil, runs: 0) }
-        // Doubling up to a count that holds, then halving what lies between.
-        var enough = fewest
+        let limit =
+            "\(Text.count(scenario.shards, "shard")) allow at most \(Text.count(most, "node"))."
+        guard fewest <= most else {
+            need.causes = ["The scenario's \(limit) Raise `shards`."]
+            return need
+        }
+        guard scenario.hasSLO else { return Need(losses: losses, nodes: fewest) }
+
+        func attempt(_ nodes: Int) -> CapacityDiagnosis {
+            let run = self.run(nodes: nodes, losses: losses)
+            let trial = Trial(run)
+            need.trials.append(trial)
+            need.trials.sort { $0.nodes < $1.nodes }
+            need.runs += 1
+            progress(
+                "\(Text.count(nodes, "node")), \(losses) lost: "
+                    + (trial.holds ? "holds" : "does not hold"))
+            return run
+        }
         var tooFew = fewest - 1
-        while !holds(enough) {
+        var enough = min(max(scenario.nodes, fewest), most)
+        var failed: [CapacityDiagnosis] = []
+        while true {
+            let run = attempt(enough)
+            if run.judgement.holds { break }
+            let isFutile = run.isBeyondMoreNodes(
+                earlier: failed.last { $0.scenario.nodes * 4 <= enough })
+            if isFutile || enough == most {
+                let end =
+                    isFutile
+                    ? "The search stopped at \(Text.count(enough, "node")), because more do not help."
+                    : "The search reached its end: \(limit) More `shards` would allow more."
+                need.causes = run.causes(run.judgement) + [end]
+                return need
+            }
+            failed.append(run)
             tooFew = enough
-            guard enough < most else { return Need(losses: losses, nodes: nil, runs: runs) }
             enough = min(enough * 2, most)
         }
         while enough - tooFew > 1 {
             let middle = (enough + tooFew) / 2
-            if holds(middle) { enough = middle } else { tooFew = middle }
+            if attempt(middle).judgement.holds { enough = middle } else { tooFew = middle }
         }
-        return Need(losses: losses, nodes: enough, runs: runs)
+        need.nodes = enough
+        return need
     }
+
+    /// A loss at the busiest moment, which is detected as fast as the scenario's own.
+    private func loss(of nodes: Int) -> CapacityScenario.Loss? {
+        guard nodes > 0 else { return nil }
+        var loss = scenario.losses.first ?? CapacityScenario.Loss(nodes: nodes, atNs: busiestNs)
+        loss.nodes = nodes
+        loss.atNs = busiestNs
+        return loss
+    }
+
+    private static func text(_ loss: CapacityScenario.Loss) -> String {
+        "The loss comes at the busiest moment (\(Text.duration(ns: loss.atNs))) and is detected "
+            + "after \(Text.duration(ns: loss.detectedAfterNs)); clients retry after "
+            + "\(Text.duration(ns: loss.retryAfterNs))."
+    }
+
+    private func run(nodes: Int, losses: Int) -> CapacityDiagnosis {
+        var scenario = self.scenario
+        scenario.nodes = nodes
+        scenario.cpus = nil
+        scenario.losses = loss(of: losses).map { [$0] } ?? []
+        let run = CapacityDiagnosis(scenario, scenario.run(seed: seed, calibration: calibration))
+        // The seed chooses the lost nodes. If they held no slice, the run was lucky.
+        guard losses > 0, run.result.quarantined == 0,
+            !run.result.nodes.contains(where: { $0.isLost && $0.granted > 0 }),
+            let other = seedThatLosesASlice(run.result.nodes)
+        else { return run }
+        return CapacityDiagnosis(scenario, scenario.run(seed: other, calibration: calibration))
+    }
+
+    /// The next seed whose first lost node, as `CapacityRun.lose` draws it, has granted units.
+    private func seedThatLosesASlice(_ nodes: [CapacityResult.NodeResult]) -> UInt64? {
+        for step in 1...UInt64(nodes.count * 20) {
+            let lost = RandomSource(seed: seed &+ step).below(
+                UInt64(nodes.count), .faultTargets, 0, 0)
+            if nodes[Int(lost)].granted > 0 { return seed &+ step }
+        }
+        return nil
+    }
+}
+
+extension CapacityPlan.Trial {
+    init(_ run: CapacityDiagnosis) {
+        let judgement = run.judgement
+        nodes = run.scenario.nodes
+        seed = run.result.seed
+        holds = judgement.holds
+        p99Ms = CapacityReport.ms(run.result.percentileNs(99))
+        utilisation = run.clusterCPU
+        objectives = judgement.objectives
+    }
+}
+
+extension CapacityScenario {
+    /// True if the scenario has a limit to keep.
+    public var hasSLO: Bool { !objectives.isEmpty || mostUnserved != nil || mostDoorsNs != nil }
 }

@@ -13,13 +13,21 @@ public struct CapacityReport: Codable, Sendable {
     public var users: UInt64
     public var calibration: Source
     public var holds: Bool
-    /// One sentence.
+    /// Whether the SLO holds, in words.
     public var verdict: String
     public var objectives: [Judged]
     public var replications: [Replication]
     public var overReplications: [Figure]
     public var pools: [Pool]
+    /// The resource of `utilisations` that is near saturation, or "none".
     public var bottleneck: String
+    /// Why the SLO does not hold, and what would help. Empty if it holds.
+    public var causes: [String]
+    public var assumptions: [Assumption]
+    /// Reasons to doubt the result.
+    public var warnings: [String]
+    /// When the scenario's own losses happen.
+    public var lossSeconds: [Double]
     public var utilisations: [Utilisation]
     /// Of the first replication.
     public var latencyCurve: [CurvePoint]
@@ -36,7 +44,12 @@ public struct CapacityReport: Codable, Sendable {
         public var commit: String
     }
 
-    public struct Judged: Codable, Sendable {
+    public struct Assumption: Codable, Sendable {
+        public var name: String
+        public var value: String
+    }
+
+    public struct Judged: Codable, Sendable, Hashable {
         public var name: String
         public var value: Double
         public var limit: Double
@@ -44,6 +57,8 @@ public struct CapacityReport: Codable, Sendable {
         public var holds: Bool
         /// What is left to the limit, in parts of it; below 0 where it is passed.
         public var margin: Double
+        /// Of a latency objective, its percentile; 100 for the maximum.
+        public var percentile: Double?
     }
 
     public struct Replication: Codable, Sendable {
@@ -82,7 +97,9 @@ public struct CapacityReport: Codable, Sendable {
     /// Of the first replication.
     public struct Pool: Codable, Sendable {
         public var name: String
+        public var isSale: Bool
         public var users: UInt64
+        /// A rain's packets, or a sale's units.
         public var packets: Int64
         public var granted: UInt64
         public var grantedFen: Int64
@@ -127,10 +144,11 @@ public struct CapacityReport: Codable, Sendable {
 }
 
 extension CapacityReport {
+    /// - Parameter isBuiltIn: true if the calibration is the one that comes with the program.
     /// - Precondition: there are results.
     public init(
         _ scenario: CapacityScenario, file: String, calibration: Calibration,
-        results: [CapacityResult], plan: [CapacityPlan.Need]? = nil
+        results: [CapacityResult], plan: [CapacityPlan.Need]? = nil, isBuiltIn: Bool = false
     ) {
         precondition(!results.isEmpty)
         let first = results[0]
@@ -146,10 +164,14 @@ extension CapacityReport {
         objectives = judgement.objectives
         replications = results.map(Replication.init)
         overReplications = Self.figures(results)
-        pools = first.pools.map(Pool.init)
-        utilisations = Self.utilisations(first)
-        let most = utilisations.max { $0.value < $1.value }
-        bottleneck = most?.resource ?? "none"
+        pools = zip(first.pools, scenario.pools).map { Pool($0.0, isSale: $0.1.isSale) }
+        let diagnosis = CapacityDiagnosis(scenario, first)
+        utilisations = Self.utilisations(scenario, first)
+        bottleneck = Self.bottleneck(diagnosis)
+        causes = diagnosis.causes(judgement)
+        assumptions = Self.assumptions(scenario, calibration)
+        warnings = Self.warnings(calibration, isBuiltIn: isBuiltIn)
+        lossSeconds = scenario.losses.map { Double($0.atNs) / 1e9 }
         latencyCurve = Self.percentiles.map {
             CurvePoint(percentile: $0, ms: Self.ms(first.percentileNs($0)))
         }
@@ -159,6 +181,9 @@ extension CapacityReport {
         replay = "downpour simulate capacity \(file) --seed \(first.seed)\(seeds)"
         self.plan = plan
         verdict = judgement.sentence
+        if results.count > 1, scenario.hasSLO {
+            verdict += " That is the upper end of the confidence interval of \(results.count) runs."
+        }
     }
 
     static let percentiles: [Double] = [
@@ -182,13 +207,23 @@ extension CapacityReport {
         ]
     }
 
-    private static func utilisations(_ result: CapacityResult) -> [Utilisation] {
+    static let allCPUs = "node CPU, all nodes' busiest 100 ms"
+    static let hottestCPU = "hottest node's CPU, its busiest 100 ms"
+
+    /// Only a CPU can be the bottleneck. A disk that syncs back to back takes more entries in each
+    /// sync, and a store that falls behind delays no reply.
+    private static func bottleneck(_ diagnosis: CapacityDiagnosis) -> String {
+        if diagnosis.isClusterSaturated { return allCPUs }
+        return diagnosis.hottestCPU >= CapacityDiagnosis.saturation ? hottestCPU : "none"
+    }
+
+    private static func utilisations(_ scenario: CapacityScenario, _ result: CapacityResult)
+        -> [Utilisation]
+    {
         [
+            Utilisation(resource: allCPUs, value: CapacityDiagnosis(scenario, result).clusterCPU),
             Utilisation(
-                resource: "node CPU, all nodes' busiest 100 ms",
-                value: result.load.map(\.mean).max() ?? 0),
-            Utilisation(
-                resource: "hottest node's CPU, its busiest 100 ms",
+                resource: hottestCPU,
                 value: result.nodes.map(\.peakUtilisation).max() ?? 0),
             Utilisation(
                 resource: "journal sync, busiest node",
@@ -250,8 +285,9 @@ extension CapacityReport.Replication {
 }
 
 extension CapacityReport.Pool {
-    init(_ pool: CapacityResult.PoolResult) {
+    init(_ pool: CapacityResult.PoolResult, isSale: Bool) {
         name = pool.name
+        self.isSale = isSale
         users = pool.users
         packets = pool.packets
         granted = pool.granted

@@ -1,5 +1,6 @@
 import ArgumentParser
 import CapacitySimulator
+import Foundation
 import Simulator
 
 /// Answers whether so many nodes are enough for so many users.
@@ -19,9 +20,14 @@ struct CapacityCommand: ParsableCommand {
     @Option(help: "A file from `simulate calibrate` instead of the scenario's.")
     var calibration: String?
     @Flag(help: "Print one JSON document.") var json = false
-    @Option(help: "Write a page with plots.") var html: String?
-    @Flag(help: "Also find how many nodes are needed, with none, one and more of them lost.")
-    var plan = false
+    @Option(help: "Write the report as a page with charts and the nodes needed.") var html: String?
+    @Flag(
+        inversion: .prefixedNo,
+        help: """
+            Find how many nodes are needed, with none, one and more of them lost. \
+            --html does so for none and one lost, unless --no-plan is given.
+            """)
+    var plan: Bool?
     @Option(help: "With --plan: nodes lost at most.") var losses = 2
     @Option(help: "The event queue: ladder or heap. The digest is the same.") var queue = "ladder"
 
@@ -51,22 +57,27 @@ struct CapacityCommand: ParsableCommand {
             Console.note("seed \(result.seed): done, \(result.events) events")
         }
         var needs: [CapacityPlan.Need]?
-        if plan {
+        if plan ?? (html != nil && wanted.hasSLO) {
             let planner = CapacityPlan(wanted, calibration: calibration, seed: first)
-            needs = Set([0, 1, losses]).sorted().map {
-                planner.need(losses: $0, progress: Console.note)
-            }
+            needs = planner.needs(
+                losses: plan == true ? [0, 1, losses] : [0, 1], progress: Console.note)
         }
-        let report = CapacityReport(
-            wanted, file: scenario, calibration: calibration, results: results, plan: needs)
-        if let html { try CapacityInput.write(report.html, to: html) }
+        let builtIn = try JSONDecoder().decode(
+            Calibration.self, from: Data(ExampleFiles.calibration))
+        var report = CapacityReport(
+            wanted, file: scenario, calibration: calibration, results: results, plan: needs,
+            isBuiltIn: calibration == builtIn)
+        if let path = self.calibration { report.replay += " --calibration \(path)" }
+        // Printed first, so that a page that cannot be written does not waste the runs.
         Console.say(json ? try CapacityInput.json(report) : report.text)
+        if let html { try CapacityInput.write(report.html, to: html) }
         guard report.isClean else { throw Exit.contradiction }
         guard report.holds else { throw Exit.failed }
     }
 
     private func run(_ room: RoomCapacityScenario) throws {
-        guard replications == nil, html == nil, calibration == nil, !plan, queue == "ladder" else {
+        guard replications == nil, html == nil, calibration == nil, plan != true, queue == "ladder"
+        else {
             throw ValidationError("a scenario of kind room takes only --seed and --json")
         }
         var room = room

@@ -1,0 +1,142 @@
+"""The report of `downpour simulate capacity`: as JSON, in a terminal and in headless Chromium."""
+
+import json
+import shutil
+
+import pytest
+from playwright.sync_api import sync_playwright
+
+from node import downpour
+
+RAIN = """  - {name: rain, kind: rain, users: 2000, packets: 2000, amount: 200.00 CNY, slices: 4,
+     arrivals: {notification: {uniform: {from: 0ms, to: 200ms}}, reaction: 1ms}}
+"""
+SALE = """  - {name: mugs, kind: sale, users: 2000, units: 1000, price: 20.00 CNY, slices: 1,
+     arrivals: {notification: {uniform: {from: 0ms, to: 1s}}, reaction: 1ms}}
+"""
+# A TLS handshake for each user makes a small crowd need several nodes.
+HANDSHAKES = "entrance: {via: http, connections: each, tls: true}\n"
+
+
+@pytest.fixture
+def simulate(directory):
+    def run(extra, *flags, nodes=2, pools=RAIN, link="1ms", name="s.yaml"):
+        path = directory / name
+        path.write_text(
+            f"kind: capacity\nname: show\nnodes: {nodes}\nshards: 256\n"
+            f"links: {{client: {link}}}\npools:\n{pools}{extra}\n"
+        )
+        result = downpour("simulate", "capacity", path, *flags, timeout=300)
+        assert result.returncode in (0, 1) and result.stdout, result.stderr
+        if "--json" not in flags:
+            return result.stdout
+        report = json.loads(result.stdout)
+        assert result.returncode == (0 if report["holds"] else 1)
+        return report
+
+    return run
+
+
+@pytest.fixture
+def calibration(directory):
+    """A file with round costs, so that no test depends on the built-in calibration's figures."""
+    operations = "granted repeat soldOut forward decode encode receive send sync".split()
+    quantiles = [{"part": 1, "ns": 500}]
+    path = directory / "round.json"
+    path.write_text(json.dumps({
+        "name": "<script>alert(1)</script>", "cpu": "<\u0301i>A & B", "cores": 2, "commit": "none",
+        "date": "2026-01-02T03:04:05Z",
+        "measurements": [
+            {"operation": operation, "batch": 1, "samples": 1, "quantiles": quantiles}
+            for operation in operations
+        ],
+    }))
+    return path
+
+
+@pytest.fixture(scope="module")
+def tab():
+    chromium = shutil.which("chromium")
+    assert chromium, "chromium is not installed: see ./topology/install-packages"
+    with sync_playwright() as playwright:
+        browser = playwright.chromium.launch(executable_path=chromium)
+        yield browser.new_page(viewport={"width": 360, "height": 780})
+
+
+def test_the_page_opens_with_the_answer_and_fits_a_phone(simulate, directory, tab):
+    page = directory / "report.html"
+    slo = HANDSHAKES + "slo: {p99: 150ms}"
+    report = simulate(slo, "--json", "--html", page, nodes=1)
+    assert "CPU" in report["bottleneck"] and "run out of CPU" in report["causes"][0]
+    assert [need["losses"] for need in report["plan"]] == [0, 1]
+    needed = report["plan"][0]["nodes"]
+    assert simulate(slo, "--json", nodes=needed)["holds"]
+    assert not simulate(slo, "--json", nodes=needed - 1)["holds"]
+
+    requests = []
+    tab.on("request", lambda request: requests.append(request.url))
+    tab.goto(page.as_uri())
+    assert requests == [page.as_uri()] and tab.locator("script").count() == 0
+    assert tab.locator(".verdict").inner_text().startswith("The SLO does not hold: p99 is ")
+    assert tab.locator(".answer").all_inner_texts() == [f"{needed} nodes", "No number is enough"]
+    assert "A lost node delays its users" in tab.locator(".need").last.inner_text()
+    assert "built-in" in tab.locator(".warning").first.inner_text()
+    assert tab.evaluate("document.documentElement.scrollWidth") <= 360
+
+    assert tab.locator("figure").count() == 5
+    for figure in tab.locator("figure").all():
+        assert figure.locator(".axis").count() == 2 and figure.locator(".legend").inner_text()
+    chart = tab.locator("figure", has_text="p99 by number of nodes")
+    limit = float(chart.locator(".limit line").get_attribute("y1").rstrip("%"))
+    dots = chart.locator("circle").all()
+    below = [float(dot.get_attribute("cy").rstrip("%")) >= limit for dot in dots]
+    assert below == [trial["holds"] for need in report["plan"] for trial in need["trials"]]
+    latency = tab.locator("figure", has_text="Latency by percentile")
+    assert latency.locator(".limit").text_content() == "p99 ≤ 150 ms"
+
+
+def test_names_stay_text_and_a_weak_calibration_is_flagged(simulate, directory, calibration, tab):
+    page = directory / "report.html"
+    report = simulate("", "--json", "--html", page, "--calibration", calibration, name="<b>.yaml")
+    assert "plan" not in report, "a scenario without an SLO needs no plan"
+    tab.goto(page.as_uri())
+    assert tab.locator("script, b, i, .need").count() == 0
+    assumptions = tab.locator("dl").inner_text()
+    assert "<script>alert(1)</script>, measured on <\u0301i>A & B, 2026-01-02" in assumptions
+    assert "<b>.yaml" in assumptions and "<\u0301" not in page.read_text()
+    [warning] = tab.locator(".warning").all_inner_texts()
+    assert "no node costs" in warning
+
+
+def test_the_plan_can_be_left_out_of_the_page(simulate, directory):
+    page = directory / "report.html"
+    assert "plan" not in simulate("slo: {p99: 1s}", "--json", "--html", page, "--no-plan")
+    assert "The SLO holds: " in page.read_text() and "Needed with" not in page.read_text()
+
+
+def test_a_busy_disk_and_a_slow_store_are_no_bottleneck(simulate, calibration):
+    extra = "journal: {sync: 20ms}\nstore: {rows: 100}\nslo: {p99: 200ms}"
+    flags = ("--calibration", calibration)
+    report = simulate(extra, "--json", *flags, nodes=1, pools=SALE)
+    uses = {use["resource"].split()[0]: use["value"] for use in report["utilisations"]}
+    assert uses["journal"] > 0.3 and uses["store,"] > 1 and report["bottleneck"] == "none"
+    text = simulate(extra, *flags, nodes=1, pools=SALE)
+    assert text.startswith("The SLO holds: ") and "2,000 users on 1 node\n" in text
+    assert "No bottleneck" in text and "The store falls behind" in text
+    assert "1,000 of 1,000 units reserved" in text and "packet" not in text
+
+
+def test_the_search_stops_at_once_if_the_client_link_is_too_slow(simulate):
+    report = simulate("slo: {p99: 100ms}", "--json", "--plan", link="80ms")
+    assert [need["runs"] for need in report["plan"]] == [1, 0, 0]
+    assert not any("nodes" in need for need in report["plan"])
+    assert "client link alone gives a p99 of about 160 ms" in report["plan"][0]["causes"][0]
+
+
+def test_without_replicas_no_number_of_nodes_saves_a_lost_slice(simulate):
+    # Most of 16 nodes have no slice, so a loss at random would usually do no harm.
+    report = simulate("slo: {unserved: 1%}", "--json", "--plan", "--losses", 1, nodes=16)
+    intact, lost = report["plan"]
+    assert report["holds"] and intact["nodes"] == 1
+    assert "nodes" not in lost and "replicas: 2" in lost["causes"][0]
+    assert max(trial["nodes"] for trial in lost["trials"]) < 256

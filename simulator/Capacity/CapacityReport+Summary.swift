@@ -1,0 +1,222 @@
+import EdgeTypes
+import Simulator
+
+/// The sentences and tables that the terminal report and the page share.
+extension CapacityReport {
+    /// The plan; empty without an SLO, which any number of nodes keeps.
+    var needs: [CapacityPlan.Need] { objectives.isEmpty ? [] : plan ?? [] }
+
+    var headline: String { "\(Text.count(users, "user")) on \(Text.count(nodes, "node"))" }
+
+    static func label(losses: Int) -> String {
+        losses == 0 ? "no node lost" : "\(Text.count(losses, "node")) lost"
+    }
+
+    /// Compares a need with the scenario's nodes.
+    func comparison(_ needed: Int) -> String {
+        if needed == nodes { return "as many as the scenario has" }
+        let difference = Text.grouped(Int64(abs(needed - nodes)))
+        return "\(difference) \(needed > nodes ? "more" : "fewer") than the scenario's \(nodes)"
+    }
+
+    /// Says why no count is enough, or why a count is higher than the CPUs need.
+    func explanations(_ need: CapacityPlan.Need) -> [String] {
+        guard let needed = need.nodes else { return need.causes.filter { !causes.contains($0) } }
+        guard need.losses > 0, let fewer = need.trials.last(where: { $0.nodes < needed }),
+            fewer.utilisation < 0.7
+        else { return [] }
+        return [
+            "Fewer nodes have enough CPU, but a loss then affects too many users. Near this count "
+                + "the result depends on which node is lost, so add a reserve."
+        ]
+    }
+
+    var planNote: String {
+        let loss = needs.compactMap(\.assumption).first.map {
+            " Counts include the lost nodes. " + $0
+        }
+        return "Each count is the smallest that kept the SLO in one run, with a CPU for each event "
+            + "loop and without a reserve." + (loss ?? "")
+    }
+
+    var bottleneckSentence: String {
+        let all = Text.percent(utilisations[0].value)
+        let hottest = Text.percent(utilisations[1].value)
+        switch bottleneck {
+        case Self.allCPUs:
+            return "Bottleneck: the nodes' CPUs, which are \(all) busy in the busiest 100 ms. "
+                + "The busiest event loop reaches \(hottest)."
+        case Self.hottestCPU:
+            return "Bottleneck: one event loop, which is \(hottest) busy in its busiest 100 ms, "
+                + "while all CPUs together reach \(all)."
+        default:
+            return "No bottleneck: all CPUs together reach \(all) in the busiest 100 ms, and the "
+                + "busiest event loop \(hottest)."
+        }
+    }
+
+    /// Facts about the disk, the store and the traffic between nodes.
+    var notes: [String] {
+        let first = replications[0]
+        var notes: [String] = []
+        if utilisations[2].value >= 0.5 {
+            notes.append(
+                "The busiest disk syncs \(Text.percent(utilisations[2].value)) of the time. That is "
+                    + "no limit: entries that arrive during one sync share the next.")
+        }
+        let lag = Text.duration(ms: first.storeLongestLagSeconds * 1_000)
+        let drain = Text.duration(ms: first.storeDrainSeconds * 1_000)
+        notes.append(
+            first.storeLongestLagSeconds < 1
+                ? "The store keeps up: it lags by at most \(lag)."
+                : "The store falls behind by up to \(lag), and is complete \(drain) after the last "
+                    + "grant or payment. This delays no user.")
+        if first.forwards > 0 {
+            notes.append("\(Text.count(first.forwards, "request")) went on to another event loop.")
+        }
+        if first.refusedAtDoor > 0 {
+            let spread = first.doorsMs.map {
+                " 99 % of the nodes did so within \(Text.duration(ms: $0)) of the last grant."
+            }
+            notes.append(
+                "Nodes rejected \(Text.count(first.refusedAtDoor, "request")) locally, after a pool "
+                    + "was sold out." + (spread ?? ""))
+        }
+        return notes
+    }
+
+    var contradictions: [String] {
+        replications.flatMap { run in
+            run.contradictions.map { "CONTRADICTION, seed \(run.seed): \($0)" }
+        }
+    }
+
+    /// The first row of this and the following tables is the head.
+    var objectiveRows: [[String]] {
+        var rows = [["objective", "result", "limit", "verdict"]]
+        for objective in objectives {
+            rows.append([
+                objective.name, objective.text(objective.value), objective.text(objective.limit),
+                objective.holds ? "holds" : "fails",
+            ])
+        }
+        return rows
+    }
+
+    var replicationRows: [[String]] {
+        var rows = [
+            [
+                "seed", "p50 ms", "p90 ms", "p99 ms", "p99.9 ms", "max ms", "unserved", "stranded",
+                "digest",
+            ]
+        ]
+        for run in replications {
+            let times = [run.p50Ms, run.p90Ms, run.p99Ms, run.p999Ms, run.maxMs]
+            var row = ["\(run.seed)"]
+            row += times.map { Text.number($0) }
+            row += [Text.grouped(run.unserved), Text.grouped(run.stranded), run.digest]
+            rows.append(row)
+        }
+        return rows
+    }
+
+    var meanRows: [[String]] {
+        var rows = [["over \(replications.count) runs", "mean", "95 % confidence"]]
+        for figure in overReplications {
+            let half = Text.number(figure.interval.halfWidth ?? 0)
+            let mean = Text.number(figure.interval.mean)
+            rows.append([figure.name, "\(mean) \(figure.unit)", "± \(half)"])
+        }
+        return rows
+    }
+
+    static func assumptions(_ scenario: CapacityScenario, _ calibration: Calibration)
+        -> [Assumption]
+    {
+        var all: [Assumption] = []
+        func add(_ name: String, _ value: String) {
+            all.append(Assumption(name: name, value: value))
+        }
+        func list(_ items: [String]) -> String {
+            let more = items.count > 10 ? "; and \(items.count - 10) more" : ""
+            return items.isEmpty ? "none" : items.prefix(10).joined(separator: "; ") + more
+        }
+        func delay(_ link: Distribution) -> String {
+            "\(Text.duration(ns: link.quantileNs(0.5))) one way (median), "
+                + "\(Text.duration(ns: link.quantileNs(0.99))) (p99)"
+        }
+        add("entrance", scenario.entrance.text(connectionsPerNode: scenario.connectionsPerNode))
+        let cpus = scenario.cpus.map { ", all on \(Text.count($0, "CPU"))" } ?? ""
+        add("cores", "\(Text.count(scenario.cores, "event loop")) on each node\(cpus)")
+        let copies = scenario.replicas == 1 ? "1 copy" : "\(scenario.replicas) copies"
+        add("replicas", "\(copies) of each shard; \(Text.count(scenario.shards, "shard"))")
+        let pools: [String] = scenario.pools.map {
+            "\($0.name): \(Text.count($0.slices, "slice")), durability \($0.durability)"
+        }
+        add("pools", list(pools))
+        let rooms: [String] = scenario.rooms.map {
+            "\($0.name): \(Text.count($0.viewers, "viewer")), \(Text.count($0.eventsPerSecond, "event")) a second"
+        }
+        add("rooms", list(rooms))
+        add("client link", delay(scenario.links.client))
+        add("node link", delay(scenario.links.node))
+        if scenario.zones.count > 1 {
+            add("zones", "\(scenario.zones.count); crossing adds \(delay(scenario.links.far))")
+        }
+        let losses: [String] = scenario.losses.map {
+            "\(Text.count($0.nodes, "node")) at \(Text.duration(ns: $0.atNs)), detected after \(Text.duration(ns: $0.detectedAfterNs))"
+        }
+        add("losses", list(losses))
+        add("store", "\(Text.count(scenario.storeRows, "row")) a second")
+        add(
+            "calibration",
+            "\(calibration.name), measured on \(calibration.cpu), \(calibration.date.prefix(10))")
+        return all
+    }
+
+    static func warnings(_ calibration: Calibration, isBuiltIn: Bool) -> [String] {
+        var warnings: [String] = []
+        if isBuiltIn {
+            warnings.append(
+                "The calibration is the built-in one, from another machine. Run `downpour simulate "
+                    + "calibrate` on your hardware before you rely on these figures.")
+        }
+        if calibration.node == nil {
+            warnings.append(
+                "The calibration has no `node` costs, so the costs of sockets, protocols and TLS are "
+                    + "only estimated. A new file from `downpour simulate calibrate` has them.")
+        }
+        return warnings
+    }
+}
+
+extension CapacityReport.Judged {
+    /// A value of this objective, with its unit.
+    func text(_ value: Double) -> String { "\(Text.number(value)) \(unit)" }
+}
+
+extension CapacityReport.Pool {
+    var title: String { "\(name) (\(isSale ? "sale" : "rain"), \(Text.count(users, "user")))" }
+
+    var sentences: [String] {
+        let noun = isSale ? "unit" : "packet"
+        var stock =
+            "\(Text.grouped(granted)) of \(Text.count(packets, noun)) \(isSale ? "reserved" : "granted")"
+        if stranded > 0 { stock += ", \(Text.grouped(stranded)) left over" }
+        if quarantined > 0 { stock += ", \(Text.grouped(quarantined)) on lost nodes" }
+        let replies: [String] = answers.sorted { ($1.value, $0.key) < ($0.value, $1.key) }
+            .map { "\(Text.grouped($0.value)) \($0.key.lowercased())" }
+        var sentences = ["\(stock).", "Replies: \(replies.joined(separator: ", "))."]
+        if unserved > 0 {
+            sentences.append(
+                "\(Text.count(unserved, "user")) (\(Text.percent(unservedPart))) went without, "
+                    + "although there were \(noun)s for them.")
+        }
+        if waited > 0 {
+            sentences.append(
+                "\(Text.count(waited, "user")) waited up to \(Text.duration(ms: waitMostMs)) for "
+                    + "\(noun)s of other slices.")
+        }
+        return sentences
+    }
+}

@@ -1,0 +1,175 @@
+import EdgeTypes
+import Simulator
+
+/// Explains why a run misses its SLO, and whether more nodes could change that.
+struct CapacityDiagnosis {
+    let scenario: CapacityScenario
+    let result: CapacityResult
+
+    /// The use of a CPU, over 100 ms, from which it counts as saturated.
+    static let saturation = 0.9
+
+    init(_ scenario: CapacityScenario, _ result: CapacityResult) {
+        self.scenario = scenario
+        self.result = result
+    }
+
+    var judgement: CapacityJudgement { CapacityJudgement(scenario, [result]) }
+
+    /// The use of all CPUs in the busiest 100 ms.
+    var clusterCPU: Double {
+        let loopsPerCPU = Double(scenario.loops) / Double(scenario.cpus ?? scenario.loops)
+        return min(1, (result.load.map { $0.mean }.max() ?? 0) * loopsPerCPU)
+    }
+
+    /// The use of the busiest event loop in its busiest 100 ms.
+    var hottestCPU: Double { result.nodes.map(\.peakUtilisation).max() ?? 0 }
+
+    /// True if the cluster as a whole is short of CPU. Load is never quite even, and lost nodes lower
+    /// the mean, so a saturated loop among busy ones also counts.
+    var isClusterSaturated: Bool {
+        clusterCPU >= Self.saturation || (hottestCPU >= Self.saturation && clusterCPU >= 0.7)
+    }
+
+    // MARK: Whether more nodes help
+
+    /// True if the links alone break an objective, or if an objective is no closer than in an
+    /// `earlier` run that had far fewer nodes and CPU to spare.
+    func isBeyondMoreNodes(earlier: CapacityDiagnosis?) -> Bool {
+        let before = earlier?.judgement.objectives ?? []
+        for (index, objective) in judgement.objectives.enumerated() where !objective.holds {
+            if let percentile = objective.percentile, linkMs(percentile) > objective.limit * 1.1 {
+                return true
+            }
+            guard let earlier, earlier.clusterCPU < 0.5,
+                objective.value > before[index].value * 0.85
+            else { continue }
+            // A loss delays each of its users equally, but more nodes make those users fewer. The
+            // percentile then stays level until it drops at once.
+            guard let percentile = objective.percentile, percentile < 100 else { return true }
+            if share(aboveMs: objective.limit) > earlier.share(aboveMs: objective.limit) * 0.85 {
+                return true
+            }
+        }
+        return false
+    }
+
+    /// The part of the users whose latency exceeds a limit.
+    private func share(aboveMs limit: Double) -> Double {
+        var within = 0.0
+        var beyond = 100.0
+        for _ in 0..<24 {
+            let middle = (within + beyond) / 2
+            if CapacityReport.ms(result.percentileNs(middle)) > limit {
+                beyond = middle
+            } else {
+                within = middle
+            }
+        }
+        return 1 - beyond / 100
+    }
+
+    /// A percentile of the time on the client link alone, with handshakes, from a sample.
+    private func linkMs(_ percentile: Double) -> Double {
+        let entrance = scenario.entrance
+        let trips: Double = entrance.connectsForEachRequest ? (entrance.hasTLS ? 5 : 3) : 1
+        let random = RandomSource(seed: result.seed)
+        let link = scenario.links.client
+        var timesNs: [Double] = []
+        for user in 0..<min(max(scenario.users, 1), 10_000) {
+            let requestNs = Double(link.sampleNs(random.word(.clients, user, 0)))
+            let replyNs = Double(link.sampleNs(random.word(.clients, user, 1)))
+            timesNs.append(requestNs * trips + replyNs)
+        }
+        timesNs.sort()
+        return timesNs[Int(Double(timesNs.count - 1) * min(percentile, 100) / 100)] / 1e6
+    }
+
+    // MARK: Causes
+
+    /// A paragraph for each cause of a missed objective, with what would help. Keys of the scenario
+    /// file are in backticks.
+    func causes(_ judgement: CapacityJudgement) -> [String] {
+        let missed = judgement.objectives.filter { !$0.holds }
+        var causes = latencyCauses(missed.filter { $0.percentile != nil })
+        if missed.contains(where: { $0.name == "unserved" }) { causes.append(unservedCause) }
+        if missed.contains(where: { $0.name == "doors" }) {
+            causes.append(
+                "A node rejects locally only when a pool is sold out and a further user reaches "
+                    + "that node. More nodes make this later, so relax `doors` or leave it out.")
+        }
+        return causes
+    }
+
+    private func latencyCauses(_ missed: [CapacityReport.Judged]) -> [String] {
+        guard !missed.isEmpty else { return [] }
+        var causes: [String] = []
+        if let cause = missed.lazy.compactMap({ self.linkCause($0) }).first { causes.append(cause) }
+        if isClusterSaturated {
+            let entrance = scenario.entrance
+            causes.append(
+                "The nodes run out of CPU, and requests queue. More nodes or `cores` would help"
+                    + (entrance.connectsForEachRequest
+                        ? ", as would a proxy that keeps its connections open"
+                            + (entrance.hasTLS ? " and ends TLS." : ".") : "."))
+        } else if hottestCPU >= Self.saturation {
+            causes.append(
+                "One event loop runs out of CPU while the cluster is \(Text.percent(clusterCPU)) "
+                    + "busy. More `slices` would spread the requests more evenly.")
+        }
+        if let loss = scenario.losses.first, result.retries > 0 {
+            causes.append(
+                "A lost node delays its users whatever the number of nodes: they retry after "
+                    + "\(Text.duration(ns: loss.retryAfterNs)), and its slices give no reply until "
+                    + "the loss is detected after \(Text.duration(ns: loss.detectedAfterNs)). "
+                    + "More nodes, with more `slices`, only make those users fewer. Shorter times "
+                    + "for `detected` and `retry` would help, or an SLO that allows for them.")
+        }
+        return causes.isEmpty ? [waitingCause] : causes
+    }
+
+    private func linkCause(_ objective: CapacityReport.Judged) -> String? {
+        let ms = linkMs(objective.percentile ?? 100)
+        guard ms >= objective.limit * 0.9 else { return nil }
+        return "The client link alone gives a \(objective.name) of about \(Text.duration(ms: ms)), "
+            + "and the limit is \(Text.duration(ms: objective.limit)). Relax the limit, "
+            + (scenario.entrance.connectsForEachRequest
+                ? "or keep connections open, which saves the handshakes' round trips."
+                : "or move the nodes closer to the users.")
+    }
+
+    /// The waits that remain when no CPU is saturated. The run does not measure them separately.
+    private var waitingCause: String {
+        var waits: [String] = []
+        if scenario.entrance.via == .http, scenario.connectionsPerNode != nil {
+            waits.append("for a free HTTP connection (raise `connections`)")
+        }
+        if scenario.pools.contains(where: { $0.durability == .journal }) {
+            waits.append("for the journal's sync (use a faster disk, or `durability: replicated`)")
+        }
+        if result.pools.contains(where: { $0.waited > 0 }) {
+            waits.append("for units of other slices (use fewer `slices`)")
+        }
+        if !scenario.rooms.isEmpty { waits.append("behind a room's writes to its viewers") }
+        waits.append("on the `links`")
+        return "No CPU is saturated. The time may go into waiting "
+            + waits.joined(separator: ", or ") + "."
+    }
+
+    private var unservedCause: String {
+        if result.quarantined > 0 {
+            return "A lost node takes its slices with it, and their units cannot be granted "
+                + "(\(Text.grouped(result.quarantined)) in this run). "
+                + (scenario.replicas > 1
+                    ? "Backups continue only pools whose `durability` is `journal` or `replicated`."
+                    : "With `replicas: 2` and a `durability` of `journal` or `replicated`, a backup "
+                        + "continues them.")
+        }
+        if scenario.pools.contains(where: { $0.closesAfterNs != nil }) {
+            return "Units are left although users asked for them, and a pool has a closing time. "
+                + "A later `closes` would admit the users who arrive after it."
+        }
+        return "Units are left in slices that their users did not reach "
+            + "(\(Text.grouped(result.stranded)) in this run). Fewer `slices` would help."
+    }
+}
