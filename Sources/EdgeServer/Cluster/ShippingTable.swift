@@ -9,6 +9,8 @@ final class ShippingTable: Sendable {
         var isServing = false
         var born: UInt32 = 0
         var committed: UInt64 = 0
+        /// How often this process has begun to serve the shard.
+        var terms: UInt64 = 0
     }
 
     private let rows: Mutex<[Row]>
@@ -17,7 +19,10 @@ final class ShippingTable: Sendable {
 
     func set(_ shard: ShardID, isServing: Bool, born: UInt32, committed: UInt64) {
         rows.withLock {
-            $0[Int(shard)] = Row(isServing: isServing, born: born, committed: committed)
+            let before = $0[Int(shard)]
+            $0[Int(shard)] = Row(
+                isServing: isServing, born: born, committed: committed,
+                terms: before.terms + (isServing && !before.isServing ? 1 : 0))
         }
     }
 
@@ -28,10 +33,20 @@ final class ShippingTable: Sendable {
         }
     }
 
+    /// The verdicts for one reading of the journal.
+    ///
+    /// A shard that begins to be served later is skipped until the reconciler reads the journal again.
+    /// Its earlier entries were skipped already, and the store would take the jump in sequence that
+    /// follows a crash of all replicas without them.
+    func verdicts() -> (EntryHeader) -> ShippingVerdict {
+        let terms = rows.withLock { $0.map(\.terms) }
+        return { [self] in verdict($0, terms: terms[Int($0.shard)]) }
+    }
+
     /// What was told is never ahead of what is: what is committed stays so.
-    func verdict(_ header: EntryHeader) -> ShippingVerdict {
+    private func verdict(_ header: EntryHeader, terms: UInt64) -> ShippingVerdict {
         let row = rows.withLock { $0[Int(header.shard)] }
-        guard row.isServing, header.epoch >= row.born else { return .skip }
+        guard row.isServing, row.terms == terms, header.epoch >= row.born else { return .skip }
         return header.sequence <= row.committed ? .ship : .wait
     }
 }

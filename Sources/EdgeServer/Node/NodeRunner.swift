@@ -230,8 +230,9 @@ public final class NodeRunner: Sendable {
         let watch = LogWatch(loops: loops, fencesAll: shipping == nil, losses: losses, log: log)
         return Reconciler(
             openSources: {
-                try sources(directory, writers) { header in
-                    shipping?.verdict(header) ?? (losses.isFenced(header.shard) ? .skip : .ship)
+                let verdict = shipping?.verdicts()
+                return try sources(directory, writers) { header in
+                    verdict?(header) ?? (losses.isFenced(header.shard) ? .skip : .ship)
                 }
             },
             openStore: {
