@@ -98,6 +98,7 @@ enum AdminContract {
                     application/octet-stream: {schema: {type: string, format: binary}}
                 "403": {$ref: "#/components/responses/problem"}
                 "404": {$ref: "#/components/responses/problem"}
+        \(AdminBackup.contract)
           /v1/users/{id}/claims:
             get:
               summary: A user's claims, from the store or a replica of it.

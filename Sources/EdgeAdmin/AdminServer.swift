@@ -40,6 +40,7 @@ package final class AdminServer: AdminListener {
             .addMiddleware { AdminTokens(options: runner.options, isSecret: true) }
             .addMiddleware { AdminActionLog(log: runner.telemetry?.actions) }
         AdminJournal.add(to: secret, runner)
+        AdminBackup.add(to: secret, runner)
         let (channels, running) = AsyncThrowingStream<any Channel, any Error>.makeStream()
         let listener = runner.options.admin
         let shared = runner.shared

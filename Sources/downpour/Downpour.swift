@@ -18,6 +18,7 @@ struct Downpour: AsyncParsableCommand {
         ] + DeclaredCommands.subcommands + [
             AuditCommand.self, StoreCommand.self,
             OutboxCommand.self,
+            BackupCommand.self, RestoreCommand.self,
             DemoCommand.self, LoadCommand.self, SimulateCommand.self,
             TopologyCommand.self, ClusterCommand.self, LossCommand.self, LoadWorker.self,
             ManualCommands.self,

@@ -25,6 +25,8 @@ public struct PoolMachine: ~Copyable {
     /// The next time at which a hold expires or a pool closes; stale while `holdsChanged` is true.
     var deadlineMs: UnixMs = .max
     var holdsChanged = false
+    /// Local shards that have not been served since a restore from a backup.
+    var restoredShards: Set<Int> = []
     /// True while a message is unconfirmed, or a request waits for slices.
     var isUnconfirmed = false
     let configuration: PoolSettings

@@ -84,10 +84,10 @@ struct NodeMaintenance: Sendable {
         return try StoreAudit.watermarks(store: store)
     }
 
-    /// Compresses and removes segments.
+    /// Compresses and removes segments, unless a backup is copying them.
     private func tidy() async throws {
         let runner = runner
-        try await BackgroundThread.run { try Self.tidy(runner) }
+        try await BackgroundThread.run { try runner.backups.unlessPinned { try Self.tidy(runner) } }
     }
 
     private static func tidy(_ runner: NodeRunner) throws {

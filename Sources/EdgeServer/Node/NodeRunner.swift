@@ -40,6 +40,7 @@ public final class NodeRunner: Sendable {
     private let snapshotted: SavedSnapshots
     let replicas: ReplicaParts?
     package let losses: LossBook
+    package let backups = BackupSlot()
     private let logFacts: LogFacts
     let log: Logger
     /// Entries that the start replayed from the journal, beyond snapshots.
@@ -49,6 +50,7 @@ public final class NodeRunner: Sendable {
 
     public init(_ options: NodeOptions, log: Logger) async throws {
         self.log = log
+        try RestoreFile.check(options)
         var configuration = JournalConfiguration()
         configuration.segmentBytes = Self.segmentBytes(options)
         configuration.isReplicated = options.cluster?.replicas != nil
@@ -491,7 +493,7 @@ public final class NodeRunner: Sendable {
                 copy.release()
             }
         }
-        try directory.snapshots.removeOld(keeping: 2)
+        try backups.unlessPinned { try directory.snapshots.removeOld(keeping: 2) }
     }
 
     /// No more is taken from other nodes; what was taken is done and answered, also where it goes

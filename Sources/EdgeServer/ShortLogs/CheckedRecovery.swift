@@ -2,6 +2,7 @@ import EdgeCore
 import EdgeJournal
 import EdgeLedger
 import EdgeMachine
+import EdgeMemory
 import EdgeReconciler
 import EdgeRecovery
 import EdgeStores
@@ -25,6 +26,7 @@ struct CheckedRecovery {
         _ options: NodeOptions, _ directory: JournalDirectory, _ parts: inout ReplicaParts?,
         _ losses: LossBook, _ log: Logger
     ) throws {
+        try RestoreFile.rejectUnrestored(options, directory)
         let store = try NodeRunner.storeURL(options)
         let reading = store.map { StoreMarks($0) }
         var marks = options.acceptsLoss ? reading?.wait(seconds: Self.storeSeconds.accepting) : nil
@@ -54,6 +56,9 @@ struct CheckedRecovery {
         }
         for file in report.truncatedFiles {
             log.warning("a journal file was cut off", metadata: ["file": "\(file)"])
+        }
+        if try RestoreFile.finish(options, log) {
+            for core in 0..<recovery.cores.count { recovery.cores[core].noteRestore() }
         }
         self.recovery = recovery
         self.report = report

@@ -6,7 +6,7 @@ import EdgeReconciler
 /// and a store that was restored is still the same.
 enum StoreIdentity {
     /// Kept among the cursors, where no lane is called so.
-    private static let lane = "#store"
+    static let lane = "#store"
 
     /// Reads it; draws it where there is none. Nodes may do so at once.
     static func of(_ engine: any SQLEngine) throws(StoreError) -> String {

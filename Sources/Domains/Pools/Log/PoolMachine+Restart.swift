@@ -54,6 +54,9 @@ extension PoolMachine {
         // Replies to an earlier process's queries must not match the ids that this process uses.
         nextInquiry = UInt64(clamping: log.now.wallMs) << 20 | 1
         for local in 0..<log.shards.count where !log.shards[local].isFenced {
+            if log.isLocal(log.shards[local].id) {
+                skipOrdersAfterRestore(local, &log, into: &effects)
+            }
             sealWhatCloses(local, &log, into: &effects)
         }
         settle(&log, into: &effects)

@@ -15,6 +15,7 @@ extension PoolMachine {
         reveal(local, log)
         awaitEarlierDoors(local, log)
         takeUp(local, lost, &log, into: &effects)
+        skipOrdersAfterRestore(local, &log, into: &effects)
     }
 
     /// Stops serving a shard as its primary. Waiting requests are forwarded or rejected.

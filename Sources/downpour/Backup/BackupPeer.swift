@@ -1,0 +1,134 @@
+import ArgumentParser
+import EdgeServer
+import Foundation
+import FoundationNetworking
+
+/// A node's admin API, as a backup uses it.
+struct BackupPeer: Sendable {
+    /// Nil for a single node.
+    let name: String?
+    let client: AdminClient
+
+    var label: String { name.map { "node \($0) at \(client.base)" } ?? client.base }
+
+    /// The body of a successful reply.
+    func call(
+        _ method: String, _ path: String, body: Data? = nil, timeoutSeconds: Double
+    ) async throws -> Data {
+        var request = try AdminClient.request(client.base + path, timeoutSeconds: timeoutSeconds)
+        request.httpMethod = method
+        request.cachePolicy = .reloadIgnoringLocalCacheData
+        request.setValue(NSUserName(), forHTTPHeaderField: "X-Actor")
+        if let body {
+            request.httpBody = body
+            request.setValue("application/json", forHTTPHeaderField: "Content-Type")
+        }
+        guard let (status, data) = await HTTPExchange(request).answer() else {
+            throw BackupFailure("no reply from \(label)", Exit.unreachable, isTransient: true)
+        }
+        if status == 200 { return data }
+        let problem = try? JSONSerialization.jsonObject(with: data) as? [String: Any]
+        let detail = "\(label): \(problem?["detail"] as? String ?? "status \(status)")"
+        switch status {
+        case 401, 403: throw BackupFailure(detail, Exit.refused)
+        case 404:
+            throw BackupFailure(
+                "\(label) runs a release without backups; upgrade all nodes first",
+                Exit.configuration)
+        case 409, 410: throw BackupFailure(detail, Exit.tryLater)
+        case 503: throw BackupFailure(detail, Exit.tryLater, isTransient: true)
+        default: throw BackupFailure(detail, Exit.unreachable)
+        }
+    }
+
+    /// A `GET`, which is repeated twice after a failure that may pass.
+    func download(_ path: String) async throws -> Data {
+        for _ in 0..<2 {
+            do {
+                return try await call("GET", path, timeoutSeconds: 60)
+            } catch let failure as BackupFailure where failure.isTransient {
+                try await Task.sleep(for: .milliseconds(500))
+            }
+        }
+        return try await call("GET", path, timeoutSeconds: 60)
+    }
+
+    func decode<Reply: Decodable>(_ type: Reply.Type, _ data: Data) throws -> Reply {
+        guard let reply = try? JSONDecoder().decode(type, from: data) else {
+            throw BackupFailure("\(label) sent a reply that cannot be read", Exit.unreachable)
+        }
+        return reply
+    }
+
+    /// Runs `body` for all peers at once, and waits for all of them even if one fails.
+    ///
+    /// - Returns: the results in the order of `peers`.
+    @discardableResult
+    static func all<Reply: Sendable>(
+        _ peers: [BackupPeer], _ body: @escaping @Sendable (BackupPeer) async throws -> Reply
+    ) async throws -> [Reply] {
+        var results: [Result<Reply, any Error>] = []
+        for task in peers.map({ peer in Task { try await body(peer) } }) {
+            results.append(await task.result)
+        }
+        return try results.map { try $0.get() }
+    }
+}
+
+/// The nodes that a backup reaches: the one at `--admin`, and the others of its cluster.
+struct BackupPeers {
+    private(set) var present: [BackupPeer]
+    /// The names of the nodes that did not reply.
+    private(set) var absent: [String] = []
+
+    /// - Parameter overrides: admin URLs by node, in place of those that the cluster has.
+    init(_ first: AdminClient, overrides: [String: String]) async throws {
+        let reply = try await first.send("GET", "/v1/cluster")
+        // A single node has no such route.
+        let nodes = reply.status == 404 ? [] : try first.checked(reply)["nodes"] as? [[String: Any]]
+        let own = reply.string("node")
+        present = [BackupPeer(name: own, client: first)]
+        let names = (nodes ?? []).compactMap { $0["name"] as? String }
+        if let unknown = overrides.keys.sorted().first(where: { !names.contains($0) }) {
+            throw BackupFailure("--peer: the cluster has no node \(unknown)", ExitCode(64))
+        }
+        let scheme = first.base.hasPrefix("https:") ? "https://" : "http://"
+        var others: [BackupPeer] = []
+        for node in nodes ?? [] {
+            guard let name = node["name"] as? String, name != own else { continue }
+            guard let url = overrides[name] ?? (node["admin"] as? String).map({ scheme + $0 })
+            else {
+                absent.append(name)
+                continue
+            }
+            let peer = BackupPeer(name: name, client: AdminClient(base: url))
+            if overrides[name] == nil { try Self.checkTokenPath(from: first, to: peer) }
+            others.append(peer)
+        }
+        let replies = try await BackupPeer.all(others) { peer in
+            let request = try AdminClient.request(
+                peer.client.base + "/healthz", timeoutSeconds: 5, mayOnlyRead: true)
+            return await HTTPExchange(request).answer() != nil
+        }
+        for (peer, hasReplied) in zip(others, replies) {
+            if hasReplied { present.append(peer) } else { absent.append(peer.name ?? "") }
+        }
+    }
+
+    /// An operator who reaches the cluster on loopback, as through a tunnel, has not agreed to send
+    /// the token and the data over the network unencrypted.
+    private static func checkTokenPath(from first: AdminClient, to peer: BackupPeer) throws {
+        func isExposed(_ client: AdminClient) -> Bool {
+            !client.base.hasPrefix("https:")
+                && !NodeOptions.isLoopback(URL(string: client.base)?.host ?? "")
+        }
+        guard try Secret.read("ADMIN_TOKEN") != nil, !isExposed(first), isExposed(peer.client)
+        else {
+            return
+        }
+        throw BackupFailure(
+            "DOWNPOUR_ADMIN_TOKEN would go to \(peer.label) without TLS. To allow that, use "
+                + "--admin \(peer.client.base); or give each node's URL with --peer",
+            Exit.configuration)
+    }
+}

@@ -1,0 +1,239 @@
+"""`downpour backup` and `restore` for a single node, and what they reject."""
+
+import hashlib
+import json
+import shutil
+import signal
+import sqlite3
+from contextlib import closing
+
+import pytest
+
+import backups
+from backups import Load, assert_private, back_up, fails, succeeds
+from cluster import free_ports
+from node import downpour, eventually
+from operators import admin_url, operate
+from room_fixtures import shared_nodes
+from rooms import command
+from servers import Redis, wait_for_lag
+
+SMALL_SEGMENTS = ("--segment-bytes", 131072)
+
+
+def step(node, method, path, body=None, token=None):
+    headers = {"Authorization": f"Bearer {token}"} if token else {}
+    return node.request(method, "/v1/backup" + path, headers, body, listener="admin")
+
+
+@pytest.fixture(scope="module")
+def source():
+    """A node that keeps running, and two backups of it."""
+    with shared_nodes() as (directory, make):
+        node = make(*SMALL_SEGMENTS).start()
+        backups.prepare(node)
+        back_up(node, directory / "first")
+        command(node, "RAIN.GRAB", "rain", 1)
+        back_up(node, directory / "second")
+        yield node, directory / "first", directory / "second"
+
+
+def test_a_node_under_load_is_restored_with_its_archive(directory, make_node):
+    options = (*SMALL_SEGMENTS, "--archive-after", "100ms")
+    node = make_node("--cores", 4, *options).start()
+    backups.prepare(node)
+    command(node, "RAIN.CREATE", "old", "AMOUNT", 1000, "COUNT", 10)
+    won = command(node, "RAIN.GRAB", "old", 7)
+    command(node, "RAIN.CLOSE", "old")
+    eventually(lambda: rows(node.data, "SELECT 1 FROM retired_rains"), 30, "the retired rain")
+    # The backup is to have snapshots, closed lanes and running ones.
+    assert node.stop() == 0
+    node.start()
+    with Load([node] * 3) as load:
+        before = load.progress(1500)
+        back_up(node, directory / "backup")
+        after = load.progress(200)
+    assert command(node, "RAIN.GRAB", "rain", 1000)[0] == "granted"
+    node.kill()
+    assert_private(directory / "backup")
+    report = json.loads(succeeds("backup", "verify", directory / "backup", "--json").stdout)
+    assert report["clean"] and report["audits"][0]["claims"] > 0
+
+    restored = make_node("--cores", 3, *options, name="restored")
+    restored.directory.mkdir()
+    succeeds("restore", directory / "backup", "--data", restored.data)
+    assert_private(restored.data)
+    restored.start()
+    backups.check_order_ids(restored, after)
+    backups.check_restored(restored, before)
+    assert command(restored, "RAIN.GRAB", "old", 7)[:3] == ["repeat", *won[1:3]]
+    assert command(restored, "RAIN.GRAB", "rain", 1000)[0] == "granted"
+    assert rows(restored.data, "SELECT 1 FROM postings WHERE memo = ?", backups.AWKWARD)
+    assert "cut off" not in restored.log()
+
+
+def rows(data, sql, *values):
+    with closing(sqlite3.connect(f"file:{data}/store.sqlite?mode=ro", uri=True)) as store:
+        return store.execute(sql, values).fetchall()
+
+
+def segment(backup):
+    return sorted(backup.glob("node-*/journal/*.log"))[0]
+
+
+def flip(path):
+    content = bytearray(path.read_bytes())
+    content[len(content) // 2] ^= 1
+    path.write_bytes(content)
+
+
+def rewrite_manifest(backup, change):
+    manifest = json.loads((backup / "manifest.json").read_text())
+    change(manifest)
+    text = json.dumps(manifest).encode()
+    (backup / "manifest.json").write_bytes(text)
+    (backup / "manifest.sha256").write_text(f"{hashlib.sha256(text).hexdigest()}  manifest.json\n")
+
+
+def take_journal(backup, other):
+    for path in other.glob("node-*/journal/*"):
+        shutil.copy(path, backup / path.relative_to(other))
+
+
+DAMAGE = {
+    "no manifest": (lambda one, _: (one / "manifest.json").unlink(), "did not finish"),
+    "changed manifest": (lambda one, _: flip(one / "manifest.json"), "manifest.json is damaged"),
+    "missing file": (lambda one, _: segment(one).unlink(), "is missing"),
+    "changed bit": (lambda one, _: flip(segment(one)), "does not match its checksum"),
+    "truncated rows": (lambda one, _: (one / "store-1.rows").write_text("downpour"), "has 8 bytes"),
+    "mixed": (take_journal, "from another backup"),
+    "extra file": (lambda one, _: segment(one).with_name("x.log").touch(), "does not belong"),
+    "path outside": (lambda one, _: rewrite_manifest(
+        one, lambda manifest: manifest["files"][-1].update(path="../x")), "inconsistent"),
+}
+
+
+@pytest.mark.parametrize("kind", DAMAGE)
+def test_a_damaged_backup_is_rejected_before_anything_is_written(source, directory, kind):
+    _, first, second = source
+    damage, message = DAMAGE[kind]
+    copy = shutil.copytree(first, directory / "copy")
+    damage(copy, second)
+    fails(65, message, "backup", "verify", copy)
+    fails(65, message, "restore", copy, "--data", directory / "data")
+    assert not (directory / "data").exists()
+
+
+def replace_rows(backup, change):
+    """Changes the store's rows, and has the manifest agree with that."""
+    content = change((backup / "store-1.rows").read_bytes())
+    (backup / "store-1.rows").write_bytes(content)
+    rewrite_manifest(backup, lambda manifest: manifest["files"][0].update(
+        bytes=len(content), sha256=hashlib.sha256(content).hexdigest()))
+
+
+def test_verify_audits_the_rows_against_the_journal(source, directory):
+    node = source[0]
+    wait_for_lag([node])
+    back_up(node, directory / "copy")
+    replace_rows(directory / "copy", lambda content: content.replace(
+        f"\train\t{backups.LARGE_USER}\t".encode(), b"\train\t5\t"))
+    result = downpour("backup", "verify", directory / "copy")
+    assert result.returncode == 1 and str(backups.LARGE_USER) in result.stdout, result
+
+
+def test_a_restore_that_fails_leaves_nothing(source, directory):
+    copy = shutil.copytree(source[1], directory / "copy")
+    replace_rows(copy, lambda content: content[:content.rindex(b"Z\t")])
+    fails(65, "incomplete", "restore", copy, "--data", directory / "data")
+    assert not (directory / "data").exists()
+    rewrite_manifest(copy, lambda manifest: manifest.update(version=2))
+    fails(78, "newer release", "restore", copy, "--data", directory / "data")
+
+
+def test_nothing_is_overwritten(source, directory):
+    node, first, _ = source
+    (directory / "precious").write_text("kept")
+    fails(78, "is not empty", "restore", first, "--data", directory)
+    fails(78, "is not empty", "backup", directory, "--admin", admin_url(node))
+    fails(64, "no node n9", "restore", first, "--node", "n9", "--data", directory / "data")
+    fails(64, "use --data without --store", "restore", first, "--store", f"sqlite:{directory}/s")
+    assert [path.name for path in directory.iterdir()] == ["precious"]
+
+
+def test_a_node_starts_only_from_a_finished_restore_with_its_store(source, make_node):
+    node = make_node()
+    node.directory.mkdir()
+    succeeds("restore", source[1], "--data", node.data)
+    node.env = {"DOWNPOUR_STORE_URL": f"sqlite:{node.directory}/other.sqlite"}
+    assert node.launch().wait() == 78 and "but the store was not" in node.log()
+    node.env = None
+    mark = node.data / "restore.json"
+    mark.write_text(json.dumps(json.loads(mark.read_text()) | {"isComplete": False}))
+    assert node.launch().wait() == 78 and "unfinished restore" in node.log()
+
+
+def test_a_paused_node_resumes_by_itself_and_an_abandoned_backup_ends(source, directory):
+    node = source[0]
+    assert step(node, "POST", "", {"id": "a1", "lease": 2}).status == 200
+    fails(75, "backup a1 is running", "backup", directory / "b", "--admin", admin_url(node))
+    assert not (directory / "b").exists()
+    assert step(node, "GET", "/a1/files").status == 400
+    paused = step(node, "POST", "/a1/pause")
+    assert command(node, "RAIN.GRAB", "rain", 2)[0] == "granted"
+    resumed = step(node, "POST", "/a1/resume")
+    assert resumed.status == 503 and "limit of 500 ms" in resumed.json()["detail"], paused.body
+    eventually(lambda: "backup abandoned" in node.log(), 30, "the end of the lease")
+    assert step(node, "GET", "/a1").status == 410
+
+
+def test_a_backup_needs_the_admin_token(directory, start_node):
+    tokens = {"DOWNPOUR_ADMIN_TOKEN": "a" * 32, "DOWNPOUR_ADMIN_READ_TOKEN": "r" * 32}
+    node = start_node(*SMALL_SEGMENTS, env=tokens | {"DOWNPOUR_STORE_URL": "none"})
+    fails(77, "read token", "backup", directory / "b", "--admin", admin_url(node),
+          env={"DOWNPOUR_ADMIN_READ_TOKEN": "r" * 32})
+    assert step(node, "GET", "/a1/files", token="r" * 32).status == 403
+    back_up(node, directory / "b", env=tokens)
+    assert "no store to audit" in succeeds("backup", "verify", directory / "b").stdout
+
+
+@pytest.mark.long
+def test_files_are_pinned_until_the_backup_ends(make_node):
+    """It takes a minute until a segment is old enough to be compressed."""
+    node = make_node(*SMALL_SEGMENTS).start()
+    control = make_node(*SMALL_SEGMENTS, name="control").start()
+    assert step(node, "POST", "", {"id": "a1", "lease": 600}).status == 200
+    for one in (node, control):
+        backups.prepare(one)
+        with Load([one]) as load:
+            load.progress(4000)
+    eventually(lambda: list(control.data.glob("journal/*.zst")), 120, "a compressed segment")
+    assert not list(node.data.glob("journal/*.zst"))
+    assert step(node, "DELETE", "/a1").status == 200
+    eventually(lambda: list(node.data.glob("journal/*.zst")), 30, "a compressed segment")
+    back_up(node, node.directory / "backup")
+    succeeds("backup", "verify", node.directory / "backup")
+
+
+@pytest.mark.long
+def test_a_mirror_that_is_ahead_of_the_backup_must_be_emptied(directory, make_node):
+    redis = Redis(directory / "redis", *free_ports(1)).start()
+    env = {"DOWNPOUR_REDIS_URL": redis.url}
+    try:
+        node = make_node(env=env).start()
+        backups.prepare(node)
+        back_up(node, directory / "backup")
+        command(node, "RAIN.GRAB", "rain", 1000)
+        wait_for_lag([node])
+        node.signal(signal.SIGKILL)
+        restored = make_node(name="restored", env=env)
+        restored.directory.mkdir()
+        succeeds("restore", directory / "backup", "--data", restored.data)
+        restored.start()
+        eventually(lambda: "another store" in restored.log(), 30, "the rejection of Redis")
+        redis.client.flushdb()
+        eventually(lambda: redis.client.exists("downpour:store"), 30, "the new owner")
+        wait_for_lag([restored])
+        operate(restored, "audit")
+    finally:
+        redis.kill()

@@ -1,0 +1,210 @@
+"""`downpour backup` and `restore` for clusters."""
+
+import http.server
+import shutil
+import signal
+import sqlite3
+import threading
+from concurrent.futures import ThreadPoolExecutor
+from contextlib import closing
+
+import pytest
+
+import backups
+import wallets
+from backups import Load, back_up, fails, succeeds
+from cluster import NAMES, Cluster, free_ports
+from node import downpour, eventually
+from operators import admin_url
+from servers import MariaDB, wait_for_lag
+
+ENV = {"DOWNPOUR_SEGMENT_BYTES": "262144"}
+
+
+@pytest.fixture
+def maria(directory):
+    server = MariaDB(directory / "maria", *free_ports(1)).start()
+    yield server
+    server.kill()
+
+
+def start(cluster):
+    cluster.start()
+    cluster.wait_settled()
+    eventually(lambda: all(cluster.status(name)["protocol"] >= wallets.PROTOCOL
+                           for name in cluster.names), 30, "the protocol of wallets")
+    return list(cluster.nodes.values())
+
+
+def destroy(cluster):
+    """Kills the nodes, and moves their data directories to `old`."""
+    for node in cluster.nodes.values():
+        node.kill()
+    for node in cluster.nodes.values():
+        shutil.rmtree(node.directory / "old", ignore_errors=True)
+        node.data.rename(node.directory / "old")
+
+
+def targets(cluster, names):
+    return [word for name in names for word in ("--node", name, "--data", cluster.nodes[name].data)]
+
+
+def restore_to_sqlite(cluster, backup, names):
+    url = f"sqlite:{backup}.sqlite"
+    succeeds("restore", backup, "--store", url, *targets(cluster, names))
+    for node in cluster.nodes.values():
+        node.env["DOWNPOUR_STORE_URL"] = url
+
+
+def test_a_replicated_cluster_under_load_is_restored_with_mariadb(maria, directory, make_node):
+    cluster = Cluster(directory, make_node, replicas=2, shards=16, store=maria.url, env=ENV)
+    nodes = start(cluster)
+    backups.prepare(nodes[0])
+    maria.sql("CREATE TABLE not_ours (picture BLOB)", "dp")
+    backup = directory / "backup"
+    with Load(nodes) as load:
+        before = load.progress(500)
+        assert sorted(back_up(nodes[1], backup)["nodes"]) == NAMES
+        after = load.progress(100)
+    destroy(cluster)
+    succeeds("backup", "verify", backup)
+
+    fails(78, "name an empty database", "restore", backup, "--store", maria.url,
+          *targets(cluster, ["n1"]))
+    fails(78, "needs a mysql://", "restore", backup, "--store", f"sqlite:{directory}/s")
+    succeeds("restore", backup, *targets(cluster, ["n1", "n2"]))
+    assert nodes[0].launch().wait() == 78 and "but the store was not" in nodes[0].log()
+    maria.sql("DROP DATABASE dp; CREATE DATABASE dp")
+    env = {"DOWNPOUR_STORE_URL": maria.url}
+    succeeds("restore", backup, env=env)
+    # A node that was left out has longer logs than the others.
+    shutil.copytree(nodes[2].directory / "old", nodes[2].data)
+    assert nodes[2].launch().wait() == 78 and "data was not" in nodes[2].log()
+    shutil.rmtree(nodes[2].data)
+    succeeds("restore", backup, *targets(cluster, ["n3"]))
+
+    start(cluster)
+    backups.check_order_ids(nodes[0], after)
+    backups.check_restored(nodes[2], before, env=env)
+    succeeds("cluster", "arbiter", "status", env=env)
+    memos = "SELECT hex(memo) FROM postings WHERE memo LIKE 'tab%' LIMIT 1"
+    assert maria.sql(memos, "dp") == [[backups.AWKWARD.encode().hex().upper()]]
+
+
+class OlderNode(http.server.BaseHTTPRequestHandler):
+    """The admin API of a release without backups."""
+
+    def do_GET(self):
+        self.rfile.read(int(self.headers.get("Content-Length", 0)))
+        self.send_response(200 if self.path == "/healthz" else 404)
+        self.send_header("Content-Length", "0")
+        self.end_headers()
+
+    do_POST = do_DELETE = do_GET
+
+
+@pytest.mark.long
+def test_nodes_with_stores_of_their_own_are_all_needed(directory, make_node):
+    cluster = Cluster(directory, make_node, shards=16, env=ENV)
+    nodes = start(cluster)
+    backups.prepare(nodes[0])
+    backup = directory / "backup"
+    words = ("backup", backup, "--admin", admin_url(nodes[0]))
+    with http.server.ThreadingHTTPServer(("127.0.0.1", 0), OlderNode) as older:
+        threading.Thread(target=older.serve_forever, daemon=True).start()
+        fails(78, "upgrade all nodes", *words, "--peer", f"n3=127.0.0.1:{older.server_port}")
+        older.shutdown()
+    assert not backup.exists()
+    with Load(nodes) as load:
+        before = load.progress(300)
+        back_up(nodes[0], backup)
+        after = load.progress(100)
+    destroy(cluster)
+    succeeds("backup", "verify", backup)
+    succeeds("restore", backup, *targets(cluster, NAMES))
+    start(cluster)
+    backups.check_order_ids(nodes[0], after)
+    backups.check_restored(nodes[1], before)
+    nodes[2].kill()
+    fails(69, "no reply from n3", "backup", directory / "second", "--admin", admin_url(nodes[0]))
+
+
+@pytest.mark.long
+def test_a_node_that_has_failed_over_is_left_out(directory, make_node):
+    cluster = Cluster(directory, make_node, replicas=2, shards=16, env=ENV)
+    nodes = start(cluster)
+    backups.prepare(nodes[0])
+    with Load(nodes) as load:
+        load.progress(500)
+        nodes[2].kill()
+        before = load.progress(500)
+        assert back_up(nodes[0], directory / "backup")["absentNodes"] == ["n3"]
+        after = load.progress(100)
+    destroy(cluster)
+    succeeds("backup", "verify", directory / "backup")
+    fails(64, "empty data directory", "restore", directory / "backup", *targets(cluster, ["n3"]))
+    restore_to_sqlite(cluster, directory / "backup", ["n1", "n2"])
+    start(cluster)
+    backups.check_order_ids(nodes[0], after)
+    backups.check_restored(nodes[2], before)
+
+
+@pytest.mark.long
+@pytest.mark.parametrize("ending", [signal.SIGKILL, signal.SIGTERM])
+def test_backups_during_failovers_and_moves_are_right_or_fail(directory, make_node, ending):
+    cluster = Cluster(directory, make_node, replicas=2, shards=16, env=ENV)
+    nodes = start(cluster)
+    backups.prepare(nodes[0])
+
+    def disturb(load):
+        load.progress(300)
+        nodes[2].signal(ending)
+        nodes[2].wait()
+        cluster.wait_settled(["n1", "n2"])
+        nodes[2].start()
+        eventually(lambda: all(one["shards"] for one in cluster.status("n1")["nodes"]), 60, "moves")
+
+    made = []
+    with Load(nodes[:2]) as load, ThreadPoolExecutor(1) as pool:
+        disturbance = pool.submit(disturb, load)
+        while not disturbance.done():
+            before, backup = load.progress(100), directory / f"backup-{len(made)}"
+            result = downpour("backup", backup, "--admin", admin_url(nodes[0]))
+            if result.returncode == 0:
+                made.append((backup, before))
+            else:
+                assert result.returncode in (69, 75) and not backup.exists(), result.stderr
+        disturbance.result()
+    assert made
+    for backup, before in made[::-max(1, len(made) // 4)]:
+        destroy(cluster)
+        succeeds("backup", "verify", backup)
+        names = [name for name in NAMES if (backup / f"node-{name}").exists()]
+        restore_to_sqlite(cluster, backup, names)
+        start(cluster)
+        backups.check_restored(nodes[0], before[-2000:])
+
+
+@pytest.mark.long
+@pytest.mark.parametrize("is_restored", [True, False])
+def test_a_store_that_lags_gets_every_entry_after_a_blackout(directory, make_node, is_restored):
+    """Each shard continues with a jump in its sequence, which must not overtake earlier entries."""
+    cluster = Cluster(directory, make_node, replicas=2, env=ENV)
+    nodes = start(cluster)
+    backups.prepare(nodes[0])
+    with closing(sqlite3.connect(directory / "shared.sqlite", timeout=30)) as store:
+        store.execute("BEGIN IMMEDIATE")
+        with Load(nodes) as load:
+            load.progress(6000)
+        if is_restored:
+            back_up(nodes[0], directory / "backup")
+        for node in nodes:
+            node.signal(signal.SIGKILL)
+    for node in nodes:
+        node.wait()
+    if is_restored:
+        destroy(cluster)
+        restore_to_sqlite(cluster, directory / "backup", NAMES)
+    start(cluster)
+    wait_for_lag(nodes)
+    succeeds("audit", "--admin", admin_url(nodes[0]))
