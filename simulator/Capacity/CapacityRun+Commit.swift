@@ -68,6 +68,7 @@ extension CapacityRun where Queue: ~Copyable {
         let waitsForDisk = decided.waitsForJournal && pools[pool].durability == .journal
         flights[Int(slot)].durableNs = waitsForDisk ? durableNs : 0
         if isGrant || outcome == Outcome.paid.rawValue {
+            if waitsForDisk { clockNs &+= service.costs.journalNs }
             store.take(clockNs)
             processors[servers[loop].cpu].storeBacklogNs &+= service.storeRowNs
             if scenario.replicas > 1, copy(slot, loop, &clockNs) { return }

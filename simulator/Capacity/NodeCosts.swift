@@ -24,6 +24,8 @@ public struct NodeCosts: Codable, Sendable, Hashable {
     public var handshakeNs: UInt64 = 0
     /// One sync of the journal: the writer thread's work and the kernel's.
     public var syncNs: UInt64 = 0
+    /// What syncing adds to each entry, beyond that.
+    public var journalNs: UInt64 = 0
     /// Passing a request to another event loop of the node, and its reply back.
     public var mailNs: UInt64 = 0
     /// Passing a request to another node and its reply back, on both nodes, without the sockets.
@@ -62,7 +64,8 @@ public struct NodeCosts: Codable, Sendable, Hashable {
     var problem: String? {
         let times = [
             wakeNs, readNs, writeNs, respNs, httpNs, webSocketNs, reserveNs, payNs, tokenNs, tlsNs,
-            connectNs, handshakeNs, syncNs, mailNs, forwardNs, linkNs, copyNs, viewerNs, storeRowNs,
+            connectNs, handshakeNs, syncNs, journalNs, mailNs, forwardNs, linkNs, copyNs, viewerNs,
+            storeRowNs,
         ]
         guard times.allSatisfy({ $0 <= 1_000_000_000 }) else {
             return "node: a cost exceeds one second"

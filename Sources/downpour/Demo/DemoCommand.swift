@@ -30,7 +30,7 @@ struct DemoCommand: AsyncParsableCommand {
     @Option(help: "The rain's total: whole fen, or yuan such as ¥1,000.", transform: FlagValue.fen)
     var amount: Int64 = 1_000_000_000
     @Option(
-        help: "Users a second at the crowd's height. (default: 30,000 for each CPU, up to 8)",
+        help: "Users a second at the crowd's height. (default: 25,000 for each CPU, up to 8)",
         transform: FlagValue.count)
     var rate: Int?
     @Option(help: "Units of the sale.", transform: FlagValue.count64) var units: Int64 = 1_000
@@ -71,7 +71,7 @@ struct DemoCommand: AsyncParsableCommand {
     /// machine, so a faster crowd would show a queue for its CPUs and not the cluster's latency.
     private var crowdSeconds: Double {
         let cpus = min(8, ProcessInfo.processInfo.activeProcessorCount)
-        return max(1.8, Double(users) / Double(rate ?? 30_000 * cpus))
+        return max(1.8, Double(users) / Double(rate ?? 25_000 * cpus))
     }
 
     func validate() throws {

@@ -20,8 +20,6 @@ final class LoadDriver {
     /// Room events that the cluster accepted, times their viewers; and those that viewers received.
     private(set) var deliveriesDue = 0
     private(set) var deliveries = 0
-    /// The part of the busiest second in which the generator had work.
-    private(set) var peakBusy = 0.0
 
     private let requests: LoadRequests
     private let lines: LoadLines
@@ -55,7 +53,6 @@ final class LoadDriver {
     func run(startNs: UInt64, replied: (LoadJob, LoadReply?, UInt64) -> Void) {
         let arrivals = requests.arrivals
         var (nowNs, workNs) = (StormLines.now(), startNs)
-        var (secondNs, busyNs) = (startNs, UInt64(0))
         var heardNs = startNs
         while true {
             let isSending =
@@ -78,12 +75,8 @@ final class LoadDriver {
             retryLost(nowNs, replied)
             let endNs = StormLines.now()
             if replies > 0 { heardNs = max(heardNs, endNs) }
-            if worked { (workNs, busyNs) = (endNs, busyNs + (waits ? 0 : endNs - nowNs)) }
+            if worked { workNs = endNs }
             nowNs = endNs
-            if nowNs >= secondNs + 1_000_000_000 {
-                peakBusy = max(peakBusy, Double(busyNs) / Double(nowNs - secondNs))
-                (secondNs, busyNs) = (nowNs, 0)
-            }
             let silentNs = nowNs - min(nowNs, heardNs)
             let isDelivered = deliveries >= deliveriesDue || silentNs > 2_000_000_000
             if !isSending, open == 0, payments.allSatisfy(\.isEmpty), isDelivered { return }

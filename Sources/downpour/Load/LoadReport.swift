@@ -59,8 +59,6 @@ struct LoadReport: Encodable {
     let retries: Int
     /// How long after their moments users were sent.
     let generatorLate: Latency
-    /// The part of its busiest second in which the generator had work.
-    let generatorBusy: Double
     let entrance: String
     /// From the first user's intended time to the last reply.
     let repliesPerSecond: Double
@@ -80,7 +78,6 @@ struct LoadReport: Encodable {
         users = scenario.users
         retries = run.driver.retries
         generatorLate = Latency(run.driver.lateness)
-        generatorBusy = run.driver.peakBusy
         let isShared = scenario.entrance.connections != .each
         entrance = scenario.entrance.text(connectionsPerNode: isShared ? connections / nodes : nil)
         let firstNs = run.tallies.map(\.firstNs).min() ?? 0

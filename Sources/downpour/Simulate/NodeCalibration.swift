@@ -34,7 +34,7 @@ struct NodeCalibration {
     mutating func measure(core: Calibration) throws -> NodeCosts {
         let deep = try measureRESP(core)
         try measureEntrances()
-        try measureSales()
+        try measureSales(deep)
         try measureCluster(deep)
         let room = try run("room events", NodeProbe(viewers: 2_000, requests: 1_000))
         costs.viewerNs = Self.ns(room.servingNs)
@@ -135,10 +135,11 @@ struct NodeCalibration {
         costs.webSocketNs = Self.ns(try work("WebSockets", probe) - exchangeNs)
     }
 
-    private mutating func measureSales() throws {
+    private mutating func measureSales(_ deep: Double) throws {
         var probe = Self.pipelined()
         probe.durability = .journal
         let grab = try work("pipelined journaled grabs", probe)
+        costs.journalNs = Self.ns(grab - deep)
         (probe.isSale, probe.requests) = (true, 1_500_000)
         let reserve = try work("reservations", probe)
         costs.reserveNs = Self.ns(reserve - grab)

@@ -88,7 +88,7 @@ struct NodeProbe {
             var pool = CapacityScenario.Pool(
                 name: "calibration-pool-\(index)", users: UInt64(users), packets: Int64(users) * 2,
                 amountFen: isSale ? 100 : Int64(users) * 200,
-                slices: shape.nodes * shape.cores > 1 ? 32 : 1,
+                slices: shape.nodes * shape.cores > 1 ? 32 : 8,
                 arrivals: .notified(.constant(ns: 0), reaction: .constant(ns: 0)))
             pool.kind = isSale ? .stock : .spread
             pool.durability = durability
