@@ -1,6 +1,10 @@
 import Pools
 
 extension EdgeNode {
-    /// Tells a recovered core that its state is from a backup. Call it before `finishRecovery`.
-    public mutating func noteRestore() { pools.noteRestore(log) }
+    /// The highest number that any shard of this core would give its next order.
+    public var highestOrderNumber: UInt64 { pools.highestOrderNumber }
+
+    /// Makes each shard whose next order number is below the range continue at the range's upper end,
+    /// which must be below 2^40. Call it before `finishRecovery`.
+    public mutating func skipOrderNumbers(_ range: ClosedRange<UInt64>) { pools.orderSkip = range }
 }

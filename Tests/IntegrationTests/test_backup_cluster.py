@@ -3,6 +3,7 @@
 import http.server
 import shutil
 import signal
+import socket
 import sqlite3
 import threading
 from concurrent.futures import ThreadPoolExecutor
@@ -208,3 +209,34 @@ def test_a_store_that_lags_gets_every_entry_after_a_blackout(directory, make_nod
     start(cluster)
     wait_for_lag(nodes)
     succeeds("audit", "--admin", admin_url(nodes[0]))
+
+
+def test_order_ids_stay_unique_after_crashes_and_a_failed_first_start(directory, make_node):
+    cluster = Cluster(directory, make_node, replicas=2, shards=16, env=ENV)
+    nodes = start(cluster)
+    backups.prepare(nodes[0])
+    issued = []
+
+    def reserve(first):
+        commands = [["STOCK.RESERVE", "sku", first + user, 1, "r"] for user in range(60)]
+        ids = [reply[1] for reply in wallets.retried(nodes[0], commands)]
+        assert not set(ids) & set(issued)
+        issued.extend(ids)
+
+    reserve(1000)
+    back_up(nodes[0], directory / "backup")
+    for crash in (1, 2):
+        for node in nodes:
+            node.kill()
+        start(cluster)
+        reserve(1000 + 100 * crash)
+    destroy(cluster)
+    restore_to_sqlite(cluster, directory / "backup", NAMES)
+    for name, node in cluster.nodes.items():
+        with socket.create_server(("127.0.0.1", cluster.ports[name]["resp"])):
+            node.launch()
+            assert node.process.wait(60) == 75
+    start(cluster)
+    reserve(2000)
+    # Every shard has gone beyond the floor: an id's last 8 digits are its number, in base 32.
+    assert all(order[-8] >= "8" for order in issued[-60:])

@@ -25,8 +25,8 @@ public struct PoolMachine: ~Copyable {
     /// The next time at which a hold expires or a pool closes; stale while `holdsChanged` is true.
     var deadlineMs: UnixMs = .max
     var holdsChanged = false
-    /// Local shards that have not been served since a restore from a backup.
-    var restoredShards: Set<Int> = []
+    /// Set after a restore from a backup: see `skipOrdersAfterRestore`.
+    package var orderSkip: ClosedRange<UInt64> = 0...0
     /// True while a message is unconfirmed, or a request waits for slices.
     var isUnconfirmed = false
     let configuration: PoolSettings

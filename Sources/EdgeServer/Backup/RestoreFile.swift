@@ -62,17 +62,18 @@ package struct RestoreFile: Codable, Sendable {
                 + "`downpour restore DIR --store URL`, or correct DOWNPOUR_STORE_URL")
     }
 
-    /// Removes the file after a successful recovery.
-    ///
-    /// - Returns: true if this is the first start after a restore.
-    static func finish(_ options: NodeOptions, _ log: Logger) throws -> Bool {
-        guard let file = try read(in: options.dataDirectory) else { return false }
+    /// After a successful recovery, replaces the file by an `OrderFloor`. Does nothing without it.
+    static func finish(
+        _ options: NodeOptions, _ directory: JournalDirectory, highestOrderNumber: UInt64,
+        _ log: Logger
+    ) throws {
+        guard let file = try read(in: options.dataDirectory) else { return }
+        try OrderFloor(above: highestOrderNumber).write(to: directory)
         if file.hasStore, let store = try NodeRunner.storeURL(options) {
             try RestoreMarks(store).noteStart(of: file.node)
         }
         try FileManager.default.removeItem(atPath: options.dataDirectory + "/" + name)
         log.info("starting from a backup", metadata: ["backup": "\(text(ofBackup: file.backup))"])
-        return true
     }
 
     /// With an arbiter, rejects a directory that was left as it was when the store was restored. Its

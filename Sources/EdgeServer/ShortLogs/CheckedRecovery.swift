@@ -57,8 +57,13 @@ struct CheckedRecovery {
         for file in report.truncatedFiles {
             log.warning("a journal file was cut off", metadata: ["file": "\(file)"])
         }
-        if try RestoreFile.finish(options, log) {
-            for core in 0..<recovery.cores.count { recovery.cores[core].noteRestore() }
+        var highest: UInt64 = 0
+        for core in 0..<recovery.cores.count {
+            highest = max(highest, recovery.cores[core].highestOrderNumber)
+        }
+        try RestoreFile.finish(options, directory, highestOrderNumber: highest, log)
+        if let skip = try OrderFloor.read(in: directory)?.drawSkip() {
+            for core in 0..<recovery.cores.count { recovery.cores[core].skipOrderNumbers(skip) }
         }
         self.recovery = recovery
         self.report = report

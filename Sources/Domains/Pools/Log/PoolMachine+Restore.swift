@@ -5,18 +5,16 @@ import EdgeTypes
 /// After a restore from a backup, users still hold the ids of later orders. A payment names only the
 /// id, so each shard skips those numbers before it serves.
 extension PoolMachine {
-    /// Call it before any shard is served.
-    package mutating func noteRestore(_ log: borrowing ShardLog) {
-        restoredShards = Set(0..<log.shards.count)
+    /// The highest number that any shard of this core would give its next order.
+    package var highestOrderNumber: UInt64 {
+        (0..<books.count).reduce(0) { max($0, books[$1].nextNumber) }
     }
 
-    /// Does nothing unless the shard is served for the first time since a restore.
+    /// Makes a shard whose next order number is below the range continue at its upper end.
     mutating func skipOrdersAfterRestore(
         _ local: Int, _ log: inout ShardLog, into effects: inout EffectBuffer
     ) {
-        guard restoredShards.remove(local) != nil, let entry = books[local].afterLoss else {
-            return
-        }
-        apply(entry, local, &log, into: &effects)
+        guard books[local].nextNumber < orderSkip.lowerBound else { return }
+        apply(.orderNumbersSkipped(next: orderSkip.upperBound), local, &log, into: &effects)
     }
 }
