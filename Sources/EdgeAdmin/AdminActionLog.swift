@@ -24,6 +24,9 @@ final class AdminAction: Sendable {
         if let group = ["rains": "rain", "stock": "stock", "orders": "order"][path.first ?? ""] {
             let verb = path.count == 1 ? "create" : path.count == 2 ? "alter" : path[2]
             names = Names(action: "\(group).\(verb)", subject: path.count > 1 ? path[1] : "")
+        } else if path.first == "backup", path.count > 1 {
+            let verb = path.count > 2 ? path[2] : "end"
+            names = Names(action: "backup.\(verb)", subject: path[1])
         } else if path == ["topology"] {
             names.action = "topology.apply"
         }

@@ -294,8 +294,10 @@ struct NodeSettings {
     func take(_ name: String, _ body: (String) throws -> Void) throws {
         guard let (text, origin) = values[name] else { return }
         do { try body(text) } catch let complaint as Complaint {
-            // A secret is never quoted, and a complaint may have quoted the value already.
-            let isQuoted = !Self.secrets.contains(name) && !complaint.text.contains("'\(text)'")
+            // A secret or a URL's password is never quoted, and a complaint may have quoted the value already.
+            let hasAccount = text.contains("://") && text.contains("@")
+            let isQuoted =
+                !Self.secrets.contains(name) && !hasAccount && !complaint.text.contains("'\(text)'")
             let value = isQuoted ? "cannot use '\(text)': " : ""
             throw SettingError(description: "\(origin): \(value)\(complaint.text)")
         } catch let error as QuantityError {

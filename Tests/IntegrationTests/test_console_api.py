@@ -2,6 +2,7 @@
 
 import collections
 import re
+import socket
 import subprocess
 import urllib.request
 
@@ -172,3 +173,12 @@ def test_metrics_come_from_every_member_and_a_missing_one_is_named(directory, ma
         assert re.findall(r'node="(\w+)"', node["samples"]) == others
         assert len(node["samples"].splitlines()) == 3
     assert third["samples"] is None and f":{cluster.ports['n3']['admin']}" in third["error"]
+
+
+def test_dead_letters_are_listed_while_redis_is_down(start_node):
+    with socket.socket() as closed:
+        closed.bind(("127.0.0.1", 0))
+        port = closed.getsockname()[1]
+        node = start_node(env={"DOWNPOUR_REDIS_URL": f"redis://127.0.0.1:{port}"})
+        reply = admin(node, "GET", "/v1/dead-letters")
+    assert reply.status == 200 and reply.json()["letters"] == [] and reply.json()["redisError"]

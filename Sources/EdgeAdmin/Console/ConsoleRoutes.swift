@@ -88,6 +88,7 @@ enum ConsoleRoutes {
             throw AdminProblem.badRequest("count must be 1 to \(letterLimit), not \(count)")
         }
         var letters: [DeadLetter] = []
+        var redisError = Value.null
         if let address = runner.options.redis {
             do {
                 letters = try await BackgroundThread.run {
@@ -95,7 +96,7 @@ enum ConsoleRoutes {
                     return try DeadLetters.list(connection, limit: Int(count))
                 }
             } catch {
-                throw AdminProblem(status: .serviceUnavailable, code: "redis", detail: "\(error)")
+                redisError = .text("\(error)")
             }
         }
         var listed = try await AdminStore.sinkLetters(runner, limit: Int(count))
@@ -109,7 +110,8 @@ enum ConsoleRoutes {
                 .init("event", .text(letter.event)),
             ])
         }
-        return AdminJSON.response(.map([.init("letters", .array(rows))]))
+        return AdminJSON.response(
+            .map([.init("letters", .array(rows)), .init("redisError", redisError)]))
     }
 
     /// The entries under `paths` in the OpenAPI document.

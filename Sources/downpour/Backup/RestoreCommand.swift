@@ -103,6 +103,9 @@ struct RestoreCommand: AsyncParsableCommand {
         guard candidates.count == 1 else {
             throw Self.usage("the nodes have different stores; restore one node with each --store")
         }
+        guard manifest.cluster != nil || !nodes.isEmpty else {
+            throw Self.usage("a single node is restored with one command; add --data DIRECTORY")
+        }
         let kind = found.engine == .mysql ? "mysql://" : "sqlite:"
         guard let text = try store ?? Secret.read("STORE_URL") else {
             throw Self.usage("name the new store with --store or DOWNPOUR_STORE_URL (\(kind)…)")

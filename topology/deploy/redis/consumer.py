@@ -151,6 +151,8 @@ def connect(url: str) -> redis.Redis | redis.RedisCluster:
     account, _, hosts = parts.netloc.rpartition("@")
     places = [(place.hostname, place.port or (26379 if kind == "sentinel" else 6379))
               for place in (urlsplit(f"//{host}") for host in hosts.split(","))]
+    if parts.fragment or "@" in parts.path or not all(host for host, _ in places):
+        sys.exit("consumer: the URL has no host; in a password, write / ? @ # as %2F %3F %40 %23")
     parameters = dict(parse_qsl(parts.query.replace("+", "%2B")))
     if scheme == "rediss":
         options |= {"ssl": True} | {k: v for k, v in parameters.items() if k.startswith("ssl_")}

@@ -34,8 +34,12 @@ const LETTER_COLUMNS = [
   ["Given up", (letter) => format.time(letter.time), ".wide.tight"],
 ];
 
-function lettersBody({ letters, problem }, status) {
+function lettersBody({ letters, problem, redisError }, status) {
   if (problem) return notice("bad", `The dead letters cannot be read: ${problem}`);
+  if (redisError) {
+    const others = letters.length ? [lettersBody({ letters }, status)].flat() : [];
+    return [notice("bad", `The dead letters in Redis cannot be read: ${redisError}`), ...others];
+  }
   if (!letters.length) {
     return status.breakers.length > 1
       ? empty("No dead letters", "An event appears here when a consumer or sink has failed on it too often.")
