@@ -329,8 +329,9 @@ def test_views_say_what_operators_are_told_of_closed_pools(start_node, run_tool)
 
 def store(node):
     """The embedded store's file, wherever in the data directory it is."""
-    found = [path for path in node.data.rglob("*") if path.is_file()
-             and path.read_bytes()[:15] == b"SQLite format 3"]
+    # A thread of low priority creates it, perhaps after the first replies.
+    found = eventually(lambda: [path for path in node.data.rglob("*") if path.is_file()
+                                and path.read_bytes()[:15] == b"SQLite format 3"])
     assert len(found) == 1, found
     return found[0]
 
