@@ -54,10 +54,11 @@ public final class DownpourClient: Sendable {
         let replies = await run(commands.map { $0.request }, timeout: timeout)
         var results: [Result<Value, DownpourError>] = []
         results.reserveCapacity(commands.count)
-        for index in commands.indices {
-            let command = commands[index]
-            if !command.changes.isEmpty { cache.invalidate(command.changes) }
-            results.append(command.result(of: replies[index]))
+        // A span lends each command; an array's subscript would copy it.
+        let lent = commands.span
+        for index in lent.indices {
+            if !lent[index].changes.isEmpty { cache.invalidate(lent[index].changes) }
+            results.append(lent[index].result(of: replies[index]))
         }
         return results
     }

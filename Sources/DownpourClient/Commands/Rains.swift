@@ -32,7 +32,7 @@ extension Command<Grab> {
     ) -> Self {
         let command = Request("RAIN.GRAB", .idempotent).with(id).with(user).requestID(request)
             .option("REGION", region)
-        return Self(command) { try Grab($0) }
+        return Self(consume command) { try Grab($0) }
     }
 }
 
@@ -76,6 +76,14 @@ public struct Grab: Hashable, Sendable {
     public let timeMs: Int64?
 
     init(_ reply: Reply) throws {
+        // The usual reply is read in one step, because each subscript retains the array.
+        if case .array(let items) = reply, items.count >= 4, case .text(let word) = items[0],
+            case .integer(let amount) = items[1], case .integer(let number) = items[2],
+            case .integer(let time) = items[3], time != 0
+        {
+            (outcome, fen, packet, timeMs) = (Word(word), amount, Int(clamping: number), time)
+            return
+        }
         outcome = try reply[0].word()
         fen = try reply[1].integer()
         packet = try reply[2].optional?.count()

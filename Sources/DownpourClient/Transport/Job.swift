@@ -70,7 +70,10 @@ final class Job: @unchecked Sendable {
     /// Starts an attempt.
     func write(to buffer: inout ByteBuffer) {
         attempts += 1
-        for position in 0..<attemptSize { requests[index(at: position)].write(to: &buffer) }
+        buffer.reserveCapacity(minimumWritableBytes: byteCount + 5 * attemptSize)
+        let requests = requests
+        let lent = requests.span
+        for position in 0..<attemptSize { lent[index(at: position)].write(to: &buffer) }
     }
 
     /// Takes the attempt's next reply.

@@ -67,16 +67,19 @@ struct ReplyParser {
         return Int(length)
     }
 
+    @inline(__always)
     private mutating func integer() throws -> Int64? {
         let isNegative = position < bytes.count && bytes[position] == UInt8(ascii: "-")
         if isNegative { position += 1 }
         let start = position
-        var magnitude: UInt64 = 0
-        while position < bytes.count, bytes[position] &- UInt8(ascii: "0") < 10 {
-            guard position - start < 19 else { throw Self.invalid("a number is too long") }
-            magnitude = magnitude * 10 + UInt64(bytes[position] - UInt8(ascii: "0"))
-            position += 1
+        var (end, magnitude) = (start, UInt64(0))
+        while end < bytes.count, case let digit = bytes[end] &- UInt8(ascii: "0"), digit < 10 {
+            magnitude = magnitude &* 10 &+ UInt64(digit)
+            end &+= 1
         }
+        // 19 digits cannot overflow.
+        guard end - start <= 19 else { throw Self.invalid("a number is too long") }
+        position = end
         let hasDigits = position > start
         guard try endOfLine() else { return nil }
         guard hasDigits, magnitude <= UInt64(Int64.max) + (isNegative ? 1 : 0) else {
@@ -93,6 +96,7 @@ struct ReplyParser {
     }
 
     /// Skips CR LF, or returns false if they have not arrived.
+    @inline(__always)
     private mutating func endOfLine() throws -> Bool {
         guard position + 2 <= bytes.count else { return false }
         guard bytes[position] == UInt8(ascii: "\r"), bytes[position + 1] == UInt8(ascii: "\n")

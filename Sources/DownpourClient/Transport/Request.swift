@@ -40,26 +40,29 @@ struct Request: Sendable {
     }
 
     mutating func add(_ text: String) {
+        var text = text
         let length = text.utf8.count
-        bytes.append(UInt8(ascii: "$"))
         if length < 100 {
-            if length >= 10 { bytes.append(UInt8(ascii: "0") + UInt8(length / 10)) }
-            bytes.append(UInt8(ascii: "0") + UInt8(length % 10))
+            // One append for the whole bulk string: each append checks the array's uniqueness.
+            withUnsafeTemporaryAllocation(of: UInt8.self, capacity: 112) { framed in
+                // SAFETY: the header has at most 5 bytes, the text 99, and the line's end 2.
+                let start = length < 10 ? 4 : 5
+                framed[0] = UInt8(ascii: "$")
+                framed[1] = UInt8(ascii: "0") + UInt8(length / 10)
+                framed[start - 3] = UInt8(ascii: "0") + UInt8(length % 10)
+                text.withUTF8 { _ = framed[start...].initialize(fromContentsOf: $0) }
+                (framed[start - 2], framed[start - 1]) = (13, 10)
+                (framed[start + length], framed[start + length + 1]) = (13, 10)
+                bytes.append(
+                    contentsOf: UnsafeBufferPointer(rebasing: framed[..<(start + length + 2)]))
+            }
         } else {
-            bytes.append(contentsOf: String(length).utf8)
+            bytes.append(contentsOf: "$\(length)\r\n\(text)\r\n".utf8)
         }
-        endLine()
-        bytes.append(contentsOf: text.utf8)
-        endLine()
         argumentCount += 1
         if length > 65_536 || argumentCount > 64 || bytes.count > (1 << 20) - 8 {
             defect = .tooLarge
         }
-    }
-
-    private mutating func endLine() {
-        bytes.append(UInt8(ascii: "\r"))
-        bytes.append(UInt8(ascii: "\n"))
     }
 
     /// Adds an argument, unless it is nil.
@@ -107,26 +110,24 @@ struct Request: Sendable {
     }
 }
 
-/// Makes request ids: 80 random bits that name the process, and a counter.
+/// Makes request ids: a 90-bit counter that each process starts at random. Its 15 characters fit
+/// into a string without an allocation.
 enum RequestID {
-    private static let prefix = (0..<16).map { _ in digit(.random(in: 0..<32)) }
-    private static let counter = Atomic<UInt64>(0)
+    private static let high = UInt64.random(in: 0..<(1 << 30))
+    private static let low = Atomic<UInt64>(.random(in: .min ... .max))
+    private static let digits: StaticString =
+        "0123456789abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ._"
 
     static func make() -> String {
-        var number = counter.wrappingAdd(1, ordering: .relaxed).newValue
-        // SAFETY: the prefix has 16 bytes, and 64 bits have at most 13 digits in base 32.
-        return String(unsafeUninitializedCapacity: 29) { text in
-            var length = text.initialize(fromContentsOf: prefix)
-            while number > 0 {
-                text[length] = digit(UInt8(number & 31))
-                length += 1
-                number >>= 5
+        var number = low.wrappingAdd(1, ordering: .relaxed).newValue
+        // SAFETY: exactly 15 bytes are written, and each digit's index is below 64.
+        return String(unsafeUninitializedCapacity: 15) { text in
+            for index in 0..<15 {
+                if index == 10 { number = high }
+                text[14 - index] = digits.utf8Start[Int(number & 63)]
+                number >>= 6
             }
-            return length
+            return 15
         }
-    }
-
-    private static func digit(_ value: UInt8) -> UInt8 {
-        value < 10 ? UInt8(ascii: "0") + value : UInt8(ascii: "a") + value - 10
     }
 }
