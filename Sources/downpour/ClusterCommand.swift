@@ -21,7 +21,7 @@ struct ClusterStatus: AsyncParsableCommand {
 
             Exit code 0: every member is alive and linked, every shard has its copies, and none waits \
             or may have lost entries; 1: otherwise. An open breaker does not change it. A single \
-            node must be ready.
+            node is no cluster, and gives 1.
             """)
 
     @OptionGroup var options: AdminOptions
@@ -75,7 +75,8 @@ struct ClusterStatus: AsyncParsableCommand {
             if hasShortLogs { Console.say("some shards wait or may have lost entries") }
             Self.showBreakers([member])
         }
-        if !isReady || hasShortLogs { throw Exit.failed }
+        // Scripts use this exit code to tell a single node from a cluster.
+        throw Exit.failed
     }
 
     private static func say(_ document: [String: Any]) throws {

@@ -113,10 +113,12 @@ def test_an_outage_opens_the_breaker_and_loses_nothing_through_a_kill(start_node
     assert metric(node, f'downpour_breaker_open{{target="{SHOP}"}}') == 1
     assert metric(node, 'downpour_breaker_open{target="store"}') == 0
     assert metric(node, f'downpour_sink_lag_seconds{{sink="{SHOP}"}}') > 0
-    text = operate(node, "cluster", "status").stdout
+    result = operate(node, "cluster", "status", check=False)
+    assert result.returncode == 1, "a single node is no cluster"
+    text = result.stdout
     assert re.search(r"^store +closed +test-1", text, re.M)
     assert re.search(rf"^{SHOP} +(half-)?open +test-1 .* replied {status}$", text, re.M)
-    [shown] = operate_json(node, "cluster", "status")["nodes"]
+    [shown] = operate_json(node, "cluster", "status", check=False)["nodes"]
     assert [one["target"] for one in shown["breakers"]] == ["store", SHOP]
     assert "t0ps3cret" not in text + node.log()
 
