@@ -8,6 +8,7 @@ import os
 import shutil
 import subprocess
 import tempfile
+import time
 from pathlib import Path
 
 import pytest
@@ -208,17 +209,21 @@ def test_the_same_data_keeps_its_identity_and_a_copy_does_not(make_database):
     server = make_database(1).start()
     code, name = standing(server.url)
     assert code == 0
-    for port in free_ports(2):
+    founded = time.time()
+    # Chosen together: a later call could return a port that the server has had.
+    *ports, last_port = free_ports(3)
+    for port in ports:
         restart_elsewhere(server, port)
         assert ORACLE or server.sql("SELECT @@server_uid") != [[name]]
         assert standing(url_of(port)) == (0, name)
 
     # The same files, copied back to the same directory, under yet another name.
     server.stop()
+    eventually(lambda: time.time() > founded + 1.1, what="a later second for the files' times")
     data = server.directory / "data"
     data.rename(server.directory / "backup")
     shutil.copytree(server.directory / "backup", data, ignore=shutil.ignore_patterns("auto.cnf"))
-    restart_elsewhere(server, free_ports(3)[2])
+    restart_elsewhere(server, last_port)
     url = url_of(server.port)
     code, other = standing(url)
     assert code == 1 and other != name
