@@ -20,6 +20,12 @@ let lenient: [SwiftSetting] = [
     .enableUpcomingFeature("ExistentialAny"),
     .enableUpcomingFeature("MemberImportVisibility"),
 ]
+// For the marketplace, whose files would otherwise each import the modules behind Hummingbird.
+let application: [SwiftSetting] = [
+    .swiftLanguageMode(.v6),
+    .treatAllWarnings(as: .error),
+    .enableUpcomingFeature("ExistentialAny"),
+]
 let lifetimes: [SwiftSetting] = strict + [.enableExperimentalFeature("Lifetimes")]
 
 // Compiled into the executable: the viewer's page of `demo --serve`, and what `init --examples` writes.
@@ -42,6 +48,8 @@ let consoleFiles = [
     "events.js", "format.js", "forms.js", "metrics.js", "overview.js", "pool.js", "pools.js",
     "rooms.js", "shards.js",
 ]
+// Compiled into Market.
+let marketFiles = ["openapi.yaml"]
 
 func domain(_ name: String, uses libraries: [Target.Dependency] = []) -> Target {
     .target(
@@ -235,6 +243,7 @@ if !coreOnly {
     ]
     products = [
         .executable(name: "downpour", targets: ["downpour"]),
+        .executable(name: "downpour-market", targets: ["downpour-market"]),
         .library(name: "DownpourClient", targets: ["DownpourClient"]),
     ]
     targets += [
@@ -325,6 +334,25 @@ if !coreOnly {
             ],
             resources: consoleFiles.map { .embedInCode("Console/Page/" + $0) },
             swiftSettings: strict),
+        // The marketplace. It reaches the edge only through DownpourClient.
+        .systemLibrary(name: "CCurl", providers: [.apt(["libcurl4-openssl-dev"])]),
+        .target(
+            name: "Market",
+            dependencies: [
+                "DownpourClient", "WordFilter", "CCurl", "CMariaDB", "COpenSSL",
+                .product(name: "ArgumentParser", package: "swift-argument-parser"),
+                .product(name: "GRDB", package: "GRDB.swift"),
+                .product(name: "Hummingbird", package: "hummingbird"),
+                .product(name: "Logging", package: "swift-log"),
+                .product(name: "NIOCore", package: "swift-nio"),
+                .product(name: "NIOPosix", package: "swift-nio"),
+                .product(name: "NIOSSL", package: "swift-nio-ssl"),
+                .product(name: "ServiceLifecycle", package: "swift-service-lifecycle"),
+            ],
+            resources: marketFiles.map { .embedInCode($0) },
+            swiftSettings: application),
+        .executableTarget(name: "downpour-market", dependencies: ["Market"], swiftSettings: strict),
+
         .target(name: "CLoad"),
         .executableTarget(
             name: "downpour",
@@ -333,7 +361,7 @@ if !coreOnly {
                 "EdgeJournal", "EdgeLedger", "EdgeWire", "Pools", "EdgeMemory", "EdgeTypes",
                 "COpenSSL", "ScenarioFiles", "CapacitySimulator", "Simulator", "TopologyFiles",
                 "StrictYAML", "Rooms", "EdgeMachine", "Quantities", "Timers", "ViewerProtocol",
-                "EdgeAdmin", "Wallets", "CLoad",
+                "EdgeAdmin", "Wallets", "CLoad", "Market",
                 .product(name: "ArgumentParser", package: "swift-argument-parser"),
                 .product(name: "NIOCore", package: "swift-nio"),
                 .product(name: "NIOPosix", package: "swift-nio"),

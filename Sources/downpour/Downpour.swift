@@ -1,5 +1,6 @@
 import ArgumentParser
 import EdgeServer
+import Market
 
 /// The one executable: each subcommand is a file beside this one.
 @main
@@ -19,6 +20,7 @@ struct Downpour: AsyncParsableCommand {
             AuditCommand.self, StoreCommand.self,
             OutboxCommand.self,
             BackupCommand.self, RestoreCommand.self,
+            MarketCommand.self,
             DemoCommand.self, LoadCommand.self, SimulateCommand.self,
             TopologyCommand.self, ClusterCommand.self, LossCommand.self, LoadWorker.self,
             ManualCommands.self,

@@ -11,7 +11,7 @@ import pytest
 
 import node as nodes
 
-pytest_plugins = ["room_fixtures"]
+pytest_plugins = ["room_fixtures", "market_fixtures"]
 
 _numbers = itertools.count(1)
 

@@ -1,0 +1,67 @@
+import HTTPTypes
+import Hummingbird
+
+/// A user. The id is also the user's id on the edge, where it is written as text.
+struct Account: Sendable, Encodable {
+    enum Role: String, CaseIterable, Encodable { case buyer, seller, `operator` }
+
+    let id: Int64
+    let email: String
+    let name: String
+    /// Every account is a buyer.
+    let roles: [Role]
+    let tags: [String]
+    let tokenVersion: Int64
+
+    private enum CodingKeys: CodingKey { case id, email, name, roles, tags }
+
+    init(_ row: Row) {
+        id = row.integer("id")
+        email = row.text("email")
+        name = row.text("name")
+        roles = [.buyer] + (row.flag("is_seller") ? [.seller] : []) + (row.flag("is_operator") ? [.operator] : [])
+        tags = row.text("tags").utf8.split(separator: UInt8(ascii: ",")).map { String(Substring($0)) }
+        tokenVersion = row.integer("token_version")
+    }
+
+    var isOperator: Bool { roles.contains(.operator) }
+
+    static func find(_ id: Int64, in db: any Connection) throws -> Account? {
+        try db.row("SELECT * FROM market_accounts WHERE id = \(id)").map(Account.init)
+    }
+
+    /// Makes other transactions that call this for the account wait, so that its limits hold.
+    static func lock(_ id: Int64, in db: any Connection) throws {
+        _ = try db.rows("SELECT id FROM market_accounts WHERE id = \(id) \(db.forUpdate)")
+    }
+}
+
+extension Call {
+    /// The signed-in account. Roles are read from the database, so a change applies at once.
+    ///
+    /// - Throws: status 401 without a valid token, and 403 without the role.
+    func user(_ role: Account.Role = .buyer) async throws -> Account {
+        guard let account = try await optionalUser() else {
+            throw Problem.unauthorized("sign in, and send the access token as a bearer token")
+        }
+        guard account.roles.contains(role) else {
+            throw Problem.forbidden("this needs the role \(role.rawValue)")
+        }
+        return account
+    }
+
+    /// Nil if the request has no token. A token that is not valid is an error here too.
+    func optionalUser() async throws -> Account? {
+        guard let header = request.headers[.authorization] else { return nil }
+        guard header.prefix(7).lowercased() == "bearer " else {
+            throw Problem.unauthorized("Authorization must be a bearer token")
+        }
+        let claims = try platform.tokens.verify(header.dropFirst(7))
+        let id = Int64(claims.sub) ?? 0
+        let account = try await platform.database.readLatest { try Account.find(id, in: $0) }
+        guard let account, account.tokenVersion == claims.ver else {
+            throw Problem.unauthorized("the account has signed out everywhere; sign in again")
+        }
+        return account
+    }
+}

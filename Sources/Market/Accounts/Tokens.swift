@@ -1,0 +1,74 @@
+import Foundation
+
+/// Issues and verifies access tokens: JWTs signed with HS256 and the key that the edge has.
+struct Tokens: Sendable {
+    static let lifetimeSeconds: Int64 = 900
+
+    struct Claims: Codable {
+        let sub: String
+        let exp: Int64
+        /// The account's token version. Signing out everywhere raises it.
+        let ver: Int64
+        var aud: String?
+        var iss: String?
+        var tags: [String]?
+        /// What other users see of this one on the edge.
+        var info: [String: String]?
+    }
+
+    /// The first key signs, and all of them verify.
+    private let keys: [(id: String?, bytes: [UInt8])]
+    private let audience: String?
+    private let issuer: String?
+
+    init(_ settings: Settings) throws(SettingError) {
+        let name = "DOWNPOUR_TOKEN_KEY"
+        guard let text = try settings.variable(name), !text.isEmpty else {
+            throw SettingError(variable: name, "is not set; give the market the edge's token key")
+        }
+        let isRing = text.contains(":") && !text.hasPrefix("base64:")
+        var keys: [(id: String?, bytes: [UInt8])] = []
+        for entry in isRing ? text.split(separator: ",") : [text[...]] {
+            let id = isRing ? String(entry.prefix { $0 != ":" }) : nil
+            let key = entry.dropFirst(id.map { $0.count + 1 } ?? 0)
+            let bytes = key.hasPrefix("base64:") ? Crypto.bytes(base64: key.dropFirst(7)) : Array(key.utf8)
+            guard let bytes, bytes.count >= 16 else {
+                throw SettingError(variable: name, "needs keys of at least 16 bytes, as text or as base64:…")
+            }
+            keys.append((id, bytes))
+        }
+        self.keys = keys
+        audience = try settings.variable("DOWNPOUR_TOKEN_AUDIENCE")?.split(separator: ",").first
+            .map { $0.trimmingCharacters(in: .whitespaces) }
+        issuer = try settings.variable("DOWNPOUR_TOKEN_ISSUER")
+    }
+
+    func issue(for account: Account) throws -> String {
+        var header = ["alg": "HS256", "typ": "JWT"]
+        header["kid"] = keys[0].id
+        let claims = Claims(
+            sub: String(account.id), exp: MarketClock.systemMs / 1_000 + Self.lifetimeSeconds,
+            ver: account.tokenVersion, aud: audience, iss: issuer, tags: account.tags,
+            info: ["name": account.name])
+        let signed = try Crypto.base64URL(JSONEncoder().encode(header)) + "."
+            + Crypto.base64URL(JSONEncoder().encode(claims))
+        return signed + "." + Crypto.base64URL(Crypto.hmacSHA256(signed, key: keys[0].bytes))
+    }
+
+    /// The header's algorithm is not consulted: only an HS256 signature passes.
+    func verify(_ token: Substring) throws(Problem) -> Claims {
+        let parts = token.split(separator: ".", omittingEmptySubsequences: false)
+        guard parts.count == 3, let signature = Crypto.bytes(base64: parts[2]),
+            keys.contains(where: {
+                Crypto.equal(Crypto.hmacSHA256("\(parts[0]).\(parts[1])", key: $0.bytes), signature)
+            }),
+            let payload = Crypto.bytes(base64: parts[1]),
+            let claims = try? JSONDecoder().decode(Claims.self, from: Data(payload)),
+            claims.aud == audience, claims.iss == issuer
+        else { throw .unauthorized("the access token was not issued by this market") }
+        guard claims.exp > MarketClock.systemMs / 1_000 else {
+            throw .unauthorized("the access token has expired; refresh it")
+        }
+        return claims
+    }
+}

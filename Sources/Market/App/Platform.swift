@@ -1,0 +1,64 @@
+import DownpourClient
+import Foundation
+import Logging
+import NIOSSL
+
+/// What every service uses: the settings, the database, the edge, the clock and the log.
+final class Platform: Sendable {
+    let settings: Settings
+    let database: any Database
+    let edge: DownpourClient
+    let tokens: Tokens
+    let clock: MarketClock
+    let log: Logger
+    let isBehindProxy: Bool
+    /// After this time, a job or an event that a dead copy had taken goes to another copy.
+    let leaseMs: Int64
+
+    /// Opens the database and brings its schema up to date. The edge need not be running yet.
+    init(_ settings: Settings) async throws {
+        self.settings = settings
+        log = Logger(label: "market") { StreamLogHandler.standardError(label: $0) }
+        tokens = try Tokens(settings)
+        clock = MarketClock(offsetFile: try settings.text("CLOCK_OFFSET_PATH"))
+        isBehindProxy = try settings.flag("BEHIND_PROXY")
+        leaseMs = try settings.integer("LEASE_SECONDS", default: 30, in: 1...3_600) * 1_000
+        edge = try Self.edge(settings)
+        database = try await Self.database(settings)
+    }
+
+    static func database(_ settings: Settings) async throws -> any Database {
+        let url = try settings.text("DATABASE_URL") ?? "sqlite:market.sqlite"
+        let replicas = try settings.text("READ_URLS")?.split(whereSeparator: \.isWhitespace) ?? []
+        let database: any Database
+        if url.hasPrefix("sqlite:"), url != "sqlite:" {
+            guard replicas.isEmpty else { throw SettingError("READ_URLS", "needs a MySQL database") }
+            database = try SQLiteDatabase(path: String(url.dropFirst("sqlite:".count)))
+        } else if url.hasPrefix("mysql:") {
+            database = MySQLDatabase(
+                primary: try .init(url, setting: "DATABASE_URL"),
+                replicas: try replicas.map { try .init(String($0), setting: "READ_URLS") })
+        } else {
+            throw SettingError("DATABASE_URL", "must be sqlite:PATH or mysql://…")
+        }
+        try await Migration.apply(Services.migrations, to: database)
+        return database
+    }
+
+    private static func edge(_ settings: Settings) throws -> DownpourClient {
+        let nodes = try settings.text("EDGE") ?? "127.0.0.1:7601"
+        var configuration = DownpourClient.Configuration(
+            nodes: nodes.split(separator: ",").map { $0.trimmingCharacters(in: .whitespaces) },
+            username: try settings.text("EDGE_USER") ?? "default",
+            password: try settings.text("EDGE_PASSWORD"))
+        configuration.timeout = .seconds(5)
+        if try settings.flag("EDGE_TLS") {
+            var tls = TLSConfiguration.makeClientConfiguration()
+            if let file = try settings.text("EDGE_CA") { tls.trustRoots = .file(file) }
+            configuration.tls = tls
+        }
+        do { return try DownpourClient(configuration) } catch {
+            throw SettingError("EDGE", "is wrong: \(error.message)")
+        }
+    }
+}

@@ -1,0 +1,68 @@
+import DownpourClient
+
+/// Collects what the services do: routes, handlers of events and jobs, timers and loops.
+struct Registry {
+    let platform: Platform
+    var routes = Routes()
+    private var eventHandlers: [String: [EventConsumer.Handler]] = [:]
+    private var loops: [Loop] = []
+
+    init(_ platform: Platform) { self.platform = platform }
+
+    /// Handles each of the edge's events of this type once, in a transaction of one of the copies.
+    mutating func onEvent(_ type: String, _ handler: @escaping EventConsumer.Handler) {
+        eventHandlers[type, default: []].append(handler)
+    }
+
+    /// Runs the jobs of a kind. Each kind has its own loop, so that an outage delays no other kind.
+    mutating func onJob(_ kind: String, _ handler: @escaping Jobs.Handler) {
+        let jobs = Jobs(platform: platform)
+        loop("the job queue \(kind)", every: .milliseconds(200)) {
+            try await jobs.runDue(kind, handler)
+        }
+    }
+
+    /// Keeps the timer `market:NAME` on the edge. Each firing becomes one job of the kind `name`,
+    /// whose key is the time for which the firing was scheduled.
+    mutating func onTimer(
+        _ name: String, cron: String, zone: String = "UTC", _ handler: @escaping Jobs.Handler
+    ) {
+        let timer = "market:\(name)"
+        let edge = platform.edge
+        onJob(name, handler)
+        onEvent("timer.fired") { event, db in
+            guard event.subject == timer else { return }
+            try Jobs.add(name, key: String(event.data?["scheduled"]?.integer ?? 0), in: db)
+        }
+        loop("setting the timer \(timer)", every: .seconds(60)) {
+            // Setting a timer again would drop a firing that is overdue.
+            let known = try await edge.call(.timerInfo(timer))
+            if known.cron != cron || known.zone ?? "UTC" != zone {
+                try await edge.call(.timerSet(timer, .cron(cron, zone: zone)))
+            }
+            return false
+        }
+    }
+
+    /// Repeats a step in every copy. The step returns true to be called again without the pause.
+    mutating func loop(
+        _ name: String, every pause: Duration, _ step: @escaping @Sendable () async throws -> Bool
+    ) {
+        loops.append(Loop(name: name, pause: pause, step: step))
+    }
+
+    /// The loops of the services, and those that deliver events to them.
+    var allLoops: [Loop] {
+        let events = EventConsumer(platform: platform, handlers: eventHandlers)
+        return loops + [
+            Loop(name: "reading the edge's events", pause: .zero) {
+                try await events.consumePage()
+                return true
+            },
+            Loop(name: "forgetting old events", pause: .seconds(600)) {
+                try await events.forgetOldEvents()
+                return false
+            },
+        ]
+    }
+}

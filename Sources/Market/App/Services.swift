@@ -1,0 +1,18 @@
+/// The list of the market's services, one for each folder, and of their migrations.
+enum Services {
+    static let migrations: [Migration] = [
+        Jobs.migration,
+        Accounts.migration,
+        Listings.migration,
+        SearchOutbox.migration,
+        DetailInvalidations.migration,
+    ]
+
+    static func register(in registry: inout Registry) async throws {
+        let platform = registry.platform
+        Operations(platform: platform).register(in: &registry)
+        try Accounts(platform).register(in: &registry)
+        try Listings(platform).register(in: &registry)
+        TestDrives(platform: platform).register(in: &registry)
+    }
+}

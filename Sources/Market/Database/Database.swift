@@ -1,0 +1,75 @@
+/// The market's SQL database: SQLite, or MySQL with optional replicas.
+///
+/// A body runs on a thread of the database, and may run again after a deadlock or a lost
+/// connection, so it must have no effects besides its statements.
+protocol Database: Sendable {
+    var dialect: Dialect { get }
+
+    /// Reads from a replica if there is one, so the result may lag behind a recent write.
+    func read<Value: Sendable>(
+        _ body: @escaping @Sendable (any Connection) throws -> Value
+    ) async throws -> Value
+
+    /// Reads from the primary.
+    func readLatest<Value: Sendable>(
+        _ body: @escaping @Sendable (any Connection) throws -> Value
+    ) async throws -> Value
+
+    /// Runs a transaction, which is rolled back if the body throws.
+    ///
+    /// MySQL runs it as READ COMMITTED. To decide on a row's value, read it with `forUpdate`, or
+    /// put the condition into the UPDATE and look at the number of rows.
+    @discardableResult
+    func write<Value: Sendable>(
+        _ body: @escaping @Sendable (any Connection) throws -> Value
+    ) async throws -> Value
+}
+
+enum Dialect: Sendable { case sqlite, mysql }
+
+protocol Connection {
+    var dialect: Dialect { get }
+    var lastInsertedID: Int64 { get }
+
+    func rows(_ sql: SQL) throws -> [Row]
+
+    /// - Returns: the number of rows that were inserted, deleted, or matched by an UPDATE.
+    @discardableResult
+    func execute(_ sql: SQL) throws -> Int
+}
+
+/// A statement violated a primary key or a unique index. The transaction can go on.
+struct DuplicateKey: Error {}
+
+/// A statement failed for a reason that waiting does not cure.
+struct SQLError: Error, CustomStringConvertible {
+    let code: Int
+    let description: String
+}
+
+extension Connection {
+    /// The end of a SELECT that locks its rows. In SQLite, a transaction locks everything.
+    var forUpdate: SQL { dialect == .mysql ? "FOR UPDATE" : "" }
+
+    func row(_ sql: SQL) throws -> Row? { try rows(sql).first }
+
+    /// The first column of the first row, or 0 if there is none.
+    func integer(_ sql: SQL) throws -> Int64 {
+        guard let row = try row(sql), let column = row.columns.first(where: { $0.value == 0 })
+        else { return 0 }
+        return row.integer(column.key)
+    }
+
+    /// Runs an INSERT, and returns the id that the row was given.
+    @discardableResult
+    func insert(_ sql: SQL) throws -> Int64 {
+        try execute(sql)
+        return lastInsertedID
+    }
+
+    /// Runs an INSERT of one row, and returns false if a row with the same key exists.
+    @discardableResult
+    func insertIfNew(_ sql: SQL) throws -> Bool {
+        do { return try execute(sql) > 0 } catch is DuplicateKey { return false }
+    }
+}

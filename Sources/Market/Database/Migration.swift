@@ -1,0 +1,60 @@
+/// A numbered change of the schema. Once released, a migration is never edited.
+///
+/// MySQL cannot roll back a change of the schema, so each step must be safe to run again.
+struct Migration: Sendable {
+    enum Step: Sendable {
+        /// Columns are in MySQL's types, which SQLite accepts. `id ID` is a generated primary key.
+        case table(String, String)
+        case index(String, on: String, String, unique: Bool = false)
+    }
+
+    let number: Int
+    let steps: [Step]
+
+    init(_ number: Int, _ steps: [Step]) {
+        self.number = number
+        self.steps = steps
+    }
+
+    private static let duplicateIndexOfMySQL = 1_061
+
+    /// Applies the migrations that the database lacks. Copies that start together take turns.
+    static func apply(_ migrations: [Migration], to database: any Database) async throws {
+        try await database.write { db in
+            if db.dialect == .mysql {
+                guard try db.integer("SELECT GET_LOCK('market_migrations', 25)") == 1 else {
+                    throw Unavailable("the database", "another copy is migrating it")
+                }
+            }
+            defer {
+                if db.dialect == .mysql { _ = try? db.rows("SELECT RELEASE_LOCK('market_migrations')") }
+            }
+            try run(.table("market_migrations", "number BIGINT PRIMARY KEY, applied_ms BIGINT"), db)
+            let applied = try db.rows("SELECT number FROM market_migrations")
+                .map { Int($0.integer("number")) }
+            for migration in migrations where !applied.contains(migration.number) {
+                for step in migration.steps { try run(step, db) }
+                try db.insertIfNew(
+                    """
+                    INSERT INTO market_migrations VALUES (\(migration.number), \(MarketClock.systemMs))
+                    """)
+            }
+        }
+    }
+
+    private static func run(_ step: Step, _ db: any Connection) throws {
+        let isMySQL = db.dialect == .mysql
+        switch step {
+        case .table(let name, let columns):
+            let key = isMySQL ? "BIGINT PRIMARY KEY AUTO_INCREMENT" : "INTEGER PRIMARY KEY AUTOINCREMENT"
+            let options = isMySQL ? "ENGINE=InnoDB CHARSET=utf8mb4 COLLATE=utf8mb4_bin" : ""
+            let body = columns.replacing("id ID", with: "id \(key)")
+            try db.execute("CREATE TABLE IF NOT EXISTS \(raw: name) (\(raw: body)) \(raw: options)")
+        case .index(let name, let table, let columns, let unique):
+            let kind = (unique ? "UNIQUE INDEX" : "INDEX") + (isMySQL ? "" : " IF NOT EXISTS")
+            do {
+                try db.execute("CREATE \(raw: kind) \(raw: name) ON \(raw: table) (\(raw: columns))")
+            } catch let error as SQLError where error.code == duplicateIndexOfMySQL {}
+        }
+    }
+}

@@ -1,0 +1,83 @@
+import Foundation
+import Synchronization
+
+/// A MySQL or MariaDB primary, and replicas for the reads that may lag.
+final class MySQLDatabase: Database {
+    let dialect = Dialect.mysql
+    private let primary: Server
+    private let replicas: [Server]
+
+    init(primary: MySQLSession.Address, replicas: [MySQLSession.Address]) {
+        self.primary = Server(primary)
+        self.replicas = replicas.map(Server.init)
+    }
+
+    func read<Value: Sendable>(
+        _ body: @escaping @Sendable (any Connection) throws -> Value
+    ) async throws -> Value {
+        if let replica = replicas.filter(\.isUsable).randomElement() {
+            do { return try await replica.run(body) } catch let error
+                where error is Unavailable || error is SQLError
+            {
+                // A replica that has not applied a migration yet fails with an SQL error.
+                replica.avoid()
+            }
+        }
+        return try await primary.run(body)
+    }
+
+    func readLatest<Value: Sendable>(
+        _ body: @escaping @Sendable (any Connection) throws -> Value
+    ) async throws -> Value {
+        try await primary.run(body)
+    }
+
+    func write<Value: Sendable>(
+        _ body: @escaping @Sendable (any Connection) throws -> Value
+    ) async throws -> Value {
+        try await primary.run(inTransaction: true, body)
+    }
+
+    /// A pool of connections to one server.
+    private final class Server: Sendable {
+        private static let attempts = 5
+
+        private let address: MySQLSession.Address
+        private let threads = BlockingPool("the database", threads: 16)
+        private let idle = Mutex<[MySQLSession]>([])
+        private let avoidedUntil = Mutex(ContinuousClock.now)
+
+        init(_ address: MySQLSession.Address) { self.address = address }
+
+        var isUsable: Bool { avoidedUntil.withLock { $0 <= .now } }
+        func avoid() { avoidedUntil.withLock { $0 = .now + .seconds(5) } }
+
+        func run<Value: Sendable>(
+            inTransaction: Bool = false, _ body: @escaping @Sendable (any Connection) throws -> Value
+        ) async throws -> Value {
+            try await threads.run { [self] in
+                for _ in 0..<Self.attempts {
+                    let kept = idle.withLock { $0.popLast() }
+                    let session = try kept ?? MySQLSession(address)
+                    defer { idle.withLock { $0 = session.isLost ? [] : $0 + [session] } }
+                    let value: Value
+                    do {
+                        if inTransaction { _ = try session.execute("START TRANSACTION") }
+                        value = try body(session)
+                    } catch {
+                        if inTransaction, !session.isLost { _ = try? session.execute("ROLLBACK") }
+                        // The server may have closed a kept connection while it was idle.
+                        if error is MySQLSession.Deadlock || (session.isLost && kept != nil) {
+                            continue
+                        }
+                        throw error
+                    }
+                    // Not retried: a commit whose reply is lost may have taken effect.
+                    if inTransaction { _ = try session.execute("COMMIT") }
+                    return value
+                }
+                throw Unavailable("the database", "\(Self.attempts) attempts ended in deadlocks")
+            }
+        }
+    }
+}

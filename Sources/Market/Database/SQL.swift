@@ -1,0 +1,96 @@
+/// A statement whose interpolated values are parameters, never part of its text:
+/// `"SELECT * FROM market_listings WHERE city = \(city)"`.
+struct SQL: Sendable, ExpressibleByStringInterpolation, StringInterpolationProtocol {
+    /// The texts before, between and after the values.
+    private(set) var texts = [""]
+    private(set) var values: [SQLValue] = []
+
+    init(stringLiteral text: String) { texts = [text] }
+    init(stringInterpolation: SQL) { self = stringInterpolation }
+    init(literalCapacity: Int, interpolationCount: Int) {}
+
+    mutating func appendLiteral(_ text: String) { texts[texts.count - 1] += text }
+
+    mutating func appendInterpolation(_ value: some SQLValueConvertible) {
+        values.append(value.sqlValue)
+        texts.append("")
+    }
+
+    mutating func appendInterpolation(_ fragment: SQL) {
+        appendLiteral(fragment.texts[0])
+        texts += fragment.texts.dropFirst()
+        values += fragment.values
+    }
+
+    /// For `IN (…)`. An empty list matches nothing.
+    mutating func appendInterpolation(list: some Sequence<some SQLValueConvertible>) {
+        let items = list.map { SQL("\($0)") }
+        appendInterpolation(items.isEmpty ? SQL("NULL") : SQL.joined(items, by: ", "))
+    }
+
+    /// Adds SQL text. It must never come from a user.
+    mutating func appendInterpolation(raw text: String) { appendLiteral(text) }
+
+    static func joined(_ fragments: [SQL], by separator: String) -> SQL {
+        var all: SQL = ""
+        for (index, fragment) in fragments.enumerated() {
+            if index > 0 { all.appendLiteral(separator) }
+            all.appendInterpolation(fragment)
+        }
+        return all
+    }
+}
+
+/// The market stores only integers and text.
+enum SQLValue: Sendable, Hashable {
+    case null
+    case integer(Int64)
+    case text(String)
+}
+
+protocol SQLValueConvertible {
+    var sqlValue: SQLValue { get }
+}
+
+extension Int64: SQLValueConvertible { var sqlValue: SQLValue { .integer(self) } }
+extension Int: SQLValueConvertible { var sqlValue: SQLValue { .integer(Int64(self)) } }
+extension Bool: SQLValueConvertible { var sqlValue: SQLValue { .integer(self ? 1 : 0) } }
+extension String: SQLValueConvertible { var sqlValue: SQLValue { .text(self) } }
+extension Optional: SQLValueConvertible where Wrapped: SQLValueConvertible {
+    var sqlValue: SQLValue { self?.sqlValue ?? .null }
+}
+extension SQLValueConvertible where Self: RawRepresentable<String> {
+    var sqlValue: SQLValue { .text(rawValue) }
+}
+
+/// A row of a result. Asking for a column that the query lacks is a bug, and traps.
+struct Row: Sendable {
+    let columns: [String: Int]
+    let values: [SQLValue]
+
+    /// NULL is 0, as for the sum of no rows.
+    func integer(_ column: String) -> Int64 { optionalInteger(column) ?? 0 }
+    func text(_ column: String) -> String { optionalText(column) ?? "" }
+    func flag(_ column: String) -> Bool { integer(column) != 0 }
+
+    func optionalInteger(_ column: String) -> Int64? {
+        switch self[column] {
+        case .null: nil
+        case .integer(let value): value
+        case .text(let value): Int64(value)
+        }
+    }
+
+    func optionalText(_ column: String) -> String? {
+        switch self[column] {
+        case .null: nil
+        case .integer(let value): String(value)
+        case .text(let value): value
+        }
+    }
+
+    private subscript(column: String) -> SQLValue {
+        guard let index = columns[column] else { preconditionFailure("no column \(column)") }
+        return values[index]
+    }
+}

@@ -1,0 +1,44 @@
+import COpenSSL
+import Foundation
+
+/// The few primitives of OpenSSL that the market uses.
+enum Crypto {
+    static func randomBytes(_ count: Int) -> [UInt8] {
+        var bytes = [UInt8](repeating: 0, count: count)
+        precondition(RAND_bytes(&bytes, Int32(count)) == 1, "OpenSSL has no random bytes")
+        return bytes
+    }
+
+    /// The SHA-256 of a text, as 64 hexadecimal digits.
+    static func digest(_ text: String) -> String {
+        var digest = [UInt8](repeating: 0, count: 32)
+        let bytes = Array(text.utf8)
+        precondition(EVP_Digest(bytes, bytes.count, &digest, nil, EVP_sha256(), nil) == 1)
+        return digest.map { String($0 >> 4, radix: 16) + String($0 & 15, radix: 16) }.joined()
+    }
+
+    static func hmacSHA256(_ text: some StringProtocol, key: [UInt8]) -> [UInt8] {
+        var mac = [UInt8](repeating: 0, count: 32)
+        let bytes = Array(text.utf8)
+        let result = HMAC(EVP_sha256(), key, Int32(key.count), bytes, bytes.count, &mac, nil)
+        precondition(result != nil)
+        return mac
+    }
+
+    /// Compares in a time that does not depend on where the bytes differ.
+    static func equal(_ first: [UInt8], _ second: [UInt8]) -> Bool {
+        first.count == second.count && CRYPTO_memcmp(first, second, first.count) == 0
+    }
+
+    static func base64URL(_ bytes: some Sequence<UInt8>) -> String {
+        Data(bytes).base64EncodedString().replacing("+", with: "-").replacing("/", with: "_")
+            .replacing("=", with: "")
+    }
+
+    /// Takes either Base64 alphabet, with or without padding.
+    static func bytes(base64 text: some StringProtocol) -> [UInt8]? {
+        let plain = String(text).replacing("-", with: "+").replacing("_", with: "/")
+        let padding = String(repeating: "=", count: (4 - plain.utf8.count % 4) % 4)
+        return Data(base64Encoded: plain + padding).map(Array.init)
+    }
+}

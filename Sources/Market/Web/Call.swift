@@ -1,0 +1,105 @@
+import DownpourClient
+import Foundation
+import HTTPTypes
+import Hummingbird
+import NIOCore
+
+/// A request, with the ways in which handlers read it.
+struct Call: Sendable {
+    static let maxBodyBytes = 64 << 10
+
+    let request: Request
+    let context: MarketContext
+    let platform: Platform
+
+    /// Reads the body, a JSON object with no other fields than these.
+    func body(_ fields: String...) async throws -> Field {
+        let type = request.headers[.contentType]?.lowercased() ?? ""
+        guard type.hasPrefix("application/json") else {
+            throw Problem(
+                .unsupportedMediaType, "media-type", "Content-Type must be application/json",
+                field: "Content-Type")
+        }
+        let buffer: ByteBuffer
+        do {
+            buffer = try await request.body.collect(upTo: Self.maxBodyBytes)
+        } catch is NIOTooManyBytesError {
+            let detail = "body must be at most \(Self.maxBodyBytes) bytes"
+            throw Problem(.contentTooLarge, "too-large", detail, field: "body")
+        } catch {
+            throw Problem.invalid("body", "is incomplete")
+        }
+        guard String(validating: buffer.readableBytesView, as: UTF8.self) != nil,
+            let json = try? JSONDecoder().decode(JSON.self, from: Data(buffer.readableBytesView))
+        else { throw Problem.invalid("body", "must be JSON in UTF-8") }
+        return try Field(name: "", value: json).object(fields)
+    }
+
+    /// A parameter of the query string, in which `+` is a space.
+    func query(_ name: String) -> Field {
+        let pair = request.uri.query?.split(separator: "&").first { $0.hasPrefix(name + "=") }
+        let text = pair.map { String($0.dropFirst(name.count + 1)).replacing("+", with: " ") }
+        return Self.parameter(name, text)
+    }
+
+    /// A parameter of the path.
+    func path(_ name: String) -> Field { Self.parameter(name, context.parameters.get(name)) }
+
+    func header(_ name: String) -> Field {
+        let text = HTTPField.Name(name).flatMap { request.headers[$0] }
+        return Field(name: name, value: text.map(JSON.text), isParameter: true)
+    }
+
+    /// A parameter that is not UTF-8 becomes a value that no way of reading accepts.
+    private static func parameter(_ name: String, _ text: String?) -> Field {
+        let value = text.map { $0.removingPercentEncoding.map(JSON.text) ?? .object([:]) }
+        return Field(name: name, value: value, isParameter: true)
+    }
+
+    /// The client's IP address. Behind a proxy, it is the one that the proxy added last.
+    var clientAddress: String {
+        if platform.isBehindProxy, let name = HTTPField.Name("X-Forwarded-For"),
+            let last = request.headers[name]?.split(separator: ",").last
+        {
+            return last.trimmingCharacters(in: .whitespaces)
+        }
+        return context.remoteAddress?.ipAddress ?? "unknown"
+    }
+
+    /// Takes one from a rate limit that all copies share, and throws status 429 if it is used up.
+    func limit(_ action: String, by key: String, to count: Int, per period: Duration) async throws {
+        let name = "market:\(action):\(Crypto.digest(key).prefix(32))"
+        let decision = try await platform.edge.call(.rateTake(name, count: count, per: period))
+        guard decision.outcome != .allowed else { return }
+        let seconds = decision.retryAfterMs / 1_000 + 1
+        var problem = Problem(.tooManyRequests, "throttled", "too many requests; wait \(seconds) s")
+        problem.headers[.retryAfter] = String(seconds)
+        throw problem
+    }
+}
+
+struct MarketContext: RequestContext {
+    var coreContext: CoreRequestContextStorage
+    let remoteAddress: SocketAddress?
+
+    init(source: ApplicationRequestContextSource) {
+        coreContext = CoreRequestContextStorage(source: source)
+        remoteAddress = source.channel.remoteAddress
+    }
+}
+
+extension Response {
+    static var noContent: Response { Response(status: .noContent) }
+
+    static func json(_ value: some Encodable, status: HTTPResponse.Status = .ok) throws -> Response {
+        let encoder = JSONEncoder()
+        encoder.outputFormatting = [.sortedKeys, .withoutEscapingSlashes]
+        return bytes(ByteBuffer(bytes: try encoder.encode(value)), status: status)
+    }
+
+    static func bytes(
+        _ body: ByteBuffer, type: String = "application/json", status: HTTPResponse.Status = .ok
+    ) -> Response {
+        Response(status: status, headers: [.contentType: type], body: .init(byteBuffer: body))
+    }
+}

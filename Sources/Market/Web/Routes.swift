@@ -1,0 +1,57 @@
+import HTTPTypes
+import Hummingbird
+
+/// The routes of all services. Each one is also described in `openapi.yaml`.
+struct Routes {
+    typealias Handler = @Sendable (Call) async throws -> Response
+
+    private var handlers: [String: [HTTPRequest.Method: Handler]] = [:]
+
+    mutating func get(_ path: String, _ handler: @escaping Handler) { add(.get, path, handler) }
+    mutating func post(_ path: String, _ handler: @escaping Handler) { add(.post, path, handler) }
+    mutating func put(_ path: String, _ handler: @escaping Handler) { add(.put, path, handler) }
+    mutating func delete(_ path: String, _ handler: @escaping Handler) { add(.delete, path, handler) }
+
+    private mutating func add(_ method: HTTPRequest.Method, _ path: String, _ handler: @escaping Handler) {
+        precondition(handlers[path]?[method] == nil, "\(method) \(path) has two handlers")
+        handlers[path, default: [:]][method] = handler
+    }
+
+    func router(for platform: Platform) -> Router<MarketContext> {
+        let router = Router(context: MarketContext.self)
+        router.add(middleware: Replies(platform: platform))
+        for (path, byMethod) in handlers.sorted(by: { $0.key < $1.key }) {
+            var other = Problem(.methodNotAllowed, "method", "this route has other methods")
+            other.headers[.allow] = byMethod.keys.map(\.rawValue).sorted().joined(separator: ", ")
+            let methods: [HTTPRequest.Method] = [
+                .get, .head, .post, .put, .patch, .delete, .options, .trace, .init("QUERY")!,
+            ]
+            for method in methods {
+                let handler = byMethod[method == .head ? .get : method]
+                router.on(RouterPath(path), method: method) { [other] request, context -> Response in
+                    guard let handler else { throw other }
+                    return try await handler(Call(request: request, context: context, platform: platform))
+                }
+            }
+        }
+        return router
+    }
+
+    /// Turns errors into problems, and adds the headers that every reply has.
+    private struct Replies: RouterMiddleware {
+        let platform: Platform
+
+        func handle(
+            _ request: Request, context: MarketContext,
+            next: (Request, MarketContext) async throws -> Response
+        ) async throws -> Response {
+            var response: Response
+            do { response = try await next(request, context) } catch {
+                response = Problem(error, log: platform.log).response
+            }
+            response.headers[.xContentTypeOptions] = "nosniff"
+            if response.headers[.cacheControl] == nil { response.headers[.cacheControl] = "no-store" }
+            return request.method == .head ? Response(status: response.status, headers: response.headers) : response
+        }
+    }
+}

@@ -1,0 +1,445 @@
+openapi: 3.0.3
+info:
+  title: Downpour Market
+  version: "1"
+  description: >-
+    A marketplace for used cars. Amounts are in fen and times in Unix milliseconds. Texts may not
+    contain control characters, and bodies have at most 64 KiB. Every error is an RFC 9457 problem.
+security: [{bearer: []}]
+
+paths:
+  # Operations
+  /healthz:
+    get:
+      summary: The process is alive.
+      security: []
+      responses: {"200": {$ref: "#/components/responses/Status"}, default: {$ref: "#/components/responses/Problem"}}
+  /readyz:
+    get:
+      summary: The copy can reach its database.
+      security: []
+      responses: {"200": {$ref: "#/components/responses/Status"}, default: {$ref: "#/components/responses/Problem"}}
+  /openapi.yaml:
+    get:
+      summary: This file.
+      security: []
+      responses:
+        "200": {description: The file., content: {application/yaml: {}}}
+  /v1/jobs:
+    get:
+      summary: The background jobs whose last attempt failed. For operators.
+      parameters: [{$ref: "#/components/parameters/cursor"}, {$ref: "#/components/parameters/limit"}]
+      responses:
+        "200":
+          description: A page of jobs.
+          content:
+            application/json:
+              schema:
+                type: object
+                required: [items]
+                properties:
+                  next: {$ref: "#/components/schemas/Id"}
+                  items:
+                    type: array
+                    items:
+                      type: object
+                      required: [id, kind, key, attempts, error]
+                      properties:
+                        id: {$ref: "#/components/schemas/Id"}
+                        kind: {type: string}
+                        key: {type: string}
+                        attempts: {type: integer}
+                        error: {type: string}
+        default: {$ref: "#/components/responses/Problem"}
+
+  # Accounts
+  /v1/accounts:
+    post:
+      summary: Registers an account and signs it in.
+      security: []
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema:
+              type: object
+              additionalProperties: false
+              required: [email, password, name]
+              properties:
+                email: {$ref: "#/components/schemas/Email"}
+                password: {type: string, minLength: 8, maxLength: 128}
+                name: {type: string, minLength: 1, maxLength: 60}
+                seller: {type: boolean, nullable: true}
+      responses: {"201": {$ref: "#/components/responses/Session"}, default: {$ref: "#/components/responses/Problem"}}
+    get:
+      summary: Lists accounts, the newest first. For operators.
+      parameters:
+        - {name: email, in: query, schema: {$ref: "#/components/schemas/Email"}}
+        - $ref: "#/components/parameters/cursor"
+        - $ref: "#/components/parameters/limit"
+      responses:
+        "200":
+          description: A page of accounts.
+          content:
+            application/json:
+              schema:
+                type: object
+                required: [items]
+                properties:
+                  items: {type: array, items: {$ref: "#/components/schemas/Account"}}
+                  next: {$ref: "#/components/schemas/Id"}
+        default: {$ref: "#/components/responses/Problem"}
+  /v1/accounts/{id}/roles:
+    put:
+      summary: Sets an account's roles. For operators. Every account stays a buyer.
+      parameters: [{$ref: "#/components/parameters/id"}]
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema:
+              type: object
+              additionalProperties: false
+              required: [roles]
+              properties:
+                roles: {type: array, maxItems: 3, items: {$ref: "#/components/schemas/Role"}}
+      responses: {"200": {$ref: "#/components/responses/Account"}, default: {$ref: "#/components/responses/Problem"}}
+  /v1/accounts/{id}/tags:
+    put:
+      summary: Sets an account's tags, which its next tokens carry. For operators.
+      parameters: [{$ref: "#/components/parameters/id"}]
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema:
+              type: object
+              additionalProperties: false
+              required: [tags]
+              properties:
+                tags: {type: array, maxItems: 20, uniqueItems: true, items: {$ref: "#/components/schemas/Tag"}}
+      responses: {"200": {$ref: "#/components/responses/Account"}, default: {$ref: "#/components/responses/Problem"}}
+  /v1/sessions:
+    post:
+      summary: Signs in.
+      security: []
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema:
+              type: object
+              additionalProperties: false
+              required: [email, password]
+              properties:
+                email: {$ref: "#/components/schemas/Email"}
+                password: {type: string, minLength: 1, maxLength: 128}
+      responses: {"201": {$ref: "#/components/responses/Session"}, default: {$ref: "#/components/responses/Problem"}}
+  /v1/sessions/refresh:
+    post:
+      summary: Trades a refresh token for new tokens. Each refresh token works once.
+      security: []
+      requestBody: {$ref: "#/components/requestBodies/RefreshToken"}
+      responses: {"200": {$ref: "#/components/responses/Session"}, default: {$ref: "#/components/responses/Problem"}}
+  /v1/sessions/end:
+    post:
+      summary: Signs one device out, by ending its refresh token.
+      security: []
+      requestBody: {$ref: "#/components/requestBodies/RefreshToken"}
+      responses: {"204": {description: Done.}, default: {$ref: "#/components/responses/Problem"}}
+  /v1/me:
+    get:
+      summary: The caller's account.
+      responses: {"200": {$ref: "#/components/responses/Account"}, default: {$ref: "#/components/responses/Problem"}}
+  /v1/me/seller:
+    post:
+      summary: Makes the caller a seller.
+      responses: {"200": {$ref: "#/components/responses/Account"}, default: {$ref: "#/components/responses/Problem"}}
+  /v1/me/sessions:
+    delete:
+      summary: Signs out everywhere, and closes the caller's connections to the edge.
+      responses: {"204": {description: Done.}, default: {$ref: "#/components/responses/Problem"}}
+
+  # Listings
+  /v1/listings:
+    post:
+      summary: Submits a listing for review. For sellers.
+      requestBody: {$ref: "#/components/requestBodies/Submission"}
+      responses: {"201": {$ref: "#/components/responses/Listing"}, default: {$ref: "#/components/responses/Problem"}}
+  /v1/listings/{id}:
+    parameters: [{$ref: "#/components/parameters/id"}]
+    get:
+      summary: A listing. Unless it is published or sold, only its seller and operators see it.
+      security: [{}, {bearer: []}]
+      responses: {"200": {$ref: "#/components/responses/Listing"}, default: {$ref: "#/components/responses/Problem"}}
+    put:
+      summary: Changes the caller's listing, which then waits for review again.
+      requestBody: {$ref: "#/components/requestBodies/Submission"}
+      responses: {"200": {$ref: "#/components/responses/Listing"}, default: {$ref: "#/components/responses/Problem"}}
+    delete:
+      summary: Withdraws a listing. For its seller and operators. Orders that exist go on.
+      responses: {"200": {$ref: "#/components/responses/Listing"}, default: {$ref: "#/components/responses/Problem"}}
+  /v1/listings/{id}/approval:
+    post:
+      summary: Publishes a pending listing with three tags. For operators.
+      parameters: [{$ref: "#/components/parameters/id"}]
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema:
+              type: object
+              additionalProperties: false
+              required: [version, tags]
+              properties:
+                version: {$ref: "#/components/schemas/Id"}
+                tags: {type: array, minItems: 3, maxItems: 3, uniqueItems: true, items: {$ref: "#/components/schemas/Tag"}}
+      responses: {"200": {$ref: "#/components/responses/Listing"}, default: {$ref: "#/components/responses/Problem"}}
+  /v1/listings/{id}/rejection:
+    post:
+      summary: Rejects a pending listing. For operators.
+      parameters: [{$ref: "#/components/parameters/id"}]
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema:
+              type: object
+              additionalProperties: false
+              required: [version, reason]
+              properties:
+                version: {$ref: "#/components/schemas/Id"}
+                reason: {type: string, minLength: 1, maxLength: 500}
+      responses: {"200": {$ref: "#/components/responses/Listing"}, default: {$ref: "#/components/responses/Problem"}}
+  /v1/me/listings:
+    get:
+      summary: The caller's listings, the newest first.
+      parameters: [{$ref: "#/components/parameters/cursor"}, {$ref: "#/components/parameters/limit"}]
+      responses: {"200": {$ref: "#/components/responses/Listings"}, default: {$ref: "#/components/responses/Problem"}}
+  /v1/review-queue:
+    get:
+      summary: The pending listings, the oldest first. For operators.
+      parameters: [{$ref: "#/components/parameters/cursor"}, {$ref: "#/components/parameters/limit"}]
+      responses: {"200": {$ref: "#/components/responses/Listings"}, default: {$ref: "#/components/responses/Problem"}}
+  /v1/listings/{id}/test-drives:
+    parameters: [{$ref: "#/components/parameters/id"}]
+    get:
+      summary: The coming hours for which the car is booked.
+      security: []
+      responses:
+        "200":
+          description: The start of each hour.
+          content:
+            application/json:
+              schema: {type: object, required: [booked], properties: {booked: {type: array, items: {type: integer}}}}
+        default: {$ref: "#/components/responses/Problem"}
+    post:
+      summary: Books a test drive for a full hour in the next 30 days.
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema:
+              type: object
+              additionalProperties: false
+              required: [startsAt]
+              properties: {startsAt: {type: integer, minimum: 1, multipleOf: 3600000}}
+      responses:
+        "201": {description: The booking., content: {application/json: {schema: {$ref: "#/components/schemas/TestDrive"}}}}
+        default: {$ref: "#/components/responses/Problem"}
+  /v1/me/test-drives:
+    get:
+      summary: The test drives in which the caller is the buyer or the seller, the newest first.
+      parameters: [{$ref: "#/components/parameters/cursor"}, {$ref: "#/components/parameters/limit"}]
+      responses:
+        "200":
+          description: A page of bookings.
+          content:
+            application/json:
+              schema:
+                type: object
+                required: [items]
+                properties:
+                  items: {type: array, items: {$ref: "#/components/schemas/TestDrive"}}
+                  next: {$ref: "#/components/schemas/Id"}
+        default: {$ref: "#/components/responses/Problem"}
+  /v1/test-drives/{id}:
+    delete:
+      summary: Cancels a test drive. For its buyer and its seller.
+      parameters: [{$ref: "#/components/parameters/id"}]
+      responses: {"204": {description: Done.}, default: {$ref: "#/components/responses/Problem"}}
+
+  # Search
+
+  # Recommendations
+
+  # Valuation
+
+  # Comments
+
+  # The detail page
+
+  # Cart, orders and coupons
+
+  # Weekly offers
+
+  # Ads
+
+  # The storefront
+
+components:
+  securitySchemes:
+    bearer: {type: http, scheme: bearer, bearerFormat: JWT}
+  parameters:
+    id: {name: id, in: path, required: true, schema: {$ref: "#/components/schemas/Id"}}
+    cursor: {name: cursor, in: query, description: The `next` of the page before., schema: {$ref: "#/components/schemas/Id"}}
+    limit: {name: limit, in: query, schema: {type: integer, minimum: 1, maximum: 100, default: 20}}
+  requestBodies:
+    RefreshToken:
+      required: true
+      content:
+        application/json:
+          schema:
+            type: object
+            additionalProperties: false
+            required: [refreshToken]
+            properties: {refreshToken: {type: string, minLength: 1, maxLength: 128}}
+    Submission:
+      required: true
+      content:
+        application/json:
+          schema:
+            type: object
+            additionalProperties: false
+            required: [title, brand, series, model, city, price, km, months, inspection]
+            properties:
+              title: {type: string, minLength: 1, maxLength: 120}
+              description: {type: string, maxLength: 4000, nullable: true}
+              brand: {type: string, minLength: 1, maxLength: 40}
+              series: {type: string, minLength: 1, maxLength: 40}
+              model: {type: string, minLength: 1, maxLength: 60}
+              city: {type: string, minLength: 1, maxLength: 40}
+              price: {type: integer, minimum: 100, maximum: 10000000000}
+              newPrice: {type: integer, minimum: 1, maximum: 10000000000, nullable: true}
+              km: {type: integer, minimum: 0, maximum: 10000000}
+              months: {type: integer, minimum: 0, maximum: 1200}
+              inspection: {$ref: "#/components/schemas/Inspection"}
+              retention: {type: integer, minimum: 0, maximum: 10000, nullable: true, description: Basis points; 0 by default.}
+              units: {type: integer, minimum: 1, maximum: 1000, nullable: true, description: 1 by default. It cannot be changed.}
+  responses:
+    Problem:
+      description: An error. `field` names the field or the parameter that is wrong.
+      content:
+        application/problem+json:
+          schema:
+            type: object
+            required: [type, title, status, detail]
+            properties:
+              type: {type: string}
+              title: {type: string}
+              status: {type: integer}
+              detail: {type: string}
+              field: {type: string}
+    Status:
+      description: It is.
+      content: {application/json: {schema: {type: object, required: [status], properties: {status: {type: string}}}}}
+    Account:
+      description: The account.
+      content: {application/json: {schema: {$ref: "#/components/schemas/Account"}}}
+    Session:
+      description: Tokens. The edge accepts the access token too.
+      content:
+        application/json:
+          schema:
+            type: object
+            required: [accessToken, expiresIn, refreshToken, account]
+            properties:
+              accessToken: {type: string}
+              expiresIn: {type: integer, description: Seconds.}
+              refreshToken: {type: string}
+              account: {$ref: "#/components/schemas/Account"}
+    Listing:
+      description: The listing.
+      content: {application/json: {schema: {$ref: "#/components/schemas/Listing"}}}
+    Listings:
+      description: A page of listings.
+      content:
+        application/json:
+          schema:
+            type: object
+            required: [items]
+            properties:
+              items: {type: array, items: {$ref: "#/components/schemas/Listing"}}
+              next: {$ref: "#/components/schemas/Id"}
+  schemas:
+    Id: {type: integer, minimum: 1, maximum: 9007199254740991}
+    Tag: {type: string, minLength: 1, maxLength: 20, pattern: "^[^,]+$"}
+
+    # Accounts
+    Email: {type: string, maxLength: 254, pattern: "^[A-Za-z0-9._%+'-]+@[A-Za-z0-9._%+'-]+$"}
+    Role: {type: string, enum: [buyer, seller, operator]}
+    Account:
+      type: object
+      required: [id, email, name, roles, tags]
+      properties:
+        id: {$ref: "#/components/schemas/Id"}
+        email: {type: string}
+        name: {type: string}
+        roles: {type: array, items: {$ref: "#/components/schemas/Role"}}
+        tags: {type: array, items: {type: string}}
+
+    # Listings
+    Inspection:
+      description: >-
+        Grades from 0 (no damage) to 3 (severe) for major faults, exterior, interior, chassis,
+        engine bay and road test.
+      type: array
+      minItems: 6
+      maxItems: 6
+      items: {type: integer, minimum: 0, maximum: 3}
+    Listing:
+      type: object
+      required: [id, seller, state, version, title, description, brand, series, model, city, price, deposit,
+        km, months, inspection, retention, units, tags, views, rating, ratings]
+      properties:
+        id: {$ref: "#/components/schemas/Id"}
+        seller: {$ref: "#/components/schemas/Id"}
+        state: {type: string, enum: [pending, published, rejected, withdrawn, sold]}
+        version: {type: integer}
+        title: {type: string}
+        description: {type: string}
+        brand: {type: string}
+        series: {type: string}
+        model: {type: string}
+        city: {type: string}
+        price: {type: integer}
+        deposit: {type: integer}
+        newPrice: {type: integer}
+        km: {type: integer}
+        months: {type: integer}
+        inspection: {$ref: "#/components/schemas/Inspection"}
+        retention: {type: integer}
+        units: {type: integer}
+        tags: {type: array, items: {type: string}}
+        reason: {type: string, description: Why it was rejected.}
+        views: {type: integer}
+        rating: {type: integer, description: The mean in hundredths of a star; 0 without ratings.}
+        ratings: {type: integer}
+        publishedAt: {type: integer}
+    TestDrive:
+      type: object
+      required: [id, listing, seller, buyer, startsAt]
+      properties:
+        id: {$ref: "#/components/schemas/Id"}
+        listing: {$ref: "#/components/schemas/Id"}
+        seller: {$ref: "#/components/schemas/Id"}
+        buyer: {$ref: "#/components/schemas/Id"}
+        startsAt: {type: integer}
+
+    # Search and recommendations
+
+    # Valuation, comments and the detail page
+
+    # Cart, orders and coupons
+
+    # Weekly offers and ads
