@@ -19,8 +19,12 @@ struct Account: Sendable, Encodable {
         id = row.integer("id")
         email = row.text("email")
         name = row.text("name")
-        roles = [.buyer] + (row.flag("is_seller") ? [.seller] : []) + (row.flag("is_operator") ? [.operator] : [])
-        tags = row.text("tags").utf8.split(separator: UInt8(ascii: ",")).map { String(Substring($0)) }
+        roles =
+            [.buyer] + (row.flag("is_seller") ? [.seller] : [])
+            + (row.flag("is_operator") ? [.operator] : [])
+        tags = row.text("tags").utf8.split(separator: UInt8(ascii: ",")).map {
+            String(Substring($0))
+        }
         tokenVersion = row.integer("token_version")
     }
 

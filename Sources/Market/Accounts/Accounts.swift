@@ -30,7 +30,8 @@ struct Accounts: Sendable {
     init(_ platform: Platform) throws {
         self.platform = platform
         passwords = try Passwords(platform.settings)
-        addressRate = Int(try platform.settings.integer("SIGN_IN_RATE", default: 30, in: 1...1_000_000))
+        addressRate = Int(
+            try platform.settings.integer("SIGN_IN_RATE", default: 30, in: 1...1_000_000))
     }
 
     func register(in registry: inout Registry) {
@@ -59,7 +60,8 @@ struct Accounts: Sendable {
             VALUES (\(email), \(name), \(passwordHash), \(isSeller), 0, '', 0, \(nowMs))
             """)
         guard isNew else {
-            throw Problem.conflict("email-taken", "email is registered already; sign in", field: "email")
+            throw Problem.conflict(
+                "email-taken", "email is registered already; sign in", field: "email")
         }
         let id = db.lastInsertedID
         return id
@@ -95,7 +97,9 @@ struct Accounts: Sendable {
             throw Problem.unauthorized("the e-mail address or the password is wrong")
         }
         return try .json(
-            await platform.database.write { try Sessions.open(for: row.integer("id"), platform, in: $0) },
+            await platform.database.write {
+                try Sessions.open(for: row.integer("id"), platform, in: $0)
+            },
             status: .created)
     }
 
@@ -107,7 +111,8 @@ struct Accounts: Sendable {
             }
         }
         guard let grant else {
-            throw Problem.unauthorized("the refresh token is used, expired or unknown; sign in again")
+            throw Problem.unauthorized(
+                "the refresh token is used, expired or unknown; sign in again")
         }
         return try .json(grant)
     }
@@ -121,7 +126,8 @@ struct Accounts: Sendable {
     private func signOutEverywhere(_ call: Call) async throws -> Response {
         let id = try await call.user().id
         try await platform.database.write { db in
-            try db.execute("UPDATE market_accounts SET token_version = token_version + 1 WHERE id = \(id)")
+            try db.execute(
+                "UPDATE market_accounts SET token_version = token_version + 1 WHERE id = \(id)")
             try db.execute("DELETE FROM market_sessions WHERE account_id = \(id)")
             try Jobs.add("disconnect", key: String(id), in: db)
         }
@@ -135,7 +141,8 @@ struct Accounts: Sendable {
     private func list(_ call: Call) async throws -> Response {
         _ = try await call.user(.operator)
         let paging = try Paging(call)
-        let filter: SQL = try call.query("email").optional.map { "email = \(try $0.email())" } ?? "1 = 1"
+        let filter: SQL =
+            try call.query("email").optional.map { "email = \(try $0.email())" } ?? "1 = 1"
         let rows = try await platform.database.read {
             try $0.rows("SELECT * FROM market_accounts WHERE \(filter) AND \(paging.newestFirst)")
         }
@@ -144,7 +151,9 @@ struct Accounts: Sendable {
 
     private func setRoles(_ call: Call) async throws -> Response {
         _ = try await call.user(.operator)
-        let roles = try await call.body("roles")["roles"].list(0...3).map { try $0.choice(Account.Role.self) }
+        let roles = try await call.body("roles")["roles"].list(0...3).map {
+            try $0.choice(Account.Role.self)
+        }
         return try await update(
             call.path("id").id(),
             "is_seller = \(roles.contains(.seller)), is_operator = \(roles.contains(.operator))")
@@ -169,11 +178,12 @@ struct Accounts: Sendable {
 extension Field {
     /// An ASCII address that is safe in a mail header, in lower case.
     func email() throws(Problem) -> String {
-        let text = try text(3...254).lowercased()
+        let text = try text(3...254)
         let parts = text.utf8.split(separator: UInt8(ascii: "@"), omittingEmptySubsequences: false)
-        let allowed = Set("abcdefghijklmnopqrstuvwxyz0123456789._%+'-".utf8)
+        let allowed = Set(
+            "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789._%+'-".utf8)
         guard parts.count == 2, parts.allSatisfy({ !$0.isEmpty && $0.allSatisfy(allowed.contains) })
         else { throw .invalid(name, "must be an address like ann@example.com") }
-        return text
+        return text.lowercased()
     }
 }

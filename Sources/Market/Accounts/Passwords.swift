@@ -31,7 +31,9 @@ struct Passwords: Sendable {
         return Crypto.equal(try await derive(password, salt: salt, parameters), key)
     }
 
-    private func derive(_ password: String, salt: [UInt8], _ parameters: [UInt64]) async throws -> [UInt8] {
+    private func derive(_ password: String, salt: [UInt8], _ parameters: [UInt64]) async throws
+        -> [UInt8]
+    {
         // Keyboards differ in how they compose the same characters.
         let text = password.precomposedStringWithCompatibilityMapping
         return try await threads.run {
@@ -39,7 +41,9 @@ struct Passwords: Sendable {
             let result = EVP_PBE_scrypt(
                 text, text.utf8.count, salt, salt.count, 1 << parameters[0], parameters[1],
                 parameters[2], 2 << 30, &key, 32)
-            guard result == 1 else { throw Unavailable("password checking", "scrypt has no memory") }
+            guard result == 1 else {
+                throw Unavailable("password checking", "scrypt has no memory")
+            }
             return key
         }
     }

@@ -14,7 +14,9 @@ enum Sessions {
 
     static func open(for id: Int64, _ platform: Platform, in db: any Connection) throws -> Grant {
         try Account.lock(id, in: db)
-        guard let account = try Account.find(id, in: db) else { throw Problem.notFound("account \(id)") }
+        guard let account = try Account.find(id, in: db) else {
+            throw Problem.notFound("account \(id)")
+        }
         let token = Crypto.base64URL(Crypto.randomBytes(32))
         try db.execute(
             """
@@ -26,17 +28,23 @@ enum Sessions {
             SELECT id FROM market_sessions WHERE account_id = \(id)
             ORDER BY id DESC LIMIT 1 OFFSET \(maxPerAccount - 1)
             """)
-        try db.execute("DELETE FROM market_sessions WHERE account_id = \(id) AND id < \(oldestKept)")
-        return Grant(accessToken: try platform.tokens.issue(for: account), refreshToken: token, account: account)
+        try db.execute(
+            "DELETE FROM market_sessions WHERE account_id = \(id) AND id < \(oldestKept)")
+        return Grant(
+            accessToken: try platform.tokens.issue(for: account), refreshToken: token,
+            account: account)
     }
 
     /// Ends a session, and returns its account if it was still open.
     static func close(_ token: String, nowMs: Int64, in db: any Connection) throws -> Int64? {
-        guard let row = try db.row("SELECT * FROM market_sessions WHERE digest = \(Crypto.digest(token))")
+        guard
+            let row = try db.row(
+                "SELECT * FROM market_sessions WHERE digest = \(Crypto.digest(token))")
         else { return nil }
         // Signing out everywhere takes the same lock, so no refresh slips past it.
         try Account.lock(row.integer("account_id"), in: db)
-        let wasOpen = try db.execute("DELETE FROM market_sessions WHERE id = \(row.integer("id"))") == 1
+        let wasOpen =
+            try db.execute("DELETE FROM market_sessions WHERE id = \(row.integer("id"))") == 1
         return wasOpen && row.integer("expires_ms") > nowMs ? row.integer("account_id") : nil
     }
 }

@@ -31,9 +31,11 @@ struct Tokens: Sendable {
         for entry in isRing ? text.split(separator: ",") : [text[...]] {
             let id = isRing ? String(entry.prefix { $0 != ":" }) : nil
             let key = entry.dropFirst(id.map { $0.count + 1 } ?? 0)
-            let bytes = key.hasPrefix("base64:") ? Crypto.bytes(base64: key.dropFirst(7)) : Array(key.utf8)
+            let bytes =
+                key.hasPrefix("base64:") ? Crypto.bytes(base64: key.dropFirst(7)) : Array(key.utf8)
             guard let bytes, bytes.count >= 16 else {
-                throw SettingError(variable: name, "needs keys of at least 16 bytes, as text or as base64:…")
+                throw SettingError(
+                    variable: name, "needs keys of at least 16 bytes, as text or as base64:…")
             }
             keys.append((id, bytes))
         }
@@ -50,7 +52,8 @@ struct Tokens: Sendable {
             sub: String(account.id), exp: MarketClock.systemMs / 1_000 + Self.lifetimeSeconds,
             ver: account.tokenVersion, aud: audience, iss: issuer, tags: account.tags,
             info: ["name": account.name])
-        let signed = try Crypto.base64URL(JSONEncoder().encode(header)) + "."
+        let signed =
+            try Crypto.base64URL(JSONEncoder().encode(header)) + "."
             + Crypto.base64URL(JSONEncoder().encode(claims))
         return signed + "." + Crypto.base64URL(Crypto.hmacSHA256(signed, key: keys[0].bytes))
     }

@@ -51,7 +51,8 @@ struct Serve: AsyncParsableCommand {
         try await MarketCommand.reportingErrors {
             var registry = Registry(try await Platform(Settings()))
             try await Services.register(in: &registry)
-            try await MarketServer(registry).run(on: http) { [log = registry.platform.log] address in
+            try await MarketServer(registry).run(on: http) {
+                [log = registry.platform.log] address in
                 log.info("listening on http://\(address)")
                 guard let readyFile else { return }
                 do { try MarketCommand.writeReadyFile(readyFile, ["http": "\(address)"]) } catch {
@@ -72,7 +73,9 @@ struct GrantOperator: AsyncParsableCommand {
     func run() async throws {
         try await MarketCommand.reportingErrors {
             let found = try await Platform.database(Settings()).write {
-                try $0.execute("UPDATE market_accounts SET is_operator = 1 WHERE email = \(email.lowercased())")
+                try $0.execute(
+                    "UPDATE market_accounts SET is_operator = 1 WHERE email = \(email.lowercased())"
+                )
             }
             guard found == 1 else { throw Problem.notFound("an account of \(email)") }
             print("\(email) is an operator")

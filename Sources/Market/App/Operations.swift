@@ -12,7 +12,8 @@ struct Operations: Sendable {
             return try .json(["status": "ready"])
         }
         let specification = ByteBuffer(bytes: PackageResources.openapi_yaml)
-        registry.routes.get("/openapi.yaml") { _ in .bytes(specification, type: "application/yaml") }
+        registry.routes.get("/openapi.yaml") { _ in .bytes(specification, type: "application/yaml")
+        }
         registry.routes.get("/v1/jobs", Jobs(platform: platform).failing)
     }
 }

@@ -32,7 +32,9 @@ final class Platform: Sendable {
         let replicas = try settings.text("READ_URLS")?.split(whereSeparator: \.isWhitespace) ?? []
         let database: any Database
         if url.hasPrefix("sqlite:"), url != "sqlite:" {
-            guard replicas.isEmpty else { throw SettingError("READ_URLS", "needs a MySQL database") }
+            guard replicas.isEmpty else {
+                throw SettingError("READ_URLS", "needs a MySQL database")
+            }
             database = try SQLiteDatabase(path: String(url.dropFirst("sqlite:".count)))
         } else if url.hasPrefix("mysql:") {
             database = MySQLDatabase(

@@ -19,7 +19,8 @@ struct Settings: Sendable {
     ) throws(SettingError) -> Int64 {
         guard let text = try text(name) else { return fallback }
         guard let number = Int64(text), range.contains(number) else {
-            throw SettingError(name, "is \(text); use an integer from \(range.lowerBound) to \(range.upperBound)")
+            throw SettingError(
+                name, "is \(text); use an integer from \(range.lowerBound) to \(range.upperBound)")
         }
         return number
     }
@@ -36,7 +37,8 @@ struct Settings: Sendable {
     func variable(_ name: String) throws(SettingError) -> String? {
         guard let path = environment[name + "_FILE"] else { return environment[name] }
         guard let text = try? String(contentsOfFile: path, encoding: .utf8) else {
-            throw SettingError(variable: name + "_FILE", "names \(path), which cannot be read as text")
+            throw SettingError(
+                variable: name + "_FILE", "names \(path), which cannot be read as text")
         }
         return text.trimmingCharacters(in: CharacterSet.newlines.union(["\u{FEFF}"]))
     }

@@ -18,7 +18,8 @@ struct EventConsumer: Sendable {
     /// Handles one page. An event that fails is not acknowledged, and comes again after its lease.
     func consumePage() async throws {
         let events = try await platform.edge.call(
-            .eventsRead(Self.group, count: 100, wait: .seconds(1), lease: .milliseconds(platform.leaseMs)))
+            .eventsRead(
+                Self.group, count: 100, wait: .seconds(1), lease: .milliseconds(platform.leaseMs)))
         var handled: [String] = []
         for event in events {
             platform.edge.apply(event)
@@ -40,7 +41,9 @@ struct EventConsumer: Sendable {
         // An edge that was restored from a backup may give a new event an id that was used before.
         let key = "\(event.id)@\(event.time ?? "")"
         try await platform.database.write { db in
-            guard try db.insertIfNew("INSERT INTO market_events VALUES (\(key), \(MarketClock.systemMs))")
+            guard
+                try db.insertIfNew(
+                    "INSERT INTO market_events VALUES (\(key), \(MarketClock.systemMs))")
             else { return }
             for handler in handlers { try handler(event, db) }
         }

@@ -76,13 +76,19 @@ struct Jobs: Sendable {
             let dueMs = platform.clock.nowMs + backoffMs
             platform.log.warning(
                 "job failed and will be retried",
-                metadata: ["kind": "\(kind)", "key": "\(job.text("job_key"))", "error": "\(reason)"])
+                metadata: [
+                    "kind": "\(kind)", "key": "\(job.text("job_key"))", "error": "\(reason)",
+                ])
             try await platform.database.write {
-                try $0.execute("UPDATE market_jobs SET due_ms = \(dueMs), last_error = \(reason) WHERE id = \(id)")
+                try $0.execute(
+                    "UPDATE market_jobs SET due_ms = \(dueMs), last_error = \(reason) WHERE id = \(id)"
+                )
             }
             return
         }
-        try await platform.database.write { try $0.execute("DELETE FROM market_jobs WHERE id = \(id)") }
+        try await platform.database.write {
+            try $0.execute("DELETE FROM market_jobs WHERE id = \(id)")
+        }
     }
 
     /// The jobs whose last attempt failed, for operators.
@@ -97,7 +103,8 @@ struct Jobs: Sendable {
         _ = try await call.user(.operator)
         let paging = try Paging(call)
         let rows = try await platform.database.readLatest {
-            try $0.rows("SELECT * FROM market_jobs WHERE last_error IS NOT NULL AND \(paging.oldestFirst)")
+            try $0.rows(
+                "SELECT * FROM market_jobs WHERE last_error IS NOT NULL AND \(paging.oldestFirst)")
         }
         return try .json(
             paging.page(of: rows) {

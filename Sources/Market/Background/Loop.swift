@@ -18,7 +18,8 @@ struct Loop: Sendable {
                 if !hasMore { try await Task.sleep(for: pause) }
             } catch {
                 if !isFailing, !Task.isCancelled {
-                    log.warning("\(name) failed and will be retried", metadata: ["error": "\(error)"])
+                    log.warning(
+                        "\(name) failed and will be retried", metadata: ["error": "\(error)"])
                 }
                 isFailing = true
                 try? await Task.sleep(for: .milliseconds(500))

@@ -27,7 +27,9 @@ struct Migration: Sendable {
                 }
             }
             defer {
-                if db.dialect == .mysql { _ = try? db.rows("SELECT RELEASE_LOCK('market_migrations')") }
+                if db.dialect == .mysql {
+                    _ = try? db.rows("SELECT RELEASE_LOCK('market_migrations')")
+                }
             }
             try run(.table("market_migrations", "number BIGINT PRIMARY KEY, applied_ms BIGINT"), db)
             let applied = try db.rows("SELECT number FROM market_migrations")
@@ -46,14 +48,16 @@ struct Migration: Sendable {
         let isMySQL = db.dialect == .mysql
         switch step {
         case .table(let name, let columns):
-            let key = isMySQL ? "BIGINT PRIMARY KEY AUTO_INCREMENT" : "INTEGER PRIMARY KEY AUTOINCREMENT"
+            let key =
+                isMySQL ? "BIGINT PRIMARY KEY AUTO_INCREMENT" : "INTEGER PRIMARY KEY AUTOINCREMENT"
             let options = isMySQL ? "ENGINE=InnoDB CHARSET=utf8mb4 COLLATE=utf8mb4_bin" : ""
             let body = columns.replacing("id ID", with: "id \(key)")
             try db.execute("CREATE TABLE IF NOT EXISTS \(raw: name) (\(raw: body)) \(raw: options)")
         case .index(let name, let table, let columns, let unique):
             let kind = (unique ? "UNIQUE INDEX" : "INDEX") + (isMySQL ? "" : " IF NOT EXISTS")
             do {
-                try db.execute("CREATE \(raw: kind) \(raw: name) ON \(raw: table) (\(raw: columns))")
+                try db.execute(
+                    "CREATE \(raw: kind) \(raw: name) ON \(raw: table) (\(raw: columns))")
             } catch let error as SQLError where error.code == duplicateIndexOfMySQL {}
         }
     }

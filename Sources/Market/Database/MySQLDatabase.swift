@@ -53,7 +53,8 @@ final class MySQLDatabase: Database {
         func avoid() { avoidedUntil.withLock { $0 = .now + .seconds(5) } }
 
         func run<Value: Sendable>(
-            inTransaction: Bool = false, _ body: @escaping @Sendable (any Connection) throws -> Value
+            inTransaction: Bool = false,
+            _ body: @escaping @Sendable (any Connection) throws -> Value
         ) async throws -> Value {
             try await threads.run { [self] in
                 for _ in 0..<Self.attempts {
@@ -62,7 +63,7 @@ final class MySQLDatabase: Database {
                     defer { idle.withLock { $0 = session.isLost ? [] : $0 + [session] } }
                     let value: Value
                     do {
-                        if inTransaction { _ = try session.execute("START TRANSACTION") }
+                        if inTransaction { try session.execute("START TRANSACTION") }
                         value = try body(session)
                     } catch {
                         if inTransaction, !session.isLost { _ = try? session.execute("ROLLBACK") }
@@ -73,7 +74,7 @@ final class MySQLDatabase: Database {
                         throw error
                     }
                     // Not retried: a commit whose reply is lost may have taken effect.
-                    if inTransaction { _ = try session.execute("COMMIT") }
+                    if inTransaction { try session.execute("COMMIT") }
                     return value
                 }
                 throw Unavailable("the database", "\(Self.attempts) attempts ended in deadlocks")

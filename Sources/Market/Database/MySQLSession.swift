@@ -58,6 +58,7 @@ final class MySQLSession: Connection, @unchecked Sendable {
 
     private(set) var lastInsertedID: Int64 = 0
 
+    @discardableResult
     func execute(_ sql: SQL) throws -> Int {
         try send(sql)
         if let result = mysql_store_result(handle) { mysql_free_result(result) }
@@ -139,7 +140,9 @@ extension MySQLSession.Address {
         guard let url = URLComponents(string: text), url.scheme == "mysql", let name = url.host,
             !name.isEmpty, let user = url.user, url.path.count > 1,
             (1...65_535).contains(url.port ?? 3_306)
-        else { throw SettingError(setting, "must be like mysql://user:password@host:3306/database") }
+        else {
+            throw SettingError(setting, "must be like mysql://user:password@host:3306/database")
+        }
         let options = Dictionary((url.queryItems ?? []).map { ($0.name, $0.value ?? "") }) { $1 }
         if let unknown = options.keys.first(where: { $0 != "tls" && $0 != "ca" }) {
             throw SettingError(setting, "has the option \(unknown); only tls and ca are known")

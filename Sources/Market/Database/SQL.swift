@@ -11,8 +11,8 @@ struct SQL: Sendable, ExpressibleByStringInterpolation, StringInterpolationProto
 
     mutating func appendLiteral(_ text: String) { texts[texts.count - 1] += text }
 
-    mutating func appendInterpolation(_ value: some SQLValueConvertible) {
-        values.append(value.sqlValue)
+    mutating func appendInterpolation(_ value: (some SQLValueConvertible)?) {
+        values.append(value?.sqlValue ?? .null)
         texts.append("")
     }
 
@@ -56,9 +56,6 @@ extension Int64: SQLValueConvertible { var sqlValue: SQLValue { .integer(self) }
 extension Int: SQLValueConvertible { var sqlValue: SQLValue { .integer(Int64(self)) } }
 extension Bool: SQLValueConvertible { var sqlValue: SQLValue { .integer(self ? 1 : 0) } }
 extension String: SQLValueConvertible { var sqlValue: SQLValue { .text(self) } }
-extension Optional: SQLValueConvertible where Wrapped: SQLValueConvertible {
-    var sqlValue: SQLValue { self?.sqlValue ?? .null }
-}
 extension SQLValueConvertible where Self: RawRepresentable<String> {
     var sqlValue: SQLValue { .text(rawValue) }
 }

@@ -67,7 +67,8 @@ struct Listing: Codable, Sendable {
 
     static func find(_ id: Int64, locking: Bool = false, in db: any Connection) throws -> Listing? {
         let lock = locking ? db.forUpdate : ""
-        return try db.row("SELECT * FROM market_listings WHERE id = \(id) \(lock)").map(Listing.init)
+        return try db.row("SELECT * FROM market_listings WHERE id = \(id) \(lock)").map(
+            Listing.init)
     }
 
     /// - Throws: status 404 unless the listing is published or sold.

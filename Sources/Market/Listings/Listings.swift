@@ -29,8 +29,12 @@ struct Listings: Sendable {
                 id ID, listing_id BIGINT NOT NULL, seller_id BIGINT NOT NULL, buyer_id BIGINT NOT NULL,
                 starts_ms BIGINT NOT NULL
                 """),
-            .index("market_drives_car", on: "market_test_drives", "listing_id, starts_ms", unique: true),
-            .index("market_drives_buyer", on: "market_test_drives", "buyer_id, starts_ms", unique: true),
+            .index(
+                "market_drives_car", on: "market_test_drives", "listing_id, starts_ms", unique: true
+            ),
+            .index(
+                "market_drives_buyer", on: "market_test_drives", "buyer_id, starts_ms", unique: true
+            ),
             .index("market_drives_seller", on: "market_test_drives", "seller_id, starts_ms"),
         ])
 
@@ -53,7 +57,8 @@ struct Listings: Sendable {
         registry.routes.post("/v1/listings/{id}/rejection", reject)
         registry.routes.get("/v1/me/listings") { call in
             let seller = try await call.user()
-            return try await page("seller_id = \(seller.id) AND \(try Paging(call).newestFirst)", call)
+            return try await page(
+                "seller_id = \(seller.id) AND \(try Paging(call).newestFirst)", call)
         }
         registry.routes.get("/v1/review-queue") { call in
             _ = try await call.user(.operator)
@@ -87,9 +92,11 @@ struct Listings: Sendable {
         let listing = try await platform.database.write { db in
             try Account.lock(seller.id, in: db)
             let pending = try db.integer(
-                "SELECT COUNT(*) FROM market_listings WHERE seller_id = \(seller.id) AND state = 'pending'")
+                "SELECT COUNT(*) FROM market_listings WHERE seller_id = \(seller.id) AND state = 'pending'"
+            )
             guard pending < Self.maxPendingPerSeller else {
-                throw Problem.conflict("limit", "\(pending) of your listings are waiting for review")
+                throw Problem.conflict(
+                    "limit", "\(pending) of your listings are waiting for review")
             }
             return try Listing.find(add(submission, seller: seller.id, in: db), in: db)
         }
@@ -100,7 +107,8 @@ struct Listings: Sendable {
         let id = try call.path("id").id()
         let user = try await call.optionalUser()
         let listing = try await platform.database.readLatest { try Listing.find(id, in: $0) }
-        guard let listing, listing.isPublic || listing.seller == user?.id || user?.isOperator == true
+        guard let listing,
+            listing.isPublic || listing.seller == user?.id || user?.isOperator == true
         else { throw Problem.notFound("listing \(id)") }
         return try .json(listing)
     }
@@ -112,10 +120,14 @@ struct Listings: Sendable {
         return try await change(call) { listing in
             try Self.checkOwner(seller, of: listing)
             guard submission.units ?? listing.units == listing.units else {
-                throw Problem.conflict("fixed", "units cannot be changed; submit another listing", field: "units")
+                throw Problem.conflict(
+                    "fixed", "units cannot be changed; submit another listing", field: "units")
             }
-            let columns = submission.columns(depositRate: depositRate).map { SQL("\(raw: $0.name) = \($0.value)") }
-            return "state = 'pending', reason = NULL, version = version + 1, \(SQL.joined(columns, by: ", "))"
+            let columns = submission.columns(depositRate: depositRate).map {
+                SQL("\(raw: $0.name) = \($0.value)")
+            }
+            return
+                "state = 'pending', reason = NULL, version = version + 1, \(SQL.joined(columns, by: ", "))"
         }
     }
 
@@ -130,23 +142,27 @@ struct Listings: Sendable {
     private func approve(_ call: Call) async throws -> Response {
         _ = try await call.user(.operator)
         let body = try await call.body("version", "tags")
-        return try await review(call, body["version"].id(), publication(tags: body["tags"].tags(3...3)))
+        return try await review(
+            call, body["version"].id(), publication(tags: body["tags"].tags(3...3)))
     }
 
     private func reject(_ call: Call) async throws -> Response {
         _ = try await call.user(.operator)
         let body = try await call.body("version", "reason")
         let reason = try body["reason"].text(1...500, multiline: true)
-        return try await review(call, body["version"].id(), "state = 'rejected', reason = \(reason)")
+        return try await review(
+            call, body["version"].id(), "state = 'rejected', reason = \(reason)")
     }
 
     private func review(_ call: Call, _ version: Int64, _ verdict: SQL) async throws -> Response {
         try await change(call) { listing in
             guard listing.state == .pending else {
-                throw Problem.conflict("state", "listing \(listing.id) is \(listing.state), not pending")
+                throw Problem.conflict(
+                    "state", "listing \(listing.id) is \(listing.state), not pending")
             }
             guard listing.version == version else {
-                let detail = "version is \(listing.version) after an edit by the seller; read the listing again"
+                let detail =
+                    "version is \(listing.version) after an edit by the seller; read the listing again"
                 throw Problem.conflict("changed", detail, field: "version")
             }
             return verdict
@@ -163,7 +179,9 @@ struct Listings: Sendable {
                 throw Problem.notFound("listing \(id)")
             }
             let change = try decide(listing)
-            guard listing.state != .sold else { throw Problem.conflict("state", "listing \(id) is sold") }
+            guard listing.state != .sold else {
+                throw Problem.conflict("state", "listing \(id) is sold")
+            }
             try db.execute("UPDATE market_listings SET \(change) WHERE id = \(id)")
             try Listing.changed(id, in: db)
             return try Listing.find(id, in: db)

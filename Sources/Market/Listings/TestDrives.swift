@@ -51,16 +51,21 @@ struct TestDrives: Sendable {
         guard startsMs % MarketClock.hourMs == 0, startsMs > nowMs,
             startsMs <= nowMs + Self.horizonDays * MarketClock.dayMs
         else {
-            throw Problem.invalid("startsAt", "must be a full hour in the next \(Self.horizonDays) days")
+            throw Problem.invalid(
+                "startsAt", "must be a full hour in the next \(Self.horizonDays) days")
         }
         let row = try await platform.database.write { db in
             let listing = try Listing.findPublic(id, in: db)
-            guard listing.state == .published else { throw Problem.conflict("state", "listing \(id) is sold") }
+            guard listing.state == .published else {
+                throw Problem.conflict("state", "listing \(id) is sold")
+            }
             try Account.lock(buyer.id, in: db)
             let upcoming = try db.integer(
-                "SELECT COUNT(*) FROM market_test_drives WHERE buyer_id = \(buyer.id) AND starts_ms > \(nowMs)")
+                "SELECT COUNT(*) FROM market_test_drives WHERE buyer_id = \(buyer.id) AND starts_ms > \(nowMs)"
+            )
             guard upcoming < Self.maxUpcomingPerBuyer else {
-                throw Problem.conflict("limit", "you have \(upcoming) test drives ahead; cancel one first")
+                throw Problem.conflict(
+                    "limit", "you have \(upcoming) test drives ahead; cancel one first")
             }
             let isFree = try db.insertIfNew(
                 """

@@ -21,7 +21,8 @@ final class BlockingPool: Sendable {
     deinit { threads.shutdownGracefully { _ in } }
 
     /// - Throws: `Unavailable` if the queue is full.
-    func run<Value: Sendable>(_ body: @escaping @Sendable () throws -> Value) async throws -> Value {
+    func run<Value: Sendable>(_ body: @escaping @Sendable () throws -> Value) async throws -> Value
+    {
         defer { admitted.subtract(1, ordering: .relaxed) }
         guard admitted.add(1, ordering: .relaxed).newValue <= limit else {
             throw Unavailable(name, "\(limit) calls are waiting")

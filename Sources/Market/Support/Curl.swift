@@ -111,7 +111,8 @@ final class Curl: Sendable {
             downpour_curl_set_callback(curl, CURLOPT_WRITEFUNCTION) { bytes, _, count, this in
                 let handle = Unmanaged<Handle>.fromOpaque(this!).takeUnretainedValue()
                 guard handle.received.count + count <= Curl.maxReplyBytes else { return 0 }
-                handle.received.append(contentsOf: UnsafeRawBufferPointer(start: bytes, count: count))
+                handle.received.append(
+                    contentsOf: UnsafeRawBufferPointer(start: bytes, count: count))
                 return count
             }
             downpour_curl_set_callback(curl, CURLOPT_READFUNCTION) { bytes, _, room, this in

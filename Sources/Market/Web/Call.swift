@@ -91,7 +91,8 @@ struct MarketContext: RequestContext {
 extension Response {
     static var noContent: Response { Response(status: .noContent) }
 
-    static func json(_ value: some Encodable, status: HTTPResponse.Status = .ok) throws -> Response {
+    static func json(_ value: some Encodable, status: HTTPResponse.Status = .ok) throws -> Response
+    {
         let encoder = JSONEncoder()
         encoder.outputFormatting = [.sortedKeys, .withoutEscapingSlashes]
         return bytes(ByteBuffer(bytes: try encoder.encode(value)), status: status)

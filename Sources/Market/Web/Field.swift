@@ -23,7 +23,8 @@ struct Field: Sendable {
         guard case .object(let fields) = value else { throw wrong("a JSON object") }
         if let unknown = fields.keys.sorted().first(where: { !keys.contains($0) }) {
             let known = keys.joined(separator: ", ")
-            throw .invalid(self[String(unknown.prefix(64))].name, "is unknown; the fields are \(known)")
+            throw .invalid(
+                self[String(unknown.prefix(64))].name, "is unknown; the fields are \(known)")
         }
         return self
     }
@@ -99,6 +100,8 @@ struct Field: Sendable {
     }
 
     private func wrong(_ expected: String) -> Problem {
-        .invalid(name.isEmpty ? "body" : name, "\(value == nil ? "is required, and " : "")must be \(expected)")
+        .invalid(
+            name.isEmpty ? "body" : name,
+            "\(value == nil ? "is required, and " : "")must be \(expected)")
     }
 }

@@ -10,9 +10,13 @@ struct Routes {
     mutating func get(_ path: String, _ handler: @escaping Handler) { add(.get, path, handler) }
     mutating func post(_ path: String, _ handler: @escaping Handler) { add(.post, path, handler) }
     mutating func put(_ path: String, _ handler: @escaping Handler) { add(.put, path, handler) }
-    mutating func delete(_ path: String, _ handler: @escaping Handler) { add(.delete, path, handler) }
+    mutating func delete(_ path: String, _ handler: @escaping Handler) {
+        add(.delete, path, handler)
+    }
 
-    private mutating func add(_ method: HTTPRequest.Method, _ path: String, _ handler: @escaping Handler) {
+    private mutating func add(
+        _ method: HTTPRequest.Method, _ path: String, _ handler: @escaping Handler
+    ) {
         precondition(handlers[path]?[method] == nil, "\(method) \(path) has two handlers")
         handlers[path, default: [:]][method] = handler
     }
@@ -28,9 +32,11 @@ struct Routes {
             ]
             for method in methods {
                 let handler = byMethod[method == .head ? .get : method]
-                router.on(RouterPath(path), method: method) { [other] request, context -> Response in
+                router.on(RouterPath(path), method: method) {
+                    [other] request, context -> Response in
                     guard let handler else { throw other }
-                    return try await handler(Call(request: request, context: context, platform: platform))
+                    return try await handler(
+                        Call(request: request, context: context, platform: platform))
                 }
             }
         }
@@ -50,8 +56,11 @@ struct Routes {
                 response = Problem(error, log: platform.log).response
             }
             response.headers[.xContentTypeOptions] = "nosniff"
-            if response.headers[.cacheControl] == nil { response.headers[.cacheControl] = "no-store" }
-            return request.method == .head ? Response(status: response.status, headers: response.headers) : response
+            if response.headers[.cacheControl] == nil {
+                response.headers[.cacheControl] = "no-store"
+            }
+            return request.method == .head
+                ? Response(status: response.status, headers: response.headers) : response
         }
     }
 }

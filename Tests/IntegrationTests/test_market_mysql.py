@@ -1,0 +1,69 @@
+"""The market on MariaDB: migrations, replicas and outages.
+
+`./Tests/run --long` also runs the market's other tests on MariaDB, and this file on MySQL.
+"""
+
+from concurrent.futures import ThreadPoolExecutor
+
+import pytest
+
+from cluster import free_ports
+from market import HOUR_MS, Market
+from node import eventually
+from servers import ORACLE, MariaDB
+
+
+@pytest.fixture
+def start_database(directory):
+    directory.chmod(0o755)
+    ports, made = free_ports(50)[-2:], []
+
+    def start():
+        made.append(MariaDB(directory / f"db{len(made)}", ports[len(made)], len(made) + 1))
+        return made[-1].start()
+
+    yield start
+    for one in made:
+        one.kill()
+
+
+def test_copies_migrate_together_and_outlive_a_restart_of_the_database(marketplace, start_database):
+    database = start_database()
+    marketplace.copies += [
+        Market(marketplace.directory, marketplace.node, f"copy-{number}", database_url=database.url)
+        for number in range(3)]
+    with ThreadPoolExecutor(3) as pool:
+        first, second, _ = pool.map(Market.start, marketplace.copies)
+    listing = first.publish(title="It's a 宝马 \\ 🚗")
+    path = f"/v1/listings/{listing['id']}"
+    assert second.guest.get(path)["title"] == "It's a 宝马 \\ 🚗"
+
+    database.stop()
+    assert first.guest.problem("GET", path)[0] == first.guest.problem("GET", "/readyz")[0] == 503
+    assert first.guest.get("/healthz") == {"status": "alive"}
+    database.start()
+    assert first.guest.get(path) == second.guest.get(path) == listing
+
+    # A copy that died between a migration's steps and its record.
+    database.sql("DELETE FROM market_migrations", "dp")
+    first.kill()
+    assert first.start().guest.get(path) == listing
+
+
+@pytest.mark.skipif(bool(ORACLE), reason="replication is set up in MariaDB's dialect")
+def test_reads_that_may_lag_go_to_a_replica_while_it_is_up(marketplace, start_database):
+    primary, replica = start_database(), start_database()
+    replica.follow(primary)
+    market = marketplace.start(database_url=primary.url, read_urls=replica.url)
+    path = f"/v1/listings/{market.publish()['id']}/test-drives"
+    eventually(lambda: replica.sql("SELECT state FROM market_listings", "dp") == [["published"]])
+    replica.sql("STOP SLAVE")
+
+    # An account and its booking that the replica lacks: sign-in and writes use the primary.
+    hour = (market.now() // HOUR_MS + 24) * HOUR_MS
+    buyer = market.user()
+    buyer.post(path, {"startsAt": hour})
+    assert len(buyer.get("/v1/me/test-drives")["items"]) == 1
+    eventually(lambda: market.guest.get(path) == {"booked": []}, what="a read from the replica")
+    replica.stop()
+    assert market.guest.get(path) == {"booked": [hour]}
