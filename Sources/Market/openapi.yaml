@@ -282,8 +282,199 @@ paths:
   # Cart, orders and coupons
 
   # Weekly offers
+  /v1/offers:
+    get:
+      summary: This week's offers. The times are absent until the week has had its swap.
+      security: []
+      responses:
+        "200": {description: The offers., content: {application/json: {schema: {$ref: "#/components/schemas/Offers"}}}}
+        default: {$ref: "#/components/responses/Problem"}
+    post:
+      summary: Queues an offer for the coming week, in place of the listing's queued one. For operators.
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema:
+              type: object
+              additionalProperties: false
+              required: [listing, price]
+              properties:
+                listing: {$ref: "#/components/schemas/Id"}
+                price: {type: integer, minimum: 100, maximum: 10000000000, description: Below the listing's price.}
+      responses:
+        "201": {description: The offer., content: {application/json: {schema: {$ref: "#/components/schemas/Offer"}}}}
+        default: {$ref: "#/components/responses/Problem"}
+  /v1/offers/queue:
+    get:
+      summary: The offers that are queued for the coming week. For operators.
+      responses:
+        "200": {description: The offers., content: {application/json: {schema: {$ref: "#/components/schemas/Offers"}}}}
+        default: {$ref: "#/components/responses/Problem"}
+  /v1/offers/swaps:
+    get:
+      summary: The record of weekly swaps, the newest first. For operators.
+      parameters: [{$ref: "#/components/parameters/cursor"}, {$ref: "#/components/parameters/limit"}]
+      responses:
+        "200":
+          description: A page of swaps.
+          content:
+            application/json:
+              schema:
+                type: object
+                required: [items]
+                properties:
+                  next: {$ref: "#/components/schemas/Id"}
+                  items:
+                    type: array
+                    items:
+                      type: object
+                      required: [week, startsAt, endsAt, swappedAt, offers]
+                      properties:
+                        week: {type: integer, description: The Monday's date as YYYYMMDD.}
+                        startsAt: {type: integer}
+                        endsAt: {type: integer}
+                        swappedAt: {type: integer}
+                        offers: {type: integer, description: The number of offers that began.}
+        default: {$ref: "#/components/responses/Problem"}
+  /v1/offers/{id}:
+    delete:
+      summary: Removes a queued or running offer. For operators.
+      parameters: [{$ref: "#/components/parameters/id"}]
+      responses: {"204": {description: Done.}, default: {$ref: "#/components/responses/Problem"}}
 
   # Ads
+  /v1/ads:
+    post:
+      summary: Creates an ad that leads either to a listing or to a URL. For operators.
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema:
+              type: object
+              additionalProperties: false
+              required: [slot, title, clickPrice, budget]
+              properties:
+                slot: {$ref: "#/components/schemas/AdSlot"}
+                title: {type: string, minLength: 1, maxLength: 120}
+                listing: {type: integer, minimum: 1, maximum: 9007199254740991, nullable: true}
+                url: {type: string, maxLength: 2000, pattern: "^[Hh][Tt][Tt][Pp][Ss]?://.", nullable: true}
+                weight: {type: integer, minimum: 1, maximum: 1000, nullable: true, description: 1 by default.}
+                clickPrice: {type: integer, minimum: 1, maximum: 1000000}
+                budget: {type: integer, minimum: 1, maximum: 10000000000, description: At least the price of a click.}
+                startsAt: {type: integer, minimum: 1, maximum: 9007199254740991, nullable: true, description: Now by default.}
+                endsAt: {type: integer, minimum: 1, maximum: 9007199254740991, nullable: true, description: Never by default.}
+                hours:
+                  description: The hours of the day in the market's time zone. All by default.
+                  type: array
+                  nullable: true
+                  minItems: 1
+                  maxItems: 24
+                  items: {type: integer, minimum: 0, maximum: 23}
+      responses:
+        "201": {description: The ad., content: {application/json: {schema: {$ref: "#/components/schemas/Ad"}}}}
+        default: {$ref: "#/components/responses/Problem"}
+    get:
+      summary: Lists ads, the newest first. For operators.
+      parameters:
+        - {name: slot, in: query, schema: {$ref: "#/components/schemas/AdSlot"}}
+        - {$ref: "#/components/parameters/cursor"}
+        - {$ref: "#/components/parameters/limit"}
+      responses:
+        "200":
+          description: A page of ads.
+          content:
+            application/json:
+              schema:
+                type: object
+                required: [items]
+                properties:
+                  items: {type: array, items: {$ref: "#/components/schemas/Ad"}}
+                  next: {$ref: "#/components/schemas/Id"}
+        default: {$ref: "#/components/responses/Problem"}
+  /v1/ads/{id}:
+    get:
+      summary: Shows an ad. For operators.
+      parameters: [{$ref: "#/components/parameters/id"}]
+      responses:
+        "200": {description: The ad., content: {application/json: {schema: {$ref: "#/components/schemas/Ad"}}}}
+        default: {$ref: "#/components/responses/Problem"}
+  /v1/ads/{id}/paused:
+    put:
+      summary: Pauses or resumes an ad. For operators.
+      parameters: [{$ref: "#/components/parameters/id"}]
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema: {type: object, additionalProperties: false, required: [paused], properties: {paused: {type: boolean}}}
+      responses:
+        "200": {description: The ad., content: {application/json: {schema: {$ref: "#/components/schemas/Ad"}}}}
+        default: {$ref: "#/components/responses/Problem"}
+  /v1/ads/{id}/top-ups:
+    post:
+      summary: Adds to an ad's budget. For operators.
+      parameters:
+        - {$ref: "#/components/parameters/id"}
+        - {name: Idempotency-Key, in: header, description: Makes a retry add nothing., schema: {type: string, minLength: 1, maxLength: 128}}
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema:
+              type: object
+              additionalProperties: false
+              required: [amount]
+              properties: {amount: {type: integer, minimum: 1, maximum: 10000000000}}
+      responses:
+        "200": {description: The ad., content: {application/json: {schema: {$ref: "#/components/schemas/Ad"}}}}
+        default: {$ref: "#/components/responses/Problem"}
+  /v1/ads/slots/{slot}:
+    get:
+      summary: Picks one of the slot's scheduled ads that have budget left, by weight.
+      security: []
+      parameters: [{name: slot, in: path, required: true, schema: {$ref: "#/components/schemas/AdSlot"}}]
+      responses:
+        "200":
+          description: The ad to show.
+          content:
+            application/json:
+              schema:
+                type: object
+                required: [id, title, clickToken]
+                properties:
+                  id: {$ref: "#/components/schemas/Id"}
+                  title: {type: string}
+                  listing: {$ref: "#/components/schemas/Id"}
+                  url: {type: string}
+                  clickToken: {type: string, description: Counts once and lasts 30 minutes.}
+        "204": {description: The slot has no such ad.}
+        default: {$ref: "#/components/responses/Problem"}
+  /v1/ads/{id}/clicks:
+    post:
+      summary: Charges an ad for a click. The rate is limited by account or else by IP address.
+      security: [{}, {bearer: []}]
+      parameters: [{$ref: "#/components/parameters/id"}]
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema:
+              type: object
+              additionalProperties: false
+              required: [clickToken]
+              properties: {clickToken: {type: string, minLength: 1, maxLength: 128}}
+      responses:
+        "200":
+          description: Whether the click was charged.
+          content:
+            application/json:
+              schema:
+                type: object
+                required: [outcome]
+                properties: {outcome: {type: string, enum: [charged, repeat, exhausted, inactive]}}
+        default: {$ref: "#/components/responses/Problem"}
 
   # The storefront
 
@@ -443,3 +634,40 @@ components:
     # Cart, orders and coupons
 
     # Weekly offers and ads
+    Offer:
+      type: object
+      required: [id, listing, price, valid]
+      properties:
+        id: {$ref: "#/components/schemas/Id"}
+        listing: {$ref: "#/components/schemas/Listing"}
+        price: {type: integer}
+        valid: {type: boolean, description: False once the listing is edited or leaves the market. Only the queue lists such offers.}
+    Offers:
+      type: object
+      required: [items]
+      properties:
+        startsAt: {type: integer}
+        endsAt: {type: integer}
+        items: {type: array, items: {$ref: "#/components/schemas/Offer"}}
+    AdSlot: {type: string, minLength: 1, maxLength: 32, pattern: "^[a-z0-9-]+$"}
+    Ad:
+      description: "`remaining`, `spent` and `clicks` are absent while the edge cannot be reached."
+      type: object
+      required: [id, slot, title, weight, clickPrice, startsAt, paused, budget, wallet]
+      properties:
+        id: {$ref: "#/components/schemas/Id"}
+        slot: {$ref: "#/components/schemas/AdSlot"}
+        title: {type: string}
+        listing: {$ref: "#/components/schemas/Id"}
+        url: {type: string}
+        weight: {type: integer}
+        clickPrice: {type: integer}
+        startsAt: {type: integer}
+        endsAt: {type: integer}
+        hours: {type: array, items: {type: integer}}
+        paused: {type: boolean}
+        budget: {type: integer, description: The first budget and all top-ups.}
+        wallet: {type: string, description: The edge's wallet that holds the remaining budget.}
+        remaining: {type: integer}
+        spent: {type: integer}
+        clicks: {type: integer}

@@ -6,6 +6,8 @@ enum Services {
         Listings.migration,
         SearchOutbox.migration,
         DetailInvalidations.migration,
+        Offers.migration,
+        Ad.migration,
     ]
 
     static func register(in registry: inout Registry) async throws {
@@ -14,5 +16,8 @@ enum Services {
         try Accounts(platform).register(in: &registry)
         try Listings(platform).register(in: &registry)
         TestDrives(platform: platform).register(in: &registry)
+        try WeeklyOffers(platform).register(in: &registry)
+        Ads(platform: platform).register(in: &registry)
+        try AdServing(platform).register(in: &registry)
     }
 }
