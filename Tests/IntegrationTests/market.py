@@ -54,6 +54,9 @@ class Market:
         return clean_environment({**self.variables, **own})
 
     def start(self):
+        return self.launch().wait_until_ready()
+
+    def launch(self):
         """Starts it, on the port that it had before if any."""
         self.directory.mkdir(parents=True, exist_ok=True)
         self.ready_path.unlink(missing_ok=True)
@@ -62,6 +65,9 @@ class Market:
                 [*COMMAND, "serve", "--http", f"127.0.0.1:{self.port or 0}", "--ready-file", self.ready_path],
                 stdin=subprocess.DEVNULL, stdout=log, stderr=log, env=self.environment(),
                 preexec_fn=_die_with_parent)
+        return self
+
+    def wait_until_ready(self):
         eventually(lambda: self.ready_path.exists() or not self.alive(), 60, "the ready file")
         assert self.alive(), f"the market ended with {self.process.returncode}:\n{self.log_tail()}"
         self.port = int(json.loads(self.ready_path.read_text())["http"].rsplit(":", 1)[1])

@@ -73,13 +73,16 @@ def test_bad_input_names_the_field(market, change, field):
 
 @pytest.mark.parametrize("body", [
     b"", b"[]", b"{", b"\xff", b'{"\\ud800": 1}', b'{"name": "\\udc00"}', b'{"name": "\\x"}', b'{"\\u12": 1}',
-    b'{"a\nb": 1}', b'{"name": 1e999}', b'{"name": -}', b"[" * 500 + b"]" * 500, b"[" * 60_000])
+    b'{"a\nb": 1}', b'{"name": 1e999}', b'{"name": -}', b"[" * 500 + b"]" * 500, b"[" * 60_000], ids=lambda body: repr(body[:20]))
 def test_a_malformed_body_is_a_problem(market, body):
     assert market.guest.problem("POST", "/v1/accounts", body)[0] == 400
 
 
 def test_a_large_body_another_type_and_another_method_are_problems(market):
     assert market.guest.problem("POST", "/v1/accounts", {"name": "x" * 70_000}) == (413, "body")
+    assert market.guest.problem("POST", "/v1/accounts", {"name": [0] * 1_001}) == (413, "body")
+    assert market.guest.problem("POST", "/v1/accounts", {"name": [[[[[[[[0]]]]]]]]}) == (400, "body")
+    assert market.guest.problem("POST", "/v1/accounts", {"email": '"[,' * 2_000}) == (400, "email")
     assert market.guest.problem("POST", "/v1/accounts", b"{}", {"Content-Type": "text/plain"})[0] == 415
     assert market.guest.problem("GET", "/v1/nothing")[0] == 404
     assert market.guest.request("PATCH", "/v1/accounts").headers["Allow"] == "GET, POST"

@@ -3,8 +3,6 @@
 `./Tests/run --long` also runs the market's other tests on MariaDB, and this file on MySQL.
 """
 
-from concurrent.futures import ThreadPoolExecutor
-
 import pytest
 
 from cluster import free_ports
@@ -30,10 +28,9 @@ def start_database(directory):
 def test_copies_migrate_together_and_outlive_a_restart_of_the_database(marketplace, start_database):
     database = start_database()
     marketplace.copies += [
-        Market(marketplace.directory, marketplace.node, f"copy-{number}", database_url=database.url)
+        Market(marketplace.directory, marketplace.node, f"copy-{number}", database_url=database.url).launch()
         for number in range(3)]
-    with ThreadPoolExecutor(3) as pool:
-        first, second, _ = pool.map(Market.start, marketplace.copies)
+    first, second, _ = map(Market.wait_until_ready, marketplace.copies)
     listing = first.publish(title="It's a 宝马 \\ 🚗")
     path = f"/v1/listings/{listing['id']}"
     assert second.guest.get(path)["title"] == "It's a 宝马 \\ 🚗"

@@ -29,10 +29,32 @@ struct Call: Sendable {
         } catch {
             throw Problem.invalid("body", "is incomplete")
         }
+        try Self.checkShape(of: buffer.readableBytesView)
         guard String(validating: buffer.readableBytesView, as: UTF8.self) != nil,
             let json = try? JSONDecoder().decode(JSON.self, from: Data(buffer.readableBytesView))
         else { throw Problem.invalid("body", "must be JSON in UTF-8") }
         return try Field(name: "", value: json).object(fields)
+    }
+
+    /// Limits the values and their nesting, because decoding each one is costly.
+    private static func checkShape(of json: ByteBufferView) throws(Problem) {
+        var (depth, values, isInText, isEscaped) = (0, 0, false, false)
+        for byte in json {
+            switch Unicode.Scalar(byte) {
+            case _ where isEscaped: isEscaped = false
+            case "\"": isInText.toggle()
+            case let scalar where isInText: isEscaped = scalar == "\\"
+            case "[", "{": (depth, values) = (depth + 1, values + 1)
+            case "]", "}": depth -= 1
+            case ",": values += 1
+            default: break
+            }
+            guard depth <= 8 else { throw .invalid("body", "must be nested at most 8 deep") }
+            guard values <= 1_000 else {
+                let detail = "body must have at most 1000 values"
+                throw Problem(.contentTooLarge, "too-large", detail, field: "body")
+            }
+        }
     }
 
     /// A parameter of the query string, in which `+` is a space.
