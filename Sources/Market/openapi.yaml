@@ -280,6 +280,149 @@ paths:
   # The detail page
 
   # Cart, orders and coupons
+  /v1/cart:
+    get:
+      summary: The caller's cart, with the units that are available.
+      responses:
+        "200": {description: The cart., content: {application/json: {schema: {$ref: "#/components/schemas/Cart"}}}}
+        default: {$ref: "#/components/responses/Problem"}
+  /v1/cart/{id}:
+    parameters: [{$ref: "#/components/parameters/id"}]
+    put:
+      summary: Puts a listing into the cart, or changes its quantity. It checks the stock and reserves nothing.
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema:
+              type: object
+              additionalProperties: false
+              required: [quantity]
+              properties: {quantity: {type: integer, minimum: 1, maximum: 1000}}
+      responses:
+        "200": {description: The cart., content: {application/json: {schema: {$ref: "#/components/schemas/Cart"}}}}
+        default: {$ref: "#/components/responses/Problem"}
+    delete:
+      summary: Takes a listing out of the cart.
+      responses: {"204": {description: Done.}, default: {$ref: "#/components/responses/Problem"}}
+  /v1/checkouts:
+    post:
+      summary: Reserves all items of the cart, or none. A retry with the same key gets the same orders, or the same 409.
+      parameters:
+        - {name: Idempotency-Key, in: header, required: true, schema: {type: string, minLength: 1, maxLength: 255}}
+      requestBody:
+        content:
+          application/json:
+            schema:
+              type: object
+              additionalProperties: false
+              properties: {coupon: {type: integer, minimum: 1, maximum: 9007199254740991, nullable: true}}
+      responses:
+        "201":
+          description: One order for each item.
+          content:
+            application/json:
+              schema:
+                type: object
+                required: [orders]
+                properties: {orders: {type: array, items: {$ref: "#/components/schemas/Order"}}}
+        default: {$ref: "#/components/responses/Problem"}
+  /v1/orders:
+    get:
+      summary: The orders in which the caller is the buyer or the seller, the newest first.
+      parameters:
+        - name: role
+          in: query
+          description: Only the orders in which the caller has this role. With `operator`, all orders.
+          schema: {$ref: "#/components/schemas/Role"}
+        - {name: state, in: query, schema: {$ref: "#/components/schemas/OrderState"}}
+        - $ref: "#/components/parameters/cursor"
+        - $ref: "#/components/parameters/limit"
+      responses:
+        "200":
+          description: A page of orders.
+          content:
+            application/json:
+              schema:
+                type: object
+                required: [items]
+                properties:
+                  items: {type: array, items: {$ref: "#/components/schemas/Order"}}
+                  next: {$ref: "#/components/schemas/Id"}
+        default: {$ref: "#/components/responses/Problem"}
+  /v1/orders/{id}:
+    get:
+      summary: An order. For its buyer, its seller and operators.
+      parameters: [{$ref: "#/components/parameters/id"}]
+      responses:
+        "200": {description: The order., content: {application/json: {schema: {$ref: "#/components/schemas/Order"}}}}
+        default: {$ref: "#/components/responses/Problem"}
+  /v1/orders/{id}/payment:
+    post:
+      summary: Holds the deposit in the buyer's wallet; 402 if the wallet has too little. It can be repeated.
+      parameters: [{$ref: "#/components/parameters/id"}]
+      responses:
+        "200": {description: The order., content: {application/json: {schema: {$ref: "#/components/schemas/Order"}}}}
+        default: {$ref: "#/components/responses/Problem"}
+  /v1/orders/{id}/completion:
+    post:
+      summary: Confirms the handover, and pays the deposit to the seller. For the buyer and operators.
+      parameters: [{$ref: "#/components/parameters/id"}]
+      responses:
+        "200": {description: The order., content: {application/json: {schema: {$ref: "#/components/schemas/Order"}}}}
+        default: {$ref: "#/components/responses/Problem"}
+  /v1/orders/{id}/cancellation:
+    post:
+      summary: Cancels an order and returns its deposit. The buyer can cancel only an unpaid order.
+      parameters: [{$ref: "#/components/parameters/id"}]
+      responses:
+        "200": {description: The order., content: {application/json: {schema: {$ref: "#/components/schemas/Order"}}}}
+        default: {$ref: "#/components/responses/Problem"}
+  /v1/orders/{id}/shipment:
+    put:
+      summary: Advances a paid order's shipment. For the seller and operators.
+      parameters: [{$ref: "#/components/parameters/id"}]
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema:
+              type: object
+              additionalProperties: false
+              required: [state]
+              properties: {state: {type: string, enum: [shipped, delivered]}}
+      responses:
+        "200": {description: The order., content: {application/json: {schema: {$ref: "#/components/schemas/Order"}}}}
+        default: {$ref: "#/components/responses/Problem"}
+  /v1/me/coupons:
+    get:
+      summary: The caller's coupons.
+      responses:
+        "200":
+          description: The coupons.
+          content:
+            application/json:
+              schema:
+                type: object
+                required: [items]
+                properties: {items: {type: array, items: {$ref: "#/components/schemas/Coupon"}}}
+        default: {$ref: "#/components/responses/Problem"}
+  /v1/me/wallet:
+    get:
+      summary: The caller's money on the edge.
+      responses:
+        "200":
+          description: The amounts.
+          content:
+            application/json:
+              schema:
+                type: object
+                required: [balance, held, earnings]
+                properties:
+                  balance: {type: integer, description: What the caller can spend.}
+                  held: {type: integer, description: In deposits; not part of the balance.}
+                  earnings: {type: integer, description: The balance of the caller's wallet as a seller.}
+        default: {$ref: "#/components/responses/Problem"}
 
   # Weekly offers
   /v1/offers:
@@ -632,6 +775,56 @@ components:
     # Valuation, comments and the detail page
 
     # Cart, orders and coupons
+    Cart:
+      type: object
+      required: [items]
+      properties:
+        items:
+          type: array
+          items:
+            type: object
+            required: [listing, quantity, price, available]
+            properties:
+              listing: {$ref: "#/components/schemas/Listing"}
+              quantity: {type: integer}
+              price: {type: integer, description: "Of one unit, with this week's offer."}
+              available: {type: integer, description: Units; 0 if the listing is not on sale.}
+    OrderState:
+      type: string
+      enum: [reserving, reserved, paying, paid, completing, completed, cancelling, cancelled, expired, unconfirmed]
+    Order:
+      type: object
+      description: Amounts are for the whole quantity.
+      required: [id, listing, title, buyer, seller, quantity, price, discount, deposit, balance, state, createdAt]
+      properties:
+        id: {$ref: "#/components/schemas/Id"}
+        listing: {$ref: "#/components/schemas/Id"}
+        title: {type: string}
+        buyer: {$ref: "#/components/schemas/Id"}
+        seller: {$ref: "#/components/schemas/Id"}
+        quantity: {type: integer}
+        price: {type: integer}
+        discount: {type: integer}
+        deposit: {type: integer}
+        balance: {type: integer, description: "The price less the discount and the deposit, paid at the handover."}
+        state: {$ref: "#/components/schemas/OrderState"}
+        createdAt: {type: integer}
+        expiresAt: {type: integer, description: The end of the time to pay. Absent once the deposit is paid.}
+        shipment:
+          type: object
+          required: [state, updatedAt]
+          properties:
+            state: {type: string, enum: [preparing, shipped, delivered, cancelled]}
+            updatedAt: {type: integer}
+    Coupon:
+      type: object
+      required: [id, amount, expiresAt, state]
+      properties:
+        id: {$ref: "#/components/schemas/Id"}
+        amount: {type: integer}
+        expiresAt: {type: integer}
+        state: {type: string, enum: [available, reserved, used, expired]}
+        order: {$ref: "#/components/schemas/Id"}
 
     # Weekly offers and ads
     Offer:

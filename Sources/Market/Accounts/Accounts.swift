@@ -64,6 +64,7 @@ struct Accounts: Sendable {
                 "email-taken", "email is registered already; sign in", field: "email")
         }
         let id = db.lastInsertedID
+        try Coupons.grant(to: id, nowMs: nowMs, in: db)
         return id
     }
 

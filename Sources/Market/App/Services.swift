@@ -6,6 +6,9 @@ enum Services {
         Listings.migration,
         SearchOutbox.migration,
         DetailInvalidations.migration,
+        Cart.migration,
+        Orders.migration,
+        Coupons.migration,
         Offers.migration,
         Ad.migration,
     ]
@@ -16,6 +19,10 @@ enum Services {
         try Accounts(platform).register(in: &registry)
         try Listings(platform).register(in: &registry)
         TestDrives(platform: platform).register(in: &registry)
+        Cart(platform: platform).register(in: &registry)
+        try Orders(platform: platform).register(in: &registry)
+        Coupons(platform: platform).register(in: &registry)
+        try Mailer(platform).register(in: &registry)
         try WeeklyOffers(platform).register(in: &registry)
         Ads(platform: platform).register(in: &registry)
         try AdServing(platform).register(in: &registry)

@@ -1,0 +1,104 @@
+import DownpourClient
+import Foundation
+import Logging
+
+/// The queue of e-mail, and its delivery by SMTP.
+///
+/// A message is queued exactly once and sent at least once. A copy may die after the server has
+/// taken a message, so every attempt has the same Message-ID, by which mailboxes drop duplicates.
+struct Mailer: Sendable {
+    static let table = Migration.Step.table(
+        "market_mail",
+        """
+        id ID, mail_key VARCHAR(64) NOT NULL UNIQUE, account_id BIGINT NOT NULL,
+        address VARCHAR(254) NOT NULL, name VARCHAR(60) NOT NULL, subject TEXT NOT NULL,
+        body TEXT NOT NULL, message_id VARCHAR(32) NOT NULL, state VARCHAR(16) NOT NULL,
+        created_ms BIGINT NOT NULL
+        """)
+
+    private enum State: String, SQLValueConvertible { case queued, sent, rejected, skipped }
+
+    private struct Server {
+        let url: String
+        let from: String
+        let requiresTLS: Bool
+        let curl = Curl("the mail server", connections: 8)
+    }
+
+    private let platform: Platform
+    private let server: Server?
+
+    init(_ platform: Platform) throws {
+        self.platform = platform
+        server = try Self.server(platform.settings)
+    }
+
+    func register(in registry: inout Registry) {
+        registry.onJob("mail") { try await deliver(Int64($0) ?? 0) }
+    }
+
+    /// Queues a message, unless one with this key has been queued before.
+    static func queue(
+        key: String, to account: Account, subject: String, body: String, nowMs: Int64,
+        in db: any Connection
+    ) throws {
+        let isNew = try db.insertIfNew(
+            """
+            INSERT INTO market_mail
+              (mail_key, account_id, address, name, subject, body, message_id, state, created_ms)
+            VALUES (\(key), \(account.id), \(account.email), \(account.name), \(subject), \(body),
+              \(Crypto.base64URL(Crypto.randomBytes(18))), \(State.queued), \(nowMs))
+            """)
+        if isNew { try Jobs.add("mail", key: String(db.lastInsertedID), in: db) }
+    }
+
+    private static func server(_ settings: Settings) throws -> Server? {
+        guard let text = try settings.text("SMTP_URL") else { return nil }
+        guard let url = URLComponents(string: text), ["smtp", "smtps"].contains(url.scheme),
+            let host = url.host, !host.isEmpty, (1...65_535).contains(url.port ?? 25),
+            url.query == nil
+        else {
+            throw SettingError(
+                "SMTP_URL", "must be like smtp://user:password@host:587, or smtps://…")
+        }
+        let sender = try settings.text("MAIL_FROM")
+        guard let from = try? Field(name: "", value: sender.map(JSON.text)).email() else {
+            throw SettingError("MAIL_FROM", "must be the sender's address, like market@example.com")
+        }
+        let isLoopback = ["localhost", "127.0.0.1", "[::1]", "::1"].contains(host)
+        return Server(url: text, from: from, requiresTLS: url.user != nil && !isLoopback)
+    }
+
+    private func deliver(_ id: Int64) async throws {
+        let row = try await platform.database.readLatest {
+            try $0.row("SELECT * FROM market_mail WHERE id = \(id) AND state = \(State.queued)")
+        }
+        guard let row else { return }
+        let state = try await send(row)
+        try await platform.database.write {
+            try $0.execute("UPDATE market_mail SET state = \(state) WHERE id = \(id)")
+        }
+    }
+
+    private func send(_ row: Row) async throws -> State {
+        let key = row.text("mail_key")
+        guard let server else {
+            platform.log.warning(
+                "mail was not sent, because \(Settings.prefix)SMTP_URL is not set",
+                metadata: ["mail": "\(key)"])
+            return .skipped
+        }
+        let message = MailMessage(
+            from: server.from, to: row.text("address"), name: row.text("name"),
+            subject: row.text("subject"), body: row.text("body"), id: row.text("message_id"),
+            dateMs: row.integer("created_ms"))
+        let reply = try await server.curl.mail(
+            server.url, from: message.from, to: message.to, message: message.data,
+            requiresTLS: server.requiresTLS)
+        if reply.status < 500 { return .sent }
+        platform.log.warning(
+            "the mail server rejected a message",
+            metadata: ["mail": "\(key)", "status": "\(reply.status)"])
+        return .rejected
+    }
+}

@@ -1,0 +1,95 @@
+import DownpourClient
+
+/// An order's money on the edge. Any number of copies may repeat each of these steps.
+struct Deposits: Sendable {
+    enum Capture { case captured, returned, forgotten }
+
+    static let commissionWallet = "platform:commission"
+    static let couponWallet = "platform:coupons"
+    /// The edge's maximum. It is part of a hold's request, so it must not differ between copies.
+    private static let lifetime = Duration.seconds(90 * 86_400)
+    /// The greatest amount that the edge accepts.
+    private static let unaffordableFen: Int64 = 100_000_000_000_000_000
+    private static let noHold = DownpourError.Code(rawValue: "NOHOLD")
+
+    let platform: Platform
+
+    static func wallet(ofBuyer id: Int64) -> String { "user:\(id)" }
+    static func wallet(ofSeller id: Int64) -> String { "merchant:\(id)" }
+
+    /// Returns the order's one hold, or nil if there is none and the buyer cannot afford it.
+    func hold(_ order: Order) async throws -> String? {
+        try await platform.edge.call(holding(order.deposit, for: order)).id
+    }
+
+    /// Returns a hold that a copy made and did not record. It never makes one.
+    func findHold(_ order: Order) async throws -> String? {
+        // With another amount, the request is a mismatch if its id is known, and else insufficient.
+        do {
+            return try await platform.edge.call(holding(Self.unaffordableFen, for: order)).id
+        } catch  where error.code == .mismatch {
+            return try await hold(order)
+        }
+    }
+
+    /// Gives the money back, and returns false if the hold was captured first.
+    @discardableResult
+    func void(_ hold: String) async throws -> Bool {
+        do { return try await platform.edge.call(.walletVoid(hold)) != .captured } catch
+            where error.code == Self.noHold
+        {
+            return true
+        }
+    }
+
+    /// Pays a hold to its payee, less a commission in basis points.
+    func capture(_ hold: String, commission: Int64 = 0) async throws -> Capture {
+        let fee =
+            commission > 0 ? (wallet: Self.commissionWallet, basisPoints: Int(commission)) : nil
+        do {
+            let outcome = try await platform.edge.call(.walletCapture(hold, fee: fee))
+            return outcome == .voided ? .returned : .captured
+        } catch  where error.code == Self.noHold {
+            return .forgotten
+        } catch  where error.code == .mismatch {
+            // It was captured on the edge directly, with another amount or fee.
+            return .captured
+        }
+    }
+
+    /// Pays a completed order's discount to the seller, out of the platform's wallet.
+    ///
+    /// A transfer that is repeated after the edge has forgotten its request id would pay twice. An
+    /// open hold is not forgotten, and a recorded hold can be captured only once.
+    func payDiscount(_ order: Order) async throws {
+        var hold = order.discountHold
+        if hold == nil {
+            hold = try await platform.edge.call(
+                .walletHold(
+                    from: Self.couponWallet, to: Self.wallet(ofSeller: order.seller),
+                    fen: order.discount, ttl: Self.lifetime, request: order.request("discount"))
+            ).id
+        }
+        guard let hold else {
+            throw Unavailable(
+                Self.couponWallet, "it has less than \(order.discount) fen; top it up")
+        }
+        try await record(discountHold: hold, of: order)
+        guard try await capture(hold) == .returned else { return }
+        try await record(discountHold: nil, of: order)
+        throw Unavailable(Self.couponWallet, "hold \(hold) was voided, and another will be made")
+    }
+
+    private func record(discountHold hold: String?, of order: Order) async throws {
+        try await platform.database.write {
+            try $0.execute(
+                "UPDATE market_orders SET discount_hold_id = \(hold) WHERE id = \(order.id)")
+        }
+    }
+
+    private func holding(_ fen: Int64, for order: Order) -> Command<Hold> {
+        .walletHold(
+            from: Self.wallet(ofBuyer: order.buyer), to: Self.wallet(ofSeller: order.seller),
+            fen: fen, ttl: Self.lifetime, request: order.request("deposit"))
+    }
+}

@@ -1,0 +1,43 @@
+import DownpourClient
+
+/// Follows the edge's events about orders of cars.
+///
+/// An event may come before its checkout has recorded the edge's id, or after a later event. It is
+/// therefore only a reason to look at the order: the row and the edge say what is to be done.
+struct OrderEvents: Sendable {
+    let platform: Platform
+    let checkouts: Checkouts
+
+    func register(in registry: inout Registry) {
+        for type in ["reserved", "paid", "expired", "cancelled", "refunded"] {
+            registry.onEvent("order.\(type)") { event, db in
+                guard event.data?["sku"]?.text?.hasPrefix(Stock.prefix) == true else { return }
+                let user = event.data?["user"]
+                let buyer = user?.integer ?? user?.text.flatMap { Int64($0) } ?? 0
+                try Jobs.add("order-event", key: "\(event.subject) \(buyer)", in: db)
+            }
+        }
+        registry.onJob("order-event") { key in
+            let words = key.split(separator: " ")
+            try await follow(String(words[0]), of: Int64(words[1]) ?? 0)
+        }
+    }
+
+    private func follow(_ edgeOrder: String, of buyer: Int64) async throws {
+        try await checkouts.finishAll(of: buyer)
+        let known = try await platform.database.readLatest {
+            try Order.all(where: "edge_order = \(edgeOrder)", in: $0).first
+        }
+        do {
+            guard let known else {
+                // A failed checkout left it, or a user reserved on the edge without the market.
+                try await platform.edge.call(.orderCancel(edgeOrder))
+                return
+            }
+            try await platform.database.write { try Cart.clear(known, in: $0) }
+            try await OrderFlow(platform: platform).advance(known.id)
+        } catch let error as DownpourError where error.code == .noOrder && known == nil {
+            // The edge was restored from a backup that lacks the order, so it holds no units.
+        }
+    }
+}

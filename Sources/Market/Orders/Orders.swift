@@ -1,0 +1,193 @@
+import DownpourClient
+import Hummingbird
+
+/// What buyers, sellers and operators may do with an order. `OrderFlow` carries it out.
+struct Orders: Sendable {
+    static let migration = Migration(
+        10,
+        [
+            .table(
+                "market_checkouts",
+                """
+                id ID, buyer_id BIGINT NOT NULL, key_digest CHAR(64) NOT NULL, coupon_id BIGINT,
+                state VARCHAR(16) NOT NULL, problem VARCHAR(32), detail TEXT, created_ms BIGINT NOT NULL
+                """),
+            .index(
+                "market_checkouts_key", on: "market_checkouts", "buyer_id, key_digest", unique: true
+            ),
+            .index("market_checkouts_created", on: "market_checkouts", "created_ms"),
+            .table(
+                "market_orders",
+                """
+                id ID, checkout_id BIGINT NOT NULL, buyer_id BIGINT NOT NULL, seller_id BIGINT NOT NULL,
+                listing_id BIGINT NOT NULL, title VARCHAR(120) NOT NULL, quantity BIGINT NOT NULL,
+                price BIGINT NOT NULL, discount BIGINT NOT NULL DEFAULT 0, deposit BIGINT NOT NULL,
+                commission BIGINT NOT NULL, state VARCHAR(16) NOT NULL, nonce VARCHAR(32) NOT NULL,
+                edge_order VARCHAR(32) UNIQUE, expires_ms BIGINT, may_have_hold INT NOT NULL DEFAULT 0,
+                hold_id VARCHAR(64), discount_hold_id VARCHAR(64), created_ms BIGINT NOT NULL,
+                changed_ms BIGINT NOT NULL
+                """),
+            .index("market_orders_checkout", on: "market_orders", "checkout_id"),
+            .index("market_orders_buyer", on: "market_orders", "buyer_id, id"),
+            .index("market_orders_seller", on: "market_orders", "seller_id, id"),
+            .index("market_orders_listing", on: "market_orders", "listing_id"),
+            .index("market_orders_state", on: "market_orders", "state, id"),
+            .table(
+                "market_shipments",
+                """
+                order_id BIGINT PRIMARY KEY, shipment_state VARCHAR(16) NOT NULL,
+                shipment_ms BIGINT NOT NULL
+                """),
+        ])
+
+    private typealias Decision = @Sendable (Order, Account, any Connection) throws -> Void
+
+    let platform: Platform
+    private var flow: OrderFlow { OrderFlow(platform: platform) }
+
+    func register(in registry: inout Registry) throws {
+        let checkouts = try Checkouts(platform)
+        checkouts.register(in: &registry)
+        flow.register(in: &registry)
+        OrderEvents(platform: platform, checkouts: checkouts).register(in: &registry)
+        registry.routes.get("/v1/orders", list)
+        registry.routes.get("/v1/orders/{id}", show)
+        registry.routes.post("/v1/orders/{id}/payment", pay)
+        registry.routes.post("/v1/orders/{id}/completion", complete)
+        registry.routes.post("/v1/orders/{id}/cancellation", cancel)
+        registry.routes.put("/v1/orders/{id}/shipment", ship)
+        registry.routes.get("/v1/me/wallet", wallet)
+    }
+
+    private func list(_ call: Call) async throws -> Response {
+        let role = try call.query("role").optional?.choice(Account.Role.self)
+        let user = try await call.user(role == .operator ? .operator : .buyer).id
+        let paging = try Paging(call)
+        let state = try call.query("state").optional?.choice(Order.State.self)
+        let party: SQL =
+            switch role {
+            case .buyer: "buyer_id = \(user)"
+            case .seller: "seller_id = \(user)"
+            case .operator: "1 = 1"
+            case nil: "(buyer_id = \(user) OR seller_id = \(user))"
+            }
+        let filter: SQL = state.map { "state = \($0)" } ?? "1 = 1"
+        let rows = try await platform.database.readLatest {
+            try $0.rows(
+                "\(Order.select) \(party) AND \(filter) AND state <> 'reserving' AND \(paging.newestFirst)"
+            )
+        }
+        return try .json(paging.page(of: rows, Order.init))
+    }
+
+    private func show(_ call: Call) async throws -> Response {
+        try .json(await visibleOrder(call).order)
+    }
+
+    private func pay(_ call: Call) async throws -> Response {
+        let order = try await decide(call) { order, user, db in
+            guard user.id == order.buyer else {
+                throw Problem.forbidden("only the buyer pays an order")
+            }
+            if order.state == .reserved { try flow.begin(.paying, order, in: db) }
+        }
+        guard order.state != .reserved else {
+            let detail =
+                "your wallet has less than the deposit of \(order.deposit) fen; top it up and pay again"
+            throw Problem(
+                .init(code: 402, reasonPhrase: "Payment Required"), "insufficient", detail)
+        }
+        return try reply(order, expecting: [.paid, .completed], "paid")
+    }
+
+    private func complete(_ call: Call) async throws -> Response {
+        let order = try await decide(call) { order, user, db in
+            guard user.id == order.buyer || user.isOperator else {
+                throw Problem.forbidden("only the buyer or an operator completes an order")
+            }
+            if order.state == .paid { try flow.begin(.completing, order, in: db) }
+            if order.state == .unconfirmed, user.isOperator {
+                try flow.recordCompleted(order, in: db)
+            }
+        }
+        return try reply(order, expecting: [.completed], "completed")
+    }
+
+    private func cancel(_ call: Call) async throws -> Response {
+        let order = try await decide(call) { order, user, db in
+            switch order.state {
+            case .paid where user.id != order.seller && !user.isOperator:
+                throw Problem.forbidden(
+                    "the deposit is paid; ask the seller or an operator to cancel")
+            case .unconfirmed where !user.isOperator: break
+            case .reserved, .paid, .unconfirmed: try flow.begin(.cancelling, order, in: db)
+            case .reserving, .paying, .completing, .completed, .cancelling, .cancelled, .expired:
+                break
+            }
+        }
+        return try reply(order, expecting: [.cancelled, .expired], "cancelled")
+    }
+
+    private func ship(_ call: Call) async throws -> Response {
+        enum Step: String, CaseIterable { case shipped, delivered }
+        let (seen, user) = try await visibleOrder(call)
+        let step = try await call.body("state")["state"].choice(Step.self)
+        let next: Shipment.State = step == .shipped ? .shipped : .delivered
+        guard user.id == seen.seller || user.isOperator else {
+            throw Problem.forbidden("only the seller or an operator changes a shipment")
+        }
+        let order = try await platform.database.write { db in
+            let order = try Order.find(seen.id, locking: true, in: db)
+            if order.shipment?.state == next { return order }
+            guard order.state == .paid else { throw Self.conflict(order, "shipped") }
+            guard order.shipment?.state != .delivered else {
+                throw Problem.conflict(
+                    "state", "order \(order.id) is delivered already", field: "state")
+            }
+            try Shipment.set(next, for: order.id, nowMs: platform.clock.nowMs, in: db)
+            return try Order.find(order.id, in: db)
+        }
+        return try .json(order)
+    }
+
+    private func wallet(_ call: Call) async throws -> Response {
+        let id = try await call.user().id
+        let own = try await platform.edge.call(.walletInfo(Deposits.wallet(ofBuyer: id)))
+        let earned = try await platform.edge.call(.walletInfo(Deposits.wallet(ofSeller: id)))
+        return try .json([
+            "balance": own.balanceFen, "held": own.heldFen, "earnings": earned.balanceFen,
+        ])
+    }
+
+    private func visibleOrder(_ call: Call) async throws -> (order: Order, user: Account) {
+        let user = try await call.user()
+        let id = try call.path("id").id()
+        let order = try await platform.database.readLatest { try Order.find(id, in: $0) }
+        guard user.id == order.buyer || user.id == order.seller || user.isOperator else {
+            throw Problem.notFound("order \(id)")
+        }
+        return (order, user)
+    }
+
+    /// Makes a decision on the locked order, and returns the order once it is carried out.
+    private func decide(_ call: Call, _ decision: @escaping Decision) async throws -> Order {
+        let (seen, user) = try await visibleOrder(call)
+        // This finishes an earlier decision, and notices an expiry whose event is still to come.
+        try await flow.advance(seen.id)
+        try await platform.database.write { db in
+            try decision(Order.find(seen.id, locking: true, in: db), user, db)
+        }
+        return try await flow.advance(seen.id)
+    }
+
+    private func reply(_ order: Order, expecting states: [Order.State], _ verb: String) throws
+        -> Response
+    {
+        guard states.contains(order.state) else { throw Self.conflict(order, verb) }
+        return try .json(order)
+    }
+
+    private static func conflict(_ order: Order, _ verb: String) -> Problem {
+        .conflict("state", "order \(order.id) is \(order.state), and cannot be \(verb)")
+    }
+}

@@ -1,0 +1,30 @@
+/// The delivery of a paid order. An order has at most one.
+struct Shipment: Encodable, Sendable {
+    /// In the order in which a shipment passes them.
+    enum State: String, Encodable, CaseIterable, SQLValueConvertible {
+        case preparing, shipped, delivered, cancelled
+    }
+
+    let state: State
+    let updatedAt: Int64
+
+    /// Nil if the row's order has no shipment.
+    init?(_ row: Row) {
+        guard let state = State(rawValue: row.text("shipment_state")) else { return nil }
+        self.state = state
+        updatedAt = row.integer("shipment_ms")
+    }
+
+    static func create(for order: Int64, nowMs: Int64, in db: any Connection) throws {
+        try db.execute(
+            "INSERT INTO market_shipments VALUES (\(order), \(State.preparing), \(nowMs))")
+    }
+
+    static func set(_ state: State, for order: Int64, nowMs: Int64, in db: any Connection) throws {
+        try db.execute(
+            """
+            UPDATE market_shipments SET shipment_state = \(state), shipment_ms = \(nowMs)
+            WHERE order_id = \(order) AND shipment_state <> \(state)
+            """)
+    }
+}
