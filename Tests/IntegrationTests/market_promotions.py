@@ -8,7 +8,12 @@ from zoneinfo import ZoneInfo
 from node import eventually
 
 TIMER = "market:offers"
-AD = {"title": "Winter tyres", "url": "https://example.com/tyres", "clickPrice": 30, "budget": 3_000}
+AD = {
+    "title": "Winter tyres",
+    "url": "https://example.com/tyres",
+    "clickPrice": 30,
+    "budget": 3_000,
+}
 
 
 def monday(weeks, zone="Asia/Shanghai"):
@@ -28,7 +33,9 @@ def sql(marketplace, text):
 
 
 def store_rows(node, text):
-    with closing(sqlite3.connect(f"file:{node.data / 'store.sqlite'}?mode=ro", uri=True, timeout=20)) as store:
+    with closing(
+        sqlite3.connect(f"file:{node.data / 'store.sqlite'}?mode=ro", uri=True, timeout=20)
+    ) as store:
         return store.execute(text).fetchall()
 
 
@@ -40,7 +47,9 @@ def weekly_timer(node):
 
 
 def firings(node):
-    return len(store_rows(node, f"SELECT 1 FROM outbox WHERE type = 'timer.fired' AND subject = '{TIMER}'"))
+    return len(
+        store_rows(node, f"SELECT 1 FROM outbox WHERE type = 'timer.fired' AND subject = '{TIMER}'")
+    )
 
 
 def fire(node, at="now"):
@@ -60,8 +69,16 @@ def fire(node, at="now"):
 def await_swap_jobs(marketplace):
     """Waits until each firing has become a job, and each job has ended."""
     count = firings(marketplace.node)
-    eventually(lambda: sql(marketplace, "SELECT COUNT(*) FROM market_events")[0][0] >= count, 60, "the events")
-    eventually(lambda: not sql(marketplace, "SELECT id FROM market_jobs WHERE kind = 'offers'"), 60, "the jobs' end")
+    eventually(
+        lambda: sql(marketplace, "SELECT COUNT(*) FROM market_events")[0][0] >= count,
+        60,
+        "the events",
+    )
+    eventually(
+        lambda: not sql(marketplace, "SELECT id FROM market_jobs WHERE kind = 'offers'"),
+        60,
+        "the jobs' end",
+    )
 
 
 def prices(reply):
@@ -83,4 +100,6 @@ def funded_ad(operator, slot, **fields):
 
 
 def click(user, shown):
-    return user.post(f"/v1/ads/{shown['id']}/clicks", {"clickToken": shown["clickToken"]})["outcome"]
+    return user.post(f"/v1/ads/{shown['id']}/clicks", {"clickToken": shown["clickToken"]})[
+        "outcome"
+    ]

@@ -15,21 +15,55 @@ def shown(user, slot):
     return user.get(f"/v1/ads/slots/{slot}")
 
 
+def add_funding_job(marketplace, funding):
+    sql(
+        marketplace,
+        "INSERT INTO market_jobs (kind, job_key, due_ms, attempts) "
+        f"VALUES ('ad-funding', '{funding}', 0, 0)",
+    )
+
+
 def test_bad_input_is_rejected_and_only_operators_manage_ads(market):
     operator, good = market.operator, {**AD, "slot": "input"}
-    urls = ["javascript:alert(1)", "data:text/html,x", "//example.com", " https://example.com", "https://",
-            "https:example.com", "https://a b", "https://example.com@example.org", "https://\\example.com", None]
-    for field, value in [*(("url", url) for url in urls), ("slot", "Home"), ("weight", 0), ("clickPrice", 0),
-                         ("budget", 29), ("hours", []), ("endsAt", 1), ("title", " ")]:
+    urls = [
+        "javascript:alert(1)",
+        "data:text/html,x",
+        "//example.com",
+        " https://example.com",
+        "https://",
+        "https:example.com",
+        "https://a b",
+        "https://example.com@example.org",
+        "https://\\example.com",
+        None,
+    ]
+    for field, value in [
+        *(("url", url) for url in urls),
+        ("slot", "Home"),
+        ("weight", 0),
+        ("clickPrice", 0),
+        ("budget", 29),
+        ("hours", []),
+        ("endsAt", 1),
+        ("title", " "),
+    ]:
         assert operator.problem("POST", "/v1/ads", {**good, field: value}) == (400, field), value
     assert operator.problem("POST", "/v1/ads", {**good, "hours": [9, 24]}) == (400, "hours[1]")
     assert operator.problem("POST", "/v1/ads", {**good, "listing": 1}) == (400, "url")
-    assert operator.problem("POST", "/v1/ads", {**good, "url": None, "listing": 10**9}) == (409, "listing")
+    assert operator.problem("POST", "/v1/ads", {**good, "url": None, "listing": 10**9}) == (
+        409,
+        "listing",
+    )
     assert operator.get("/v1/ads", slot="input") == {"items": []}
     assert operator.problem("POST", "/v1/ads/999999/top-ups", {"amount": 1})[0] == 404
     user = market.user(seller=True)
-    for request in [("POST", "/v1/ads", good), ("GET", "/v1/ads"), ("GET", "/v1/ads/1"),
-                    ("PUT", "/v1/ads/1/paused", {"paused": True}), ("POST", "/v1/ads/1/top-ups", {"amount": 1})]:
+    for request in [
+        ("POST", "/v1/ads", good),
+        ("GET", "/v1/ads"),
+        ("GET", "/v1/ads/1"),
+        ("PUT", "/v1/ads/1/paused", {"paused": True}),
+        ("POST", "/v1/ads/1/top-ups", {"amount": 1}),
+    ]:
         assert (user.problem(*request)[0], market.guest.problem(*request)[0]) == (403, 401)
 
 
@@ -40,8 +74,15 @@ def test_a_token_counts_once_and_only_for_its_ad(market):
     token = first["clickToken"]
     assert first == {"id": ad["id"], "title": AD["title"], "url": AD["url"], "clickToken": token}
     for target, wrong in (other, token), (ad, "9" + token), (ad, token + "A"), (ad, "a.b"):
-        assert user.problem("POST", f"/v1/ads/{target['id']}/clicks", {"clickToken": wrong}) == (400, "clickToken")
-    assert [click(user, first), click(user, first), click(market.guest, first)] == ["charged", "repeat", "repeat"]
+        assert user.problem("POST", f"/v1/ads/{target['id']}/clicks", {"clickToken": wrong}) == (
+            400,
+            "clickToken",
+        )
+    assert [click(user, first), click(user, first), click(market.guest, first)] == [
+        "charged",
+        "repeat",
+        "repeat",
+    ]
     second = shown(user, "once")
     assert operator.put(f"/v1/ads/{ad['id']}/paused", {"paused": True})["paused"]
     assert (shown(user, "once"), click(user, second)) == (None, "inactive")
@@ -68,7 +109,15 @@ def test_schedules_the_expiry_of_tokens_and_the_click_rate(marketplace):
     market = marketplace.start(ad_click_rate=2)
     guest, ten = market.guest, monday(2)
     ad = funded_ad(market.operator, "home", startsAt=ten, endsAt=ten + 2 * DAY_MS, hours=[10, 23])
-    for hours, runs in (-24, False), (0, True), (1, False), (13, True), (14, False), (48, False), (24, True):
+    for hours, runs in (
+        (-24, False),
+        (0, True),
+        (1, False),
+        (13, True),
+        (14, False),
+        (48, False),
+        (24, True),
+    ):
         market.set_clock(ten + hours * HOUR_MS)
         assert (shown(guest, "home") is not None) == runs, hours
     clicks, old = f"/v1/ads/{ad['id']}/clicks", shown(guest, "home")
@@ -76,7 +125,10 @@ def test_schedules_the_expiry_of_tokens_and_the_click_rate(marketplace):
     assert guest.problem("POST", clicks, {"clickToken": old["clickToken"]}) == (400, "clickToken")
     for viewer in guest, market.user():
         assert [click(viewer, shown(viewer, "home")) for _ in range(2)] == ["charged"] * 2
-        assert viewer.problem("POST", clicks, {"clickToken": shown(viewer, "home")["clickToken"]})[0] == 429
+        assert (
+            viewer.problem("POST", clicks, {"clickToken": shown(viewer, "home")["clickToken"]})[0]
+            == 429
+        )
     await_ad(market.operator, ad, clicks=4, remaining=2_880)
 
 
@@ -86,7 +138,11 @@ def test_concurrent_clicks_on_two_copies_never_overspend(marketplace):
     ad = funded_ad(operator, "home", budget=610)
     tokens = [shown(guests[0], "home") for _ in range(50)]
     with ThreadPoolExecutor(16) as pool:
-        outcomes = Counter(pool.map(lambda pair: click(*pair), [(one, token) for token in tokens for one in guests]))
+        outcomes = Counter(
+            pool.map(
+                lambda pair: click(*pair), [(one, token) for token in tokens for one in guests]
+            )
+        )
     assert outcomes == {"charged": 20, "repeat": 20, "exhausted": 60}
     await_ad(operator, ad, clicks=20, spent=600, remaining=10)
     eventually(lambda: shown(guests[0], "home") is None)
@@ -107,6 +163,7 @@ def test_a_funding_that_is_retried_after_the_edge_forgot_it_pays_once(marketplac
     [(funding, hold)] = sql(marketplace, "SELECT id, hold FROM market_ad_fundings")
 
     with marketplace.node.resp() as edge:
+
         def forgotten():
             try:
                 edge.call("WALLET.CAPTURE", hold)
@@ -115,15 +172,37 @@ def test_a_funding_that_is_retried_after_the_edge_forgot_it_pays_once(marketplac
 
         eventually(forgotten)
         # This is the state after a copy died between the capture and its record.
-        eventually(lambda: not sql(marketplace, "SELECT id FROM market_jobs WHERE kind = 'ad-funding'"))
+        eventually(
+            lambda: not sql(marketplace, "SELECT id FROM market_jobs WHERE kind = 'ad-funding'")
+        )
         sql(marketplace, "UPDATE market_ad_fundings SET funded_ms = NULL")
-        sql(marketplace, "INSERT INTO market_jobs (kind, job_key, due_ms, attempts) "
-                         f"VALUES ('ad-funding', '{funding}', 0, 0)")
-        eventually(lambda: sql(marketplace, "SELECT id FROM market_ad_fundings WHERE funded_ms IS NOT NULL"))
+        add_funding_job(marketplace, funding)
+        eventually(
+            lambda: sql(
+                marketplace, "SELECT id FROM market_ad_fundings WHERE funded_ms IS NOT NULL"
+            )
+        )
         assert edge.mapping("WALLET.INFO", "external:ad-budgets") == {"balance": -3_000, "held": 0}
     await_ad(operator, ad, remaining=3_000)
 
 
+@pytest.mark.long
+def test_a_funding_whose_hold_was_voided_gets_another(marketplace):
+    operator = marketplace.start().operator
+    ad = funded_ad(operator, "home")
+    with marketplace.node.resp() as edge:
+        _, hold = edge.call(f"WALLET.HOLD external:ad-budgets {ad['wallet']} 70 voided TTL 60")
+        edge.call("WALLET.VOID", hold)
+    sql(
+        marketplace,
+        "INSERT INTO market_ad_fundings (id, ad_id, request, fen, hold, held_ms) "
+        f"VALUES (9, {ad['id']}, 'voided', 70, '{hold}', {ad['startsAt']})",
+    )
+    add_funding_job(marketplace, 9)
+    await_ad(operator, ad, remaining=3_070)
+
+
+@pytest.mark.long
 def test_operators_can_top_up_while_the_edge_is_down(marketplace):
     node = marketplace.node
     market = marketplace.start()
@@ -144,7 +223,9 @@ def test_a_slot_and_the_queue_of_offers_have_limits(market):
         assert Counter(reply.status for reply in replies) == {201: 100, 409: 10}
         seller = market.user(seller=True)
         offers = [{"listing": market.publish(seller)["id"], "price": 100} for _ in range(110)]
-        statuses = pool.map(lambda offer: operator.request("POST", "/v1/offers", offer).status, offers)
+        statuses = pool.map(
+            lambda offer: operator.request("POST", "/v1/offers", offer).status, offers
+        )
         assert Counter(statuses) == {201: 100, 409: 10}
     path = f"/v1/ads/{replies[0].json()['id']}/paused"
     operator.put(path, {"paused": True})

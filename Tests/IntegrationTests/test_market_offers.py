@@ -15,7 +15,9 @@ def queue(market, listing, price):
 
 
 def swaps(market):
-    return [(one["startsAt"], one["offers"]) for one in market.operator.get("/v1/offers/swaps")["items"]]
+    return [
+        (one["startsAt"], one["offers"]) for one in market.operator.get("/v1/offers/swaps")["items"]
+    ]
 
 
 def test_operators_queue_replace_and_remove_offers(market):
@@ -24,19 +26,26 @@ def test_operators_queue_replace_and_remove_offers(market):
     pending = seller.post("/v1/listings", CAR)
     good = {"listing": car["id"], "price": 100}
     for change, expected in [
-        ({"price": car["price"]}, (409, "price")), ({"price": 99}, (400, "price")),
-        ({"listing": pending["id"]}, (409, "listing")), ({"listing": 10**9}, (409, "listing")),
+        ({"price": car["price"]}, (409, "price")),
+        ({"price": 99}, (400, "price")),
+        ({"listing": pending["id"]}, (409, "listing")),
+        ({"listing": 10**9}, (409, "listing")),
         ({"listing": None}, (400, "listing")),
     ]:
         assert operator.problem("POST", "/v1/offers", {**good, **change}) == expected
     queue(market, car, 19_000_000)
     offer = queue(market, car, 18_000_000)
     path = f"/v1/offers/{offer['id']}"
-    for request in [("POST", "/v1/offers", good), ("GET", "/v1/offers/queue"), ("GET", "/v1/offers/swaps"),
-                    ("DELETE", path)]:
+    for request in [
+        ("POST", "/v1/offers", good),
+        ("GET", "/v1/offers/queue"),
+        ("GET", "/v1/offers/swaps"),
+        ("DELETE", path),
+    ]:
         assert (seller.problem(*request)[0], market.guest.problem(*request)[0]) == (403, 401)
     assert operator.get("/v1/offers/queue")["items"] == [
-        {"id": offer["id"], "listing": car, "price": 18_000_000, "valid": True}]
+        {"id": offer["id"], "listing": car, "price": 18_000_000, "valid": True}
+    ]
     assert market.guest.get("/v1/offers") == {"items": []}
     operator.delete(path)
     assert operator.get("/v1/offers/queue")["items"] == []
@@ -45,14 +54,23 @@ def test_operators_queue_replace_and_remove_offers(market):
 
 def test_the_timer_is_set_for_monday_at_ten_in_shanghai(market):
     timer = weekly_timer(market.node)
-    assert datetime.fromtimestamp(timer["next"] / 1000, ZoneInfo("Asia/Shanghai")).strftime("%a %T") == "Mon 10:00:00"
+    assert (
+        datetime.fromtimestamp(timer["next"] / 1000, ZoneInfo("Asia/Shanghai")).strftime("%a %T")
+        == "Mon 10:00:00"
+    )
     assert market.operator.get("/v1/offers/queue")["startsAt"] == timer["next"]
 
 
-@pytest.mark.parametrize("setting, value", [("time_zone", "CST"), ("time_zone", "Asia/Nowhere"), ("ad_click_rate", 0)])
+@pytest.mark.parametrize(
+    "setting, value", [("time_zone", "CST"), ("time_zone", "Asia/Nowhere"), ("ad_click_rate", 0)]
+)
 def test_a_wrong_setting_stops_the_start(market, tmp_path, setting, value):
-    result = Market(tmp_path, market.node, **{setting: value}).command("serve", "--http", "127.0.0.1:0")
-    assert result.returncode == 78 and f"DOWNPOUR_MARKET_{setting.upper()} is {value}" in result.stderr
+    result = Market(tmp_path, market.node, **{setting: value}).command(
+        "serve", "--http", "127.0.0.1:0"
+    )
+    assert (
+        result.returncode == 78 and f"DOWNPOUR_MARKET_{setting.upper()} is {value}" in result.stderr
+    )
 
 
 def test_two_copies_swap_once_a_week(marketplace):
@@ -130,4 +148,7 @@ def test_weeks_follow_the_zone_through_changes_of_the_clocks(marketplace):
         for offset_ms, coming in (-HOUR_MS, weeks), (0, weeks + 1):
             market.set_clock(monday(weeks, zone) + offset_ms)
             week = market.operator.get("/v1/offers/queue")
-            assert (week["startsAt"], week["endsAt"]) == (monday(coming, zone), monday(coming + 1, zone))
+            assert (week["startsAt"], week["endsAt"]) == (
+                monday(coming, zone),
+                monday(coming + 1, zone),
+            )

@@ -1,4 +1,4 @@
-"""Two copies of the market, of which one is killed again and again, swap offers and charge for clicks."""
+"""Two copies swap offers and charge for clicks, while one of them is killed again and again."""
 
 import http.client
 import random
@@ -19,7 +19,7 @@ LOST = (OSError, http.client.HTTPException)
 
 
 def persistently(user, copies, rng, method, path, body=None, headers=None):
-    """Sends a request to a random copy until one replies. Returns the reply, and whether a reply was lost."""
+    """Tries random copies until one replies. Returns the reply, and whether one was lost."""
     lost = False
     while True:
         try:
@@ -31,7 +31,7 @@ def persistently(user, copies, rng, method, path, body=None, headers=None):
 
 
 def click_until(done, copies, rng):
-    """Counts (ad, outcome). After a lost reply, `repeat` is a charge, and a rejection may hide one."""
+    """Counts (ad, outcome). After a lost reply, `repeat` is a charge, and expiry may hide one."""
     guest, counts = copies[0].guest, Counter()
     while not done.is_set():
         reply, _ = persistently(guest, copies, rng, "GET", "/v1/ads/slots/home")
@@ -41,7 +41,13 @@ def click_until(done, copies, rng):
         assert reply.status == 200, reply.body
         ad = reply.json()
         reply, lost = persistently(
-            guest, copies, rng, "POST", f"/v1/ads/{ad['id']}/clicks", {"clickToken": ad["clickToken"]})
+            guest,
+            copies,
+            rng,
+            "POST",
+            f"/v1/ads/{ad['id']}/clicks",
+            {"clickToken": ad["clickToken"]},
+        )
         if reply.status == 400 and b"expired" in reply.body:
             outcome = "unknown" if lost else "expired"
         else:
@@ -75,19 +81,32 @@ def test_each_week_is_swapped_once_and_each_budget_is_funded_once_and_never_over
     def one_week(week):
         offers = {car: rng.randrange(100, 10_000) for car in rng.sample(cars, rng.randint(1, 5))}
         for car, price in offers.items():
-            reply, _ = persistently(operator, copies, rng, "POST", "/v1/offers", {"listing": car, "price": price})
+            reply, _ = persistently(
+                operator, copies, rng, "POST", "/v1/offers", {"listing": car, "price": price}
+            )
             assert reply.status == 201, reply.body
         steady.set_clock(monday(week) + rng.choice([0, 0, 3 * DAY_MS]))
         fire(steady.node)
-        eventually(lambda: steady.guest.get("/v1/offers").get("startsAt") == monday(week), 60, "the swap")
-        ad = operator.post("/v1/ads", {**AD, "slot": "home", "weight": rng.randint(1, 5),
-                                       "budget": rng.randrange(30, 3_000)})
+        eventually(
+            lambda: steady.guest.get("/v1/offers").get("startsAt") == monday(week), 60, "the swap"
+        )
+        ad = operator.post(
+            "/v1/ads",
+            {**AD, "slot": "home", "weight": rng.randint(1, 5), "budget": rng.randrange(30, 3_000)},
+        )
         ads[ad["id"]] = ad
         target, amount = ads[rng.choice(list(ads))], rng.randrange(1, 3_000)
         fundings.extend([(ad["wallet"], ad["budget"]), (target["wallet"], amount)])
         target["budget"] += amount
-        reply, _ = persistently(operator, copies, rng, "POST", f"/v1/ads/{target['id']}/top-ups",
-                                {"amount": amount}, {"Idempotency-Key": str(week)})
+        reply, _ = persistently(
+            operator,
+            copies,
+            rng,
+            "POST",
+            f"/v1/ads/{target['id']}/top-ups",
+            {"amount": amount},
+            {"Idempotency-Key": str(week)},
+        )
         assert reply.status == 200, reply.body
         fire(steady.node)
         await_swap_jobs(marketplace)
@@ -97,13 +116,26 @@ def test_each_week_is_swapped_once_and_each_budget_is_funded_once_and_never_over
 
     with ThreadPoolExecutor(5) as pool:
         killer = pool.submit(kill_until, done, victim, random.Random(rng.random()))
-        clickers = [pool.submit(click_until, done, copies, random.Random(rng.random())) for _ in range(4)]
+        clickers = [
+            pool.submit(click_until, done, copies, random.Random(rng.random())) for _ in range(4)
+        ]
         try:
             for week in range(2, 2 + WEEKS):
                 one_week(week)
-            eventually(lambda: not sql(marketplace, "SELECT id FROM market_jobs WHERE kind = 'ad-funding'"), 60)
-            eventually(lambda: all(one["remaining"] < AD["clickPrice"]
-                                   for one in operator.get("/v1/ads", limit=100)["items"]), 240, "the budgets' end")
+            eventually(
+                lambda: (
+                    not sql(marketplace, "SELECT id FROM market_jobs WHERE kind = 'ad-funding'")
+                ),
+                60,
+            )
+            eventually(
+                lambda: all(
+                    one["remaining"] < AD["clickPrice"]
+                    for one in operator.get("/v1/ads", limit=100)["items"]
+                ),
+                240,
+                "the budgets' end",
+            )
         finally:
             done.set()
     kills, counts = killer.result(), sum((one.result() for one in clickers), Counter())
@@ -112,11 +144,21 @@ def test_each_week_is_swapped_once_and_each_budget_is_funded_once_and_never_over
     assert [(one["week"], one["offers"]) for one in reversed(recorded)] == expected_swaps
     for ad in ads.values():
         clicks, rest = divmod(ad["budget"], AD["clickPrice"])
-        await_ad(operator, ad, budget=ad["budget"], clicks=clicks, spent=ad["budget"] - rest, remaining=rest)
+        await_ad(
+            operator,
+            ad,
+            budget=ad["budget"],
+            clicks=clicks,
+            spent=ad["budget"] - rest,
+            remaining=rest,
+        )
         seen = counts[ad["id"], "charged"] + counts[ad["id"], "repeat"]
         assert seen <= clicks <= seen + counts[ad["id"], "unknown"]
     credits = "SELECT wallet, fen FROM v1_postings WHERE peer = 'external:ad-budgets'"
-    eventually(lambda: sorted(store_rows(steady.node, credits)) == sorted(fundings), what="one credit for each funding")
+    eventually(
+        lambda: sorted(store_rows(steady.node, credits)) == sorted(fundings),
+        what="one credit for each funding",
+    )
     totals = Counter()
     for (_, outcome), count in counts.items():
         totals[outcome] += count
