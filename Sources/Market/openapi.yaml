@@ -274,10 +274,142 @@ paths:
   # Recommendations
 
   # Valuation
+  /v1/valuations:
+    post:
+      summary: Values a car. Without newPrice, it is looked up by brand, series and model; an unknown model gets 422.
+      security: []
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema:
+              type: object
+              additionalProperties: false
+              required: [km, months, inspection, retention]
+              anyOf: [{required: [newPrice]}, {required: [brand, series, model]}]
+              properties:
+                newPrice: {type: integer, minimum: 1, maximum: 9007199254740991, nullable: true}
+                brand: {type: string, minLength: 1, maxLength: 40, nullable: true}
+                series: {type: string, minLength: 1, maxLength: 40, nullable: true}
+                model: {type: string, minLength: 1, maxLength: 60, nullable: true}
+                km: {type: integer, minimum: 0, maximum: 9007199254740991}
+                months: {type: integer, minimum: 0, maximum: 9007199254740991}
+                inspection: {$ref: "#/components/schemas/Inspection"}
+                retention: {type: integer, minimum: 0, maximum: 10000, description: Basis points.}
+      responses:
+        "200": {description: The valuation., content: {application/json: {schema: {$ref: "#/components/schemas/Valuation"}}}}
+        default: {$ref: "#/components/responses/Problem"}
+  /v1/prices:
+    get:
+      summary: The price list of new cars, the oldest entry first.
+      security: []
+      parameters:
+        - {name: brand, in: query, schema: {type: string, minLength: 1, maxLength: 40}}
+        - $ref: "#/components/parameters/cursor"
+        - $ref: "#/components/parameters/limit"
+      responses:
+        "200":
+          description: A page of prices.
+          content:
+            application/json:
+              schema:
+                type: object
+                required: [items]
+                properties:
+                  items: {type: array, items: {$ref: "#/components/schemas/Price"}}
+                  next: {$ref: "#/components/schemas/Id"}
+        default: {$ref: "#/components/responses/Problem"}
+    put:
+      summary: Adds a model to the price list, or changes its price. For operators.
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema:
+              type: object
+              additionalProperties: false
+              required: [brand, series, model, newPrice]
+              properties:
+                brand: {type: string, minLength: 1, maxLength: 40}
+                series: {type: string, minLength: 1, maxLength: 40}
+                model: {type: string, minLength: 1, maxLength: 60}
+                newPrice: {type: integer, minimum: 1, maximum: 9007199254740991}
+      responses:
+        "200": {description: The entry., content: {application/json: {schema: {$ref: "#/components/schemas/Price"}}}}
+        default: {$ref: "#/components/responses/Problem"}
+  /v1/prices/{id}:
+    delete:
+      summary: Removes a model from the price list. For operators.
+      parameters: [{$ref: "#/components/parameters/id"}]
+      responses: {"204": {description: Done.}, default: {$ref: "#/components/responses/Problem"}}
 
   # Comments
+  /v1/listings/{id}/comments:
+    parameters: [{$ref: "#/components/parameters/id"}]
+    get:
+      summary: A listing's comments without their replies, the newest first.
+      security: []
+      parameters: [{$ref: "#/components/parameters/cursor"}, {$ref: "#/components/parameters/limit"}]
+      responses:
+        "200": {description: A page of comments., content: {application/json: {schema: {$ref: "#/components/schemas/Comments"}}}}
+        default: {$ref: "#/components/responses/Problem"}
+    post:
+      summary: Adds a comment, with a rating or as a reply. A user's newest rating of a listing counts.
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema:
+              type: object
+              additionalProperties: false
+              required: [text]
+              properties:
+                text: {type: string, minLength: 1, maxLength: 1000}
+                rating: {type: integer, minimum: 1, maximum: 5, nullable: true, description: Not in a reply.}
+                replyTo: {type: integer, minimum: 1, maximum: 9007199254740991, nullable: true}
+      responses:
+        "201": {description: The comment as it was stored., content: {application/json: {schema: {$ref: "#/components/schemas/Comment"}}}}
+        default: {$ref: "#/components/responses/Problem"}
+  /v1/comments/{id}/replies:
+    get:
+      summary: The replies to a comment, the oldest first.
+      security: []
+      parameters: [{$ref: "#/components/parameters/id"}, {$ref: "#/components/parameters/cursor"}, {$ref: "#/components/parameters/limit"}]
+      responses:
+        "200": {description: A page of replies., content: {application/json: {schema: {$ref: "#/components/schemas/Comments"}}}}
+        default: {$ref: "#/components/responses/Problem"}
+  /v1/comments/{id}:
+    delete:
+      summary: Deletes a comment with its replies. For its author and operators.
+      parameters: [{$ref: "#/components/parameters/id"}]
+      responses: {"204": {description: Done.}, default: {$ref: "#/components/responses/Problem"}}
 
   # The detail page
+  /v1/listings/{id}/detail:
+    get:
+      summary: A published or sold listing with its stock, valuation, first comments and similar cars.
+      security: []
+      parameters: [{$ref: "#/components/parameters/id"}]
+      responses:
+        "200":
+          description: The page. `missing` names the parts that failed or were late.
+          headers:
+            X-Cache: {required: true, schema: {type: string, enum: [hit, miss]}}
+          content:
+            application/json:
+              schema:
+                type: object
+                required: [listing, sellerName, missing]
+                properties:
+                  listing: {$ref: "#/components/schemas/Listing"}
+                  sellerName: {type: string}
+                  offerPrice: {type: integer, description: The price in this week's offer.}
+                  stock: {type: object, required: [available], properties: {available: {type: integer}}}
+                  valuation: {$ref: "#/components/schemas/Valuation"}
+                  comments: {$ref: "#/components/schemas/Comments"}
+                  similar: {type: array, items: {$ref: "#/components/schemas/Listing"}}
+                  missing: {type: array, items: {type: string, enum: [stock, valuation, comments, similar]}}
+        default: {$ref: "#/components/responses/Problem"}
 
   # Cart, orders and coupons
   /v1/cart:
@@ -773,6 +905,45 @@ components:
     # Search and recommendations
 
     # Valuation, comments and the detail page
+    Valuation:
+      type: object
+      required: [newPrice, deductions, floor, price]
+      properties:
+        newPrice: {type: integer}
+        deductions:
+          type: object
+          required: [condition, mileage, age]
+          properties: {condition: {type: integer}, mileage: {type: integer}, age: {type: integer}}
+        floor: {type: integer}
+        price: {type: integer}
+    Price:
+      type: object
+      required: [id, brand, series, model, newPrice]
+      properties:
+        id: {$ref: "#/components/schemas/Id"}
+        brand: {type: string}
+        series: {type: string}
+        model: {type: string}
+        newPrice: {type: integer}
+    Comment:
+      type: object
+      required: [id, listing, author, authorName, text, replies, createdAt]
+      properties:
+        id: {$ref: "#/components/schemas/Id"}
+        listing: {$ref: "#/components/schemas/Id"}
+        author: {$ref: "#/components/schemas/Id"}
+        authorName: {type: string}
+        text: {type: string}
+        rating: {type: integer, minimum: 1, maximum: 5}
+        replyTo: {$ref: "#/components/schemas/Id"}
+        replies: {type: integer}
+        createdAt: {type: integer}
+    Comments:
+      type: object
+      required: [items]
+      properties:
+        items: {type: array, items: {$ref: "#/components/schemas/Comment"}}
+        next: {$ref: "#/components/schemas/Id"}
 
     # Cart, orders and coupons
     Cart:

@@ -11,6 +11,8 @@ enum Services {
         Coupons.migration,
         Offers.migration,
         Ad.migration,
+        Comments.migration,
+        PriceList.migration,
     ]
 
     static func register(in registry: inout Registry) async throws {
@@ -26,5 +28,12 @@ enum Services {
         try WeeklyOffers(platform).register(in: &registry)
         Ads(platform: platform).register(in: &registry)
         try AdServing(platform).register(in: &registry)
+        let cache = try platform.makeCache()
+        let valuations = try Valuations(platform, cache: cache)
+        valuations.register(in: &registry)
+        let comments = try Comments(platform)
+        comments.register(in: &registry)
+        let parts = try DetailParts(platform, valuations: valuations, comments: comments.store)
+        try await DetailPages(platform, parts: parts, cache: cache).register(in: &registry)
     }
 }

@@ -1,0 +1,122 @@
+import Hummingbird
+
+/// Users comment on listings, rate them and reply to each other.
+struct Comments: Sendable {
+    static let migration = Migration(
+        7,
+        [
+            .table(
+                "market_comments",
+                """
+                id ID, listing_id BIGINT NOT NULL, author_id BIGINT NOT NULL,
+                author_name VARCHAR(255) NOT NULL, body TEXT NOT NULL, rating BIGINT, reply_to BIGINT,
+                created_ms BIGINT NOT NULL
+                """),
+            .index("market_comments_listing", on: "market_comments", "listing_id, reply_to, id"),
+            .index("market_comments_thread", on: "market_comments", "reply_to, id"),
+            .table(
+                "market_ratings",
+                """
+                comment_id BIGINT PRIMARY KEY, listing_id BIGINT NOT NULL, author_id BIGINT NOT NULL,
+                stars BIGINT NOT NULL
+                """),
+            .index("market_ratings_listing", on: "market_ratings", "listing_id, author_id, stars"),
+        ])
+
+    static let maxLength = 1_000
+
+    let store: any CommentStore
+    private let platform: Platform
+    private let words: BannedWords
+    private let perMinute: Int
+
+    init(_ platform: Platform) throws {
+        self.platform = platform
+        words = try BannedWords(platform.settings)
+        perMinute = Int(
+            try platform.settings.integer("COMMENT_RATE", default: 10, in: 1...1_000_000))
+        if let url = try platform.settings.text("COMMENTS_URL") {
+            store = MongoComments(
+                platform: platform, mongo: try Mongo(url, setting: "COMMENTS_URL"))
+        } else {
+            store = SQLComments(database: platform.database)
+        }
+    }
+
+    func register(in registry: inout Registry) {
+        registry.routes.get("/v1/listings/{id}/comments", list)
+        registry.routes.post("/v1/listings/{id}/comments", post)
+        registry.routes.get("/v1/comments/{id}/replies", replies)
+        registry.routes.delete("/v1/comments/{id}", delete)
+        store.register(in: &registry)
+    }
+
+    private func list(_ call: Call) async throws -> Response {
+        let id = try call.path("id").id()
+        let paging = try Paging(call)
+        _ = try await publicListing(id)
+        return try .json(await store.comments(on: id, paging))
+    }
+
+    private func replies(_ call: Call) async throws -> Response {
+        let id = try call.path("id").id()
+        let paging = try Paging(call)
+        _ = try await publicListing(comment(id).listing)
+        return try .json(await store.replies(to: id, paging))
+    }
+
+    private func post(_ call: Call) async throws -> Response {
+        let author = try await call.user()
+        let id = try call.path("id").id()
+        let body = try await call.body("text", "rating", "replyTo")
+        let text = try body["text"].text(1...Self.maxLength, multiline: true)
+        let rating = try body["rating"].optional?.integer(1...5)
+        let replyTo = try body["replyTo"].optional?.id()
+        guard rating == nil || replyTo == nil else {
+            throw Problem.invalid("rating", "must be left out of a reply")
+        }
+        let listing = try await publicListing(id)
+        guard rating == nil || listing.seller != author.id else {
+            let detail = "rating must be left out of a comment on your own listing"
+            throw Problem(.forbidden, "forbidden", detail, field: "rating")
+        }
+        try await call.limit("comment", by: String(author.id), to: perMinute, per: .seconds(60))
+        var comment = Comment(
+            listing: id, author: author.id, authorName: words.masking(author.name),
+            text: try words.filtering(text, field: "text"), rating: rating,
+            replyTo: try await thread(of: replyTo, on: id), createdAt: platform.clock.nowMs)
+        comment.id = try await store.add(comment)
+        return try .json(comment, status: .created)
+    }
+
+    /// The comment under which a reply is listed. A reply to a reply joins the same thread.
+    private func thread(of replyTo: Int64?, on listing: Int64) async throws -> Int64? {
+        guard let replyTo else { return nil }
+        guard let parent = try await store.find(replyTo), parent.listing == listing else {
+            let detail = "replyTo must be a comment on listing \(listing)"
+            throw Problem(.notFound, "not-found", detail, field: "replyTo")
+        }
+        return parent.replyTo ?? parent.id
+    }
+
+    private func delete(_ call: Call) async throws -> Response {
+        let user = try await call.user()
+        let comment = try await comment(call.path("id").id())
+        guard comment.author == user.id || user.isOperator else {
+            throw Problem.forbidden("comment \(comment.id) belongs to another user")
+        }
+        try await store.delete(comment)
+        return .noContent
+    }
+
+    private func comment(_ id: Int64) async throws -> Comment {
+        guard let comment = try await store.find(id) else {
+            throw Problem.notFound("comment \(id)")
+        }
+        return comment
+    }
+
+    private func publicListing(_ id: Int64) async throws -> Listing {
+        try await platform.database.readLatest { try Listing.findPublic(id, in: $0) }
+    }
+}
