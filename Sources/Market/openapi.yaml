@@ -270,8 +270,89 @@ paths:
       responses: {"204": {description: Done.}, default: {$ref: "#/components/responses/Problem"}}
 
   # Search
+  /v1/search:
+    get:
+      summary: Finds published listings that match the text and all filters. Bounds are inclusive.
+      security: []
+      parameters:
+        - {name: q, in: query, description: Chinese or English words., schema: {type: string, maxLength: 100}}
+        - {name: city, in: query, schema: {type: string, maxLength: 40}}
+        - {name: brand, in: query, schema: {type: string, maxLength: 40}}
+        - name: tags
+          in: query
+          description: A listing must have all of them.
+          explode: false
+          schema: {type: array, maxItems: 3, uniqueItems: true, items: {$ref: "#/components/schemas/Tag"}}
+        - {name: minPrice, in: query, description: In fen., schema: {type: integer, minimum: 0, maximum: 10000000000}}
+        - {name: maxPrice, in: query, description: In fen., schema: {type: integer, minimum: 0, maximum: 10000000000}}
+        - {name: minMonths, in: query, description: The car's age., schema: {type: integer, minimum: 0, maximum: 1200}}
+        - {name: maxMonths, in: query, description: The car's age., schema: {type: integer, minimum: 0, maximum: 1200}}
+        - {name: minKm, in: query, description: The mileage., schema: {type: integer, minimum: 0, maximum: 10000000}}
+        - {name: maxKm, in: query, description: The mileage., schema: {type: integer, minimum: 0, maximum: 10000000}}
+        - name: sort
+          in: query
+          schema: {type: string, enum: [relevance, newest, price, -price, km, months], default: relevance}
+        - {name: offset, in: query, schema: {type: integer, minimum: 0, maximum: 9900, default: 0}}
+        - {$ref: "#/components/parameters/limit"}
+      responses:
+        "200":
+          description: A page of the matches.
+          content:
+            application/json:
+              schema:
+                type: object
+                required: [items, total, totalIsExact]
+                properties:
+                  items: {type: array, items: {$ref: "#/components/schemas/Listing"}}
+                  total: {type: integer, minimum: 0, maximum: 10000}
+                  totalIsExact: {type: boolean, description: "False if there are more than 10,000, or a new index is being filled."}
+        default: {$ref: "#/components/responses/Problem"}
+  /v1/search/index:
+    get:
+      summary: The state of the index that this copy searches. For operators.
+      responses:
+        "200":
+          description: The state.
+          content:
+            application/json:
+              schema:
+                type: object
+                required: [engine, rebuilding, current]
+                properties:
+                  engine: {type: string, enum: [sqlite, opensearch]}
+                  rebuilding: {type: boolean}
+                  current: {type: boolean, description: The index has been given every change.}
+        default: {$ref: "#/components/responses/Problem"}
+  /v1/search/index/rebuild:
+    post:
+      summary: Rebuilds the index from the database, while search keeps working. For operators.
+      responses: {"202": {description: The copies will rebuild it.}, default: {$ref: "#/components/responses/Problem"}}
 
   # Recommendations
+  /v1/listings/{id}/views:
+    post:
+      summary: Counts a view of a listing, unless the viewer is over the limit for this listing.
+      security: [{}, {bearer: []}]
+      parameters: [{$ref: "#/components/parameters/id"}]
+      responses: {"204": {description: Done.}, default: {$ref: "#/components/responses/Problem"}}
+  /v1/recommendations:
+    get:
+      summary: Listings with the tags that the caller has viewed, or else popular ones.
+      security: [{}, {bearer: []}]
+      parameters: [{$ref: "#/components/parameters/limit"}]
+      responses:
+        "200":
+          description: The listings, the best first.
+          content:
+            application/json:
+              schema:
+                type: object
+                required: [source, items]
+                properties:
+                  source: {type: string, enum: [tags, popular]}
+                  items: {type: array, items: {$ref: "#/components/schemas/Listing"}}
+                  scores: {type: object, additionalProperties: {type: integer}, description: By tag; only with the source `tags`.}
+        default: {$ref: "#/components/responses/Problem"}
 
   # Valuation
   /v1/valuations:

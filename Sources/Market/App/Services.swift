@@ -11,6 +11,7 @@ enum Services {
         Coupons.migration,
         Offers.migration,
         Ad.migration,
+        Interests.migration,
         Comments.migration,
         PriceList.migration,
     ]
@@ -28,6 +29,9 @@ enum Services {
         try WeeklyOffers(platform).register(in: &registry)
         Ads(platform: platform).register(in: &registry)
         try AdServing(platform).register(in: &registry)
+        let search = try await Search(platform)
+        search.register(in: &registry)
+        try Recommendations(platform, search: search).register(in: &registry)
         let cache = try platform.makeCache()
         let valuations = try Valuations(platform, cache: cache)
         valuations.register(in: &registry)

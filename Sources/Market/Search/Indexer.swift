@@ -1,0 +1,117 @@
+import Logging
+import Synchronization
+
+/// Keeps an index up to date with the database. Every copy runs it; none is the leader.
+///
+/// A batch is read under the log's lock, so a batch with a greater version never has an older state.
+/// A rebuild works in place: each batch has the latest changes and a part of all listings, and the
+/// last batches remove the entries that no listing has replaced.
+final class Indexer: Sendable {
+    struct Status: Encodable {
+        let engine: String
+        let rebuilding: Bool
+        /// True if the index has been given every change.
+        let current: Bool
+    }
+
+    private static let rebuildBatch = 1_000
+
+    private let platform: Platform
+    private let engine: any SearchEngine
+    private let filling = Atomic(false)
+
+    init(_ platform: Platform, engine: any SearchEngine) {
+        self.platform = platform
+        self.engine = engine
+    }
+
+    /// True while a new index is being filled, so that a search may miss listings.
+    var isFilling: Bool { filling.load(ordering: .relaxed) }
+
+    func status() async throws -> Status { try await status(of: engine.checkpoint()?.progress) }
+
+    private func status(of progress: IndexProgress?) async throws -> Status {
+        try await platform.database.readLatest { [name = engine.name] db in
+            guard let progress, progress.rebuild == nil,
+                progress.build == (try SearchOutbox.build(in: db))
+            else { return Status(engine: name, rebuilding: true, current: false) }
+            let current =
+                try SearchOutbox.isEmpty(in: db)
+                && SearchOutbox.changes(after: progress.lastChange, limit: 1, in: db).isEmpty
+            return Status(engine: name, rebuilding: false, current: current)
+        }
+    }
+
+    /// Empties the outbox, also while the engine is down. Returns whether there may be more.
+    func drainOutbox() async throws -> Bool {
+        if try await platform.database.readLatest({ try SearchOutbox.isEmpty(in: $0) }) {
+            return false
+        }
+        return try await platform.database.write { try SearchOutbox.moveToLog(in: $0) }
+    }
+
+    /// Stores one batch, and returns whether there may be more.
+    func step() async throws -> Bool {
+        let isBacklogged = try await drainOutbox()
+        let checkpoint = try await engine.checkpoint()
+        let progress = checkpoint?.progress
+        filling.store(progress?.rebuild?.isFirst == true, ordering: .relaxed)
+        if try await status(of: progress).current { return isBacklogged }
+
+        var leftovers: [Int64]?
+        if let rebuild = progress?.rebuild, rebuild.lastListing == nil {
+            leftovers = try await engine.entries(
+                before: rebuild.startedAt, limit: Self.rebuildBatch)
+        }
+        let batch = try await platform.database.write { [leftovers] in
+            try Self.batch(after: progress, leftovers: leftovers, in: $0)
+        }
+        guard try await engine.store(batch, after: checkpoint) else {
+            // Another copy is doing the same work. In a long rebuild, leave most of it to that copy.
+            if batch.published.count >= Self.rebuildBatch { try await Task.sleep(for: .seconds(1)) }
+            return false
+        }
+        filling.store(batch.progress.rebuild?.isFirst == true, ordering: .relaxed)
+        if progress?.rebuild?.isFirst == false, batch.progress.rebuild == nil {
+            platform.log.info("the search index has been rebuilt")
+        }
+        return true
+    }
+
+    /// - Parameter leftovers: entries that the rebuild has not replaced, once it has read all listings.
+    private static func batch(
+        after previous: IndexProgress?, leftovers: [Int64]?, in db: any Connection
+    ) throws -> IndexBatch {
+        let log = try SearchOutbox.Log(in: db)
+        var progress = previous ?? IndexProgress(build: 0, lastChange: log.position)
+        if progress.build != log.build {
+            progress = IndexProgress(
+                build: log.build, lastChange: min(progress.lastChange, log.position),
+                rebuild: .init(
+                    startedAt: log.position,
+                    isFirst: previous == nil || progress.rebuild?.isFirst == true))
+        } else if leftovers?.isEmpty == true {
+            progress.rebuild = nil
+        }
+
+        let changes = try SearchOutbox.changes(
+            after: progress.lastChange, limit: SearchOutbox.batch, in: db)
+        progress.lastChange = changes.last?.integer("changed_at") ?? progress.lastChange
+        var ids = Set(changes.map { $0.integer("listing_id") } + (leftovers ?? []))
+        var published = try Listing.published(ids.sorted(), in: db)
+        if let last = progress.rebuild?.lastListing {
+            let part = try db.rows(
+                """
+                SELECT * FROM market_listings WHERE state = 'published' AND id > \(last)
+                ORDER BY id LIMIT \(rebuildBatch)
+                """
+            ).map(Listing.init)
+            progress.rebuild?.lastListing = part.count == rebuildBatch ? part.last?.id : nil
+            // On MySQL a listing can change between the two statements. Its change is then in the outbox.
+            published += part.filter { !ids.contains($0.id) }
+        }
+        ids.subtract(published.map(\.id))
+        return IndexBatch(
+            version: log.position, published: published, removed: ids.sorted(), progress: progress)
+    }
+}

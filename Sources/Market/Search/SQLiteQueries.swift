@@ -1,0 +1,141 @@
+import GRDB
+
+/// Searches a `SQLiteSearch` index, in a time that depends on the query's narrowest part.
+///
+/// FTS5's own ranking is not used: it counts all matches of each term, however common.
+struct SQLiteQueries {
+    /// Where the candidates come from. They are then checked against the rest of the query.
+    private enum Source {
+        case postings
+        case index(SearchQuery.Number)
+    }
+
+    let db: GRDB.Database
+
+    func search(_ query: SearchQuery) throws -> SearchHits {
+        let source = try narrowestSource(of: query)
+        let direction = query.order.isDescending ? "DESC" : "ASC"
+        let key: SQL = "e.\(raw: query.order.number.rawValue)"
+        let score: SQL =
+            query.isByRelevance
+            ? SQL.joined(query.words.map { has($0, in: "t.headline") }, by: " + ") : "0"
+
+        // One pass counts the matches and, unless there are too many, has all that the page needs.
+        var matches: [(score: Int64, key: Int64, id: Int64)] = []
+        let cursor = try GRDB.Row.fetchCursor(
+            statement(
+                "SELECT \(score), \(key), e.id \(from(source, query)) LIMIT \(SearchQuery.maxTotal + 1)"
+            ))
+        let sign: Int64 = query.order.isDescending ? -1 : 1
+        while let row = try cursor.next() {
+            let (score, key, id): (Int64, Int64, Int64) = (row[0], row[1], row[2])
+            matches.append((-score, sign * key, sign * id))
+        }
+        if matches.count <= SearchQuery.maxTotal {
+            let page = matches.sorted { $0 < $1 }.dropFirst(query.offset).prefix(query.limit)
+            return SearchHits(ids: page.map { sign * $0.id }, total: matches.count)
+        }
+
+        let ranking: SQL = query.isByRelevance ? "\(score) DESC," : ""
+        let ids = try Int64.fetchAll(
+            statement(
+                """
+                SELECT e.id \(from(query.clauses.isEmpty ? .index(query.order.number) : source, query))
+                ORDER BY \(ranking) \(key) \(raw: direction), e.id \(raw: direction)
+                LIMIT \(query.limit) OFFSET \(query.offset)
+                """))
+        return SearchHits(ids: ids, total: SearchQuery.maxTotal, isExact: false)
+    }
+
+    /// Tries the combinations of terms from the greatest sum down, so that it stops after `limit`
+    /// listings instead of scoring every listing that has one of the terms.
+    func best(_ weights: [String: Int], limit: Int) throws -> [Int64] {
+        precondition(weights.count <= 6, "the combinations would be too many")
+        var combinations: [[String]] = [[]]
+        for term in weights.keys { combinations += combinations.map { $0 + [term] } }
+        let possible = combinations.dropFirst().filter { $0.count(where: Terms.isTag) <= 3 }
+        let bySum = Dictionary(grouping: possible) { terms in
+            terms.reduce(0) { $0 + (weights[$1] ?? 0) }
+        }
+        var found: [Int64] = []
+        for (_, equals) in bySum.sorted(by: { $0.key > $1.key }) where found.count < limit {
+            let match = equals.map { "(\(expression($0.map { [$0] })))" }.joined(separator: " OR ")
+            let ids = try Int64.fetchAll(
+                statement(
+                    "SELECT rowid FROM postings WHERE postings MATCH \(match) ORDER BY rowid DESC LIMIT \(limit)"
+                ))
+            found += ids.filter { !found.contains($0) }
+        }
+        return Array(found.prefix(limit))
+    }
+
+    /// SQLite has no statistics for terms or ranges, so the candidates are counted, up to a limit.
+    private func narrowestSource(of query: SearchQuery) throws -> Source {
+        let hasTerms = !query.clauses.isEmpty
+        guard let first = query.bounds.first else {
+            return hasTerms ? .postings : .index(query.order.number)
+        }
+        if !hasTerms, query.bounds.count == 1 { return .index(first.number) }
+        var narrowest = hasTerms ? Source.postings : .index(first.number)
+        var fewest = hasTerms ? 5_000 : 50_000
+        for bounds in query.bounds {
+            let count = try count("FROM entries e WHERE \(within(bounds))", upTo: fewest)
+            if count < fewest { (narrowest, fewest) = (.index(bounds.number), count) }
+        }
+        guard hasTerms, case .index = narrowest else { return narrowest }
+        let matches = try count(
+            "FROM postings WHERE postings MATCH \(expression(query.clauses))", upTo: fewest)
+        return matches < fewest ? .postings : narrowest
+    }
+
+    private func count(_ from: SQL, upTo limit: Int) throws -> Int {
+        try Int.fetchOne(statement("SELECT COUNT(*) FROM (SELECT 1 \(from) LIMIT \(limit))")) ?? 0
+    }
+
+    /// The FROM and WHERE clauses. CROSS JOIN fixes the order of the tables.
+    private func from(_ source: Source, _ query: SearchQuery) -> SQL {
+        var conditions: [SQL] = ["1"] + query.bounds.map(within)
+        var needsText = query.isByRelevance
+        let tables: SQL
+        switch source {
+        case .postings:
+            tables = "postings CROSS JOIN entries e ON e.id = postings.rowid"
+            conditions.append("postings MATCH \(expression(query.clauses))")
+        case .index(let number):
+            tables = "entries e INDEXED BY by_\(raw: number.rawValue)"
+            conditions += query.clauses.map { has($0, in: "t.terms") }
+            needsText = !query.clauses.isEmpty
+        }
+        let texts: SQL = needsText ? "CROSS JOIN texts t ON t.id = e.id" : ""
+        return "FROM \(tables) \(texts) WHERE \(SQL.joined(conditions, by: " AND "))"
+    }
+
+    private func within(_ bounds: SearchQuery.Bounds) -> SQL {
+        "e.\(raw: bounds.number.rawValue) BETWEEN \(bounds.min) AND \(bounds.max)"
+    }
+
+    /// 1 if the column has one of the terms, and otherwise 0.
+    private func has(_ terms: [String], in column: String) -> SQL {
+        let tests = terms.map { term -> SQL in "instr(\(raw: column), \(" " + term + " ")) > 0" }
+        return "(\(SQL.joined(tests, by: " OR ")))"
+    }
+
+    /// The clauses in FTS5's syntax. Terms have no quotes to escape.
+    private func expression(_ clauses: [[String]]) -> String {
+        clauses.map { terms in "(\"" + terms.joined(separator: "\" OR \"") + "\")" }.joined(
+            separator: " AND ")
+    }
+
+    private func statement(_ sql: SQL) throws -> Statement {
+        let statement = try db.makeStatement(sql: sql.texts.joined(separator: "?"))
+        let values = sql.values.map { value -> DatabaseValue in
+            switch value {
+            case .null: .null
+            case .integer(let number): number.databaseValue
+            case .text(let text): text.databaseValue
+            }
+        }
+        try statement.setArguments(StatementArguments(values))
+        return statement
+    }
+}

@@ -1,0 +1,110 @@
+import Foundation
+import Hummingbird
+
+/// Finds published listings. The engine gives their ids, and the database their current state.
+struct Search: Sendable {
+    private struct Results: Encodable {
+        let items: [Listing]
+        let total: Int
+        let totalIsExact: Bool
+    }
+
+    private let platform: Platform
+    private let engine: any SearchEngine
+    private let indexer: Indexer
+
+    /// OpenSearch need not be running yet.
+    init(_ platform: Platform) async throws {
+        self.platform = platform
+        engine = try Self.engine(platform.settings)
+        indexer = Indexer(platform, engine: engine)
+    }
+
+    func register(in registry: inout Registry) {
+        registry.routes.get("/v1/search", search)
+        registry.routes.get("/v1/search/index") { call in
+            _ = try await call.user(.operator)
+            return try await .json(indexer.status())
+        }
+        registry.routes.post("/v1/search/index/rebuild") { call in
+            _ = try await call.user(.operator)
+            try await platform.database.write { try SearchOutbox.requestRebuild(in: $0) }
+            return Response(status: .accepted)
+        }
+        registry.loop("updating the search index", every: .milliseconds(200)) {
+            try await indexer.step()
+        }
+    }
+
+    /// Other listings: those of the same series first, then of the same brand, then by shared tags.
+    func similar(to listing: Listing, limit: Int) async throws -> [Listing] {
+        var weights = [
+            Terms.facet(.series, listing.brand, listing.series): 4,
+            Terms.facet(.brand, listing.brand): 4,
+        ]
+        for tag in listing.tags { weights[Terms.facet(.tag, tag)] = 1 }
+        return Array(
+            try await best(weights, limit: limit + 1).filter { $0.id != listing.id }.prefix(limit))
+    }
+
+    /// The listings with the greatest sum of the scores of their tags.
+    ///
+    /// - Parameter scores: at most six tags.
+    func listings(scoring scores: [String: Int], limit: Int) async throws -> [Listing] {
+        let weights = Dictionary(
+            scores.map { (Terms.facet(.tag, $0.key), $0.value) }, uniquingKeysWith: +)
+        return try await best(weights, limit: limit)
+    }
+
+    private func best(_ weights: [String: Int], limit: Int) async throws -> [Listing] {
+        weights.isEmpty ? [] : try await published(engine.best(weights, limit: limit))
+    }
+
+    private func search(_ call: Call) async throws -> Response {
+        let query = try SearchQuery(call)
+        let isFilling = indexer.isFilling
+        let hits = query.matchesNothing ? SearchHits() : try await engine.search(query)
+        let items = try await published(hits.ids)
+        return try .json(
+            Results(
+                items: items, total: hits.total - (hits.ids.count - items.count),
+                totalIsExact: hits.isExact && !isFilling))
+    }
+
+    /// Reads from the primary, because a replica could still show a withdrawn listing.
+    private func published(_ ids: [Int64]) async throws -> [Listing] {
+        ids.isEmpty
+            ? [] : try await platform.database.readLatest { try Listing.published(ids, in: $0) }
+    }
+
+    private static func engine(_ settings: Settings) throws -> any SearchEngine {
+        guard let url = try settings.text("SEARCH_URL") else {
+            return try SQLiteSearch(path: defaultPath(settings))
+        }
+        if url.hasPrefix("http://") || url.hasPrefix("https://") { return try OpenSearch(url) }
+        guard url.hasPrefix("sqlite:"), url != "sqlite:" else {
+            throw SettingError("SEARCH_URL", "must be sqlite:PATH or http(s)://host:port/index")
+        }
+        return try SQLiteSearch(path: String(url.dropFirst("sqlite:".count)))
+    }
+
+    /// A file beside a SQLite database, or else in a private folder of the temporary directory.
+    private static func defaultPath(_ settings: Settings) throws -> String {
+        let database = try settings.text("DATABASE_URL") ?? "sqlite:market.sqlite"
+        if database.hasPrefix("sqlite:") { return database.dropFirst("sqlite:".count) + "-search" }
+        let folder = FileManager.default.temporaryDirectory.path + "/downpour-market-\(geteuid())"
+        mkdir(folder, 0o700)
+        var status = stat()
+        guard lstat(folder, &status) == 0, status.st_uid == geteuid(),
+            status.st_mode & 0o170077 == S_IFDIR
+        else {
+            throw SettingError(
+                "SEARCH_URL",
+                "is needed, because \(folder) cannot be used as a private folder; set it to sqlite:PATH"
+            )
+        }
+        var address = URLComponents(string: database)
+        address?.password = nil
+        return "\(folder)/search-\(Crypto.digest(address?.string ?? "").prefix(16)).sqlite"
+    }
+}

@@ -1,0 +1,177 @@
+import Foundation
+
+/// Turns text into the terms that are indexed and searched, so that all engines find the same.
+///
+/// A term has only letters, digits and `_`. It is never part of an engine's query syntax.
+enum Terms {
+    /// The values that filters compare as a whole. The raw value starts the term.
+    enum Facet: String {
+        case city = "c"
+        case brand = "b"
+        case series = "s"
+        case tag = "t"
+        /// The most common pair of filters has its own term, which spares an intersection.
+        case cityAndBrand = "p"
+    }
+
+    private typealias Scalars = [Unicode.Scalar]
+
+    /// Consecutive ideographs, or consecutive other letters and digits.
+    private struct Run {
+        let isIdeographic: Bool
+        var scalars: Scalars
+        /// The number directly before ideographs, such as the 3 of 3系.
+        var number: Scalars = []
+    }
+
+    /// Lucene splits tokens of more than 255 UTF-16 units.
+    private static let maxScalars = 120
+
+    /// The terms of a listing's text, each followed by a space.
+    ///
+    /// Ideographs are indexed alone and in pairs. A word such as 325Li is also indexed in its parts.
+    static func indexed(_ text: String) -> String {
+        var terms = String.UnicodeScalarView()
+        func add(_ scalars: ArraySlice<Unicode.Scalar>) {
+            for scalar in scalars.prefix(maxScalars) { terms.append(scalar) }
+            terms.append(" ")
+        }
+        for run in runs(text) {
+            let all = run.scalars
+            if run.isIdeographic {
+                if !run.number.isEmpty { add(run.number[...] + all[...0]) }
+                for index in all.indices {
+                    add(all[index...index])
+                    if index > 0 { add(all[(index - 1)...index]) }
+                }
+            } else {
+                add(all[...])
+                var start = 0
+                for index in all.indices.dropFirst()
+                where isDigit(all[index]) != isDigit(all[start]) {
+                    add(all[start..<index])
+                    start = index
+                }
+                if start > 0 { add(all[start...]) }
+            }
+        }
+        return String(terms)
+    }
+
+    /// The clauses of a query. A listing matches if it has at least one term of every clause.
+    ///
+    /// Chinese has no spaces between words, so each ideograph needs only one of its two neighbours:
+    /// 杭州宝马 finds a listing with 杭州 and 宝马 in different places.
+    static func clauses(_ query: String) -> [[String]] {
+        var clauses: [[String]] = []
+        for run in runs(query) {
+            let all = run.scalars
+            guard run.isIdeographic else {
+                clauses.append([term(all)])
+                continue
+            }
+            for index in all.indices {
+                var pairs: [String] = []
+                let before = index > 0 ? [all[index - 1]] : run.number
+                if !before.isEmpty { pairs.append(term(before + [all[index]])) }
+                if index + 1 < all.count { pairs.append(term([all[index], all[index + 1]])) }
+                clauses.append(pairs.isEmpty ? [term(all)] : pairs)
+            }
+        }
+        let required = Set(clauses.filter { $0.count == 1 }.joined())
+        var seen: Set<[String]> = []
+        return clauses.filter {
+            ($0.count == 1 || required.isDisjoint(with: $0)) && seen.insert($0).inserted
+        }
+    }
+
+    static func facet(_ facet: Facet, _ values: String...) -> String {
+        var scalars = Array(facet.rawValue.unicodeScalars)
+        for value in values {
+            scalars += ["_", "_"]
+            let words = folded(value).split { $0.properties.isWhitespace }
+            for scalar in words.joined(separator: [" "]) {
+                if isLetterOrDigit(scalar) {
+                    scalars.append(scalar)
+                } else {
+                    scalars += "_\(String(scalar.value, radix: 16))_".unicodeScalars
+                }
+            }
+        }
+        guard scalars.count > maxScalars else { return term(scalars) }
+        return "\(facet.rawValue)_\(Crypto.digest(String(String.UnicodeScalarView(scalars))))"
+    }
+
+    static func isTag(_ term: String) -> Bool {
+        term.utf8.starts(with: "\(Facet.tag.rawValue)_".utf8)
+    }
+
+    private static func term(_ scalars: Scalars) -> String {
+        String(String.UnicodeScalarView(scalars.prefix(maxScalars)))
+    }
+
+    private static func runs(_ text: String) -> [Run] {
+        var runs: [Run] = []
+        var isOpen = false
+        for scalar in folded(text) {
+            guard isLetterOrDigit(scalar) else {
+                isOpen = false
+                continue
+            }
+            let isIdeographic = isIdeograph(scalar)
+            if isOpen, runs[runs.count - 1].isIdeographic == isIdeographic {
+                runs[runs.count - 1].scalars.append(scalar)
+                continue
+            }
+            var run = Run(isIdeographic: isIdeographic, scalars: [scalar])
+            if isOpen, let word = runs.last?.scalars, word.allSatisfy(isDigit) { run.number = word }
+            runs.append(run)
+            isOpen = true
+        }
+        return runs
+    }
+
+    /// Removes the differences of case, width and accents. The first cases are only faster.
+    private static func folded(_ text: String) -> Scalars {
+        var folded: Scalars = []
+        folded.reserveCapacity(text.utf8.count)
+        for scalar in text.unicodeScalars {
+            switch scalar.value {
+            case 0..<0x80, 0xFF01...0xFF5E:
+                let ascii = UInt8(scalar.isASCII ? scalar.value : scalar.value - 0xFEE0)
+                folded.append(Unicode.Scalar((0x41...0x5A).contains(ascii) ? ascii + 0x20 : ascii))
+            case 0x3001, 0x3002, 0x4E00...0x9FFF:
+                folded.append(scalar)
+            default:
+                // A symbol such as ™ would become letters of the word before it.
+                guard
+                    scalar.properties.generalCategory != .otherSymbol || scalar.properties.isRadical
+                else {
+                    folded.append(scalar)
+                    continue
+                }
+                let plain = String(scalar).decomposedStringWithCompatibilityMapping.uppercased()
+                    .lowercased()
+                folded += plain.unicodeScalars.filter {
+                    $0.properties.generalCategory != .nonspacingMark
+                }
+            }
+        }
+        return folded
+    }
+
+    private static func isDigit(_ scalar: Unicode.Scalar) -> Bool {
+        (0x30...0x39).contains(scalar.value)
+    }
+
+    private static func isIdeograph(_ scalar: Unicode.Scalar) -> Bool {
+        !scalar.isASCII
+            && ((0x4E00...0x9FFF).contains(scalar.value) || scalar.properties.isIdeographic)
+    }
+
+    private static func isLetterOrDigit(_ scalar: Unicode.Scalar) -> Bool {
+        if scalar.isASCII { return isDigit(scalar) || (0x61...0x7A).contains(scalar.value) }
+        return isIdeograph(scalar) || scalar.properties.isAlphabetic
+            || scalar.properties.numericType == .decimal
+    }
+}
