@@ -1,5 +1,7 @@
 """The cart, and the checkout that reserves all of it or nothing."""
 
+import pytest
+
 from market import CAR
 from market_promotions import fire, monday, weekly_timer
 from market_shopping import (
@@ -129,3 +131,16 @@ def test_an_order_keeps_the_price_of_the_weekly_offer(marketplace):
     market.set_clock(monday(4))
     order = ann.get(path(order))
     assert (order["price"], order["deposit"], order["balance"]) == (price, price, 0)
+
+
+@pytest.mark.long
+def test_the_cart_and_unpaid_orders_have_limits(market):
+    seller = market.user(seller=True)
+    *cars, extra = [market.publish(seller) for _ in range(21)]
+    ann = shopper(market, *cars)
+    assert ann.problem("PUT", f"/v1/cart/{extra['id']}", {"quantity": 1}) == (409, None)
+    orders = check_out(ann)
+    ann.put(f"/v1/cart/{extra['id']}", {"quantity": 1})
+    assert ann.problem("POST", "/v1/checkouts", {}, key()) == (409, None)
+    ann.post(path(orders[0], "cancellation"))
+    assert len(check_out(ann)) == 1

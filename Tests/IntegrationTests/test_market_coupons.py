@@ -181,6 +181,34 @@ def test_one_reminder_on_day_25_survives_an_outage_of_the_mail_server(marketplac
     assert "p%40ss" not in market.log_tail(100_000)
 
 
+@pytest.mark.long
+def test_the_password_is_not_sent_to_another_host_without_tls(marketplace):
+    logins = []
+
+    def record(server, session, envelope, mechanism, login):
+        logins.append(login)
+        return AuthResult(success=True)
+
+    # The market counts only 127.0.0.1 and ::1 as loopback.
+    server = Controller(
+        Mailbox(),
+        hostname="127.0.0.2",
+        port=free_ports(1)[0],
+        authenticator=record,
+        auth_require_tls=False,
+    )
+    server.start()
+    try:
+        url = f"smtp://market:secret@127.0.0.2:{server.port}"
+        market = marketplace.start(smtp_url=url, mail_from="market@example.com")
+        operator = market.operator
+        market.set_clock(market.now() + 26 * DAY_MS)
+        (job,) = eventually(lambda: operator.get("/v1/jobs")["items"])
+        assert "SSL" in job["error"] and logins == server.handler.attempts == []
+    finally:
+        server.stop()
+
+
 def test_wrong_mail_settings_stop_the_start(marketplace):
     market = marketplace.start()
     for url, sender, named in (

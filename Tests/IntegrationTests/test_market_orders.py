@@ -269,6 +269,33 @@ def test_orders_end_when_their_time_is_over(marketplace):
 
 
 @pytest.mark.long
+def test_outages_of_the_edge_and_of_the_market_are_recovered_from(marketplace, request):
+    market = marketplace.start()
+    tables, sale = Tables(request, market), Sale(market).pay()
+    with tables.failing("market_orders", "NEW.state = 'cancelled'"):
+        assert sale.seller.request("POST", path(sale.order, "cancellation")).status == 500
+        market.node.kill()
+    assert sale.seller.problem("POST", path(sale.order, "cancellation")) == (503, None)
+    market.node.options[market.node.options.index("--resp") + 1] = market.node.ready["resp"]
+    market.node.start()
+    sale.check_undone()
+
+    # A checkout is undone if it cannot be finished in time.
+    sale.buyer.put(f"/v1/cart/{sale.car['id']}", {"quantity": 1})
+    body = {"coupon": coupon_of(sale.buyer)["id"]}
+    with tables.failing("market_checkouts", "NEW.state = 'done'"):
+        assert sale.buyer.request("POST", "/v1/checkouts", body, key("tap")).status == 500
+        market.kill()
+    assert stock(market, sale.car) == (0, 1, 0)
+    market.set_clock(market.now() + DAY_MS)
+    market.start()
+    eventually(lambda: stock(market, sale.car) == (1, 0, 0))
+    assert sale.buyer.problem("POST", "/v1/checkouts", body, key("tap")) == (409, None)
+    assert cart_of(sale.buyer) == [(sale.car["id"], 1)]
+    assert coupon_of(sale.buyer)["state"] == "available"
+
+
+@pytest.mark.long
 def test_an_outage_longer_than_the_edges_memory_pays_nothing_twice(marketplace, request):
     marketplace.node.stop()
     marketplace.node.options += ["--wallet-retention", "1s"]

@@ -118,7 +118,7 @@ def test_killing_a_copy_loses_nothing_and_repeats_nothing(marketplace, request):
     victim.set_clock(victim.now() + 25 * DAY_MS)
     kills, queued = KILLS, 0
     unused = tables.value("SELECT COUNT(*) FROM market_coupons WHERE state = 'available'")
-    while queued < unused * 3 // 4:
+    while queued < unused * 3 // 4 and kills < KILLS + 20:
         queued = eventually(
             lambda seen=queued: (
                 (now := tables.value("SELECT COUNT(*) FROM market_mail")) > seen and now
