@@ -47,9 +47,9 @@ def weekly_timer(node):
 
 
 def firings(node):
-    return len(
-        store_rows(node, f"SELECT 1 FROM outbox WHERE type = 'timer.fired' AND subject = '{TIMER}'")
-    )
+    """The ids of the timer's events."""
+    query = f"SELECT id FROM outbox WHERE type = 'timer.fired' AND subject = '{TIMER}'"
+    return {str(event) for (event,) in store_rows(node, query)}
 
 
 def fire(node, at="now"):
@@ -68,17 +68,14 @@ def fire(node, at="now"):
 
 def await_swap_jobs(marketplace):
     """Waits until each firing has become a job, and each job has ended."""
-    count = firings(marketplace.node)
-    eventually(
-        lambda: sql(marketplace, "SELECT COUNT(*) FROM market_events")[0][0] >= count,
-        60,
-        "the events",
-    )
-    eventually(
-        lambda: not sql(marketplace, "SELECT id FROM market_jobs WHERE kind = 'offers'"),
-        60,
-        "the jobs' end",
-    )
+    fired = firings(marketplace.node)
+
+    def handled():
+        return {key.split("@")[0] for (key,) in sql(marketplace, "SELECT event FROM market_events")}
+
+    eventually(lambda: fired <= handled(), 60, "the events")
+    jobs = "SELECT id FROM market_jobs WHERE kind = 'offers'"
+    eventually(lambda: not sql(marketplace, jobs), 60, "the jobs' end")
 
 
 def prices(reply):

@@ -140,6 +140,7 @@ def test_a_copy_whose_clock_is_behind_swaps_to_the_right_week(marketplace):
     assert prices(market.guest.get("/v1/offers")) == {car["id"]: 6_000}
 
 
+@pytest.mark.long
 def test_weeks_follow_the_zone_through_changes_of_the_clocks(marketplace):
     zone = "America/New_York"
     market = marketplace.start(time_zone=zone)
