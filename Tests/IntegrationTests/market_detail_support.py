@@ -18,7 +18,7 @@ from servers import Server
 
 
 def mongod():
-    """Debian has no MongoDB, so conda-forge's is installed, unless DOWNPOUR_TEST_MONGOD names one."""
+    """DOWNPOUR_TEST_MONGOD, or else conda-forge's, because Debian has no MongoDB."""
     if named := os.environ.get("DOWNPOUR_TEST_MONGOD"):
         return named
     home = ROOT / ".build/mongodb"
@@ -27,10 +27,25 @@ def mongod():
         fcntl.flock(lock, fcntl.LOCK_EX)
         if not (home / "bin/mongod").exists():
             if not shutil.which("micromamba"):
-                pytest.skip("micromamba would install MongoDB, or DOWNPOUR_TEST_MONGOD names a mongod")
+                pytest.skip(
+                    "micromamba would install MongoDB, or DOWNPOUR_TEST_MONGOD names a mongod"
+                )
             shutil.rmtree(home, ignore_errors=True)
-            subprocess.run(["micromamba", "create", "--yes", "--quiet", "--prefix", home,
-                            "--channel", "conda-forge", "mongodb"], check=True, timeout=900)
+            subprocess.run(
+                [
+                    "micromamba",
+                    "create",
+                    "--yes",
+                    "--quiet",
+                    "--prefix",
+                    home,
+                    "--channel",
+                    "conda-forge",
+                    "mongodb",
+                ],
+                check=True,
+                timeout=900,
+            )
     return home / "bin/mongod"
 
 
@@ -41,8 +56,18 @@ class MongoDB(Server):
 
     def start(self):
         self.directory.mkdir(parents=True, exist_ok=True)
-        self.launch(mongod(), "--dbpath", self.directory, "--port", self.port, "--bind_ip", "127.0.0.1",
-                    "--nounixsocket", "--wiredTigerCacheSizeGB", "0.25")
+        self.launch(
+            mongod(),
+            "--dbpath",
+            self.directory,
+            "--port",
+            self.port,
+            "--bind_ip",
+            "127.0.0.1",
+            "--nounixsocket",
+            "--wiredTigerCacheSizeGB",
+            "0.25",
+        )
         eventually(lambda: self.alive() or self.listens(), 60, "mongod")
         return self
 
@@ -52,7 +77,7 @@ class MongoDB(Server):
 
 
 class PriceService:
-    """Replies with `replies[model]`, a status and a body, or 404. It waits while `gate` is clear."""
+    """Replies with `replies[model]`, a status and a body, or 404, once `gate` is set."""
 
     def __init__(self):
         self.replies, self.queries, self.gate = {}, [], threading.Event()

@@ -21,7 +21,10 @@ def copies(request):
     try:
         if request.param == "mongodb":
             made.settings["comments_url"] = mongo.start().url
-        yield made.start(comment_rate=10_000), made.start(comment_rate=5, banned_words_action="refuse")
+        yield (
+            made.start(comment_rate=10_000),
+            made.start(comment_rate=5, banned_words_action="refuse"),
+        )
     finally:
         mongo.kill()
         made.close()
@@ -53,8 +56,16 @@ def test_comments_and_replies_are_paged(market):
     car, user = market.publish(), market.user(name="Bo")
     assert market.guest.get(route(car)) == {"items": []}
     first = user.post(route(car), {"text": "a", "rating": 4})
-    assert first == {"id": first["id"], "listing": car["id"], "author": user.id, "authorName": "Bo",
-                     "text": "a", "rating": 4, "replies": 0, "createdAt": first["createdAt"]}
+    assert first == {
+        "id": first["id"],
+        "listing": car["id"],
+        "author": user.id,
+        "authorName": "Bo",
+        "text": "a",
+        "rating": 4,
+        "replies": 0,
+        "createdAt": first["createdAt"],
+    }
     for text in "bcd":
         user.post(route(car), {"text": text})
     last = first
@@ -114,8 +125,17 @@ def test_concurrent_ratings_at_two_copies_add_up(market, copies):
 
 def test_text_stays_text(market):
     car, user = market.publish(), market.user(name='$where", "x": "')
-    texts = ['{"$oid": "507f1f77bcf86cd799439011"}', '"}], "drop": "market_comments', "$text", "$numberLong",
-             "\\u0000 \\", '"\u0301', "'); DROP TABLE market_comments; --", "<b>一\r\n二\t</b>", "🚗" * 1000]
+    texts = [
+        '{"$oid": "507f1f77bcf86cd799439011"}',
+        '"}], "drop": "market_comments',
+        "$text",
+        "$numberLong",
+        "\\u0000 \\",
+        '"\u0301',
+        "'); DROP TABLE market_comments; --",
+        "<b>一\r\n二\t</b>",
+        "🚗" * 1000,
+    ]
     for text in texts:
         user.post(route(car), {"text": text})
     stored = market.guest.get(route(car))["items"]
@@ -144,9 +164,13 @@ def test_bad_comments_are_rejected(market):
     car, other = market.publish(seller), market.publish(seller)
     elsewhere = user.post(route(other), {"text": "t"})["id"]
     for body, expected in [
-        ({"text": " "}, (400, "text")), ({"text": "x" * 1001}, (400, "text")), ({"text": "a\0"}, (400, "text")),
-        ({"text": {"$gt": ""}}, (400, "text")), ({"text": "t", "rating": 0}, (400, "rating")),
-        ({"text": "t", "rating": 6}, (400, "rating")), ({"text": "t", "replyTo": elsewhere}, (404, "replyTo")),
+        ({"text": " "}, (400, "text")),
+        ({"text": "x" * 1001}, (400, "text")),
+        ({"text": "a\0"}, (400, "text")),
+        ({"text": {"$gt": ""}}, (400, "text")),
+        ({"text": "t", "rating": 0}, (400, "rating")),
+        ({"text": "t", "rating": 6}, (400, "rating")),
+        ({"text": "t", "replyTo": elsewhere}, (404, "replyTo")),
         ({"text": "t", "rating": 5, "replyTo": elsewhere}, (400, "rating")),
     ]:
         assert user.problem("POST", route(car), body) == expected
@@ -163,7 +187,9 @@ def test_bad_comments_are_rejected(market):
 def test_a_rating_follows_mongodb_when_a_reply_is_lost(marketplace):
     mongo = MongoDB(marketplace.directory / "mongo", free_ports(71)[-1]).start()
     try:
-        market = marketplace.start(comments_url=mongo.url + "?socketTimeoutMS=1000", lease_seconds=3)
+        market = marketplace.start(
+            comments_url=mongo.url + "?socketTimeoutMS=1000", lease_seconds=3
+        )
         car, user = market.publish(), market.user()
         user.post(route(car), {"text": "t", "rating": 1})
         mongo.pause()

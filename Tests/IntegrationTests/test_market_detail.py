@@ -1,5 +1,6 @@
 """The detail page and its cache."""
 
+import json
 import socket
 import subprocess
 from concurrent.futures import ThreadPoolExecutor
@@ -52,9 +53,11 @@ def page(market, car):
 
 def cached(market, car):
     """Waits until the page comes from the cache, and returns it."""
+
     def hit():
         outcome, body = fetch(market, car)
         return outcome == "hit" and body
+
     return eventually(hit, what="a hit")
 
 
@@ -68,14 +71,24 @@ def texts(body):
 
 def test_a_page_has_all_parts_and_is_cached(copies):
     market = copies[0]
+    other = market.publish(brand="Volvo")
+    eventually(lambda: market.guest.get("/v1/search", brand="Volvo")["items"])
     car = market.publish(market.user(seller=True, name="Cy"), brand="Volvo", units=3)
     said = comment(market, car, "fine", rating=5)
     outcome, body = fetch(market, car)
     facts = {key: CAR[key] for key in ("newPrice", "km", "months", "inspection", "retention")}
-    assert (outcome, body) == ("miss", {
-        "listing": {**car, "rating": 500, "ratings": 1}, "sellerName": "Cy", "stock": {"available": 3},
-        "valuation": market.guest.post("/v1/valuations", facts), "comments": {"items": [said]},
-        "missing": []})
+    assert (outcome, body) == (
+        "miss",
+        {
+            "listing": {**car, "rating": 500, "ratings": 1},
+            "sellerName": "Cy",
+            "stock": {"available": 3},
+            "valuation": market.guest.post("/v1/valuations", facts),
+            "comments": {"items": [said]},
+            "similar": [other, *body["similar"][1:]],
+            "missing": [],
+        },
+    )
     assert fetch(market, car) == ("hit", body)
 
 
@@ -130,7 +143,9 @@ def test_a_change_that_commits_after_a_higher_id_is_seen(pair, copies):
         cached(market, car)
         sql(pair, f"UPDATE market_listings SET km = 1 WHERE id = {car['id']}")
         assert page(market, car)["listing"]["km"] == CAR["km"]
-        sql(pair, f"INSERT INTO market_invalidations VALUES ({number}, {car['id']}, {market.now()})")
+        sql(
+            pair, f"INSERT INTO market_invalidations VALUES ({number}, {car['id']}, {market.now()})"
+        )
         eventually(lambda car=car: page(market, car)["listing"]["km"] == 1)
 
 
@@ -147,6 +162,7 @@ def test_a_fill_that_races_with_a_change_is_not_served_again(copies, prices):
     eventually(lambda: cached(far, car)["listing"]["ratings"] == 1)
 
 
+@pytest.mark.long
 def test_the_weeks_offer_appears_and_goes(marketplace):
     market = marketplace.start(**PATIENT)
     car = market.publish()
@@ -160,7 +176,10 @@ def test_the_weeks_offer_appears_and_goes(marketplace):
 
 
 def test_a_page_expires_and_zero_turns_the_cache_off(marketplace):
-    brief, off = marketplace.start(detail_max_age_seconds=1), marketplace.start(detail_max_age_seconds=0)
+    brief, off = (
+        marketplace.start(detail_max_age_seconds=1),
+        marketplace.start(detail_max_age_seconds=0),
+    )
     car = brief.publish()
     cached(brief, car)
     sql(marketplace, "UPDATE market_listings SET km = 1")
@@ -171,29 +190,48 @@ def test_a_page_expires_and_zero_turns_the_cache_off(marketplace):
 def test_the_page_answers_without_the_edge_and_the_comments(marketplace):
     with socket.create_server(("127.0.0.1", 0)) as silent:
         # The driver's own timeouts are longer than the test's client waits.
-        url = f"mongodb://127.0.0.1:{silent.getsockname()[1]}/?serverSelectionTimeoutMS=99000&connectTimeoutMS=99000"
-        market = marketplace.start(comments_url=url, detail_max_age_seconds=300, detail_deadline_ms=300)
+        url = f"mongodb://127.0.0.1:{silent.getsockname()[1]}/"
+        url += "?serverSelectionTimeoutMS=99000&connectTimeoutMS=99000"
+        market = marketplace.start(
+            comments_url=url, detail_max_age_seconds=300, detail_deadline_ms=300
+        )
         car = market.publish()
         eventually(lambda: page(market, car)["missing"] == ["comments"])
         marketplace.node.kill()
         eventually(lambda: page(market, car)["missing"] == ["stock", "comments"])
         body = page(market, car)
-        assert body["listing"] == car and "valuation" in body and "stock" not in body and "comments" not in body
+        assert (
+            body["listing"] == car
+            and "valuation" in body
+            and "stock" not in body
+            and "comments" not in body
+        )
 
 
 def test_copies_share_redis_and_work_without_it(marketplace):
-    redis = Redis(marketplace.directory / "redis", free_ports(72)[-1], ["--appendfsync", "always"], "hunter2")
+    redis = Redis(
+        marketplace.directory / "redis", free_ports(72)[-1], ["--appendfsync", "always"], "hunter2"
+    )
     try:
         marketplace.settings.update(PATIENT, cache_url=redis.start().url.removesuffix("0") + "3")
         one, two = marketplace.start(), marketplace.start()
         # The page is longer than one argument of a command may be.
         car = one.publish(description="🚗" * 4000)
-        for _ in range(10):
-            comment(one, car, "🚗" * 1000)
-        for number in range(3):
-            one.publish(description="🚙" * 4000, title=f"similar {number}")
+        user = one.user(seller=True)
+        for _ in range(3):
+            user.post(f"/v1/listings/{car['id']}/comments", {"text": "🚗" * 1000})
+            one.publish(user, description="🚙" * 4000)
+        eventually(lambda: one.guest.get("/v1/search")["total"] == 4)
         body = cached(one, car)
-        assert fetch(two, car) == ("hit", body)
+        assert (
+            cached(two, car) == body and len(json.dumps(body, ensure_ascii=False).encode()) > 65_536
+        )
+
+        def shared():
+            new = one.publish()
+            return page(one, new) and fetch(two, new)[0] == "hit"
+
+        eventually(shared)
         assert list(redis.client.info("keyspace")) == ["db3"]
 
         redis.kill()
@@ -204,7 +242,7 @@ def test_copies_share_redis_and_work_without_it(marketplace):
         two.kill()
         # Redis comes back with the old page, and the copy that starts has not seen the change.
         redis.start()
-        assert redis.client.info("keyspace")["db3"]["keys"] == 1
+        assert redis.client.info("keyspace")["db3"]["keys"] >= 2
         assert texts(page(two.start(), car))[0] == "during the outage"
         cached(two, car)
         redis.pause()
@@ -219,31 +257,67 @@ def test_copies_share_redis_and_work_without_it(marketplace):
 def test_wrong_settings_stop_the_start(copies):
     market = copies[0]
     for name, value in [
-        ("cache_url", "http://:hunter2@127.0.0.1"), ("cache_url", "redis://:hunter2@127.0.0.1/x"),
-        ("comments_url", "mongodb://a:hunter2@/"), ("price_url", "ftp://a:hunter2@127.0.0.1"),
-        ("banned_words", market.directory / "absent"), ("detail_max_age_seconds", 301),
+        ("cache_url", "http://:hunter2@127.0.0.1"),
+        ("cache_url", "redis://:hunter2@127.0.0.1/x"),
+        ("comments_url", "mongodb://a:hunter2@/"),
+        ("price_url", "ftp://a:hunter2@127.0.0.1"),
+        ("banned_words", market.directory / "absent"),
+        ("detail_max_age_seconds", 301),
     ]:
         before, market.settings = market.settings, {**market.settings, name: value}
         try:
             result = market.command("serve", "--http", "127.0.0.1:0")
         finally:
             market.settings = before
-        assert result.returncode == 78 and f"DOWNPOUR_MARKET_{name.upper()}" in result.stderr, result.stderr
+        assert result.returncode == 78 and f"DOWNPOUR_MARKET_{name.upper()}" in result.stderr, (
+            result.stderr
+        )
         assert "hunter2" not in result.stderr
 
 
 @pytest.mark.long
 def test_redis_over_tls_checks_the_certificate(marketplace):
     certificate, key = marketplace.directory / "cert.pem", marketplace.directory / "key.pem"
-    subprocess.run(["openssl", "req", "-x509", "-newkey", "rsa:2048", "-nodes", "-subj", "/CN=cache", "-addext",
-                    "subjectAltName=IP:127.0.0.1", "-keyout", key, "-out", certificate],
-                   check=True, capture_output=True)
+    subprocess.run(
+        [
+            "openssl",
+            "req",
+            "-x509",
+            "-newkey",
+            "rsa:2048",
+            "-nodes",
+            "-subj",
+            "/CN=cache",
+            "-addext",
+            "subjectAltName=IP:127.0.0.1",
+            "-keyout",
+            key,
+            "-out",
+            certificate,
+        ],
+        check=True,
+        capture_output=True,
+    )
     plain, secure = free_ports(74)[-2:]
-    redis = Redis(marketplace.directory / "redis", plain, [
-        "--tls-port", secure, "--tls-cert-file", certificate, "--tls-key-file", key, "--tls-auth-clients", "no"])
+    redis = Redis(
+        marketplace.directory / "redis",
+        plain,
+        [
+            "--tls-port",
+            secure,
+            "--tls-cert-file",
+            certificate,
+            "--tls-key-file",
+            key,
+            "--tls-auth-clients",
+            "no",
+        ],
+    )
     try:
         redis.start()
-        trusting = marketplace.start(cache_url=f"rediss://127.0.0.1:{secure}?ca={certificate}", **PATIENT)
+        trusting = marketplace.start(
+            cache_url=f"rediss://127.0.0.1:{secure}?ca={certificate}", **PATIENT
+        )
         wary = marketplace.start(cache_url=f"rediss://127.0.0.1:{secure}", **PATIENT)
         car = trusting.publish()
         cached(trusting, car)
@@ -255,8 +329,10 @@ def test_redis_over_tls_checks_the_certificate(marketplace):
 
 @pytest.mark.long
 def test_a_lagging_replica_does_not_make_a_page_stale(marketplace):
-    primary, replica = (MariaDB(marketplace.directory / f"db{number}", port, number)
-                        for number, port in enumerate(free_ports(76)[-2:], 1))
+    primary, replica = (
+        MariaDB(marketplace.directory / f"db{number}", port, number)
+        for number, port in enumerate(free_ports(76)[-2:], 1)
+    )
     marketplace.directory.chmod(0o755)
     try:
         primary.start()
@@ -284,7 +360,8 @@ def test_concurrent_misses_share_one_fetch(marketplace, prices):
         # A second fetch would read this.
         sql(marketplace, "UPDATE market_listings SET km = 1")
         links = [socket.create_connection(("127.0.0.1", market.port), 30) for _ in range(8)]
-        request = f"GET /v1/listings/{car['id']}/detail HTTP/1.1\r\nHost: x\r\nConnection: close\r\n\r\n"
+        request = f"GET /v1/listings/{car['id']}/detail HTTP/1.1\r\n"
+        request += "Host: x\r\nConnection: close\r\n\r\n"
         for link in links:
             link.sendall(request.encode())
         market.guest.get("/readyz")

@@ -36,10 +36,16 @@ def oracle(car):
         left -= driven
     deductions = {
         "condition": floor(new * Fraction(["0", "0.05", "0.15", "0.3"][max(car["inspection"])])),
-        "mileage": floor(new * worn), "age": floor(new * min(Fraction(car["months"], 180), 1))}
+        "mileage": floor(new * worn),
+        "age": floor(new * min(Fraction(car["months"], 180), 1)),
+    }
     least = floor(new * Fraction(car["retention"], 10_000))
-    return {"newPrice": new, "deductions": deductions, "floor": least,
-            "price": max(least, new - sum(deductions.values()))}
+    return {
+        "newPrice": new,
+        "deductions": deductions,
+        "floor": least,
+        "price": max(least, new - sum(deductions.values())),
+    }
 
 
 def named(model, **fields):
@@ -48,8 +54,11 @@ def named(model, **fields):
 
 def test_a_worked_example(market):
     assert market.guest.post(ROUTE, {**USE, "newPrice": 30_000_000}) == {
-        "newPrice": 30_000_000, "deductions": {"condition": 1_500_000, "mileage": 14_000_000, "age": 3_000_000},
-        "floor": 9_000_000, "price": 11_500_000}
+        "newPrice": 30_000_000,
+        "deductions": {"condition": 1_500_000, "mileage": 14_000_000, "age": 3_000_000},
+        "floor": 9_000_000,
+        "price": 11_500_000,
+    }
 
 
 def test_valuations_equal_exact_fractions(market):
@@ -60,25 +69,40 @@ def test_valuations_equal_exact_fractions(market):
     for km in edges * 4 + [pick.randrange(320_000) for _ in range(200)]:
         worst = pick.randrange(4)
         car = {
-            "newPrice": pick.choice([1, MOST, pick.randint(1, MOST), pick.randint(1, 10**8)]), "km": km,
+            "newPrice": pick.choice([1, MOST, pick.randint(1, MOST), pick.randint(1, 10**8)]),
+            "km": km,
             "months": pick.choice([0, 179, 180, 181, MOST, *pick.sample(range(120), 5)]),
             "inspection": [pick.randint(0, worst) for _ in range(6)],
-            "retention": pick.choice([0, 10_000, pick.randrange(10_000)])}
+            "retention": pick.choice([0, 10_000, pick.randrange(10_000)]),
+        }
         assert market.guest.post(ROUTE, car) == oracle(car), car
 
 
 def test_bad_input_names_its_field(market):
     good = {**USE, "newPrice": 100}
-    cases = [(field, value) for field in ("newPrice", "km", "months", "retention")
-             for value in (1.5, "5", True, -1, None, [1], MOST + 1, 10**30)]
-    cases += [("newPrice", 0), ("retention", 10_001), ("inspection", [0] * 5), ("inspection", [0] * 7),
-              ("inspection", "000000"), ("brand", 5), ("colour", "red")]
+    cases = [
+        (field, value)
+        for field in ("newPrice", "km", "months", "retention")
+        for value in (1.5, "5", True, -1, None, [1], MOST + 1, 10**30)
+    ]
+    cases += [
+        ("newPrice", 0),
+        ("retention", 10_001),
+        ("inspection", [0] * 5),
+        ("inspection", [0] * 7),
+        ("inspection", "000000"),
+        ("brand", 5),
+        ("colour", "red"),
+    ]
     for field, value in cases:
         assert market.guest.problem("POST", ROUTE, {**good, field: value}) == (400, field), value
     for grade in (4, -1, 1.5, "1", True, None):
         body = {**good, "inspection": [0, 0, grade, 0, 0, 0]}
         assert market.guest.problem("POST", ROUTE, body) == (400, "inspection[2]")
-    assert market.guest.problem("POST", ROUTE, {**USE, "brand": "宝马", "model": "X"}) == (400, "series")
+    assert market.guest.problem("POST", ROUTE, {**USE, "brand": "宝马", "model": "X"}) == (
+        400,
+        "series",
+    )
 
 
 def test_operators_maintain_the_price_list_which_comes_first(market, prices):
@@ -112,8 +136,13 @@ def test_the_service_gets_the_names_intact_and_is_asked_once(market, prices):
 
 
 def test_a_failure_of_the_service_is_not_cached(market, prices):
-    for reply in [(500, {}), (200, "text"), (200, {"newPrice": -1}), (200, {"newPrice": 1.5}),
-                  (200, {"newPrice": 2**62})]:
+    for reply in [
+        (500, {}),
+        (200, "text"),
+        (200, {"newPrice": -1}),
+        (200, {"newPrice": 1.5}),
+        (200, {"newPrice": 2**62}),
+    ]:
         prices.replies["flaky"] = reply
         assert market.guest.problem("POST", ROUTE, named("flaky"))[0] == 503
     prices.replies["flaky"] = 200, {"newPrice": 5}

@@ -37,7 +37,8 @@ enum Services {
         valuations.register(in: &registry)
         let comments = try Comments(platform)
         comments.register(in: &registry)
-        let parts = try DetailParts(platform, valuations: valuations, comments: comments.store)
+        let parts = try DetailParts(
+            platform, valuations: valuations, comments: comments.store, search: search)
         try await DetailPages(platform, parts: parts, cache: cache).register(in: &registry)
     }
 }

@@ -31,14 +31,18 @@ final class DetailParts: Sendable {
     private let platform: Platform
     private let valuations: Valuations
     private let comments: any CommentStore
+    private let search: Search
     private let deadline: Duration
     /// By the name of a part, when its failure was last logged.
     private let loggedAt = Mutex<[String: ContinuousClock.Instant]>([:])
 
-    init(_ platform: Platform, valuations: Valuations, comments: any CommentStore) throws {
+    init(_ platform: Platform, valuations: Valuations, comments: any CommentStore, search: Search)
+        throws
+    {
         self.platform = platform
         self.valuations = valuations
         self.comments = comments
+        self.search = search
         deadline = .milliseconds(
             try platform.settings.integer("DETAIL_DEADLINE_MS", default: 500, in: 1...10_000))
     }
@@ -61,6 +65,9 @@ final class DetailParts: Sendable {
         async let comments = part("comments") {
             try await self.comments.comments(on: id, Paging(cursor: nil, limit: Self.commentCount))
         }
+        async let similar = part("similar") {
+            try await self.search.similar(to: listing, limit: Self.similarCount)
+        }
         var missing: [String] = []
         func take<Value>(_ part: (name: String, value: Value?)) -> Value? {
             if part.value == nil { missing.append(part.name) }
@@ -70,6 +77,7 @@ final class DetailParts: Sendable {
         detail.stock = take(await stock).map(Availability.init)
         detail.valuation = take(await valuation) ?? nil
         detail.comments = take(await comments)
+        detail.similar = take(await similar)
         detail.missing = missing
         let encoder = JSONEncoder()
         encoder.outputFormatting = [.sortedKeys, .withoutEscapingSlashes]
