@@ -38,7 +38,7 @@ PATIENCE_SECONDS = 60
 # Stands in for `downpour` on the PATH, so that no example reaches a default port.
 WRAPPER = """#!/bin/sh
 case " $* " in
-*" --topology "* | *" --admin "* | " topology "* | " token "*) ;;
+*" --topology "* | *" --admin "* | " topology "* | " token "* | " market "*) ;;
 " node "*) set -- "$@" --http 127.0.0.1:7600 --resp 127.0.0.1:7601 --admin 127.0.0.1:7603 ;;
 *) set -- "$@" --admin 127.0.0.1:7603 ;;
 esac

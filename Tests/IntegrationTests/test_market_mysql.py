@@ -1,6 +1,6 @@
 """The market on MariaDB: migrations, replicas and outages.
 
-`./Tests/run --long` also runs the market's other tests on MariaDB, and this file on MySQL.
+`./Tests/run --long` also runs the market's other tests on MariaDB, and all of them on MySQL.
 """
 
 import pytest
