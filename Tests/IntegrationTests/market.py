@@ -22,9 +22,18 @@ PASSWORD = "correct horse"
 HOUR_MS = 3_600_000
 DAY_MS = 24 * HOUR_MS
 CAR = {
-    "title": "宝马 325Li 2021 M Sport", "description": "One owner. 全程4S店保养。", "brand": "宝马",
-    "series": "3系", "model": "325Li", "city": "杭州", "price": 20_000_000, "newPrice": 34_000_000,
-    "km": 30_000, "months": 36, "inspection": [0, 1, 0, 0, 0, 0], "retention": 3_000,
+    "title": "宝马 325Li 2021 M Sport",
+    "description": "One owner. 全程4S店保养。",
+    "brand": "宝马",
+    "series": "3系",
+    "model": "325Li",
+    "city": "杭州",
+    "price": 20_000_000,
+    "newPrice": 34_000_000,
+    "km": 30_000,
+    "months": 36,
+    "inspection": [0, 1, 0, 0, 0, 0],
+    "retention": 3_000,
 }
 TAGS = ["sedan", "luxury", "automatic"]
 _numbers = itertools.count(1)
@@ -42,15 +51,23 @@ class Market:
         self.clock_path = self.directory / "clock"
         self.database_path = self.directory / "market.sqlite"
         self.settings = {
-            "database_url": f"sqlite:{self.database_path}", "edge": node.ready["resp"],
-            "clock_offset_path": self.clock_path, "password_cost": 10, "sign_in_rate": 1_000_000,
-            "lease_seconds": 2, **settings}
+            "database_url": f"sqlite:{self.database_path}",
+            "edge": node.ready["resp"],
+            "clock_offset_path": self.clock_path,
+            "password_cost": 10,
+            "sign_in_rate": 1_000_000,
+            "lease_seconds": 2,
+            **settings,
+        }
         self.variables = {"DOWNPOUR_TOKEN_KEY": TOKEN_KEY}
         self.process = self.port = self._operator = None
 
     def environment(self):
-        own = {f"DOWNPOUR_MARKET_{name.upper()}": str(value)
-               for name, value in self.settings.items() if value is not None}
+        own = {
+            f"DOWNPOUR_MARKET_{name.upper()}": str(value)
+            for name, value in self.settings.items()
+            if value is not None
+        }
         return clean_environment({**self.variables, **own})
 
     def start(self):
@@ -62,9 +79,20 @@ class Market:
         self.ready_path.unlink(missing_ok=True)
         with open(self.log_path, "ab") as log:
             self.process = subprocess.Popen(
-                [*COMMAND, "serve", "--http", f"127.0.0.1:{self.port or 0}", "--ready-file", self.ready_path],
-                stdin=subprocess.DEVNULL, stdout=log, stderr=log, env=self.environment(),
-                preexec_fn=_die_with_parent)
+                [
+                    *COMMAND,
+                    "serve",
+                    "--http",
+                    f"127.0.0.1:{self.port or 0}",
+                    "--ready-file",
+                    self.ready_path,
+                ],
+                stdin=subprocess.DEVNULL,
+                stdout=log,
+                stderr=log,
+                env=self.environment(),
+                preexec_fn=_die_with_parent,
+            )
         return self
 
     def wait_until_ready(self):
@@ -86,7 +114,11 @@ class Market:
             self.process.wait()
 
     def log_tail(self, characters=4000):
-        return self.log_path.read_text(errors="replace")[-characters:] if self.log_path.exists() else ""
+        return (
+            self.log_path.read_text(errors="replace")[-characters:]
+            if self.log_path.exists()
+            else ""
+        )
 
     @property
     def url(self):
@@ -94,11 +126,18 @@ class Market:
 
     def command(self, *arguments):
         """Runs a subcommand with this copy's settings."""
-        return subprocess.run([*COMMAND, *map(str, arguments)], env=self.environment(),
-                              capture_output=True, text=True, timeout=120)
+        return subprocess.run(
+            [*COMMAND, *map(str, arguments)],
+            env=self.environment(),
+            capture_output=True,
+            text=True,
+            timeout=120,
+        )
 
     def now(self):
-        return int(time.time() * 1000) + (int(self.clock_path.read_text()) if self.clock_path.exists() else 0)
+        return int(time.time() * 1000) + (
+            int(self.clock_path.read_text()) if self.clock_path.exists() else 0
+        )
 
     def set_clock(self, ms):
         """Moves the clock of all copies to this time, from which it runs on."""
@@ -117,8 +156,13 @@ class Market:
 
     def user(self, seller=False, **fields):
         """A new account, signed in."""
-        body = {"email": f"user{next(_numbers)}@example.com", "password": PASSWORD, "name": "Ann",
-                "seller": seller, **fields}
+        body = {
+            "email": f"user{next(_numbers)}@example.com",
+            "password": PASSWORD,
+            "name": "Ann",
+            "seller": seller,
+            **fields,
+        }
         return User(self, self.guest.post("/v1/accounts", body))
 
     @property
@@ -132,11 +176,14 @@ class Market:
     def publish(self, seller=None, tags=TAGS, **fields):
         """A published listing: CAR with these fields changed."""
         listing = (seller or self.user(seller=True)).post("/v1/listings", {**CAR, **fields})
-        return self.operator.post(f"/v1/listings/{listing['id']}/approval", {"version": 1, "tags": tags})
+        return self.operator.post(
+            f"/v1/listings/{listing['id']}/approval", {"version": 1, "tags": tags}
+        )
 
 
 class User:
-    """`get`, `post`, `put` and `delete` expect success and return the JSON; `request` returns any reply."""
+    """`get`, `post`, `put` and `delete` expect success and return the JSON; `request`
+    returns any reply."""
 
     def __init__(self, market, session=None):
         self.market, self.session = market, session
@@ -155,8 +202,12 @@ class User:
         if body is not None:
             headers.setdefault("Content-Type", "application/json")
             body = body if isinstance(body, bytes) else json.dumps(body).encode()
-        with closing(http.client.HTTPConnection("127.0.0.1", self.market.port, timeout=30)) as connection:
-            connection.request(method, path + (f"?{urlencode(query)}" if query else ""), body, headers)
+        with closing(
+            http.client.HTTPConnection("127.0.0.1", self.market.port, timeout=30)
+        ) as connection:
+            connection.request(
+                method, path + (f"?{urlencode(query)}" if query else ""), body, headers
+            )
             return Response(connection.getresponse())
 
     def expect(self, method, path, body=None, headers=None, **query):
@@ -179,5 +230,8 @@ class User:
     def problem(self, method, path, body=None, headers=None, **query):
         """Expects a problem, and returns its status and the field that it names."""
         reply = self.request(method, path, body, headers, **query)
-        assert reply.headers["Content-Type"] == "application/problem+json", (reply.status, reply.body)
+        assert reply.headers["Content-Type"] == "application/problem+json", (
+            reply.status,
+            reply.body,
+        )
         return reply.status, reply.json().get("field")

@@ -41,7 +41,9 @@ class Marketplace:
     def __init__(self, request):
         self.request = request
         self.directory = Path(tempfile.mkdtemp(prefix="dp-", dir="/var/tmp"))
-        self.node = Node(self.directory / "node", "--cores", "1", env={"DOWNPOUR_TOKEN_KEY": TOKEN_KEY}).start()
+        self.node = Node(
+            self.directory / "node", "--cores", "1", env={"DOWNPOUR_TOKEN_KEY": TOKEN_KEY}
+        ).start()
         self.settings = {}
         self.copies = []
         if ON_MYSQL:

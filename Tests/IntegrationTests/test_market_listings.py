@@ -15,8 +15,12 @@ def test_a_listing_is_public_only_after_approval(market):
     assert market.guest.problem("GET", path)[0] == market.user().problem("GET", path)[0] == 404
     assert listing in market.operator.get("/v1/review-queue", limit=100)["items"]
     assert seller.problem("POST", f"{path}/approval", {"version": 1, "tags": TAGS})[0] == 403
-    assert market.operator.problem("POST", f"{path}/approval", {"version": 1, "tags": TAGS[:2]}) == (400, "tags")
-    assert market.operator.problem("POST", f"{path}/approval", {"version": 1, "tags": ["a", "b", "a"]}) == (400, "tags[2]")
+    assert market.operator.problem(
+        "POST", f"{path}/approval", {"version": 1, "tags": TAGS[:2]}
+    ) == (400, "tags")
+    assert market.operator.problem(
+        "POST", f"{path}/approval", {"version": 1, "tags": ["a", "b", "a"]}
+    ) == (400, "tags[2]")
     market.operator.post(f"{path}/approval", {"version": 1, "tags": TAGS})
     shown = market.guest.get(path)
     assert (shown["state"], shown["tags"]) == ("published", TAGS)
@@ -28,10 +32,15 @@ def test_an_edit_needs_a_review_of_the_new_text(market):
     path = f"/v1/listings/{market.publish(seller)['id']}"
     assert seller.put(path, {**CAR, "price": 100})["state"] == "pending"
     assert market.guest.problem("GET", path)[0] == 404
-    assert market.operator.problem("POST", f"{path}/approval", {"version": 1, "tags": TAGS}) == (409, "version")
+    assert market.operator.problem("POST", f"{path}/approval", {"version": 1, "tags": TAGS}) == (
+        409,
+        "version",
+    )
     market.operator.post(f"{path}/rejection", {"version": 2, "reason": "The price is a typo."})
     assert seller.get(path)["reason"] == "The price is a typo."
-    assert market.operator.problem("POST", f"{path}/approval", {"version": 2, "tags": TAGS})[0] == 409
+    assert (
+        market.operator.problem("POST", f"{path}/approval", {"version": 2, "tags": TAGS})[0] == 409
+    )
     assert seller.problem("PUT", path, {**CAR, "units": 2}) == (409, "units")
 
 
@@ -47,15 +56,30 @@ def test_sellers_change_only_their_own(market):
     assert buyer.post("/v1/listings", CAR)["seller"] == buyer.id
 
 
-@pytest.mark.parametrize(("change", "field"), [
-    ({"price": 1.5}, "price"), ({"price": "100"}, "price"), ({"km": -1}, "km"), ({"title": "x" * 121}, "title"),
-    ({"inspection": [0] * 5}, "inspection"), ({"inspection": [0, 0, 4, 0, 0, 0]}, "inspection[2]")])
+@pytest.mark.parametrize(
+    ("change", "field"),
+    [
+        ({"price": 1.5}, "price"),
+        ({"price": "100"}, "price"),
+        ({"km": -1}, "km"),
+        ({"title": "x" * 121}, "title"),
+        ({"inspection": [0] * 5}, "inspection"),
+        ({"inspection": [0, 0, 4, 0, 0, 0]}, "inspection[2]"),
+    ],
+)
 def test_bad_input_names_the_field(market, change, field):
-    assert market.user(seller=True).problem("POST", "/v1/listings", {**CAR, **change}) == (400, field)
+    assert market.user(seller=True).problem("POST", "/v1/listings", {**CAR, **change}) == (
+        400,
+        field,
+    )
 
 
 def test_text_is_stored_as_it_is(market):
-    text = {"title": "'); DROP TABLE market_listings; -- \\' ? 🚗", "description": "🚙" * 4000, "city": "%_\\"}
+    text = {
+        "title": "'); DROP TABLE market_listings; -- \\' ? 🚗",
+        "description": "🚙" * 4000,
+        "city": "%_\\",
+    }
     shown = market.publish(tags=["\u0301a", "b'", "🚗" * 20], **text)
     assert {name: shown[name] for name in text} == text
     assert shown["tags"] == ["\u0301a", "b'", "🚗" * 20]
@@ -83,9 +107,13 @@ def test_two_copies_book_an_hour_once(marketplace):
     winner, loser = buyers[statuses.index(201)], buyers[statuses.index(409)]
     assert market.guest.get(path) == {"booked": [body["startsAt"]]}
     assert winner.problem("POST", other, body) == (409, "startsAt")
-    for wrong in (body["startsAt"] + 1, body["startsAt"] - 2 * DAY_MS, body["startsAt"] + 30 * DAY_MS):
+    for wrong in (
+        body["startsAt"] + 1,
+        body["startsAt"] - 2 * DAY_MS,
+        body["startsAt"] + 30 * DAY_MS,
+    ):
         assert loser.problem("POST", path, {"startsAt": wrong}) == (400, "startsAt")
-    drive, = winner.get("/v1/me/test-drives")["items"]
+    (drive,) = winner.get("/v1/me/test-drives")["items"]
     assert loser.problem("DELETE", f"/v1/test-drives/{drive['id']}")[0] == 404
     winner.delete(f"/v1/test-drives/{drive['id']}")
     assert loser.post(path, body)["buyer"] == loser.id

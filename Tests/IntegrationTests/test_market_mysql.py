@@ -28,8 +28,11 @@ def start_database(directory):
 def test_copies_migrate_together_and_outlive_a_restart_of_the_database(marketplace, start_database):
     database = start_database()
     marketplace.copies += [
-        Market(marketplace.directory, marketplace.node, f"copy-{number}", database_url=database.url).launch()
-        for number in range(3)]
+        Market(
+            marketplace.directory, marketplace.node, f"copy-{number}", database_url=database.url
+        ).launch()
+        for number in range(3)
+    ]
     first, second, _ = map(Market.wait_until_ready, marketplace.copies)
     listing = first.publish(title="It's a 宝马 \\ 🚗")
     path = f"/v1/listings/{listing['id']}"

@@ -14,23 +14,34 @@ from node import ROOT
 SOURCES = ROOT / "Sources/Market"
 # What a schema cannot say, such as that a text is not blank, is rejected too. So the check that
 # all data that fits the schema is accepted is left out.
-CHECKS = ("not_a_server_error,status_code_conformance,content_type_conformance,response_schema_conformance,"
-          "negative_data_rejection,unsupported_method,ignored_auth")
+CHECKS = (
+    "not_a_server_error,status_code_conformance,content_type_conformance,response_schema_conformance,"
+    "negative_data_rejection,unsupported_method,ignored_auth"
+)
 
 
 def test_the_file_is_valid_and_has_exactly_the_routes_of_the_source(market):
     specification = yaml.safe_load(market.guest.request("GET", "/openapi.yaml").body)
     validate(specification)
-    described = {(method, path) for path, item in specification["paths"].items() for method in item
-                 if method != "parameters"}
+    described = {
+        (method, path)
+        for path, item in specification["paths"].items()
+        for method in item
+        if method != "parameters"
+    }
     source = "".join(path.read_text() for path in SOURCES.rglob("*.swift"))
     assert described == set(re.findall(r'routes\.(get|post|put|delete)\(\s*"([^"]+)"', source))
 
 
 def test_imports_nothing_of_the_edge_but_its_client():
-    ours = {path.name for path in [*(ROOT / "Sources").iterdir(), *(ROOT / "Sources/Domains").iterdir()]}
-    imported = {name for path in SOURCES.rglob("*.swift")
-                for name in re.findall(r"^import (\w+)", path.read_text(), re.MULTILINE)}
+    ours = {
+        path.name for path in [*(ROOT / "Sources").iterdir(), *(ROOT / "Sources/Domains").iterdir()]
+    }
+    imported = {
+        name
+        for path in SOURCES.rglob("*.swift")
+        for name in re.findall(r"^import (\w+)", path.read_text(), re.MULTILINE)
+    }
     assert imported & ours <= {"DownpourClient", "WordFilter", "CCurl", "CMariaDB", "COpenSSL"}
 
 
@@ -45,10 +56,29 @@ def test_schemathesis_finds_nothing(marketplace):
 
     def run(*options):
         result = subprocess.run(
-            [Path(sys.executable).with_name("schemathesis"), "run", f"{market.url}/openapi.yaml", "--no-color",
-             "--header", f"Authorization: Bearer {user.token}", "--checks", CHECKS, "--phases", "coverage,fuzzing",
-             "--max-examples", str(examples), "--generation-deterministic", "--suppress-health-check", "all", *options],
-            cwd=marketplace.directory, capture_output=True, text=True, timeout=1200)
+            [
+                Path(sys.executable).with_name("schemathesis"),
+                "run",
+                f"{market.url}/openapi.yaml",
+                "--no-color",
+                "--header",
+                f"Authorization: Bearer {user.token}",
+                "--checks",
+                CHECKS,
+                "--phases",
+                "coverage,fuzzing",
+                "--max-examples",
+                str(examples),
+                "--generation-deterministic",
+                "--suppress-health-check",
+                "all",
+                *options,
+            ],
+            cwd=marketplace.directory,
+            capture_output=True,
+            text=True,
+            timeout=1200,
+        )
         assert result.returncode == 0, result.stdout[-12_000:] + result.stderr
 
     # These two can take the caller's role and token away, so they come last.
