@@ -50,7 +50,10 @@ extension StormLines {
     /// connection, in order.
     ///
     /// Ends as `openLoop` does.
-    func closedLoop(_ commands: [String], _ answered: (Int, RESPReply) -> Void) {
+    func closedLoop(
+        _ commands: [String], patienceNs: UInt64 = StormLines.patienceNs,
+        _ answered: (Int, RESPReply) -> Void
+    ) {
         guard open == 0 else { return }
         var next = 0
         var lastNs = Self.now()
@@ -66,7 +69,7 @@ extension StormLines {
                 lastNs = Self.now()
                 answered(Int(job.number), reply)
             }
-            guard Self.now() - lastNs < Self.patienceNs else { return }
+            guard Self.now() - lastNs < patienceNs else { return }
         }
     }
 }

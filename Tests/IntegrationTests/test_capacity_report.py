@@ -14,6 +14,7 @@ RAIN = """  - {name: rain, kind: rain, users: 2000, packets: 2000, amount: 200.0
 SALE = """  - {name: mugs, kind: sale, users: 2000, units: 1000, price: 20.00 CNY, slices: 1,
      arrivals: {notification: {uniform: {from: 0ms, to: 1s}}, reaction: 1ms}}
 """
+DURABLE = "kind: rain, durability: replicated"
 # A TLS handshake for each user makes a small crowd need several nodes.
 HANDSHAKES = "entrance: {via: http, connections: each, tls: true}\n"
 
@@ -140,3 +141,19 @@ def test_without_replicas_no_number_of_nodes_saves_a_lost_slice(simulate):
     assert report["holds"] and intact["nodes"] == 1
     assert "nodes" not in lost and "replicas: 2" in lost["causes"][0]
     assert max(trial["nodes"] for trial in lost["trials"]) < 256
+
+
+def test_errors_during_a_loss_count_against_the_slo(simulate):
+    pools = RAIN.replace("packets: 2000", "packets: 1000").replace("slices: 4", "slices: 64")
+    extra = "replicas: 2\nlosses: [{nodes: 1, at: 50ms, detected: 5s}]\nslo: {p99: 60s}"
+    report = simulate(extra, "--json", nodes=8, pools=pools.replace("kind: rain", DURABLE))
+    missed = [one["name"] for one in report["objectives"] if not one["holds"]]
+    assert missed == ["errors"]
+
+
+def test_the_page_does_not_overwrite_its_scenario(simulate, directory):
+    simulate("")
+    path = directory / "s.yaml"
+    before = path.read_text()
+    assert downpour("simulate", "capacity", path, "--html", path).returncode == 64
+    assert path.read_text() == before

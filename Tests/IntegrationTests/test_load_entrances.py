@@ -2,10 +2,11 @@
 
 import json
 import subprocess
+from concurrent.futures import ThreadPoolExecutor
 
 import pytest
 
-from node import downpour
+from node import downpour, eventually
 
 KEY = {"DOWNPOUR_TOKEN_KEY": "a-key-for-the-load-tests-0123456789abcdef"}
 SCENARIO = """
@@ -100,6 +101,33 @@ def test_viewers_receive_a_rooms_events_meanwhile(start_node, directory):
     assert result.returncode == 78 and "DOWNPOUR_TOKEN_KEY" in result.stderr
     result = load(node, path, "--prefix", "b-", env={"DOWNPOUR_TOKEN_KEY": "another key" * 4})
     assert result.returncode == 77, result.stderr
+
+
+def test_users_who_are_all_rejected_break_the_slo(start_node, directory):
+    path = directory / "mix.yaml"
+    path.write_text(SCENARIO.replace(", unserved: 0%", "") + "entrance: {via: http}\n")
+    result = load(start_node(env=KEY), path)
+    assert result.returncode == 77 and "DOWNPOUR_TOKEN_KEY" in result.stderr
+    assert result.stdout.startswith("The SLO does not hold: errors is 100 %")
+
+
+@pytest.mark.long
+def test_a_cluster_that_dies_is_reported_as_unreachable(start_node, directory):
+    node = start_node()
+    path = directory / "mix.yaml"
+    path.write_text(SCENARIO.replace("to: 200ms", "to: 5s"))
+    with ThreadPoolExecutor(1) as pool, node.resp() as resp:
+        running = pool.submit(load, node, path, "--prefix", "t-")
+        eventually(lambda: resp.call("RAIN.LIST")[1])
+        eventually(lambda: granted(resp))
+        node.kill()
+        result = running.result()
+    assert result.returncode == 69 and "stopped replying" in result.stderr
+
+
+def granted(resp):
+    info = resp.call("RAIN.INFO", "t-rain")
+    return info[info.index("granted") + 1]
 
 
 def test_the_comparison_is_a_table(start_node, directory):

@@ -14,6 +14,7 @@ public struct CapacityJudgement: Sendable {
                 upper { CapacityReport.ms($0.percentileNs(percentile)) }
             },
             unservedPercent: upper { $0.unservedPart * 100 },
+            errorPercent: upper { $0.errorPart * 100 },
             // Never is as long as the run.
             doorsMs: upper { CapacityReport.ms($0.doorsNs ?? $0.endNs) })
     }
@@ -21,7 +22,7 @@ public struct CapacityJudgement: Sendable {
     /// - Parameter doorsMs: nil: nobody has measured it, and it is not judged.
     public init(
         _ scenario: CapacityScenario, percentileMs: (Double) -> Double, unservedPercent: Double,
-        doorsMs: Double?
+        errorPercent: Double = 0, doorsMs: Double?
     ) {
         for objective in scenario.objectives {
             add(
@@ -29,6 +30,10 @@ public struct CapacityJudgement: Sendable {
                 percentileMs(objective.percentile),
                 limit: CapacityReport.ms(objective.atMostNs), "ms", percentile: objective.percentile
             )
+        }
+        // A quick error is not a quick reply: a p99 leaves room for errors for 1 % of the users.
+        if errorPercent > 0, let highest = scenario.objectives.map(\.percentile).max() {
+            add("errors", errorPercent, limit: 100 - highest, "%")
         }
         if let most = scenario.mostUnserved {
             add("unserved", unservedPercent, limit: most * 100, "%")
@@ -62,6 +67,9 @@ public struct CapacityJudgement: Sendable {
         let value = "\(worst.name) is \(Text.number(worst.value)) \(worst.unit)"
         let limit = "\(Text.number(worst.limit)) \(worst.unit)"
         let margin = Text.number(worst.margin.magnitude * 100, digits: 3)
+        if worst.limit == 0, !worst.holds {
+            return "The SLO does not hold: \(value), and its limit is \(limit)."
+        }
         if worst.margin < -1 {
             let times = Text.number(1 - worst.margin, digits: 3)
             return "The SLO does not hold: \(value), \(times) times its limit of \(limit)."

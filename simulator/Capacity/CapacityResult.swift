@@ -102,6 +102,13 @@ public struct CapacityResult: Sendable {
 
     /// The worst pool's.
     public var unservedPart: Double { pools.map(\.unservedPart).max() ?? 0 }
+
+    /// The part of all users whose reply was an error.
+    public var errorPart: Double {
+        let errors = pools.flatMap(\.answers).filter { $0.outcome == "error" }
+        return Double(errors.reduce(0) { $0 + $1.count })
+            / Double(max(1, pools.reduce(0) { $0 + $1.users }))
+    }
 }
 
 /// Which event queue a run uses. The digest is the same.

@@ -118,6 +118,18 @@ struct LoadCommand: ParsableCommand {
                 executed, seed: seed, calibration: costs, roundTripNs: roundTripNs)
         }
         Console.say(json ? try CapacityInput.json(report) : report.text)
+        if run.isUnreachable {
+            Console.note(
+                "downpour load: the cluster stopped replying, so its totals were not checked, "
+                    + "and the pools \(prefix)… are still open")
+            throw Exit.unreachable
+        }
+        if report.pools.contains(where: { $0.outcomes["401"] != nil }) {
+            Console.note(
+                "downpour load: the nodes rejected the users with 401. With `tokens: true`, "
+                    + "DOWNPOUR_TOKEN_KEY must be theirs; without, they need --insecure and no key")
+            throw Exit.refused
+        }
         guard report.holds else { throw Exit.failed }
     }
 

@@ -91,7 +91,9 @@ struct LoadReport: Encodable {
         latency = Latency(all)
         let judgement = CapacityJudgement(
             scenario, percentileMs: { Self.ms(all, $0) },
-            unservedPercent: run.tallies.map(\.unservedPercent).max() ?? 0, doorsMs: nil)
+            unservedPercent: run.tallies.map(\.unservedPercent).max() ?? 0,
+            errorPercent: 100 * Double(run.tallies.reduce(0) { $0 + $1.failed }) / Double(users),
+            doorsMs: nil)
         objectives = judgement.objectives
         verdict = judgement.sentence
         checks = Self.checks(run) + Self.furtherChecks(scenario, run)

@@ -17,6 +17,8 @@ final class LoadRun {
     private(set) var books: [Books?] = []
     /// Room events that got an error or no reply.
     private(set) var failedEvents = 0
+    /// True if no node replied after the last user.
+    private(set) var isUnreachable = false
     private let requests: LoadRequests
     private let lines: LoadLines
     /// The operator's connections.
@@ -93,8 +95,10 @@ final class LoadRun {
     /// Asks what was granted, and closes the pools.
     func close() {
         _ = lines.closeAll()
-        books = ask(commands("INFO")).map { $0.flatMap(Self.books) }
-        _ = ask(commands("CLOSE"))
+        let replies = ask(commands("INFO"), patienceNs: 15_000_000_000)
+        books = replies.map { $0.flatMap(Self.books) }
+        isUnreachable = replies.allSatisfy { $0 == nil }
+        if !isUnreachable { _ = ask(commands("CLOSE")) }
     }
 
     private static func books(_ info: RESPReply) -> Books? {
@@ -115,9 +119,13 @@ final class LoadRun {
         return times.sorted()[times.count / 2]
     }
 
-    private func ask(_ commands: [String]) -> [RESPReply?] {
+    private func ask(_ commands: [String], patienceNs: UInt64 = StormLines.patienceNs)
+        -> [RESPReply?]
+    {
         var replies = [RESPReply?](repeating: nil, count: commands.count)
-        control.closedLoop(commands) { place, reply in replies[place] = reply }
+        control.closedLoop(commands, patienceNs: patienceNs) { place, reply in
+            replies[place] = reply
+        }
         _ = control.abandon()
         return replies
     }

@@ -27,6 +27,10 @@ struct CalibrateCommand: ParsableCommand {
         let name = name ?? ProcessInfo.processInfo.hostName
         let isCheckout = FileManager.default.fileExists(atPath: "simulator/calibration")
         let path = out ?? (isCheckout ? "simulator/calibration/" : "") + "\(name).json"
+        var load = 0.0
+        let isBusy =
+            getloadavg(&load, 1) == 1
+            && load > Double(ProcessInfo.processInfo.activeProcessorCount) / 2
         var bench = CalibrationBench()
         let measurements = bench.measure { Console.note($0) }
         var calibration = Calibration(
@@ -45,6 +49,11 @@ struct CalibrateCommand: ParsableCommand {
         }
         Console.say("\nA node's process\n" + Self.table(costs).joined(separator: "\n"))
         Console.say("written: \(path)")
+        if isBusy {
+            Console.note(
+                "warning: the machine was busy (load \(Int(load.rounded(.up)))), so these costs may be "
+                    + "many times too high. Calibrate again when it is idle.")
+        }
     }
 
     private func measureNodes(_ core: Calibration) throws -> NodeCosts {

@@ -39,6 +39,10 @@ struct CapacityCommand: ParsableCommand {
         guard CapacityQueue(rawValue: queue) != nil else {
             throw ValidationError("--queue: ladder or heap")
         }
+        func file(_ path: String) -> URL { URL(fileURLWithPath: path).resolvingSymlinksInPath() }
+        if let html, [scenario, calibration].contains(where: { $0.map(file) == file(html) }) {
+            throw ValidationError("--html: \(html) is an input; name another file")
+        }
     }
 
     func run() throws {

@@ -93,6 +93,12 @@ struct CapacityDiagnosis {
         let missed = judgement.objectives.filter { !$0.holds }
         var causes = latencyCauses(missed.filter { $0.percentile != nil })
         if missed.contains(where: { $0.name == "unserved" }) { causes.append(unservedCause) }
+        if missed.contains(where: { $0.name == "errors" }) {
+            causes.append(
+                "Users are told to try again while a pool's last units may be in a slice that does "
+                    + "not reply, such as a lost node's. The model does not retry these. More "
+                    + "nodes do not help, but a shorter time for `detected` does.")
+        }
         if missed.contains(where: { $0.name == "doors" }) {
             causes.append(
                 "A node rejects locally only when a pool is sold out and a further user reaches "
@@ -122,7 +128,8 @@ struct CapacityDiagnosis {
                 "A lost node delays its users whatever the number of nodes: they retry after "
                     + "\(Text.duration(ns: loss.retryAfterNs)), and its slices give no reply until "
                     + "the loss is detected after \(Text.duration(ns: loss.detectedAfterNs)). "
-                    + "More nodes, with more `slices`, only make those users fewer. Shorter times "
+                    + "More nodes, with more `slices`, only make those users fewer, but not in a "
+                    + "pool that sells out, whose late users all wait for the lost slices. Shorter times "
                     + "for `detected` and `retry` would help, or an SLO that allows for them.")
         }
         return causes.isEmpty ? [waitingCause] : causes
