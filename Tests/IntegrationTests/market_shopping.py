@@ -40,7 +40,7 @@ def money(market, wallet):
 
 def stock(market, listing):
     """The units that are available, reserved and paid for."""
-    fields = info(market, "STOCK.INFO", f"car:{listing['id']}")
+    fields = info(market, "STOCK.INFO", f"market:car:{listing['id']}")
     return fields["available"], fields["pending"], fields["sold"]
 
 

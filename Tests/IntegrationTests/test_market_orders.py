@@ -100,7 +100,9 @@ def test_from_the_deposit_to_the_handover(marketplace, request):
         assert buyer.post(path(order, "completion"))["state"] == "completed"
     assert seller.problem("POST", path(order, "cancellation")) == (409, None)
     assert buyer.get(f"/v1/listings/{sale.car['id']}")["state"] == "sold"
-    eventually(lambda: info(market, "STOCK.INFO", f"car:{sale.car['id']}")["state"] == "closed")
+    eventually(
+        lambda: info(market, "STOCK.INFO", f"market:car:{sale.car['id']}")["state"] == "closed"
+    )
     # The seller gets the discount once the platform's wallet has the money.
     (job,) = eventually(lambda: market.operator.get("/v1/jobs")["items"])
     assert "platform:coupons" in job["error"]

@@ -6,14 +6,14 @@ enum Services {
         Listings.migration,
         SearchOutbox.migration,
         DetailInvalidations.migration,
+        Interests.migration,
+        Comments.migration,
+        PriceList.migration,
         Cart.migration,
         Orders.migration,
         Coupons.migration,
         Offers.migration,
         Ad.migration,
-        Interests.migration,
-        Comments.migration,
-        PriceList.migration,
     ]
 
     static func register(in registry: inout Registry) async throws {

@@ -44,6 +44,13 @@ struct Migration: Sendable {
         }
     }
 
+    /// Makes other transactions that call this for the same migration wait. It serves rules that
+    /// span the rows of a service's tables, such as a limit on their number.
+    func lockTables(in db: any Connection) throws {
+        _ = try db.rows(
+            "SELECT number FROM market_migrations WHERE number = \(number) \(db.forUpdate)")
+    }
+
     private static func run(_ step: Step, _ db: any Connection) throws {
         let isMySQL = db.dialect == .mysql
         switch step {

@@ -5,7 +5,7 @@ import DownpourClient
 /// The edge allows far fewer open SKUs than a market may have listings, so a SKU is created at its
 /// listing's first checkout. It has no price, because prices change and each order keeps its own.
 enum Stock {
-    static let prefix = "car:"
+    static let prefix = "market:car:"
 
     static func sku(_ listing: Int64) -> String { prefix + String(listing) }
 
