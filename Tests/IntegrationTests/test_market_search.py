@@ -29,7 +29,7 @@ CARS = {
     ),
     "325": dict(
         title="宝马3系轿车 325Li",
-        description="One owner, like an X5",
+        description="One owner, like an X5 " + "я" * 500,
         brand="宝马",
         series="3系",
         model="325Li",
@@ -145,6 +145,8 @@ def test_text(catalogue, text, expected):
         (dict(tags="sedan,sport"), "mazda 325"),
         (dict(tags='a"b,c++'), "skoda"),
         (dict(tags="c"), ""),
+        (dict(city="北京", tags="luxury,sport"), "325"),
+        (dict(city="北京", brand="宝马", tags="one owner"), ""),
         (dict(tags="owner"), ""),
         (dict(city="", tags="", sort="price"), "skoda mazda 325 x5"),
         (dict(minPrice=9_000_000, maxPrice=20_000_000), "mazda 325"),

@@ -43,7 +43,7 @@ final class Indexer: Sendable {
     }
 
     /// Empties the outbox, also while the engine is down. Returns whether there may be more.
-    func drainOutbox() async throws -> Bool {
+    private func drainOutbox() async throws -> Bool {
         if try await platform.database.readLatest({ try SearchOutbox.isEmpty(in: $0) }) {
             return false
         }

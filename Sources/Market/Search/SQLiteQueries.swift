@@ -72,20 +72,33 @@ struct SQLiteQueries {
     /// SQLite has no statistics for terms or ranges, so the candidates are counted, up to a limit.
     private func narrowestSource(of query: SearchQuery) throws -> Source {
         let hasTerms = !query.clauses.isEmpty
-        guard let first = query.bounds.first else {
-            return hasTerms ? .postings : .index(query.order.number)
+        if !hasTerms, query.bounds.count < 2 {
+            return .index(query.bounds.first?.number ?? query.order.number)
         }
-        if !hasTerms, query.bounds.count == 1 { return .index(first.number) }
-        var narrowest = hasTerms ? Source.postings : .index(first.number)
-        var fewest = hasTerms ? 5_000 : 50_000
+        var narrowest: Source?
+        var fewest = 3_000
         for bounds in query.bounds {
             let count = try count("FROM entries e WHERE \(within(bounds))", upTo: fewest)
             if count < fewest { (narrowest, fewest) = (.index(bounds.number), count) }
         }
-        guard hasTerms, case .index = narrowest else { return narrowest }
+        guard let narrowest else {
+            return hasTerms ? .postings : try narrowestInSample(query.bounds)
+        }
+        guard hasTerms else { return narrowest }
         let matches = try count(
             "FROM postings WHERE postings MATCH \(expression(query.clauses))", upTo: fewest)
         return matches < fewest ? .postings : narrowest
+    }
+
+    /// Compares ranges that are too wide to count by their share of the latest listings.
+    private func narrowestInSample(_ ranges: [SearchQuery.Bounds]) throws -> Source {
+        let size = 500
+        let counts = try ranges.map {
+            try count(
+                "FROM (SELECT * FROM entries ORDER BY id DESC LIMIT \(size)) e WHERE \(within($0))",
+                upTo: size)
+        }
+        return .index(ranges[counts.indices.min { counts[$0] < counts[$1] } ?? 0].number)
     }
 
     private func count(_ from: SQL, upTo limit: Int) throws -> Int {

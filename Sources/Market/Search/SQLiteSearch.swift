@@ -8,6 +8,8 @@ final class SQLiteSearch: SearchEngine {
     private static let applicationID = 0x4450_5349
     private static let part = "the search index"
     // Each index has all the numbers, so that bounds are checked without reading the table.
+    // FTS5 skips through a common term's listings page by page, so its pages are small. With the
+    // default size, a rare word together with a common one reads all listings of the common one.
     private static let schema = """
         DROP TABLE IF EXISTS entries;
         DROP TABLE IF EXISTS texts;
@@ -22,6 +24,7 @@ final class SQLiteSearch: SearchEngine {
         CREATE TABLE texts (id INTEGER PRIMARY KEY, headline TEXT, terms TEXT);
         CREATE VIRTUAL TABLE postings USING fts5(
           terms, content='', detail=none, columnsize=0, tokenize="ascii tokenchars '_'");
+        INSERT INTO postings (postings, rank) VALUES ('pgsz', 256);
         CREATE TABLE progress (one INTEGER PRIMARY KEY, revision TEXT, json BLOB);
         PRAGMA application_id = \(applicationID);
         PRAGMA user_version = \(format);

@@ -72,7 +72,10 @@ struct IndexEntry {
                 Terms.facet(.city, listing.city), Terms.facet(.brand, listing.brand),
                 Terms.facet(.cityAndBrand, listing.city, listing.brand),
                 Terms.facet(.series, listing.brand, listing.series),
-            ] + listing.tags.map { Terms.facet(.tag, $0) }
+            ]
+            + listing.tags.flatMap {
+                [Terms.facet(.tag, $0), Terms.facet(.cityAndTag, listing.city, $0)]
+            }
         headline = " " + Terms.indexed(names.joined(separator: " "))
         terms =
             headline + Terms.indexed(rest.joined(separator: " ")) + facets.joined(separator: " ")

@@ -45,13 +45,14 @@ struct SearchQuery: Sendable {
                 ? nil : Bounds(number: number, min: min ?? 0, max: max ?? most)
         }
         let typed = try text("q", 100)
-        var facets =
-            try call.query("tags").optional?.tags(0...3).map { Terms.facet(.tag, $0) } ?? []
-        switch (try text("city", 40), try text("brand", 40)) {
-        case (let city?, let brand?): facets.append(Terms.facet(.cityAndBrand, city, brand))
-        case (let city?, nil): facets.append(Terms.facet(.city, city))
-        case (nil, let brand?): facets.append(Terms.facet(.brand, brand))
-        case (nil, nil): break
+        let tags = try call.query("tags").optional?.tags(0...3) ?? []
+        let brands = [try text("brand", 40)].compactMap { $0 }
+        var facets = brands.map { Terms.facet(.brand, $0) } + tags.map { Terms.facet(.tag, $0) }
+        if let city = try text("city", 40) {
+            facets =
+                brands.map { Terms.facet(.cityAndBrand, city, $0) }
+                + tags.map { Terms.facet(.cityAndTag, city, $0) }
+            if facets.isEmpty { facets = [Terms.facet(.city, city)] }
         }
         words = typed.map(Terms.clauses) ?? []
         clauses = words + facets.map { [$0] }

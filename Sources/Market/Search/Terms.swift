@@ -10,8 +10,9 @@ enum Terms {
         case brand = "b"
         case series = "s"
         case tag = "t"
-        /// The most common pair of filters has its own term, which spares an intersection.
-        case cityAndBrand = "p"
+        // Most searches are for one city. These terms spare the intersection of long lists.
+        case cityAndBrand = "cb"
+        case cityAndTag = "ct"
     }
 
     private typealias Scalars = [Unicode.Scalar]
