@@ -171,6 +171,12 @@ def test_total_counts_all_pages(catalogue):
     assert (len(reply["items"]), reply["total"], reply["totalIsExact"]) == (1, 3, True)
 
 
+def test_similar_cars_share_the_brand_or_else_tags(catalogue):
+    [listing] = found(catalogue.market, q="325")
+    similar = catalogue.market.guest.get(f"/v1/listings/{listing}/detail")["similar"]
+    assert [one["series"] for one in similar] == ["X5", "6", "Octavia"]
+
+
 def test_bad_requests(catalogue):
     guest, user = catalogue.market.guest, catalogue.market.user()
     for name, value in dict(
