@@ -57,7 +57,8 @@ final class SQLiteSearch: SearchEngine {
                 if try Int.fetchOne(db, sql: "PRAGMA user_version") != Self.format {
                     try db.execute(sql: Self.schema)
                 }
-                try db.execute(sql: "PRAGMA cache_size = -65536")
+                // Batches of a rebuild change the same pages, so 64 MiB are cached and logged.
+                try db.execute(sql: "PRAGMA cache_size = -65536; PRAGMA wal_autocheckpoint = 16384")
             }
         } catch let error as DatabaseError {
             let advice =
