@@ -68,7 +68,7 @@ class Market:
             for name, value in self.settings.items()
             if value is not None
         }
-        return clean_environment({**self.variables, **own})
+        return clean_environment({"TMPDIR": str(self.directory), **self.variables, **own})
 
     def start(self):
         return self.launch().wait_until_ready()

@@ -6,16 +6,11 @@ final class SQLiteDatabase: Database {
     let dialect = Dialect.sqlite
     private let pool: DatabasePool
 
-    /// Creates the file, readable only by its owner, if there is none.
     init(path: String) throws {
-        // Closing a descriptor of an open database would drop its locks, so only a new file is opened.
-        let descriptor = open(path, O_CREAT | O_EXCL | O_WRONLY | O_CLOEXEC, 0o600)
-        if descriptor >= 0 { close(descriptor) }
         var configuration = Configuration()
-        configuration.busyMode = .timeout(10)
         configuration.maximumReaderCount = 8
         do {
-            pool = try DatabasePool(path: path, configuration: configuration)
+            pool = try .shared(at: path, configuration)
             // Rows record what was done with money on the edge, so they must survive a power loss.
             try pool.writeWithoutTransaction { try $0.execute(sql: "PRAGMA synchronous = FULL") }
         } catch let error as DatabaseError {
@@ -65,7 +60,7 @@ final class SQLiteDatabase: Database {
         var lastInsertedID: Int64 { db.lastInsertedRowID }
 
         func rows(_ sql: SQL) throws -> [Row] {
-            let statement = try prepare(sql)
+            let statement = try db.statement(sql)
             let columns = Dictionary(zip(statement.columnNames, 0...)) { first, _ in first }
             let cursor = try GRDB.Row.fetchCursor(statement)
             var rows: [Row] = []
@@ -76,21 +71,8 @@ final class SQLiteDatabase: Database {
         }
 
         func execute(_ sql: SQL) throws -> Int {
-            do { try prepare(sql).execute() } catch { throw translated(error) }
+            do { try db.statement(sql).execute() } catch { throw translated(error) }
             return db.changesCount
-        }
-
-        private func prepare(_ sql: SQL) throws -> Statement {
-            let statement = try db.makeStatement(sql: sql.texts.joined(separator: "?"))
-            let values = sql.values.map { value -> DatabaseValue in
-                switch value {
-                case .null: .null
-                case .integer(let number): number.databaseValue
-                case .text(let text): text.databaseValue
-                }
-            }
-            try statement.setArguments(StatementArguments(values))
-            return statement
         }
 
         private static func value(_ value: DatabaseValue) -> SQLValue {

@@ -23,7 +23,7 @@ struct SQLiteQueries {
         // One pass counts the matches and, unless there are too many, has all that the page needs.
         var matches: [(score: Int64, key: Int64, id: Int64)] = []
         let cursor = try GRDB.Row.fetchCursor(
-            statement(
+            db.statement(
                 "SELECT \(score), \(key), e.id \(from(source, query)) LIMIT \(SearchQuery.maxTotal + 1)"
             ))
         let sign: Int64 = query.order.isDescending ? -1 : 1
@@ -38,7 +38,7 @@ struct SQLiteQueries {
 
         let ranking: SQL = query.isByRelevance ? "\(score) DESC," : ""
         let ids = try Int64.fetchAll(
-            statement(
+            db.statement(
                 """
                 SELECT e.id \(from(query.clauses.isEmpty ? .index(query.order.number) : source, query))
                 ORDER BY \(ranking) \(key) \(raw: direction), e.id \(raw: direction)
@@ -61,7 +61,7 @@ struct SQLiteQueries {
         for (_, equals) in bySum.sorted(by: { $0.key > $1.key }) where found.count < limit {
             let match = equals.map { "(\(expression($0.map { [$0] })))" }.joined(separator: " OR ")
             let ids = try Int64.fetchAll(
-                statement(
+                db.statement(
                     "SELECT rowid FROM postings WHERE postings MATCH \(match) ORDER BY rowid DESC LIMIT \(limit)"
                 ))
             found += ids.filter { !found.contains($0) }
@@ -102,7 +102,8 @@ struct SQLiteQueries {
     }
 
     private func count(_ from: SQL, upTo limit: Int) throws -> Int {
-        try Int.fetchOne(statement("SELECT COUNT(*) FROM (SELECT 1 \(from) LIMIT \(limit))")) ?? 0
+        try Int.fetchOne(db.statement("SELECT COUNT(*) FROM (SELECT 1 \(from) LIMIT \(limit))"))
+            ?? 0
     }
 
     /// The FROM and WHERE clauses. CROSS JOIN fixes the order of the tables.
@@ -137,18 +138,5 @@ struct SQLiteQueries {
     private func expression(_ clauses: [[String]]) -> String {
         clauses.map { terms in "(\"" + terms.joined(separator: "\" OR \"") + "\")" }.joined(
             separator: " AND ")
-    }
-
-    private func statement(_ sql: SQL) throws -> Statement {
-        let statement = try db.makeStatement(sql: sql.texts.joined(separator: "?"))
-        let values = sql.values.map { value -> DatabaseValue in
-            switch value {
-            case .null: .null
-            case .integer(let number): number.databaseValue
-            case .text(let text): text.databaseValue
-            }
-        }
-        try statement.setArguments(StatementArguments(values))
-        return statement
     }
 }

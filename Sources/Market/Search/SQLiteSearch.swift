@@ -37,15 +37,11 @@ final class SQLiteSearch: SearchEngine {
     private let updates = BlockingPool(SQLiteSearch.part, threads: 1, limit: 64)
 
     init(path: String) throws {
-        // Closing a descriptor of an open database would drop its locks, so only a new file is opened.
-        let descriptor = open(path, O_CREAT | O_EXCL | O_WRONLY | O_CLOEXEC, 0o600)
-        if descriptor >= 0 { close(descriptor) }
         var configuration = Configuration()
-        configuration.busyMode = .timeout(10)
         configuration.maximumReaderCount = 5
         configuration.prepareDatabase { try $0.execute(sql: "PRAGMA mmap_size = 2147418112") }
         do {
-            pool = try DatabasePool(path: path, configuration: configuration)
+            pool = try .shared(at: path, configuration)
             try pool.write { db in
                 let owner = try Int.fetchOne(db, sql: "PRAGMA application_id")
                 if owner != Self.applicationID,
