@@ -49,7 +49,12 @@ let consoleFiles = [
     "rooms.js", "shards.js",
 ]
 // Compiled into Market.
-let marketFiles = ["openapi.yaml"]
+let storefrontFiles = [
+    "index.html", "style.css", "icon.svg", "account.js", "api.js", "app.js", "browse.js", "car.js",
+    "cart.js", "comments.js", "detail.js", "dom.js", "edge.js", "inbox.js", "messages.js",
+    "orders.js", "review.js", "sell.js",
+]
+let marketFiles = ["openapi.yaml"] + storefrontFiles.map { "Storefront/Page/" + $0 }
 
 func domain(_ name: String, uses libraries: [Target.Dependency] = []) -> Target {
     .target(

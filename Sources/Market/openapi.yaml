@@ -833,6 +833,57 @@ paths:
         default: {$ref: "#/components/responses/Problem"}
 
   # The storefront
+  /:
+    get:
+      summary: The storefront's page.
+      security: []
+      responses:
+        "200": {description: The page., content: {text/html: {}}}
+        "304": {description: The page has the ETag in If-None-Match.}
+  /store/{file}:
+    get:
+      summary: A script, the style sheet or the icon of the storefront.
+      security: []
+      parameters: [{name: file, in: path, required: true, schema: {type: string}, example: app.js}]
+      responses:
+        "200": {description: The file., content: {text/javascript: {}, text/css: {}, image/svg+xml: {}}}
+        "304": {description: The file has the ETag in If-None-Match.}
+        default: {$ref: "#/components/responses/Problem"}
+  /v1/config:
+    get:
+      summary: What the storefront needs to know about this market.
+      security: []
+      responses:
+        "200":
+          description: The settings.
+          content:
+            application/json:
+              schema:
+                type: object
+                properties:
+                  edgeURL:
+                    type: string
+                    description: >-
+                      The edge's WebSocket, for chat and notices. The host 0.0.0.0 or [::] stands for the
+                      host of the page.
+                  playMoney: {type: integer, description: The amount of a top-up. Only the demo has it.}
+  /v1/accounts/{id}/name:
+    get:
+      summary: The name under which other users see an account.
+      parameters: [{$ref: "#/components/parameters/id"}]
+      responses:
+        "200":
+          description: The name.
+          content: {application/json: {schema: {type: object, required: [name], properties: {name: {type: string}}}}}
+        default: {$ref: "#/components/responses/Problem"}
+  /v1/me/wallet/top-ups:
+    post:
+      summary: Adds play money to the caller's wallet. Outside the demo, it replies 404.
+      responses:
+        "201":
+          description: The amount that was added.
+          content: {application/json: {schema: {type: object, required: [amount], properties: {amount: {type: integer}}}}}
+        default: {$ref: "#/components/responses/Problem"}
 
 components:
   securitySchemes:

@@ -7,7 +7,7 @@ public struct MarketCommand: AsyncParsableCommand {
     public static let configuration = CommandConfiguration(
         commandName: "market",
         abstract: "A marketplace for used cars, built on the edge.",
-        subcommands: [Serve.self, GrantOperator.self, Reindex.self])
+        subcommands: [Demo.self, Serve.self, GrantOperator.self, Reindex.self])
 
     public init() {}
 

@@ -16,9 +16,11 @@ enum Services {
         Ad.migration,
     ]
 
-    static func register(in registry: inout Registry) async throws {
+    static func register(in registry: inout Registry, isDemo: Bool = false) async throws {
         let platform = registry.platform
         Operations(platform: platform).register(in: &registry)
+        try Storefront(platform, isDemo: isDemo).register(in: &registry)
+        PlayMoney(platform: platform, isDemo: isDemo).register(in: &registry)
         try Accounts(platform).register(in: &registry)
         try Listings(platform).register(in: &registry)
         TestDrives(platform: platform).register(in: &registry)

@@ -1,0 +1,118 @@
+import ArgumentParser
+import Foundation
+import NIOCore
+
+/// `downpour market demo`.
+struct Demo: AsyncParsableCommand {
+    static let configuration = CommandConfiguration(
+        abstract: "Runs the market with its own node, SQLite and sample cars.",
+        discussion: """
+            It needs nothing else, and ignores the DOWNPOUR_… settings of the environment. It prints \
+            the storefront's URL and the sign-ins of a seller and an operator, and runs until Ctrl-C. \
+            Browsers also connect to a second port on the same host, for chat.
+            """)
+    static let databaseName = "market.sqlite"
+
+    @Option(help: .init("The address to listen on.", valueName: "host:port"))
+    var http = ListenAddress.standard
+
+    @Option(
+        help: .init(
+            "A directory that keeps the data. By default it is temporary.", valueName: "dir"))
+    var data: String?
+
+    @Option(
+        help: .init(
+            "A file to write the address and the sign-ins to, once it serves.", valueName: "file"))
+    var readyFile: String?
+
+    func validate() throws {
+        guard data != "" else { throw ValidationError("--data must name a directory.") }
+    }
+
+    func run() async throws {
+        try await MarketCommand.reportingErrors {
+            let executable = try DemoNode.findExecutable()
+            let directory =
+                data.map { URL(fileURLWithPath: $0) }
+                ?? URL.temporaryDirectory.appending(path: "downpour-market-\(UUID().uuidString)")
+            let secrets = try DemoSecrets.open(in: directory)
+            let node = try DemoNode(
+                executable: executable, directory: directory, isTemporary: data == nil,
+                host: http.host, secrets)
+            do { try await serve(beside: node, in: directory, secrets) } catch {
+                await node.stop()
+                throw error
+            }
+            await node.stop()
+        }
+    }
+
+    private func serve(beside node: DemoNode, in directory: URL, _ secrets: DemoSecrets)
+        async throws
+    {
+        let listeners = try await node.waitUntilReady()
+        let searchPath = directory.appending(path: "search.sqlite").path
+        let platform = try await Platform(
+            Settings(environment: [
+                "DOWNPOUR_TOKEN_KEY": secrets.tokenKey,
+                Settings.prefix + "DATABASE_URL": "sqlite:"
+                    + directory.appending(path: Self.databaseName).path,
+                Settings.prefix + "SEARCH_URL": "sqlite:" + searchPath,
+                Settings.prefix + "EDGE": listeners.resp,
+                Settings.prefix + "EDGE_PASSWORD": secrets.edgePassword,
+                Settings.prefix + "EDGE_PUBLIC_URL": "ws://\(listeners.http)/v1/ws",
+            ]))
+        var registry = Registry(platform)
+        try await Services.register(in: &registry, isDemo: true)
+        try await Samples(platform: platform).install(secrets)
+        // The first visitor's search must find the samples.
+        let indexer = Indexer(platform, engine: try SQLiteSearch(path: searchPath))
+        while try await !indexer.status().current { _ = try await indexer.step() }
+        try await withThrowingTaskGroup(of: Void.self) { [registry] tasks in
+            tasks.addTask {
+                try await MarketServer(registry).run(on: http) { announce($0, secrets, platform) }
+            }
+            tasks.addTask {
+                try await node.waitForEnd()
+                throw Unavailable("the demo's node", "it has ended")
+            }
+            defer { tasks.cancelAll() }
+            try await tasks.next()
+        }
+    }
+
+    private func announce(_ address: ListenAddress, _ secrets: DemoSecrets, _ platform: Platform) {
+        let text = """
+            The market is at \(Self.urls(of: address).joined(separator: " and "))
+
+              seller     \(Samples.sellerEmail)     password \(secrets.sellerPassword)
+              operator   \(Samples.operatorEmail)   password \(secrets.operatorPassword)
+
+            Register in the storefront to buy a car. Ctrl-C stops the demo\(data == nil ? " and removes its data" : "").
+
+            """
+        try? FileHandle.standardOutput.write(contentsOf: Data(text.utf8))
+        guard let readyFile else { return }
+        let fields = [
+            "http": "\(address)", "sellerEmail": Samples.sellerEmail,
+            "sellerPassword": secrets.sellerPassword,
+            "operatorEmail": Samples.operatorEmail, "operatorPassword": secrets.operatorPassword,
+        ]
+        do {
+            try MarketCommand.writeReadyFile(readyFile, fields)
+            try FileManager.default.setAttributes(
+                [.posixPermissions: 0o600], ofItemAtPath: readyFile)
+        } catch {
+            platform.log.error("cannot write the ready file", metadata: ["error": "\(error)"])
+        }
+    }
+
+    /// A wildcard host stands for each IPv4 address of the machine.
+    private static func urls(of address: ListenAddress) -> [String] {
+        guard ["0.0.0.0", "::"].contains(address.host) else { return ["http://\(address)/"] }
+        let hosts = ((try? System.enumerateDevices()) ?? []).compactMap { $0.address?.ipAddress }
+            .filter { !$0.contains(":") }
+        return (hosts.isEmpty ? ["localhost"] : hosts).map { "http://\($0):\(address.port)/" }
+    }
+}

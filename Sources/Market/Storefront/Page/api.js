@@ -1,0 +1,134 @@
+// Calls to the market's API, and the session, which all tabs of a browser share.
+
+const SESSION = "market.session";
+const TIMEOUT_MS = 20_000;
+const REFRESH_EARLY_MS = 60_000;
+const MAX_NAMES = 500;
+
+export class Problem extends Error {
+  constructor(status, { detail = `the market replied with status ${status}`, field } = {}) {
+    super(detail);
+    this.status = status;
+    this.field = field;
+  }
+}
+
+export function stored(key) {
+  try {
+    return JSON.parse(localStorage.getItem(key));
+  } catch {
+    return null;
+  }
+}
+
+export const me = () => stored(SESSION)?.account;
+export const hasRole = (role) => me()?.roles.includes(role) ?? false;
+
+// Stores the reply of a registration, a sign-in or a refresh. Null signs out.
+export function setSession(grant) {
+  const expiresAt = Date.now() + grant?.expiresIn * 1000;
+  if (grant) localStorage.setItem(SESSION, JSON.stringify({ ...grant, expiresAt }));
+  else localStorage.removeItem(SESSION);
+  dispatchEvent(new Event("session"));
+}
+
+addEventListener("storage", ({ key }) => {
+  if (key === SESSION || key === null) dispatchEvent(new Event("session"));
+});
+
+export function setAccount(account) {
+  const session = stored(SESSION);
+  if (session?.account.id !== account.id) return;
+  localStorage.setItem(SESSION, JSON.stringify({ ...session, account }));
+  dispatchEvent(new Event("session"));
+}
+
+async function send(method, path, body, headers = {}) {
+  let response;
+  try {
+    response = await fetch(path, {
+      method,
+      headers: body ? { "Content-Type": "application/json", ...headers } : headers,
+      body: body && JSON.stringify(body),
+      signal: AbortSignal.timeout(TIMEOUT_MS),
+    });
+  } catch {
+    throw new Problem(0, { detail: "the market cannot be reached; try again" });
+  }
+  if (!response.ok) throw new Problem(response.status, await response.json().catch(() => ({})));
+  return response.status === 204 ? null : response.json();
+}
+
+let refreshing;
+
+function refresh() {
+  const refreshToken = stored(SESSION)?.refreshToken;
+  if (!refreshToken) return undefined;
+  const replace = (grant) => stored(SESSION)?.refreshToken === refreshToken && setSession(grant);
+  refreshing ??= send("POST", "/v1/sessions/refresh", { refreshToken })
+    .then(replace, async (error) => {
+      if (error.status !== 401) throw error;
+      // A refresh token works once. Another tab may have used it, and be about to store the next.
+      await new Promise((resolve) => setTimeout(resolve, 1000));
+      replace(null);
+    })
+    .finally(() => (refreshing = undefined));
+  return refreshing;
+}
+
+// Returns a token that has time left, or undefined for a guest.
+export async function accessToken({ renew = false } = {}) {
+  if (renew || stored(SESSION)?.expiresAt < Date.now() + REFRESH_EARLY_MS) await refresh();
+  return stored(SESSION)?.accessToken;
+}
+
+async function call(method, path, body, headers) {
+  const attempt = (token) =>
+    send(method, path, body, token ? { ...headers, Authorization: `Bearer ${token}` } : headers);
+  const token = await accessToken();
+  try {
+    return await attempt(token);
+  } catch (error) {
+    if (error.status !== 401 || !token) throw error;
+    return attempt(await accessToken({ renew: true }));
+  }
+}
+
+// Leaves out parameters without a value.
+export function withQuery(path, parameters = {}) {
+  const given = Object.entries(parameters).filter(([, value]) => (value ?? "") !== "");
+  return given.length ? `${path}?${new URLSearchParams(given)}` : path;
+}
+
+export const get = (path, parameters) => call("GET", withQuery(path, parameters));
+export const post = (path, body, headers) => call("POST", path, body, headers);
+export const put = (path, body) => call("PUT", path, body);
+export const remove = (path) => call("DELETE", path);
+
+export async function signOut() {
+  const refreshToken = stored(SESSION)?.refreshToken;
+  // The browser forgets the session even if the market cannot be told.
+  await send("POST", "/v1/sessions/end", { refreshToken }).catch(() => {});
+  setSession(null);
+}
+
+// `crypto.randomUUID` is missing on pages that are served over plain HTTP.
+export const newKey = () => crypto.getRandomValues(new BigUint64Array(2)).join("-");
+
+let settings;
+export const config = async () => (settings ??= await send("GET", "/v1/config"));
+
+const names = new Map();
+
+export function nameOf(id) {
+  id = String(id);
+  if (names.size >= MAX_NAMES) names.clear();
+  if (!names.has(id)) {
+    const reply = get(`/v1/accounts/${encodeURIComponent(id)}/name`);
+    names.set(id, reply.then(({ name }) => name, (error) => {
+      if (error.status !== 404) names.delete(id);
+      return `User ${id}`;
+    }));
+  }
+  return names.get(id);
+}

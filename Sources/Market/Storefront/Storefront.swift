@@ -1,0 +1,94 @@
+import Foundation
+import HTTPTypes
+import Hummingbird
+import NIOCore
+
+/// Serves the pages, which are compiled into the program, and the routes that only they need.
+struct Storefront: Sendable {
+    private struct Configuration: Encodable {
+        let edgeURL: String?
+        let playMoney: Int64?
+    }
+
+    private static let files: [String: [UInt8]] = [
+        "style.css": PackageResources.style_css, "icon.svg": PackageResources.icon_svg,
+        "account.js": PackageResources.account_js, "api.js": PackageResources.api_js,
+        "app.js": PackageResources.app_js, "browse.js": PackageResources.browse_js,
+        "car.js": PackageResources.car_js, "cart.js": PackageResources.cart_js,
+        "comments.js": PackageResources.comments_js, "detail.js": PackageResources.detail_js,
+        "dom.js": PackageResources.dom_js, "edge.js": PackageResources.edge_js,
+        "inbox.js": PackageResources.inbox_js, "messages.js": PackageResources.messages_js,
+        "orders.js": PackageResources.orders_js, "review.js": PackageResources.review_js,
+        "sell.js": PackageResources.sell_js,
+    ]
+    private static let types = ["css": "text/css", "svg": "image/svg+xml", "js": "text/javascript"]
+
+    private let platform: Platform
+    private let configuration: Configuration
+    private let policy: String
+
+    init(_ platform: Platform, isDemo: Bool) throws {
+        self.platform = platform
+        let edgeURL = try platform.settings.text("EDGE_PUBLIC_URL")
+        configuration = Configuration(edgeURL: edgeURL, playMoney: isDemo ? PlayMoney.fen : nil)
+        let connections = try ["'self'", edgeURL.map(Self.source)].compactMap { $0 }
+        policy = """
+            default-src 'none'; script-src 'self'; style-src 'self'; img-src 'self'; \
+            connect-src \(connections.joined(separator: " ")); base-uri 'none'; form-action 'none'; \
+            frame-ancestors 'none'; require-trusted-types-for 'script'
+            """
+    }
+
+    func register(in registry: inout Registry) {
+        registry.routes.get("/") { reply(PackageResources.index_html, type: "text/html", to: $0) }
+        registry.routes.get("/store/{file}", file)
+        registry.routes.get("/v1/config") { _ in try .json(configuration) }
+        registry.routes.get("/v1/accounts/{id}/name", name)
+    }
+
+    /// The edge's URL as a source of the Content-Security-Policy.
+    private static func source(_ text: String) throws -> String {
+        guard let url = URLComponents(string: text), let scheme = url.scheme,
+            ["ws", "wss"].contains(scheme),
+            let host = url.encodedHost, !host.isEmpty, url.user == nil, url.fragment == nil,
+            (1...65_535).contains(url.port ?? 1),
+            host.allSatisfy({ $0.isLetter || $0.isNumber || ".-_:[]".contains($0) })
+        else {
+            throw SettingError("EDGE_PUBLIC_URL", "must be a URL like wss://edge.example.com/v1/ws")
+        }
+        // The page replaces 0.0.0.0 with its own host, and a policy cannot name an IPv6 address.
+        let pattern = host == "0.0.0.0" || host.contains(":") ? "*" : host
+        return "\(scheme)://\(pattern)" + (url.port.map { ":\($0)" } ?? "")
+    }
+
+    private func file(_ call: Call) throws -> Response {
+        guard let name = call.context.parameters.get("file"), let bytes = Self.files[name],
+            let type = name.split(separator: ".").last.flatMap({ Self.types[String($0)] })
+        else { throw Problem.notFound("this file") }
+        return reply(bytes, type: type, to: call)
+    }
+
+    /// Browsers may keep a file, but must check that it is still this release's.
+    private func reply(_ bytes: [UInt8], type: String, to call: Call) -> Response {
+        let tag = "\"\(Crypto.digest(String(decoding: bytes, as: UTF8.self)).prefix(16))\""
+        var response =
+            call.request.headers[.ifNoneMatch] == tag
+            ? Response(status: .notModified)
+            : .bytes(ByteBuffer(bytes: bytes), type: type + "; charset=utf-8")
+        response.headers[.eTag] = tag
+        response.headers[.cacheControl] = "no-cache"
+        response.headers[.contentSecurityPolicy] = policy
+        return response
+    }
+
+    /// The edge's messages and the orders identify users only by id.
+    private func name(_ call: Call) async throws -> Response {
+        _ = try await call.user()
+        let id = try call.path("id").id()
+        guard let account = try await platform.database.readLatest({ try Account.find(id, in: $0) })
+        else {
+            throw Problem.notFound("account \(id)")
+        }
+        return try .json(["name": account.name])
+    }
+}

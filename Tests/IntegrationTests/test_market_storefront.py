@@ -1,0 +1,378 @@
+"""The storefront, in headless Chromium against `downpour market demo`."""
+
+import json
+import re
+import shutil
+import tempfile
+from pathlib import Path
+
+import pytest
+from playwright.sync_api import expect, sync_playwright
+
+from market import PASSWORD, TOKEN_KEY, User
+from market_demo import Demo
+from node import Node, eventually
+
+WAIT_MS = 30_000
+expect.set_options(timeout=WAIT_MS)
+
+MARKUP = "<img src=x onerror=alert(1)><b>&amp;</b>"
+# A name that is not localhost makes the page an insecure context, as it is on another machine.
+HOST = "market.test"
+DESKTOP, PHONE = {"width": 1280, "height": 900}, {"width": 375, "height": 740}
+
+
+@pytest.fixture(scope="module")
+def demo():
+    directory = Path(tempfile.mkdtemp(prefix="dp-", dir="/var/tmp"))
+    made = Demo(directory)
+    yield made.start()
+    code = made.stop()
+    shutil.rmtree(directory, ignore_errors=True)
+    assert code == 0
+
+
+@pytest.fixture(scope="module")
+def browser():
+    chromium = shutil.which("chromium")
+    assert chromium, "chromium is not installed: see ./topology/install-packages"
+    with sync_playwright() as playwright:
+        yield playwright.chromium.launch(
+            executable_path=chromium,
+            args=[f"--host-resolver-rules=MAP {HOST} 127.0.0.1", "--no-proxy-server"],
+        )
+
+
+@pytest.fixture
+def visit(browser, demo, request):
+    """Opens a page in a browser of its own. Any console error fails the test, except for the
+    replies whose statuses are `expected`."""
+    request.node.nodes = [demo]
+    contexts, problems = [], []
+    base = f"http://{HOST}:{demo.port}/"
+
+    def open_page(path="", user=None, expected=(), viewport=DESKTOP):
+        def check(message):
+            if message.type == "error" and not any(
+                f"status of {status}" in message.text for status in expected
+            ):
+                problems.append(f"{message.text} at {message.location['url']}")
+
+        stored = [{"name": "market.session", "value": json.dumps(user.session)}] if user else []
+        state = {"origins": [{"origin": base.rstrip("/"), "localStorage": stored}]}
+        contexts.append(browser.new_context(viewport=viewport, storage_state=state))
+        contexts[-1].set_default_timeout(WAIT_MS)
+        page = contexts[-1].new_page()
+        page.on("console", check)
+        page.on("pageerror", lambda error: problems.append(error))
+        page.on("dialog", lambda dialog: (problems.append(dialog.message), dialog.dismiss()))
+        page.on("request", lambda sent: sent.url.startswith(base) or problems.append(sent.url))
+        page.goto(f"{base}#/{path}")
+        return page
+
+    yield open_page
+    for context in contexts:
+        context.close()
+    assert not problems
+
+
+def press(scope, name):
+    scope.get_by_role("button", name=name, exact=True).click()
+
+
+def follow(scope, name):
+    scope.get_by_role("link", name=name).first.click()
+
+
+def go(page, name):
+    follow(page.get_by_role("navigation", name="Main"), name)
+
+
+def fill(scope, fields):
+    for label, text in fields.items():
+        scope.get_by_label(label, exact=True).fill(text)
+
+
+def region(page, name):
+    return page.get_by_role("region", name=name, exact=True)
+
+
+def fact(scope, name):
+    return scope.locator(f"dt:text-is('{name}') + dd")
+
+
+def say(page, text):
+    expect(page.get_by_role("button", name="Send")).to_be_enabled()
+    fill(page, {"Message": text})
+    press(page, "Send")
+    expect(page.get_by_label("Message", exact=True)).to_have_value("")
+
+
+def test_from_registration_to_a_paid_deposit_and_a_completed_order(demo, visit):
+    page = visit(expected=[402, 409])
+    expect(region(page, "This week's offers").get_by_role("listitem")).to_have_count(4)
+    go(page, "Register")
+    fill(page, {"Name": "Mei", "E-mail": demo.ready["sellerEmail"], "Password": PASSWORD})
+    press(page, "Register")
+    expect(page.get_by_label("E-mail")).to_have_accessible_description(
+        "E-mail is registered already; sign in"
+    )
+    fill(page, {"E-mail": "mei@example.com"})
+    press(page, "Register")
+
+    fill(page, {"Search cars": "宝马"})
+    press(page, "Search")
+    expect(region(page, "Results").get_by_role("heading", level=3)).to_have_text(
+        [re.compile("宝马")] * 6
+    )
+    offer = demo.guest.get("/v1/offers")["items"][0]
+    page.locator(f"a[href='#/cars/{offer['listing']['id']}']").click()
+    expect(fact(region(page, "Valuation"), "Estimated value")).to_contain_text("¥")
+    expect(region(page, "Similar cars").get_by_role("listitem")).to_have_count(4)
+    press(page, "Book a test drive")
+    expect(region(page, "Test drive")).to_contain_text("Booked for")
+
+    press(page, "Add to cart")
+    expect(page.get_by_label("Coupon")).to_contain_text("¥2,000 off")
+    press(page, "Check out")
+    expect(fact(page, "Price")).to_have_text(f"¥{offer['price'] // 100:,}")
+    expect(fact(page, "Coupon")).to_have_text("− ¥2,000")
+    deposit = f"¥{offer['listing']['deposit'] // 100:,}"
+    press(page, "Pay the deposit")
+    expect(page.get_by_role("alert")).to_contain_text(f"less than the deposit of {deposit}")
+    press(page, "Get ¥100,000 of play money")
+    expect(fact(page, "Balance")).to_have_text("¥100,000")
+    press(page, "Pay the deposit")
+    expect(fact(page, "Held for deposits")).to_have_text(deposit)
+    expect(fact(page, "Shipment")).to_have_text("Preparing")
+    go(page, "Messages")
+    expect(page.get_by_role("log")).to_contain_text(
+        f"Your deposit for {offer['listing']['title']} is paid"
+    )
+
+    seller = demo.sign_in("seller")
+    sales = visit("orders", seller)
+    press(sales, "Mark as shipped")
+    expect(fact(sales, "Shipment")).to_have_text("Shipped")
+    go(page, "Orders")
+    press(page, "I have received the car")
+    expect(fact(page, "Shipment")).to_have_text("Delivered")
+    earned = offer["listing"]["deposit"] * 9 // 10 + 200_000
+    eventually(
+        lambda: seller.get("/v1/me/wallet")["earnings"] == earned,
+        what="the deposit and the discount",
+    )
+
+
+def test_a_car_is_valued_rejected_edited_and_published(demo, visit):
+    page = visit("sell", demo.user(), expected=[400, 422], viewport=PHONE)
+    follow(page, "Sell my car")
+    fill(
+        page,
+        {
+            "Brand": "Volvo",
+            "Series": "XC60",
+            "Model": "B9",
+            "Mileage (km)": "60000",
+            "Age (months)": "36",
+        },
+    )
+    press(page, "Get a valuation")
+    expect(page.get_by_label("Model")).to_have_accessible_description(
+        re.compile("has no known price")
+    )
+    fill(page, {"Model": "B5"})
+    press(page, "Get a valuation")
+    expect(fact(page, "Estimated value")).to_have_text("¥186,666.67")
+    fill(page, {"City": "苏州", "Title": " ", "Asking price (¥)": "185000.5"})
+    press(page, "Submit for review")
+    expect(page.get_by_label("Title")).to_have_accessible_description("Title must not be blank")
+    fill(page, {"Title": "Lakeside Volvo"})
+    press(page, "Submit for review")
+    expect(page.get_by_role("listitem")).to_contain_text("Waiting for review")
+    assert page.evaluate("document.documentElement.scrollWidth") == PHONE["width"]
+
+    desk = visit("review", expected=[400])
+    fill(desk, {"E-mail": demo.ready["operatorEmail"], "Password": demo.ready["operatorPassword"]})
+    press(desk, "Sign in")
+    row = desk.get_by_role("listitem").filter(has_text="Lakeside Volvo")
+    expect(row).to_contain_text("¥185,000.50")
+    fill(row, {"Reason for rejecting": "Describe the car."})
+    press(row, "Reject")
+    expect(row).to_have_count(0)
+
+    page.reload()
+    expect(page.get_by_role("listitem")).to_contain_text("Reason: Describe the car.")
+    follow(page, "Edit")
+    fill(page, {"Description": "Dark blue."})
+    press(page, "Submit for review")
+    expect(page.get_by_role("listitem")).to_contain_text("Waiting for review")
+
+    go(desk, "Review")
+    fill(row, {"Tag 1": "suv", "Tag 2": "suv", "Tag 3": "hybrid"})
+    press(row, "Approve")
+    expect(row.get_by_label("Tag 2")).to_have_accessible_description(
+        re.compile("^Tag 2 must differ")
+    )
+    fill(row, {"Tag 2": "family"})
+    press(row, "Approve")
+    eventually(lambda: demo.guest.get("/v1/search", q="Lakeside")["total"] == 1, what="the listing")
+    page.reload()
+    follow(page, "Lakeside Volvo")
+    expect(region(page, "About this car")).to_contain_text("Dark blue.")
+
+
+def test_two_browsers_chat_and_hostile_text_stays_text(demo, visit):
+    seller, buyer = demo.user(seller=True, name=f"S{MARKUP}"), demo.user(name=f"B{MARKUP}")
+    texts = dict.fromkeys(["title", "description", "brand", "series", "model", "city"], MARKUP)
+    car = demo.publish(seller, tags=["<b>x</b>", "constructor", "a&q=1"], **texts)
+
+    def expect_only_text(page):
+        expect(page.locator("main")).to_contain_text(MARKUP)
+        expect(page.locator("main, #toast").locator("img, b")).to_have_count(0)
+
+    page = visit(f"cars/{car['id']}", buyer)
+    expect(page.get_by_role("heading", level=1)).to_have_text(MARKUP)
+    fill(page, {"Your comment": f"C{MARKUP}"})
+    page.get_by_label("Rating").select_option("4")
+    press(page, "Post comment")
+    press(page, "Reply")
+    fill(page, {"Your reply": f"R{MARKUP}"})
+    press(page, "Post reply")
+    expect(region(page, "Comments").locator(".text")).to_have_text([f"C{MARKUP}", f"R{MARKUP}"])
+    expect_only_text(page)
+
+    follow(page, "Chat with the seller")
+    say(page, f"Q{MARKUP}")
+    other = visit("sell", seller, viewport=PHONE)
+    expect(other.get_by_role("link", name="Messages")).to_have_text("Messages1")
+    expect_only_text(other)
+    go(other, "Messages")
+    expect(region(other, "Conversation").get_by_role("heading")).to_have_text(f"B{MARKUP}")
+    say(other, "还在。Yes.")
+    for side in (page, other):
+        expect(side.get_by_role("log").locator(".text")).to_have_text([f"Q{MARKUP}", "还在。Yes."])
+        expect(side.get_by_role("link", name="Messages")).to_have_text("Messages")
+        expect_only_text(side)
+    assert other.evaluate("document.documentElement.scrollWidth") == PHONE["width"]
+
+    # A browser that has stored nothing reads the conversation from the edge.
+    third = visit(f"messages/{seller.id}", buyer)
+    expect(third.get_by_role("log").locator(".text").first).to_have_text(f"Q{MARKUP}")
+
+    buyer.put(f"/v1/cart/{car['id']}", {"quantity": 1})
+    go(page, "Cart")
+    expect(region(page, "Checkout")).to_be_visible()
+    expect_only_text(page)
+    press(page, "Check out")
+    press(page, "Cancel the order")
+    expect(page.get_by_role("listitem")).to_contain_text("Cancelled")
+    expect_only_text(page)
+
+
+@pytest.mark.long
+def test_search_filters_sorts_and_pages(demo, visit):
+    def titles(**query):
+        return [car["title"] for car in demo.guest.get("/v1/search", limit=12, **query)["items"]]
+
+    page = visit("search", expected=[400])
+    shown = region(page, "Results").get_by_role("heading", level=3)
+    fill(page, {"Tags": "petrol", "Price from (¥)": "100000"})
+    page.get_by_label("Sort by").select_option("-price")
+    query = {"tags": "petrol", "minPrice": 10_000_000, "sort": "-price"}
+    expect(shown).to_have_text(titles(**query))
+    follow(page, "Next")
+    expect(shown).to_have_text(titles(offset=12, **query))
+    fill(page, {"Km to": "99999999999"})
+    press(page, "Search")
+    expect(page.get_by_label("Km to")).to_have_accessible_description(
+        re.compile("^Km to must be an integer")
+    )
+
+
+@pytest.mark.long
+def test_a_guest_follows_the_ad_and_returns_to_the_car_after_signing_in(demo, visit):
+    eventually(lambda: demo.guest.get("/v1/ads/slots/home"), what="the ad")
+    page = visit()
+    page.get_by_role("complementary", name="Advertisement").get_by_role("link").click()
+    eventually(lambda: demo.operator.get("/v1/ads/1")["clicks"] == 1, what="the click")
+    press(page, "Add to cart")
+    fill(page, {"E-mail": demo.user().email, "Password": PASSWORD})
+    press(page, "Sign in")
+    expect(page.get_by_role("heading", level=1)).to_contain_text("Honda Odyssey")
+    go(page, "Account")
+    press(page, "Sign out")
+    expect(page.get_by_role("heading", level=1)).to_have_text("Sign in")
+
+
+@pytest.mark.long
+def test_tokens_are_refreshed_and_signing_out_everywhere_reaches_other_browsers(demo, visit):
+    user = demo.user()
+    stale = User(demo, demo.guest.post("/v1/sessions", {"email": user.email, "password": PASSWORD}))
+    stale.session["accessToken"] = "expired"
+    first, second = visit("account", user, expected=[401]), visit("account", stale, expected=[401])
+    expect(fact(second, "E-mail")).to_have_text(user.email)
+    go(second, "Messages")
+    expect(region(second, "Conversation")).to_have_text("Order noticesNo messages yet.")
+    press(first, "Sign out everywhere")
+    for page in (first, second):
+        expect(page.get_by_role("heading", level=1)).to_have_text("Sign in")
+
+
+@pytest.mark.long
+def test_chat_renews_its_token_and_comes_back_after_the_nodes_restart(browser, marketplace):
+    node = marketplace.node
+    ports = {name: node.port(name) for name in ("http", "resp")}
+    market = marketplace.start(edge_public_url=f"ws://127.0.0.1:{ports['http']}/v1/ws")
+    user, peer = market.user(), market.user()
+    page = browser.new_page()
+    page.clock.install()
+    page.goto(f"{market.url}/#/messages/{peer.id}")
+    fill(page, {"E-mail": user.email, "Password": PASSWORD})
+    press(page, "Sign in")
+    # The node does not admit the page's origin yet.
+    expect(region(page, "Conversation")).to_contain_text("Connecting…")
+
+    node.kill()
+    marketplace.node = Node(
+        node.directory,
+        "--http",
+        f"127.0.0.1:{ports['http']}",
+        "--resp",
+        f"127.0.0.1:{ports['resp']}",
+        "--cors-origins",
+        market.url,
+        "--room-ping-interval",
+        "1h",
+        env={"DOWNPOUR_TOKEN_KEY": TOKEN_KEY},
+    )
+    marketplace.node.start()
+    say(page, "before")
+
+    with page.expect_response("**/v1/sessions/refresh") as refreshed:
+        page.clock.fast_forward("14:45")
+    assert refreshed.value.ok
+    say(page, "after")
+    expect(page.get_by_role("log").locator(".text")).to_have_text(["before", "after"])
+    page.close()
+
+
+def test_serve_has_the_storefront_but_no_play_money(marketplace):
+    market = marketplace.start(edge_public_url="wss://edge.example.com/v1/ws")
+    guest, user = market.guest, market.user()
+    assert guest.get("/v1/config") == {"edgeURL": "wss://edge.example.com/v1/ws"}
+    assert user.problem("POST", "/v1/me/wallet/top-ups") == (404, None)
+    policy = guest.request("GET", "/").headers["Content-Security-Policy"]
+    assert (
+        "default-src 'none'; script-src 'self';" in policy
+        and "connect-src 'self' wss://edge.example.com;" in policy
+    )
+    tag = guest.request("GET", "/store/app.js").headers["ETag"]
+    assert guest.request("GET", "/store/app.js", headers={"If-None-Match": tag}).status == 304
+    assert guest.problem("GET", "/store/absent.js") == (404, None)
+    assert user.get(f"/v1/accounts/{user.id}/name") == {"name": "Ann"}
+    assert guest.problem("GET", f"/v1/accounts/{user.id}/name") == (401, None)
+
+    market.settings["edge_public_url"] = "https://edge.example.com"
+    result = market.command("serve", "--http", "127.0.0.1:0")
+    assert result.returncode == 78 and "DOWNPOUR_MARKET_EDGE_PUBLIC_URL" in result.stderr
