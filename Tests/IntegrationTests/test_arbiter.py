@@ -11,7 +11,7 @@ import pytest
 from cluster import Cluster, free_ports
 from node import downpour, eventually
 from resp import Closed, Failure
-from servers import MariaDB, program
+from servers import MariaDB, program, wait_for_lag
 
 
 @pytest.fixture
@@ -59,6 +59,8 @@ def test_another_server_decides_nothing_until_it_is_accepted(pair, directory, ma
     code, before = standing(url)
     assert code == 0 and before["accepted"] == before["answers"]
 
+    # A dump fails while the nodes are still creating tables.
+    wait_for_lag(nodes.values())
     copy(old, new)
     old.kill()
     eventually(lambda: standing(url)[1]["answers"] != before["answers"], 30, "the other answers")
