@@ -177,7 +177,7 @@ paths:
       requestBody: {$ref: "#/components/requestBodies/Submission"}
       responses: {"200": {$ref: "#/components/responses/Listing"}, default: {$ref: "#/components/responses/Problem"}}
     delete:
-      summary: Withdraws a listing. For its seller and operators. Orders that exist go on.
+      summary: Withdraws a listing. For its seller and operators. Paid orders go on; unpaid ones cannot be paid.
       responses: {"200": {$ref: "#/components/responses/Listing"}, default: {$ref: "#/components/responses/Problem"}}
   /v1/listings/{id}/approval:
     post:
@@ -998,7 +998,7 @@ components:
     Listing:
       type: object
       required: [id, seller, state, version, title, description, brand, series, model, city, price, deposit,
-        km, months, inspection, retention, units, tags, views, rating, ratings]
+        km, months, inspection, retention, units, tags, views, rating, ratings, createdAt]
       properties:
         id: {$ref: "#/components/schemas/Id"}
         seller: {$ref: "#/components/schemas/Id"}
@@ -1023,6 +1023,7 @@ components:
         views: {type: integer}
         rating: {type: integer, description: The mean in hundredths of a star; 0 without ratings.}
         ratings: {type: integer}
+        createdAt: {type: integer}
         publishedAt: {type: integer}
     TestDrive:
       type: object

@@ -38,9 +38,13 @@ def money(market, wallet):
     return fields["balance"], fields["held"]
 
 
+def sku(listing):
+    return f"market:car:{listing['id']}:{listing['createdAt']}"
+
+
 def stock(market, listing):
     """The units that are available, reserved and paid for."""
-    fields = info(market, "STOCK.INFO", f"market:car:{listing['id']}")
+    fields = info(market, "STOCK.INFO", sku(listing))
     return fields["available"], fields["pending"], fields["sold"]
 
 

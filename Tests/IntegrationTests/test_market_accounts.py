@@ -258,6 +258,8 @@ def test_a_job_is_shown_while_it_fails_and_is_done_when_the_edge_is_back(marketp
         ("database_url", "postgres://ann:hunter2@db/x"),
         ("database_url", "mysql://ann:hunter2@db/x?tsl=off"),
         ("read_urls", "mysql://ann:hunter2@db/x"),
+        ("database_url", ""),
+        ("databse_url", "mysql://ann:hunter2@db/x"),
         ("edge", "no port"),
         ("deposit_rate", "5%"),
         ("behind_proxy", "maybe"),

@@ -15,6 +15,7 @@ from market_shopping import (
     key,
     path,
     shopper,
+    sku,
     stock,
     together,
 )
@@ -108,7 +109,7 @@ def test_a_reservation_made_on_the_edge_without_the_market_is_cancelled(market):
     check_out(ann)
     headers = {"Authorization": f"Bearer {ann.token}", **key()}
     direct = market.node.request(
-        "POST", f"/v1/stock/market:car:{car['id']}/reserve", headers, {"qty": 1}
+        "POST", f"/v1/stock/{sku(car)}/reserve", headers, {"qty": 1}
     ).json()
     eventually(lambda: info(market, "ORDER.INFO", direct["order"])["state"] == "cancelled")
     assert stock(market, car) == (1, 1, 0)

@@ -106,6 +106,9 @@ def test_two_copies_book_an_hour_once(marketplace):
     assert sorted(statuses) == [201] + [409] * 9
     winner, loser = buyers[statuses.index(201)], buyers[statuses.index(409)]
     assert market.guest.get(path) == {"booked": [body["startsAt"]]}
+    own = market.user(seller=True)
+    own_path = f"/v1/listings/{market.publish(own)['id']}/test-drives"
+    assert own.problem("POST", own_path, body)[0] == 403
     assert winner.problem("POST", other, body) == (409, "startsAt")
     for wrong in (
         body["startsAt"] + 1,

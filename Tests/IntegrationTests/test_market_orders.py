@@ -21,6 +21,7 @@ from market_shopping import (
     money,
     path,
     shopper,
+    sku,
     stock,
     store,
     together,
@@ -86,7 +87,8 @@ def test_from_the_deposit_to_the_handover(marketplace, request):
     # Without its consumer group and its memory of ids, the market handles every event again.
     eventually(lambda: tables.value("SELECT COUNT(*) FROM market_events") == 2)
     tables.rows("DELETE FROM market_events")
-    edge(market, "EVENTS.DROP", "market")
+    created = tables.value("SELECT applied_ms FROM market_migrations WHERE number = 1")
+    assert edge(market, "EVENTS.DROP", f"market-{created}") == 1
     eventually(lambda: tables.value("SELECT COUNT(*) FROM market_events") == 2)
     tables.wait_for_jobs()
     assert tables.rows("SELECT order_id, shipment_state FROM market_shipments") == [
@@ -100,9 +102,7 @@ def test_from_the_deposit_to_the_handover(marketplace, request):
         assert buyer.post(path(order, "completion"))["state"] == "completed"
     assert seller.problem("POST", path(order, "cancellation")) == (409, None)
     assert buyer.get(f"/v1/listings/{sale.car['id']}")["state"] == "sold"
-    eventually(
-        lambda: info(market, "STOCK.INFO", f"market:car:{sale.car['id']}")["state"] == "closed"
-    )
+    eventually(lambda: info(market, "STOCK.INFO", sku(sale.car))["state"] == "closed")
     # The seller gets the discount once the platform's wallet has the money.
     (job,) = eventually(lambda: market.operator.get("/v1/jobs")["items"])
     assert "platform:coupons" in job["error"]

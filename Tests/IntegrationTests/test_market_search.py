@@ -110,6 +110,11 @@ def place(marketplace, request):
         ("宝马3系", "325"),
         ("325", "325"),
         ("325LI", "325"),
+        ("xdrive40", "x5"),
+        ("Mazda6", "mazda"),
+        ("5l", "mazda"),
+        ("二手宝马车", "325 x5 skoda"),
+        ("北京市马自达", "mazda"),
         ("OCTAVIA skoda", "skoda"),
         ("owner one", "mazda 325"),
         ("suv", "x5"),
@@ -131,6 +136,22 @@ def place(marketplace, request):
 )
 def test_text(catalogue, text, expected):
     assert catalogue(q=text) == expected.split()
+
+
+def test_names_are_found_as_people_type_them(place):
+    market = place.start()
+    queries = {
+        "比亚迪 汉 EV 2020款": ["比亚迪汉", "比亚迪汉EV", "2020年"],
+        "奥迪 A4L 40 TFSI": ["奥迪A4", "a4l", "40TFSI"],
+        "本田 CR-V": ["本田CRV", "cr-v"],
+        "Tesla Model Y": ["ModelY"],
+        "Ford F-150": ["F150"],
+    }
+    ids = {title: market.publish(title=title, description="")["id"] for title in queries}
+    eventually(lambda: len(found(market)) == len(ids))
+    for title, texts in queries.items():
+        for text in texts:
+            assert found(market, q=text) == [ids[title]], text
 
 
 @pytest.mark.parametrize(

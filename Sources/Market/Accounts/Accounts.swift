@@ -9,7 +9,7 @@ struct Accounts: Sendable {
             .table(
                 "market_accounts",
                 """
-                id ID, email VARCHAR(254) NOT NULL UNIQUE, name VARCHAR(60) NOT NULL,
+                id BIGINT PRIMARY KEY, email VARCHAR(254) NOT NULL UNIQUE, name VARCHAR(60) NOT NULL,
                 password_hash VARCHAR(200) NOT NULL, is_seller INT NOT NULL, is_operator INT NOT NULL,
                 tags TEXT NOT NULL, token_version BIGINT NOT NULL, created_ms BIGINT NOT NULL
                 """),
@@ -53,17 +53,22 @@ struct Accounts: Sendable {
         email: String, name: String, passwordHash: String, isSeller: Bool, nowMs: Int64,
         in db: any Connection
     ) throws -> Int64 {
-        let isNew = try db.insertIfNew(
+        // The id names a wallet on the edge. A counter would start again in a new or restored
+        // database, and would also meet the small ids of the edge's other users.
+        var id = MarketClock.systemMs * 1_000 + .random(in: 0..<1_000)
+        while try !db.insertIfNew(
             """
             INSERT INTO market_accounts
-              (email, name, password_hash, is_seller, is_operator, tags, token_version, created_ms)
-            VALUES (\(email), \(name), \(passwordHash), \(isSeller), 0, '', 0, \(nowMs))
+              (id, email, name, password_hash, is_seller, is_operator, tags, token_version, created_ms)
+            VALUES (\(id), \(email), \(name), \(passwordHash), \(isSeller), 0, '', 0, \(nowMs))
             """)
-        guard isNew else {
-            throw Problem.conflict(
-                "email-taken", "email is registered already; sign in", field: "email")
+        {
+            guard try Account.find(id, in: db) != nil else {
+                throw Problem.conflict(
+                    "email-taken", "email is registered already; sign in", field: "email")
+            }
+            id += 1
         }
-        let id = db.lastInsertedID
         try Coupons.grant(to: id, nowMs: nowMs, in: db)
         return id
     }

@@ -38,7 +38,7 @@ struct Serve: AsyncParsableCommand {
             Settings are environment variables; see the manual's page on the market. \
             DOWNPOUR_TOKEN_KEY is required, and must be the edge's. \
             DOWNPOUR_MARKET_EDGE lists the edge's RESP addresses (127.0.0.1:7601), and \
-            DOWNPOUR_MARKET_DATABASE_URL is sqlite:PATH (market.sqlite) or mysql://….
+            DOWNPOUR_MARKET_DATABASE_URL is required, and is sqlite:PATH or mysql://….
             """)
 
     @Option(help: .init("The address to listen on.", valueName: "host:port"))

@@ -7,6 +7,8 @@ import NIOSSL
 final class Platform: Sendable {
     let settings: Settings
     let database: any Database
+    /// When the database was created. It tells this market from another on the same edge.
+    let databaseID: Int64
     let edge: DownpourClient
     let tokens: Tokens
     let clock: MarketClock
@@ -25,10 +27,14 @@ final class Platform: Sendable {
         leaseMs = try settings.integer("LEASE_SECONDS", default: 30, in: 1...3_600) * 1_000
         edge = try Self.edge(settings)
         database = try await Self.database(settings)
+        databaseID = try await database.readLatest {
+            try $0.integer("SELECT applied_ms FROM market_migrations WHERE number = 1")
+        }
     }
 
     static func database(_ settings: Settings) async throws -> any Database {
-        let url = try settings.text("DATABASE_URL") ?? "sqlite:market.sqlite"
+        try settings.checkNames()
+        let url = try settings.text("DATABASE_URL") ?? ""
         let replicas = try settings.text("READ_URLS")?.split(whereSeparator: \.isWhitespace) ?? []
         let database: any Database
         if url.hasPrefix("sqlite:"), url != "sqlite:" {
@@ -54,7 +60,7 @@ final class Platform: Sendable {
             username: try settings.text("EDGE_USER") ?? "default",
             password: try settings.text("EDGE_PASSWORD"))
         configuration.timeout = .seconds(5)
-        if try settings.flag("EDGE_TLS") {
+        if try settings.flag("EDGE_TLS") || settings.text("EDGE_CA") != nil {
             var tls = TLSConfiguration.makeClientConfiguration()
             if let file = try settings.text("EDGE_CA") { tls.trustRoots = .file(file) }
             configuration.tls = tls

@@ -6,10 +6,33 @@ import Foundation
 struct Settings: Sendable {
     static let prefix = "DOWNPOUR_MARKET_"
 
+    private static let names: Set = [
+        "AD_CLICK_RATE", "BANNED_WORDS", "BANNED_WORDS_ACTION", "BEHIND_PROXY", "CACHE_MIB",
+        "CACHE_URL", "CLOCK_OFFSET_PATH", "COMMENTS_URL", "COMMENT_RATE", "COMMISSION_RATE",
+        "DATABASE_URL", "DEPOSIT_RATE", "DETAIL_DEADLINE_MS", "DETAIL_MAX_AGE_SECONDS", "EDGE",
+        "EDGE_CA", "EDGE_PASSWORD", "EDGE_PUBLIC_URL", "EDGE_TLS", "EDGE_USER", "LEASE_SECONDS",
+        "MAIL_FROM", "PASSWORD_COST", "PAY_SECONDS", "PRICE_URL", "READ_URLS", "SEARCH_URL",
+        "SIGN_IN_RATE", "SMTP_URL", "TIME_ZONE", "VIEW_RATE",
+    ]
+
     var environment = ProcessInfo.processInfo.environment
+
+    /// Rejects a variable that no service reads, because it is probably misspelt.
+    func checkNames() throws(SettingError) {
+        for variable in environment.keys.sorted() where variable.hasPrefix(Self.prefix) {
+            let name = String(variable.dropFirst(Self.prefix.count))
+            // Kubernetes sets these for a service that is called downpour-market.
+            if name.hasPrefix("PORT") || name.hasPrefix("SERVICE_") { continue }
+            guard Self.names.contains(name.hasSuffix("_FILE") ? String(name.dropLast(5)) : name)
+            else {
+                throw SettingError(name, "is not a setting; check its spelling in the manual")
+            }
+        }
+    }
 
     /// - Returns: nil if the setting is absent or empty.
     func text(_ name: String) throws(SettingError) -> String? {
+        precondition(Self.names.contains(name), "\(name) is missing from Settings.names")
         let text = try variable(Self.prefix + name)?.trimmingCharacters(in: .whitespacesAndNewlines)
         return text?.isEmpty == true ? nil : text
     }

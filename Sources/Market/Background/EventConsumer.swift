@@ -8,18 +8,19 @@ import Logging
 struct EventConsumer: Sendable {
     typealias Handler = @Sendable (Event, any Connection) throws -> Void
 
-    private static let group = "market"
     private static let memoryMs = 30 * MarketClock.dayMs
 
     let platform: Platform
     /// By the type of event.
     let handlers: [String: [Handler]]
 
+    private var group: String { "market-\(platform.databaseID)" }
+
     /// Handles one page. An event that fails is not acknowledged, and comes again after its lease.
     func consumePage() async throws {
         let events = try await platform.edge.call(
             .eventsRead(
-                Self.group, count: 100, wait: .seconds(1), lease: .milliseconds(platform.leaseMs)))
+                group, count: 100, wait: .seconds(1), lease: .milliseconds(platform.leaseMs)))
         var handled: [String] = []
         for event in events {
             platform.edge.apply(event)
@@ -33,7 +34,7 @@ struct EventConsumer: Sendable {
                     metadata: ["id": "\(event.id)", "type": "\(event.type)", "error": "\(error)"])
             }
         }
-        if !handled.isEmpty { try await platform.edge.call(.eventsAck(Self.group, ids: handled)) }
+        if !handled.isEmpty { try await platform.edge.call(.eventsAck(group, ids: handled)) }
     }
 
     private func handle(_ event: Event) async throws {

@@ -36,10 +36,8 @@ struct DetailPages: Sendable {
         // A copy without a cache does this too, because it takes a share of the events.
         for name in Self.orderEvents {
             registry.onEvent("order.\(name)") { event, db in
-                guard let sku = event.data?["sku"]?.text, sku.hasPrefix(Stock.prefix),
-                    let listing = Int64(sku.dropFirst(Stock.prefix.count))
-                else { return }
-                try DetailInvalidations.add(listing, in: db)
+                guard let listing = try Stock.listing(of: event, in: db) else { return }
+                try DetailInvalidations.add(listing.id, in: db)
             }
         }
         registry.loop("pruning the changes of detail pages", every: .seconds(60)) {

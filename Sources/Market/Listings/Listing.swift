@@ -33,6 +33,7 @@ struct Listing: Codable, Sendable {
     /// The mean rating in hundredths of a star, or 0 without ratings.
     let rating: Int64
     let ratings: Int64
+    let createdAt: Int64
     let publishedAt: Int64?
 
     init(_ row: Row) {
@@ -59,6 +60,7 @@ struct Listing: Codable, Sendable {
         views = row.integer("views")
         rating = row.integer("rating")
         ratings = row.integer("ratings")
+        createdAt = row.integer("created_ms")
         publishedAt = row.optionalInteger("published_ms")
     }
 

@@ -59,6 +59,9 @@ struct TestDrives: Sendable {
             guard listing.state == .published else {
                 throw Problem.conflict("state", "listing \(id) is sold")
             }
+            guard listing.seller != buyer.id else {
+                throw Problem.forbidden("listing \(id) is your own")
+            }
             try Account.lock(buyer.id, in: db)
             let upcoming = try db.integer(
                 "SELECT COUNT(*) FROM market_test_drives WHERE buyer_id = \(buyer.id) AND starts_ms > \(nowMs)"

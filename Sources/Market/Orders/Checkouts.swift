@@ -126,6 +126,13 @@ struct Checkouts: Sendable {
             throw Problem.conflict(
                 "not-on-sale", "listing \(listing.id) is not on sale; remove it from the cart")
         }
+        // The edge decides among buyers, but one that was restored from a backup may have lost a sale.
+        let taken = try db.integer(
+            """
+            SELECT SUM(quantity) FROM market_orders WHERE listing_id = \(listing.id)
+              AND state IN ('paid', 'completing', 'completed', 'unconfirmed')
+            """)
+        guard taken + item.quantity <= listing.units else { throw Self.soldOut(listing.id) }
         let nowMs = platform.clock.nowMs
         let price = try Cart.price(of: listing, nowMs: nowMs, in: db) * item.quantity
         let deposit = min(listing.deposit * item.quantity, price)
@@ -142,15 +149,12 @@ struct Checkouts: Sendable {
     }
 
     private func finish(_ id: Int64) async throws {
-        let rows = try await platform.database.readLatest {
-            try $0.rows(
-                """
-                SELECT *, (SELECT units FROM market_listings l WHERE l.id = listing_id) AS units
-                FROM market_orders LEFT JOIN market_shipments ON order_id = id
-                WHERE checkout_id = \(id) AND state = 'reserving' ORDER BY listing_id
-                """)
+        let (orders, listings) = try await platform.database.readLatest { db in
+            let orders = try Order.all(
+                where: "checkout_id = \(id) AND state = 'reserving' ORDER BY listing_id", in: db)
+            // Listings are never deleted.
+            return (orders, try orders.compactMap { try Listing.find($0.listing, in: db) })
         }
-        let orders = rows.map(Order.init)
         guard let first = orders.first else { return }
         var reservations: [Reservation] = []
         var problem: Problem?
@@ -159,20 +163,17 @@ struct Checkouts: Sendable {
                 "interrupted", "the checkout was interrupted; check out again with a new key")
         }
         // All checkouts reserve in the order of the listings' ids, so two cannot defeat each other.
-        for (order, row) in zip(orders, rows) where problem == nil {
-            try await Stock.prepare(
-                order.listing, units: row.integer("units"), holdSeconds: holdSeconds, platform)
+        for (order, listing) in zip(orders, listings) where problem == nil {
+            try await Stock.prepare(listing, holdSeconds: holdSeconds, platform)
             let reservation = try await platform.edge.call(
                 .stockReserve(
-                    Stock.sku(order.listing), user: String(order.buyer),
+                    Stock.sku(listing), user: String(order.buyer),
                     quantity: Int(order.quantity),
                     request: order.request("reserve")))
             if reservation.outcome == .reserved || reservation.outcome == .repeated {
                 reservations.append(reservation)
             } else {
-                let detail =
-                    "listing \(order.listing) has too few units available; nothing was reserved"
-                problem = .conflict("sold-out", detail)
+                problem = Self.soldOut(order.listing)
             }
         }
         let outcome = try await platform.database.write { [reservations, problem] db in
@@ -181,6 +182,11 @@ struct Checkouts: Sendable {
         guard outcome == .failed else { return }
         // If this fails, their `order.reserved` events cancel them, because no row names them.
         _ = await platform.edge.batch(reservations.compactMap(\.order).map { .orderCancel($0) })
+    }
+
+    private static func soldOut(_ listing: Int64) -> Problem {
+        .conflict(
+            "sold-out", "listing \(listing) has too few units available; nothing was reserved")
     }
 
     /// - Returns: the checkout's outcome, which another copy may have recorded first.

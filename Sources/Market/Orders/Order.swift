@@ -4,7 +4,7 @@ struct Order: Encodable, Sendable {
     enum State: String, Encodable, CaseIterable, SQLValueConvertible {
         case reserving, reserved, paying, paid, completing, completed, cancelling, cancelled
         case expired
-        /// The edge has forgotten whether the deposit was captured, and an operator must decide.
+        /// The edge has lost the order or forgotten its deposit's fate, and an operator must decide.
         case unconfirmed
     }
 

@@ -11,7 +11,7 @@ struct OrderEvents: Sendable {
     func register(in registry: inout Registry) {
         for type in ["reserved", "paid", "expired", "cancelled", "refunded"] {
             registry.onEvent("order.\(type)") { event, db in
-                guard event.data?["sku"]?.text?.hasPrefix(Stock.prefix) == true else { return }
+                guard try Stock.listing(of: event, in: db) != nil else { return }
                 let user = event.data?["user"]
                 let buyer = user?.integer ?? user?.text.flatMap { Int64($0) } ?? 0
                 try Jobs.add("order-event", key: "\(event.subject) \(buyer)", in: db)

@@ -7,7 +7,8 @@ import Foundation
 /// and the edge's events then all call `advance`, perhaps at once in several copies. That is safe
 /// because each step on the edge can be repeated, and each change of state names the state before.
 struct OrderFlow: Sendable {
-    /// A paid order that is not completed by then is cancelled, a day before its hold would end.
+    /// Then, a day before its hold would end, a paid order is completed if the car was delivered, and
+    /// cancelled otherwise.
     static let handoverMs = 89 * MarketClock.dayMs
     /// The edge remembers an ended hold for at least this long; its default is 24 hours.
     private static let edgeMemoryMs: Int64 = 600_000
@@ -26,7 +27,9 @@ struct OrderFlow: Sendable {
         registry.onJob("order-deadline") { key in
             let order = try await load(Int64(key) ?? 0)
             guard order.state == .paid else { return }
-            try await platform.database.write { try begin(.cancelling, order, in: $0) }
+            let decision: Order.State =
+                order.shipment?.state == .delivered ? .completing : .cancelling
+            try await platform.database.write { try begin(decision, order, in: $0) }
             try await advance(order.id)
         }
         registry.onJob("close-sku") { try await platform.edge.call(.close(.stock($0))) }
@@ -44,6 +47,30 @@ struct OrderFlow: Sendable {
     /// Takes steps until the order waits for a person or has ended, and returns it.
     @discardableResult
     func advance(_ id: Int64) async throws -> Order {
+        do { return try await takeSteps(id) } catch let error as DownpourError
+            where error.code == .noOrder
+        {
+            try await recordLoss(of: load(id))
+            return try await takeSteps(id)
+        }
+    }
+
+    /// The edge was restored from a backup that lacks the order, and so its payment too.
+    private func recordLoss(of order: Order) async throws {
+        if [.paying, .cancelling].contains(order.state), let hold = order.hold {
+            try await deposits.void(hold)
+        }
+        try await platform.database.write { db in
+            switch order.state {
+            // The car may have been handed over, so an operator decides.
+            case .paid: try order.move(to: .unconfirmed, nowMs: nowMs, in: db)
+            case .reserved, .paying, .cancelling: try end(order, as: .cancelled, in: db)
+            case .reserving, .completing, .completed, .cancelled, .expired, .unconfirmed: break
+            }
+        }
+    }
+
+    private func takeSteps(_ id: Int64) async throws -> Order {
         for _ in 0..<Self.maxSteps {
             let order = try await load(id)
             switch order.state {
@@ -201,7 +228,7 @@ struct OrderFlow: Sendable {
         let state: Listing.State = listing.isPublic ? .sold : .withdrawn
         try db.execute("UPDATE market_listings SET state = \(state) WHERE id = \(listing.id)")
         try Listing.changed(listing.id, in: db)
-        try Jobs.add("close-sku", key: Stock.sku(listing.id), in: db)
+        try Jobs.add("close-sku", key: Stock.sku(listing), in: db)
     }
 
     private func end(_ order: Order, as state: Order.State, in db: any Connection) throws {

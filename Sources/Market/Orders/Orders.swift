@@ -89,7 +89,11 @@ struct Orders: Sendable {
             guard user.id == order.buyer else {
                 throw Problem.forbidden("only the buyer pays an order")
             }
-            if order.state == .reserved { try flow.begin(.paying, order, in: db) }
+            guard order.state == .reserved else { return }
+            guard try Listing.find(order.listing, in: db)?.state != .withdrawn else {
+                throw Problem.conflict("not-on-sale", "listing \(order.listing) was withdrawn")
+            }
+            try flow.begin(.paying, order, in: db)
         }
         guard order.state != .reserved else {
             let detail =

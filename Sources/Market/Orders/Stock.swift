@@ -5,19 +5,30 @@ import DownpourClient
 /// The edge allows far fewer open SKUs than a market may have listings, so a SKU is created at its
 /// listing's first checkout. It has no price, because prices change and each order keeps its own.
 enum Stock {
-    static let prefix = "market:car:"
+    private static let prefix = "market:car:"
 
-    static func sku(_ listing: Int64) -> String { prefix + String(listing) }
+    /// The time keeps a listing of a new or restored database, whose id may have been used before,
+    /// away from the earlier listing's SKU.
+    static func sku(_ listing: Listing) -> String { "\(prefix)\(listing.id):\(listing.createdAt)" }
+
+    /// The listing that an order's event is about, or nil if its SKU is not one of this market's.
+    static func listing(of event: Event, in db: any Connection) throws -> Listing? {
+        guard let name = event.data?["sku"]?.text, name.hasPrefix(prefix),
+            let id = Int64(name.dropFirst(prefix.count).prefix { $0 != ":" }),
+            let listing = try Listing.find(id, in: db), sku(listing) == name
+        else { return nil }
+        return listing
+    }
 
     /// The units that a checkout could reserve at this moment.
     static func available(of listing: Listing, _ platform: Platform) async throws -> Int64 {
         guard listing.state == .published else { return 0 }
-        return try await info(listing.id, platform).map { Int64($0.available) } ?? listing.units
+        return try await info(listing, platform).map { Int64($0.available) } ?? listing.units
     }
 
     /// Creates the listing's SKU if it has none, and gives its new orders this time to pay.
     static func prepare(
-        _ listing: Int64, units: Int64, holdSeconds: Int64, _ platform: Platform
+        _ listing: Listing, holdSeconds: Int64, _ platform: Platform
     ) async throws {
         let hold = Duration.seconds(holdSeconds)
         if let known = try await info(listing, platform) {
@@ -26,16 +37,16 @@ enum Stock {
             _ = try? await platform.edge.call(.stockAlter(sku(listing), hold: hold))
             return
         }
-        let options = PoolOptions(limit: Int(units), slices: 1)
+        let options = PoolOptions(limit: Int(listing.units), slices: 1)
         do {
             try await platform.edge.call(
-                .stockCreate(sku(listing), units: Int(units), hold: hold, options: options))
+                .stockCreate(sku(listing), units: Int(listing.units), hold: hold, options: options))
         } catch  where error.code == .exists {
             // A copy with another time to pay created it first.
         }
     }
 
-    private static func info(_ listing: Int64, _ platform: Platform) async throws -> StockInfo? {
+    private static func info(_ listing: Listing, _ platform: Platform) async throws -> StockInfo? {
         do { return try await platform.edge.call(.stockInfo(sku(listing))) } catch
             where error.code == .noStock
         {

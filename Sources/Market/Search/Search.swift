@@ -90,7 +90,7 @@ struct Search: Sendable {
 
     /// A file beside a SQLite database, or else in a private folder of the temporary directory.
     private static func defaultPath(_ settings: Settings) throws -> String {
-        let database = try settings.text("DATABASE_URL") ?? "sqlite:market.sqlite"
+        let database = try settings.text("DATABASE_URL") ?? ""
         if database.hasPrefix("sqlite:") { return database.dropFirst("sqlite:".count) + "-search" }
         let folder = FileManager.default.temporaryDirectory.path + "/downpour-market-\(geteuid())"
         mkdir(folder, 0o700)

@@ -23,6 +23,39 @@ enum Terms {
         var scalars: Scalars
         /// The number directly before ideographs, such as the 3 of 3系.
         var number: Scalars = []
+
+        /// Each ideograph, or each stretch of digits or of letters.
+        var parts: [Scalars] {
+            var parts: [Scalars] = []
+            for (index, scalar) in scalars.enumerated() {
+                if index == 0 || isIdeographic || isDigit(scalar) != isDigit(scalars[index - 1]) {
+                    parts.append([])
+                }
+                parts[parts.count - 1].append(scalar)
+            }
+            return parts
+        }
+
+        /// True if people may write the two runs as one word.
+        func isJoined(to next: Run) -> Bool {
+            guard isIdeographic == next.isIdeographic else { return false }
+            let endsInDigit = isDigit(scalars[scalars.count - 1])
+            return endsInDigit != isDigit(next.scalars[0])
+                || (!endsInDigit && next.scalars.count == 1)
+        }
+
+        /// True for an ideograph that people add to a query and that listings need not have:
+        /// 二手宝马, 宝马车, 北京市, 2020年.
+        func isFiller(at index: Int) -> Bool {
+            let before = index > 0 ? scalars[index - 1] : nil
+            switch scalars[index] {
+            case "车", "市": return index >= 2
+            case "年": return index == 0 && number.count == 4
+            case "二": return scalars.dropFirst(index + 1).first == "手"
+            case "手": return before == "二"
+            default: return false
+            }
+        }
     }
 
     /// Lucene splits tokens of more than 255 UTF-16 units.
@@ -30,31 +63,26 @@ enum Terms {
 
     /// The terms of a listing's text, each followed by a space.
     ///
-    /// Ideographs are indexed alone and in pairs. A word such as 325Li is also indexed in its parts.
+    /// Ideographs, and the letter and digit parts of other words, are indexed alone and in pairs.
+    /// So A4 finds A4L. Pairs also span the gaps that people leave out: Model 3, CR-V, 比亚迪 汉.
     static func indexed(_ text: String) -> String {
         var terms = String.UnicodeScalarView()
-        func add(_ scalars: ArraySlice<Unicode.Scalar>) {
+        func add(_ scalars: Scalars) {
             for scalar in scalars.prefix(maxScalars) { terms.append(scalar) }
             terms.append(" ")
         }
+        var previous: Run?
         for run in runs(text) {
-            let all = run.scalars
-            if run.isIdeographic {
-                if !run.number.isEmpty { add(run.number[...] + all[...0]) }
-                for index in all.indices {
-                    add(all[index...index])
-                    if index > 0 { add(all[(index - 1)...index]) }
-                }
-            } else {
-                add(all[...])
-                var start = 0
-                for index in all.indices.dropFirst()
-                where isDigit(all[index]) != isDigit(all[start]) {
-                    add(all[start..<index])
-                    start = index
-                }
-                if start > 0 { add(all[start...]) }
+            let parts = run.parts
+            if !run.number.isEmpty { add(run.number + parts[0]) }
+            if let previous, let last = previous.parts.last, previous.isJoined(to: run) {
+                add(last + parts[0])
             }
+            for index in parts.indices {
+                add(parts[index])
+                if index > 0 { add(parts[index - 1] + parts[index]) }
+            }
+            previous = run
         }
         return String(terms)
     }
@@ -65,10 +93,13 @@ enum Terms {
     /// 杭州宝马 finds a listing with 杭州 and 宝马 in different places.
     static func clauses(_ query: String) -> [[String]] {
         var clauses: [[String]] = []
+        var fillers: [[String]] = []
         for run in runs(query) {
             let all = run.scalars
             guard run.isIdeographic else {
-                clauses.append([term(all)])
+                let parts = run.parts
+                let pairs = zip(parts, parts.dropFirst()).map { [term($0 + $1)] }
+                clauses += pairs.isEmpty ? [[term(all)]] : pairs
                 continue
             }
             for index in all.indices {
@@ -76,9 +107,15 @@ enum Terms {
                 let before = index > 0 ? [all[index - 1]] : run.number
                 if !before.isEmpty { pairs.append(term(before + [all[index]])) }
                 if index + 1 < all.count { pairs.append(term([all[index], all[index + 1]])) }
-                clauses.append(pairs.isEmpty ? [term(all)] : pairs)
+                let clause = pairs.isEmpty ? [term(all)] : pairs
+                if run.isFiller(at: index) {
+                    fillers.append(clause)
+                } else {
+                    clauses.append(clause)
+                }
             }
         }
+        if clauses.isEmpty { clauses = fillers }
         let required = Set(clauses.filter { $0.count == 1 }.joined())
         var seen: Set<[String]> = []
         return clauses.filter {

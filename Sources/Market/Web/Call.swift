@@ -57,11 +57,13 @@ struct Call: Sendable {
         }
     }
 
-    /// A parameter of the query string, in which `+` is a space.
+    /// A parameter of the query string, in which `+` is a space. Repeated ones become a list.
     func query(_ name: String) -> Field {
-        let pair = request.uri.query?.split(separator: "&").first { $0.hasPrefix(name + "=") }
-        let text = pair.map { String($0.dropFirst(name.count + 1)).replacing("+", with: " ") }
-        return Self.parameter(name, text)
+        let texts = (request.uri.query ?? "").split(separator: "&").filter {
+            $0.hasPrefix(name + "=")
+        }
+        .map { String($0.dropFirst(name.count + 1)).replacing("+", with: " ") }
+        return Self.parameter(name, texts.isEmpty ? nil : texts.joined(separator: ","))
     }
 
     /// A parameter of the path.
