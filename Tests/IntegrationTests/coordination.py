@@ -102,11 +102,7 @@ def store_rows(node, sql, *values):
     url = (node.env or {}).get("DOWNPOUR_STORE_URL", f"sqlite:{node.data}/store.sqlite")
     path = url.removeprefix("sqlite:")
     with closing(sqlite3.connect(f"file:{path}?mode=ro", uri=True, timeout=30)) as store:
-        try:
-            return store.execute(sql, values).fetchall()
-        except sqlite3.OperationalError as problem:
-            # A new node makes its tables in the background, and `eventually` retries this error.
-            raise AssertionError(problem) from problem
+        return store.execute(sql, values).fetchall()
 
 
 def firings(node, timer):

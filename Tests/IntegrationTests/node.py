@@ -5,6 +5,7 @@ import http.client
 import json
 import os
 import signal
+import sqlite3
 import subprocess
 import time
 from pathlib import Path
@@ -41,7 +42,10 @@ def clean_environment(extra=None):
 
 
 def eventually(check, timeout=20, what="the condition"):
-    """Asks until the answer is true, and returns it; what `check` raised last is shown."""
+    """Calls `check` until its result is true, and returns that. A timeout shows the last error.
+
+    SQLite's errors are retried too, because a new node creates its store in the background.
+    """
     deadline, last = time.monotonic() + timeout, None
     while time.monotonic() < deadline:
         try:
@@ -49,7 +53,7 @@ def eventually(check, timeout=20, what="the condition"):
             if answer:
                 return answer
             last = answer
-        except (OSError, AssertionError, ValueError) as problem:
+        except (OSError, AssertionError, ValueError, sqlite3.OperationalError) as problem:
             last = problem
         time.sleep(0.02)
     raise AssertionError(f"{what} did not come within {timeout} s; last: {last!r}")

@@ -412,10 +412,7 @@ def test_a_trace_goes_on_in_the_log_and_in_the_event(start_node):
 
     def events():
         with sqlite3.connect(f"file:{node.data}/store.sqlite?mode=ro", uri=True) as store:
-            try:
-                rows = store.execute("SELECT data FROM outbox WHERE type = 'order.reserved'")
-            except sqlite3.OperationalError:  # The tables are not made yet.
-                return None
+            rows = store.execute("SELECT data FROM outbox WHERE type = 'order.reserved'")
             found = {int(one["user"]): one.get("traceparent")
                      for one in (json.loads(row[0]) for row in rows)}
         return found if len(found) == 3 else None

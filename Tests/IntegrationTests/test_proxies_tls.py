@@ -12,6 +12,7 @@ import pytest
 import redis
 
 import tokens
+from cluster import free_ports
 from node import eventually
 
 NGINX = """
@@ -35,19 +36,13 @@ http {{
 """
 
 
-def free_port():
-    with socket.socket() as probe:
-        probe.bind(("127.0.0.1", 0))
-        return probe.getsockname()[1]
-
-
 @pytest.fixture
 def proxied(start_node, directory):
     """A node that wants tokens, and the port of an nginx in front of it."""
     node = start_node("--trusted-proxies", "127.0.0.1/32", insecure=False,
                       env={"DOWNPOUR_TOKEN_KEY": tokens.KEY})
     directory.chmod(0o755)
-    configuration, listen = directory / "nginx.conf", free_port()
+    configuration, listen = directory / "nginx.conf", free_ports(1)[0]
     user = "user root;" if os.geteuid() == 0 else ""
     configuration.write_text(NGINX.format(
         d=directory, port=node.port("http"), listen=listen, user=user))

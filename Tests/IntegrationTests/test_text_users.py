@@ -43,8 +43,7 @@ class Store:
         """Waits for a claim and a payment of each user. A starved reconciler may report no lag."""
         def arrived():
             counts = "SELECT (SELECT count(*) FROM claims), (SELECT count(*) FROM payments)"
-            with contextlib.suppress(sqlite3.OperationalError):
-                return self.sql(counts) == [[str(len(users))] * 2]
+            return self.sql(counts) == [[str(len(users))] * 2]
         eventually(arrived, 120, "the rows of all users")
 
     def users(self, table, column):
