@@ -529,7 +529,14 @@ paths:
             schema:
               type: object
               additionalProperties: false
-              properties: {coupon: {type: integer, minimum: 1, maximum: 9007199254740991, nullable: true}}
+              properties:
+                coupon: {type: integer, minimum: 1, maximum: 9007199254740991, nullable: true}
+                total:
+                  description: The sum of price times quantity that the buyer saw. If it differs now, the reply is 409.
+                  type: integer
+                  minimum: 1
+                  maximum: 9007199254740991
+                  nullable: true
       responses:
         "201":
           description: One order for each item.

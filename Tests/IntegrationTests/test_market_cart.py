@@ -115,6 +115,22 @@ def test_a_reservation_made_on_the_edge_without_the_market_is_cancelled(market):
     assert stock(market, car) == (1, 1, 0)
 
 
+def test_a_checkout_is_rejected_if_the_total_is_not_what_the_buyer_saw(market):
+    seller = market.user(seller=True)
+    car = market.publish(seller)
+    ann = shopper(market, car)
+    edited = seller.put(f"/v1/listings/{car['id']}", {**CAR, "price": PRICE + 100})
+    market.operator.post(
+        f"/v1/listings/{car['id']}/approval", {"version": edited["version"], "tags": car["tags"]}
+    )
+    body = {"coupon": coupon_of(ann)["id"], "total": PRICE}
+    assert ann.problem("POST", "/v1/checkouts", body, key("tap")) == (409, "total")
+    assert cart_of(ann) == [(car["id"], 1)] and ann.get("/v1/orders")["items"] == []
+    assert coupon_of(ann)["state"] == "available"
+    (order,) = ann.post("/v1/checkouts", {**body, "total": PRICE + 100}, key("tap"))["orders"]
+    assert order["price"] == PRICE + 100
+
+
 def test_an_order_keeps_the_price_of_the_weekly_offer(marketplace):
     market = marketplace.start()
     car, price = market.publish(), DEPOSIT - 1

@@ -95,6 +95,16 @@ def test_a_sellers_listings_are_paged(market):
     assert seller.problem("GET", "/v1/me/listings", limit=0) == (400, "limit")
 
 
+def test_withdrawing_a_listing_cancels_only_its_test_drives(market):
+    seller, buyer = market.user(seller=True), market.user()
+    gone, kept = market.publish(seller), market.publish(seller)
+    for hours, car in ((24, gone), (25, kept)):
+        starts_at = (market.now() // HOUR_MS + hours) * HOUR_MS
+        buyer.post(f"/v1/listings/{car['id']}/test-drives", {"startsAt": starts_at})
+    seller.delete(f"/v1/listings/{gone['id']}")
+    assert [one["listing"] for one in buyer.get("/v1/me/test-drives")["items"]] == [kept["id"]]
+
+
 def test_two_copies_book_an_hour_once(marketplace):
     copies = [marketplace.start(), marketplace.start()]
     market = copies[0]

@@ -184,7 +184,11 @@ struct Listings: Sendable {
             }
             try db.execute("UPDATE market_listings SET \(change) WHERE id = \(id)")
             try Listing.changed(id, in: db)
-            return try Listing.find(id, in: db)
+            let changed = try Listing.find(id, in: db)
+            if changed?.state == .withdrawn {
+                try TestDrives.cancelUpcoming(of: id, nowMs: platform.clock.nowMs, in: db)
+            }
+            return changed
         }
         return try .json(listing)
     }

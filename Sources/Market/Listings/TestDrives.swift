@@ -30,6 +30,11 @@ struct TestDrives: Sendable {
         registry.routes.delete("/v1/test-drives/{id}", cancel)
     }
 
+    static func cancelUpcoming(of listing: Int64, nowMs: Int64, in db: any Connection) throws {
+        try db.execute(
+            "DELETE FROM market_test_drives WHERE listing_id = \(listing) AND starts_ms > \(nowMs)")
+    }
+
     private func bookedHours(_ call: Call) async throws -> Response {
         let id = try call.path("id").id()
         let rows = try await platform.database.read { db in

@@ -55,10 +55,12 @@ struct Checkouts: Sendable {
         let key = Crypto.digest(try call.header("Idempotency-Key").text(1...255))
         let headers = call.request.headers
         let hasBody = headers[.transferEncoding] != nil || headers[.contentLength] ?? "0" != "0"
-        let coupon = hasBody ? try await call.body("coupon")["coupon"].optional?.id() : nil
+        let body = hasBody ? try await call.body("coupon", "total") : nil
+        let coupon = try body?["coupon"].optional?.id()
+        let total = try body?["total"].optional?.id()
         try await call.limit("checkout", by: String(buyer), to: Self.perMinute, per: .seconds(60))
         let id = try await platform.database.write {
-            try open(buyer, key: key, coupon: coupon, in: $0)
+            try open(buyer, key: key, coupon: coupon, total: total, in: $0)
         }
         try await finish(id)
         let orders = try await platform.database.readLatest { db in
@@ -72,9 +74,11 @@ struct Checkouts: Sendable {
     }
 
     /// Writes the checkout and its orders, or finds the checkout that has this key.
-    private func open(_ buyer: Int64, key: String, coupon: Int64?, in db: any Connection) throws
-        -> Int64
-    {
+    ///
+    /// - Parameter total: the sum of the prices that the buyer saw, if they sent it.
+    private func open(
+        _ buyer: Int64, key: String, coupon: Int64?, total: Int64?, in db: any Connection
+    ) throws -> Int64 {
         try Account.lock(buyer, in: db)
         if let known = try db.row(
             "SELECT * FROM market_checkouts WHERE buyer_id = \(buyer) AND key_digest = \(key)")
@@ -104,6 +108,10 @@ struct Checkouts: Sendable {
             VALUES (\(buyer), \(key), \(coupon), \(State.pending), \(nowMs))
             """)
         let orders = try items.map { try addOrder(for: $0, buyer: buyer, checkout: id, in: db) }
+        if let total, total != orders.reduce(0, { $0 + $1.price }) {
+            let detail = "total has changed; load the cart again to see its items and prices"
+            throw Problem.conflict("changed", detail, field: "total")
+        }
         if let coupon, let largest = orders.max(by: { $0.balance < $1.balance }) {
             let amount = try Coupons.claim(coupon, of: buyer, for: largest.id, nowMs: nowMs, in: db)
             guard largest.balance > 0 else {
@@ -120,7 +128,7 @@ struct Checkouts: Sendable {
 
     private func addOrder(
         for item: Cart.Item, buyer: Int64, checkout: Int64, in db: any Connection
-    ) throws -> (id: Int64, balance: Int64) {
+    ) throws -> (id: Int64, price: Int64, balance: Int64) {
         let listing = item.listing
         guard listing.state == .published else {
             throw Problem.conflict(
@@ -145,7 +153,7 @@ struct Checkouts: Sendable {
               \(Crypto.base64URL(Crypto.randomBytes(15))), \(nowMs), \(nowMs))
             """)
         try Cart.setAside(listing.id, of: buyer, for: id, in: db)
-        return (id, price - deposit)
+        return (id, price, price - deposit)
     }
 
     private func finish(_ id: Int64) async throws {

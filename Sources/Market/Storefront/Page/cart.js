@@ -17,12 +17,12 @@ function row({ listing: car, quantity, available, price: unitPrice }) {
 }
 
 function checkout(items, coupons) {
-  const sum = (amount) => items.reduce((total, item) => total + amount(item) * item.quantity, 0);
+  const total = items.reduce((sum, item) => sum + item.price * item.quantity, 0);
   const options = coupons.map(({ id, amount, expiresAt }) => [id, `${yuan(amount)} off, until ${day(expiresAt)}`]);
   let key = newKey();
   const submit = async ({ coupon }) => {
     try {
-      await post("/v1/checkouts", { coupon: integer(coupon) }, { "Idempotency-Key": key });
+      await post("/v1/checkouts", { coupon: integer(coupon), total }, { "Idempotency-Key": key });
     } catch (error) {
       // After any other failure the checkout may have happened, and the retry must not repeat it.
       if (error.status >= 400 && error.status < 500) key = newKey();
@@ -31,7 +31,7 @@ function checkout(items, coupons) {
     go("#/orders");
   };
   return form("form.stack", submit,
-    facts([["Total before the coupon", h("strong", yuan(sum((item) => item.price)))]]),
+    facts([["Total before the coupon", h("strong", yuan(total))]]),
     field("Coupon", "coupon", { options: [...options, ["", "No coupon"]] }),
     h("button.primary", "Check out"),
     h("small", "Checking out reserves the cars for you. You pay the deposit next."));
