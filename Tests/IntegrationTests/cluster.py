@@ -42,6 +42,7 @@ class Cluster:
         self.names = list(NAMES)
         ports = iter(free_ports(4 * (len(NAMES) + len(spare))))
         arbiter = arbiter or ("none" if replicas == 1 else "store")
+        self.awaits_first_placement = arbiter != "none"
         self.env = {} if arbiter == "none" else {
             "DOWNPOUR_STORE_URL": store or f"sqlite:{directory}/shared.sqlite"}
         self.env |= env or {}
@@ -88,6 +89,10 @@ class Cluster:
         for node in self.nodes.values():
             node.start_launched()
         self.wait_linked()
+        # With an arbiter, a new cluster serves its shards only some time after its links are up.
+        if self.awaits_first_placement:
+            self.awaits_first_placement = False
+            self.wait_settled()
         return self
 
     def wait_linked(self):
