@@ -27,6 +27,7 @@ public final class Reconciler: Sendable {
     private let report: @Sendable (String?) -> Void
     private let shared = Mutex(Shared())
     private let signal = ReconcilerSignal()
+    private let uncounted = UncountedCommits()
 
     /// - Parameters:
     ///   - openSources: called in the reconciler's thread, again after it has failed.
@@ -59,7 +60,14 @@ public final class Reconciler: Sendable {
 
     /// With the lag of this moment: a store may not answer for long.
     public var status: ReconcilerStatus {
+        // Read first: a step publishes its lag before it forgets the commits that it has counted.
+        let uncountedMs = uncounted.ageMs
         var status = shared.withLock { $0.status }
+        // A healthy reconciler looks once in `gatherMs`, so younger commits are no sign of lag.
+        if let uncountedMs, uncountedMs > 2 * configuration.gatherMs, status.state != .stopped {
+            status.lagEntries = max(status.lagEntries, 1)
+            status.lagMs = max(status.lagMs, Int64(uncountedMs))
+        }
         if let sinceMs = status.laggingSinceMs {
             status.lagMs = max(status.lagMs, Self.nowMs - sinceMs)
         }
@@ -79,6 +87,8 @@ public final class Reconciler: Sendable {
 
     /// - Precondition: called once.
     public func start() {
+        // The journal may hold entries from before the start.
+        uncounted.note()
         shared.withLock { shared in
             precondition(shared.thread == nil, "started twice")
             let thread = Thread { [self] in
@@ -105,7 +115,7 @@ public final class Reconciler: Sendable {
             if takeRestart() { cycle.restart() }
             let beganMs = ReconcilerSignal.monotonicMs()
             let before = shared.withLock { $0.status.appliedEntries }
-            let turn = cycle.step(nowMs: Self.nowMs)
+            let turn = uncounted.counting { cycle.step(nowMs: Self.nowMs) }
             reportChange(&reported)
             switch turn {
             case .more: continue
@@ -155,7 +165,10 @@ public final class Reconciler: Sendable {
     }
 
     /// Says that entries were committed. Any thread; takes no lock.
-    public func wake() { signal.wake() }
+    public func wake() {
+        uncounted.note()
+        signal.wake()
+    }
 
     /// Says that other shards are shipped from here than before: the journal is read again. Any
     /// thread; takes no more than a free lock.

@@ -93,7 +93,7 @@ struct ReconcilerTests {
         try eventually("caught up") {
             reconciler.status.appliedEntries == lanes.reduce(0) { $0 + UInt64($1.committed) }
         }
-        #expect(reconciler.status.lagEntries == 0)
+        try eventually("no lag") { reconciler.status.lagEntries == 0 }
         for lane in lanes { lane.commit(upTo: lane.entries.count * 2 / 3) }
         #expect(reconciler.stop())
         let status = reconciler.status
@@ -147,6 +147,25 @@ struct ReconcilerTests {
         #expect(status.lastError != nil)
         #expect(try audit(path, lanes).isClean)
         #expect(try number(path, "SELECT count(*) FROM outbox") == events(lanes))
+    }
+
+    @Test("Lag is reported while the reconciler waits for the store to open")
+    func hangsAtOpening() throws {
+        let scratch = try Scratch()
+        let (path, lanes) = (scratch.file(), History(seed: 4).sources())
+        let mayOpen = DispatchSemaphore(value: 0)
+        let reconciler = Reconciler(
+            configuration: quick, openSources: { lanes.map { MemorySource($0) } },
+            openStore: {
+                mayOpen.wait()
+                return try SQLStore(path: path)
+            })
+        reconciler.start()
+        try eventually("lag") { reconciler.status.lagEntries > 0 && reconciler.status.lagMs > 0 }
+        mayOpen.signal()
+        try eventually("no lag") { reconciler.status.lagEntries == 0 }
+        #expect(reconciler.status.appliedEntries == lanes.reduce(0) { $0 + UInt64($1.committed) })
+        #expect(reconciler.stop())
     }
 
     @Test("While the store is locked lag grows and is seen; then everything arrives")

@@ -167,5 +167,6 @@ def wait_for_lag(nodes, seconds=60):
             assert told.get("redisLagEntries", 0) == 0, told
         return True
     eventually(caught_up, seconds, "a lag of nothing")
-    time.sleep(0.3)
+    # A node reports entries that its reconciler has not seen only once they are 200 ms old.
+    time.sleep(0.4)
     eventually(caught_up, seconds, "a lag of nothing")

@@ -40,7 +40,7 @@ class Store:
             return [[str(value) for value in row] for row in database.execute(text)]
 
     def wait_for(self, users):
-        """Waits for a claim and a payment of each user. A starved reconciler may report no lag."""
+        """Waits for a claim and a payment of each user."""
         def arrived():
             counts = "SELECT (SELECT count(*) FROM claims), (SELECT count(*) FROM payments)"
             return self.sql(counts) == [[str(len(users))] * 2]
