@@ -202,6 +202,8 @@ def test_bad_settings_are_explained_without_their_secrets(directory):
         (check(f"{good}\n{good}"), "line 2: the name shop is used twice"),
         (check(f"{good} events=order.payed"), "matches no type"),
         (check(good, "--kafka-topic", "t"), "needs --kafka-brokers"),
+        (check(good, "--kafka-brokers", "127.0.0.1:99999"), "must be 1 to 65535"),
+        (check(good, "--kafka-brokers", "127.0.0.1,[::1]:0"), "the port of [::1]:0"),
         (check(good, DOWNPOUR_STORE_URL="none"), "need a store"),
     ]:
         assert result.returncode == 78 and expected in result.stderr, result.stderr

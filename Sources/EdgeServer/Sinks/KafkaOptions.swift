@@ -31,6 +31,11 @@ package struct KafkaOptions: Sendable {
             guard address.range(of: #"^[\w.:\[\]-]+$"#, options: .regularExpression) != nil else {
                 throw SinkOptions.Problem("expected HOST:PORT,…, such as kafka-1:9092,kafka-2:9092")
             }
+            let afterHost = address.split(separator: "]").last ?? ""
+            let parts = afterHost.split(separator: ":", omittingEmptySubsequences: false)
+            if parts.count == 2, UInt16(parts[1]) ?? 0 == 0 {
+                throw SinkOptions.Problem("the port of \(address) must be 1 to 65535")
+            }
         }
         self.brokers = brokers
     }

@@ -285,7 +285,7 @@ enum JournalSection: SettingSection {
             "How long wallets remember request ids and ended holds, 1s to 365d."),
         .value(
             "wallet-requests", "n", default: "50000000",
-            "The most request ids of wallets on one event loop; each takes about 24 bytes."),
+            "The most request ids of wallets on one event loop; each takes about 28 bytes."),
     ]
 }
 
