@@ -2,6 +2,7 @@
 
 import ctypes
 import os
+import random
 import signal
 import socket
 import subprocess
@@ -12,6 +13,7 @@ TICKS_PER_SECOND = os.sysconf("SC_CLK_TCK")
 PAGE_BYTES = os.sysconf("SC_PAGE_SIZE")
 PR_SET_PDEATHSIG = 1
 _libc = ctypes.CDLL(None, use_errno=True)
+_ports = iter(random.sample(range(10_000, 20_000), 10_000))
 
 
 class BenchError(Exception):
@@ -19,10 +21,18 @@ class BenchError(Exception):
 
 
 def free_port():
-    """A loopback port that nobody listens on now. Somebody else may take it: callers retry."""
-    with socket.socket() as probe:
-        probe.bind(("127.0.0.1", 0))
-        return probe.getsockname()[1]
+    """A free loopback port that this process has not been given before.
+
+    It lies below the range from which the kernel picks the ports of connections.
+    """
+    for port in _ports:
+        with socket.socket() as probe:
+            try:
+                probe.bind(("127.0.0.1", port))
+            except OSError:
+                continue
+            return port
+    raise BenchError("no free port on 127.0.0.1")
 
 
 def die_with_parent():
