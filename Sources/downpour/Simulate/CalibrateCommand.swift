@@ -37,7 +37,7 @@ struct CalibrateCommand: ParsableCommand {
             name: name, cpu: Self.cpu(), cores: ProcessInfo.processInfo.activeProcessorCount,
             commit: Self.commit(), date: ISO8601DateFormatter().string(from: Date()),
             measurements: measurements)
-        let costs = try measureNodes(calibration)
+        let (costs, variation) = try measureNodes(calibration)
         calibration.node = costs
         try CapacityInput.write(try CapacityInput.json(calibration) + "\n", to: path)
         for measurement in measurements {
@@ -49,6 +49,11 @@ struct CalibrateCommand: ParsableCommand {
         }
         Console.say("\nA node's process\n" + Self.table(costs).joined(separator: "\n"))
         Console.say("written: \(path)")
+        if variation > 0.15 {
+            Console.note(
+                "warning: the same work took up to \(Int(variation * 100)) % longer in one round than "
+                    + "in another. Predictions for this machine can be off by as much.")
+        }
         if isBusy {
             Console.note(
                 "warning: the machine was busy (load \(Int(load.rounded(.up)))), so these costs may be "
@@ -56,7 +61,7 @@ struct CalibrateCommand: ParsableCommand {
         }
     }
 
-    private func measureNodes(_ core: Calibration) throws -> NodeCosts {
+    private func measureNodes(_ core: Calibration) throws -> (NodeCosts, variation: Double) {
         let directory = URL(fileURLWithPath: ".downpour-calibrate-\(getpid()).d")
         let children = ChildProcesses()
         let signals = EndSignals.handle { signal in
@@ -68,7 +73,8 @@ struct CalibrateCommand: ParsableCommand {
         defer { for source in signals { source.cancel() } }
         var nodes = NodeCalibration(directory: directory, isQuick: quick, children)
         do {
-            return try nodes.measure(core: core)
+            let costs = try nodes.measure(core: core)
+            return (costs, nodes.variation)
         } catch let failure as RESPPipe.Failure {
             Console.note("downpour simulate calibrate: \(failure)")
             throw Exit.failed

@@ -12,6 +12,8 @@ struct NodeCalibration {
     private let cpus: (nodes: Int32, own: Int32)?
     private let children: ChildProcesses
     private var costs = NodeCosts()
+    /// The runs of each probe, by its name.
+    private var results: [String: [NodeProbe.Result]] = [:]
     /// The read and the write of one request that is not pipelined.
     private var exchangeNs = 0.0
 
@@ -30,32 +32,49 @@ struct NodeCalibration {
         _ = downpour_raise_file_limit()
     }
 
+    /// Each round runs every probe once, so that a slow minute of the machine affects all of them
+    /// alike, and not their differences. The last round computes the costs from the means.
+    ///
     /// - Parameter core: the measurements of the core and the kernel.
     mutating func measure(core: Calibration) throws -> NodeCosts {
-        let deep = try measureRESP(core)
-        try measureEntrances()
-        try measureSales(deep)
-        try measureCluster(deep)
-        let room = try run("room events", NodeProbe(viewers: 2_000, requests: 1_000))
-        costs.viewerNs = Self.ns(room.servingNs)
+        for _ in 0..<rounds {
+            let deep = try measureRESP(core)
+            try measureEntrances()
+            try measureSales(deep)
+            try measureCluster(deep)
+            let room = try run("room events", NodeProbe(viewers: 2_000, requests: 1_000))
+            costs.viewerNs = Self.ns(room.servingNs)
+        }
         return costs
     }
 
-    /// Runs a probe several times, and returns the run with the median CPU time.
-    private func run(_ name: String, _ probe: NodeProbe) throws -> NodeProbe.Result {
-        Console.note("a node's process: \(name)")
+    /// How much longer a probe's slowest run took than its fastest, as the median of all probes.
+    var variation: Double {
+        let ratios = results.values.map { runs in
+            let times = runs.map(\.servingNs)
+            return (times.max() ?? 1) / max(1, times.min() ?? 1)
+        }
+        return ratios.isEmpty ? 0 : ratios.sorted()[ratios.count / 2] - 1
+    }
+
+    /// Runs a probe once more, and returns the mean of its runs.
+    private mutating func run(_ name: String, _ probe: NodeProbe) throws -> NodeProbe.Result {
+        var runs = results[name] ?? []
+        Console.note("a node's process, round \(runs.count + 1) of \(rounds): \(name)")
         var probe = probe
         probe.requests = max(8_000, Int(UInt64(probe.requests) * probeNs / 1_000_000_000))
-        let results = try (0..<rounds).map { _ in
-            try probe.run(forNs: probeNs, in: directory, cpus: cpus, children)
+        runs.append(try probe.run(forNs: probeNs, in: directory, cpus: cpus, children))
+        results[name] = runs
+        func mean(_ value: (NodeProbe.Result) -> Double) -> Double {
+            runs.map(value).reduce(0, +) / Double(runs.count)
         }
-        var median = results.sorted { $0.servingNs < $1.servingNs }[rounds / 2]
-        median.gapsNs = results.flatMap(\.gapsNs)
-        return median
+        return NodeProbe.Result(
+            servingNs: mean(\.servingNs), steps: mean(\.steps), storeShare: mean(\.storeShare),
+            storeRowNs: mean(\.storeRowNs), gapsNs: runs.flatMap(\.gapsNs))
     }
 
     /// A probe's CPU time for one request, without the event loops' wake-ups.
-    private func work(_ name: String, _ probe: NodeProbe) throws -> Double {
+    private mutating func work(_ name: String, _ probe: NodeProbe) throws -> Double {
         let result = try run(name, probe)
         return result.servingNs - result.steps * Double(costs.wakeNs)
     }
