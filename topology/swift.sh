@@ -4,9 +4,10 @@
 
 # How release builds are made. They leave out the run-time checks of exclusive access to properties
 # of classes: 8 % of the CPU of an HTTP grab, most of it within SwiftNIO. Debug builds keep them,
-# and with them everything that the unit tests run.
+# and with them everything that the unit tests run. The only C++ is BoringSSL, which compiles a
+# quarter faster without debug information.
 # shellcheck disable=SC2034
-release_flags=(-c release -Xswiftc -enforce-exclusivity=unchecked)
+release_flags=(-c release -Xswiftc -enforce-exclusivity=unchecked -Xcxx -g0)
 
 need_swift() {
     local place version

@@ -19,11 +19,13 @@ final class RealNode {
                 + ["-keyout", path("key.pem"), "-out", path("cert.pem")])
         try await until { waitpid(openssl, nil, WNOHANG) != 0 }
 
-        // The debug build puts the executable beside the test program.
+        // `swift test` puts the executable beside the test program.
         let own = try FileManager.default.destinationOfSymbolicLink(atPath: "/proc/self/exe")
-        let executable = URL(filePath: own).deletingLastPathComponent().appending(path: "downpour")
+        let executable =
+            ProcessInfo.processInfo.environment["DOWNPOUR_BINARY"]
+            ?? URL(filePath: own).deletingLastPathComponent().appending(path: "downpour").path
         processID = try spawn(
-            [executable.path, "node", "--data", path("data"), "--shards", "4", "--drain", "0s"]
+            [executable, "node", "--data", path("data"), "--shards", "4", "--drain", "0s"]
                 + ["--http", "--resp", "--admin"].flatMap { [$0, "127.0.0.1:0"] }
                 + ["--tls-cert", path("cert.pem"), "--tls-key", path("key.pem")]
                 + ["--ready-file", path("ready.json")])
