@@ -2,6 +2,7 @@
 
 import json
 import random
+import re
 import sqlite3
 import time
 from contextlib import closing
@@ -95,7 +96,12 @@ def restart(node, how):
         assert node.stop() == 0
     start_together([node])
     replayed = api(node, "GET", "/v1/status")["replayedEntries"]
-    assert (replayed > 0) == (how == "kill"), f"{replayed} entries were replayed after a {how}"
+    if how == "kill":
+        assert replayed > 0
+    else:
+        # What falls due during the stop, such as an expiry, is journaled after the snapshots.
+        covered = int(re.findall(r"recovered .*covered=(\d+)", node.log())[-1])
+        assert replayed < covered
 
 
 def store_rows(node, sql, *values):
