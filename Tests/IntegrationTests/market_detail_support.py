@@ -50,8 +50,8 @@ def mongod():
 
 
 class MongoDB(Server):
-    def __init__(self, directory, port):
-        self.directory, self.port = Path(directory), port
+    def __init__(self, directory, port, options=()):
+        self.directory, self.port, self.options = Path(directory), port, options
         self.url = f"mongodb://127.0.0.1:{port}/market"
 
     def start(self):
@@ -67,6 +67,7 @@ class MongoDB(Server):
             "--nounixsocket",
             "--wiredTigerCacheSizeGB",
             "0.25",
+            *self.options,
         )
         eventually(lambda: self.alive() or self.listens(), 60, "mongod")
         return self

@@ -3,6 +3,8 @@ import Foundation
 import Synchronization
 
 /// HTTP and SMTP through libcurl, with kept-alive connections. Redirects are not followed.
+///
+/// Certificates are checked against the system's authorities and those in `SSL_CERT_FILE`.
 final class Curl: Sendable {
     struct Reply: Sendable {
         let status: Int
@@ -11,6 +13,8 @@ final class Curl: Sendable {
 
     static let maxReplyBytes = 16 << 20
     private static let library = curl_global_init(Int(CURL_GLOBAL_SSL))
+    /// libcurl does not read this variable itself.
+    private static let authorities = ProcessInfo.processInfo.environment["SSL_CERT_FILE"] ?? ""
 
     private let name: String
     private let pool: BlockingPool
@@ -70,6 +74,7 @@ final class Curl: Sendable {
             handle.set(CURLOPT_PROTOCOLS_STR, protocols)
             handle.set(CURLOPT_NOSIGNAL, 1)
             handle.set(CURLOPT_TIMEOUT_MS, timeoutMs)
+            if !Self.authorities.isEmpty { handle.set(CURLOPT_CAINFO, Self.authorities) }
             prepare(handle)
             let code = handle.perform(uploading: upload ?? Data())
             let status = downpour_curl_status(handle.curl)
