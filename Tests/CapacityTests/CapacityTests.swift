@@ -40,7 +40,7 @@ struct CapacityTests {
 
     @Test(
         "slices strand nothing, and nobody goes without, for a few messages",
-        arguments: [50, 1_000] as [UInt32])
+        arguments: (isLongRun ? [50, 1_000] : [50]) as [UInt32])
     func stranding(slices: UInt32) {
         let result = Self.scenario(users: 100_000, nodes: 10, slices: slices)
             .run(seed: 3, calibration: .constant())
@@ -54,7 +54,7 @@ struct CapacityTests {
 
     @Test(
         "ten million users over 500 fixed slices of 20,000 would strand 28,200 units",
-        .timeLimit(.minutes(5)))
+        .enabled(if: isLongRun), .timeLimit(.minutes(5)))
     func strandingOfTheLargeRain() {
         let slices = 500
         var total: Int64 = 0

@@ -393,7 +393,7 @@ struct StockModelTests {
 
     @Test(
         "random operations end as the model says, and replaying the journal gives the same book",
-        arguments: [1, 2, 3] as [UInt64])
+        arguments: UInt64(1)...(isLongRun ? 3 : 1))
     func random(seed: UInt64) throws {
         print("StockModelTests.random seed \(seed)")
         try check(Run(seed: seed), [])
@@ -401,7 +401,7 @@ struct StockModelTests {
 
     @Test(
         "closed slices leave memory, and whoever asks hears what they would have heard",
-        arguments: [4, 5, 6] as [UInt64])
+        arguments: UInt64(4)...(isLongRun ? 6 : 4))
     func randomArchive(seed: UInt64) throws {
         print("StockModelTests.randomArchive seed \(seed)")
         try check(

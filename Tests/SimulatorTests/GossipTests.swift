@@ -86,7 +86,9 @@ struct GossipTests {
         #expect(world.doAgree)
     }
 
-    @Test("nodes that stand still take few healthy ones along: at most 2 % of SWIM's")
+    @Test(
+        "nodes that stand still take few healthy ones along: at most 2 % of SWIM's",
+        .enabled(if: isLongRun))
     func pausing() {
         let good = GossipMeasures.pausing(nodes: 100, seconds: 150, seed: 1).report
         let bad = GossipMeasures.pausing(
@@ -237,7 +239,9 @@ struct GossipTests {
         }
     }
 
-    @Test("every built-in bug is caught", arguments: MembershipMutant.allCases)
+    @Test(
+        "every built-in bug is caught", .enabled(if: isLongRun),
+        arguments: MembershipMutant.allCases)
     func mutants(mutant: MembershipMutant) {
         #expect(catches(mutant) == (mutant != .none), "\(mutant.summary)")
     }

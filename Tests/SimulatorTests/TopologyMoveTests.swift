@@ -37,7 +37,9 @@ struct TopologyMoveTests {
         return scenario
     }
 
-    @Test("everything holds where shards are where a file wants them", arguments: 1...2)
+    @Test(
+        "everything holds where shards are where a file wants them",
+        arguments: UInt64(1)...(isLongRun ? 2 : 1))
     func stands(seed: UInt64) {
         let world = RunBundle(Self.scenario(moves: false), seed: seed).run()
         #expect(world.failure == nil)
@@ -46,7 +48,7 @@ struct TopologyMoveTests {
 
     @Test(
         "everything holds while shards move under faults, and all get there",
-        arguments: UInt64(1)...(isLongRun ? 4 : 2))
+        arguments: UInt64(1)...(isLongRun ? 4 : 1))
     func moves(seed: UInt64) throws {
         let world = RunBundle(Self.scenario(moves: true), seed: seed).run()
         #expect(world.failure == nil)
@@ -78,7 +80,7 @@ struct TopologyMoveTests {
 
     @Test(
         "everything holds on the way to one copy of each shard, and with it",
-        arguments: UInt64(1)...(isLongRun ? 8 : 2))
+        arguments: UInt64(1)...(isLongRun ? 8 : 1))
     func toOneCopy(seed: UInt64) throws {
         var scenario = Self.scenario(moves: true)
         var topology = try #require(scenario.topology)
@@ -111,7 +113,8 @@ struct TopologyMoveTests {
     func bundles() throws {
         var bundle = RunBundle(Self.scenario(moves: true), seed: 2)
         let read = try RunBundle.decode(bundle.encoded())
-        #expect(read.run().digest == bundle.run().digest)
+        #expect(read.scenario.topology == bundle.scenario.topology)
+        if isLongRun { #expect(read.run().digest == bundle.run().digest) }
         let changes: [(inout ScenarioTopology) -> Void] = [
             { $0.members.removeLast() }, { $0.members[3] = [1, 1] }, { $0.members[3] = [9, 1] },
             { $0.move?.members[0] = [0] }, { $0.move?.atOnce = 0 }, { $0.nodes.removeLast() },
