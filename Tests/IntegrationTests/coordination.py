@@ -100,8 +100,7 @@ def restart(node, how):
         assert replayed > 0
     else:
         # What falls due during the stop, such as an expiry, is journaled after the snapshots.
-        covered = int(re.findall(r"recovered .*covered=(\d+)", node.log())[-1])
-        assert replayed < covered
+        eventually(lambda: replayed < int(re.findall(r"recovered .*covered=(\d+)", node.log())[-1]))
 
 
 def store_rows(node, sql, *values):

@@ -8,16 +8,16 @@ import threading
 from types import SimpleNamespace
 
 
-def make_certificates(directory):
-    """An authority, and one certificate of it that serves both 127.0.0.1 and a client."""
+def make_certificates(directory, address="127.0.0.1"):
+    """An authority, and one certificate of it that serves both the address and a client."""
     files = SimpleNamespace(**{name: directory / f"{name}.pem"
                                for name in ("ca", "ca_key", "cert", "key")})
     new = ["openssl", "req", "-x509", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256",
            "-nodes", "-days", "2"]
     for rest in (
         ["-subj", "/CN=authority", "-keyout", files.ca_key, "-out", files.ca],
-        ["-subj", "/CN=127.0.0.1", "-keyout", files.key, "-out", files.cert,
-         "-CA", files.ca, "-CAkey", files.ca_key, "-addext", "subjectAltName=IP:127.0.0.1",
+        ["-subj", f"/CN={address}", "-keyout", files.key, "-out", files.cert,
+         "-CA", files.ca, "-CAkey", files.ca_key, "-addext", f"subjectAltName=IP:{address}",
          "-addext", "basicConstraints=CA:FALSE"],
     ):
         subprocess.run([*new, *rest], check=True, capture_output=True, timeout=30)

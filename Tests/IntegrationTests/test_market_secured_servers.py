@@ -1,7 +1,6 @@
 """The market with servers as they are run in production: with TLS, passwords and replicas."""
 
 import ssl
-import subprocess
 from contextlib import ExitStack
 
 import pytest
@@ -32,25 +31,13 @@ class Mailbox:
         return "250 OK"
 
 
-def make_certificate(directory, address):
-    """A self-signed certificate for the address: its file, and a server's context."""
-    certificate, key = directory / "cert.pem", directory / "key.pem"
-    subprocess.run(
-        ["openssl", "req", "-x509", "-newkey", "rsa:2048", "-nodes", "-subj", "/CN=mail"]
-        + ["-addext", f"subjectAltName=IP:{address}", "-keyout", key, "-out", certificate],
-        check=True,
-        capture_output=True,
-    )
-    context = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
-    context.load_cert_chain(certificate, key)
-    return certificate, context
-
-
 @pytest.mark.parametrize("scheme, option", [("smtp", "tls_context"), ("smtps", "ssl_context")])
 def test_mail_waits_until_the_servers_certificate_is_trusted(marketplace, scheme, option):
     # The market does not count this address as loopback, so it demands STARTTLS.
     address, mailbox = "127.0.0.2", Mailbox()
-    certificate, context = make_certificate(marketplace.directory, address)
+    files = make_certificates(marketplace.directory, address)
+    context = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
+    context.load_cert_chain(files.cert, files.key)
     server = Controller(
         mailbox,
         hostname=address,
@@ -69,7 +56,7 @@ def test_mail_waits_until_the_servers_certificate_is_trusted(marketplace, scheme
         assert "certificate" in job["error"] and mailbox.logins == []
 
         market.stop()
-        market.variables["SSL_CERT_FILE"] = str(certificate)
+        market.variables["SSL_CERT_FILE"] = str(files.ca)
         market.start()
         assert eventually(lambda: mailbox.recipients, 60) == [operator.email]
         assert mailbox.logins == [(b"market", b"secret", True)]
