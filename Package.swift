@@ -56,11 +56,27 @@ let storefrontFiles = [
 ]
 let marketFiles = ["openapi.yaml"] + storefrontFiles.map { "Storefront/Page/" + $0 }
 
+// The folder of Sources that holds each module's own folder. Imports point down this list.
+let modulesByFolder: KeyValuePairs<String, [String]> = [
+    "Market": ["downpour-market"],
+    "Node": ["EdgeAdmin", "EdgeServer", "EdgeWebSocket", "EdgeRecovery", "EdgeCore"],
+    "Stores": ["EdgeStores", "EdgeReconciler"],
+    "Domains": ["Pools", "Rooms", "Inboxes", "Wallets", "Locks", "Timers", "RateLimits"],
+    "Domains/Pools": ["EdgeLedger"],
+    "Domains/Rooms": ["RoomTypes", "ViewerProtocol", "WordFilter"],
+    "Log": ["EdgeMachine", "EdgeCluster", "EdgeJournal", "TopologyFiles"],
+    "Base": ["EdgeWire", "EdgeMemory", "EdgeTypes", "StrictYAML", "Quantities"],
+    "Base/C": [
+        "CChecksum", "CCurl", "CHiredis", "CLoad", "CMariaDB", "COpenSSL", "CPrefetch",
+        "CSendRing", "CZstd",
+    ],
+]
+
 func domain(_ name: String, uses libraries: [Target.Dependency] = []) -> Target {
     .target(
         name: name,
         dependencies: ["EdgeMachine", "EdgeWire", "EdgeMemory", "EdgeTypes"] + libraries,
-        path: "Sources/Domains/\(name)", swiftSettings: strict)
+        swiftSettings: strict)
 }
 
 // The core. Imports point one way, and no domain imports another.
@@ -102,7 +118,7 @@ var targets: [Target] = [
         dependencies: [
             "EdgeMachine", "EdgeCluster", "EdgeLedger", "EdgeWire", "EdgeMemory", "EdgeTypes",
         ],
-        path: "Sources/Domains/Pools", swiftSettings: strict),
+        exclude: ["EdgeLedger"], swiftSettings: strict),
     // What every domain builds on: the log, commands, state machines and the commit rule.
     .target(
         name: "EdgeMachine", dependencies: ["EdgeCluster", "EdgeWire", "EdgeMemory", "EdgeTypes"],
@@ -116,7 +132,8 @@ var targets: [Target] = [
             "RoomTypes", "EdgeMachine", "ViewerProtocol", "WordFilter", "EdgeWire", "EdgeMemory",
             "EdgeTypes",
         ],
-        path: "Sources/Domains/Rooms", exclude: ["README.md"], swiftSettings: strict),
+        exclude: ["README.md", "RoomTypes", "ViewerProtocol", "WordFilter"],
+        swiftSettings: strict),
     // Files, threads and zstd; no sockets. Servers and stores both read it.
     .target(
         name: "EdgeJournal", dependencies: ["EdgeWire", "EdgeMemory", "EdgeTypes", "CZstd"],
@@ -260,7 +277,7 @@ if !coreOnly {
                 .product(name: "NIOPosix", package: "swift-nio"),
                 .product(name: "NIOSSL", package: "swift-nio-ssl"),
             ],
-            swiftSettings: lenient),
+            path: "Sources/Client", swiftSettings: lenient),
         .testTarget(
             name: "DownpourClientTests",
             dependencies: [
@@ -355,7 +372,7 @@ if !coreOnly {
                 .product(name: "NIOSSL", package: "swift-nio-ssl"),
                 .product(name: "ServiceLifecycle", package: "swift-service-lifecycle"),
             ],
-            resources: marketFiles.map { .embedInCode($0) },
+            exclude: ["downpour-market"], resources: marketFiles.map { .embedInCode($0) },
             swiftSettings: application),
         .executableTarget(name: "downpour-market", dependencies: ["Market"], swiftSettings: strict),
 
@@ -479,6 +496,12 @@ if fuzzes {
                     .product(name: "NIOCore", package: "swift-nio"),
                     .product(name: "NIOEmbedded", package: "swift-nio"),
                 ]))
+    }
+}
+
+for (folder, modules) in modulesByFolder {
+    for target in targets where modules.contains(target.name) {
+        target.path = "Sources/\(folder)/\(target.name)"
     }
 }
 

@@ -14,7 +14,7 @@ from node import BINARY, ROOT, clean_environment, eventually
 from resp import encode
 from servers import MariaDB
 
-PAGE = ROOT / "Sources/EdgeAdmin/Console/Page"
+PAGE = ROOT / "Sources/Node/EdgeAdmin/Console/Page"
 ROUTES = ["/v1/access", "/v1/cluster/metrics", "/v1/rains/{id}/amounts", "/v1/dead-letters"]
 
 

@@ -34,9 +34,8 @@ def test_the_file_is_valid_and_has_exactly_the_routes_of_the_source(market):
 
 
 def test_imports_nothing_of_the_edge_but_its_client():
-    ours = {
-        path.name for path in [*(ROOT / "Sources").iterdir(), *(ROOT / "Sources/Domains").iterdir()]
-    }
+    folders = ("Node", "Stores", "Domains", "Domains/*", "Log", "Base", "Base/C")
+    ours = {path.name for folder in folders for path in ROOT.glob(f"Sources/{folder}/*/")}
     imported = {
         name
         for path in SOURCES.rglob("*.swift")
