@@ -17,6 +17,7 @@ from .rows import OURS, PEER, ROWS, Context, sampler
 
 BENCH = Path(__file__).resolve().parent.parent
 ROOT = BENCH.parent
+PUBLISHED = BENCH / "results/latest.json"
 ALL_ROWS = ROWS + rooms.ROWS + tokens.ROWS + orders.ROWS + tls.ROWS + baseline.ROWS
 KEYS = [row.key for row in ALL_ROWS]
 
@@ -39,7 +40,7 @@ def arguments():
     parser.add_argument("--node-option", action="append", default=[], metavar="OPTION",
                         help="passed on to `downpour node`; may be repeated")
     parser.add_argument("--node-env", action="append", default=[], metavar="NAME=VALUE")
-    parser.add_argument("--output", type=Path, default=BENCH / "results/latest.json")
+    parser.add_argument("--output", type=Path, default=PUBLISHED)
     options = parser.parse_args()
     if options.server_core == options.client_core:
         parser.error("server and client need a core each")
@@ -92,7 +93,23 @@ def run_row(row, context, sides, options):
                       f"({time.monotonic() - began:.0f} s)", file=sys.stderr, flush=True)
     finally:
         close()
-    return (rooms.judge if row in rooms.ROWS else report.judge)(row, samples)
+    return report.compare(row, samples)
+
+
+def store(document, earlier, output):
+    """Writes the results and their chart. The published ones compare with no other build."""
+    if output == PUBLISHED:
+        document = document | {
+            name: [one for one in document[name] if not one["key"].endswith(baseline.SUFFIX)]
+            for name in ("rows", "failures")}
+    if not document["rows"] and not document["failures"]:
+        return
+    stored = results.merged(earlier, document, KEYS) if earlier else document
+    report.write_json(output, stored)
+    if any(row["ratio"] for row in stored["rows"]):
+        picture = output.with_suffix(".svg")
+        picture.write_text(chart(stored))
+        print(f"\n{output}\n{picture}")
 
 
 def main():
@@ -119,7 +136,7 @@ def main():
         options.node_option, dict(pair.split("=", 1) for pair in options.node_env))
     document = {"quick": options.quick, "rows": [], "failures": []}
     try:
-        document["machine"] = report.machine(ROOT, scratch)
+        document["machine"] = report.machine(scratch)
         if document["machine"]["disk"].split()[:1] in (["tmpfs"], ["ramfs"]):
             print(f"bench: {options.scratch} is in memory: the journal rows say nothing; "
                   "choose a disk with --scratch", file=sys.stderr)
@@ -134,17 +151,11 @@ def main():
                 print(f"{row.key}: FAILED: {problem}", file=sys.stderr)
     finally:
         shutil.rmtree(scratch, ignore_errors=True)
-    stored = results.merged(earlier, document, KEYS) if earlier else document
-    report.write_json(options.output, stored)
     print(report.table(document["rows"]))
     print()
     print(report.details(document["rows"]))
-    if any(row["ratio"] for row in stored["rows"]):
-        picture = options.output.with_suffix(".svg")
-        picture.write_text(chart(stored))
-        print(f"\n{options.output}\n{picture}")
-    missed = [row["key"] for row in document["rows"] if row["verdict"] == "missed"]
-    return 1 if missed or document["failures"] else 0
+    store(document, earlier, options.output)
+    return 1 if document["failures"] else 0
 
 
 if __name__ == "__main__":

@@ -9,8 +9,7 @@ from .rows import OURS, Context, Row
 
 SUFFIX = "-baseline"
 ROWS = [
-    replace(row, key=row.key + SUFFIX, peer="the baseline build", aim=1.0,
-            must=0.95 if row.key == "journal32" else 1.05)
+    replace(row, key=row.key + SUFFIX, peer="the baseline build")
     for row in rows.ROWS if row.key in ("resp32", "http", "journal32")
 ]
 

@@ -1,12 +1,12 @@
-"""A self-contained SVG: every row's ratio to its peer, with must and aim."""
+"""A self-contained SVG: every row's ratio to its peer."""
 
 from html import escape
 
-from .report import amount, limit
+from .report import amount
 
 WIDTH, LEFT, RIGHT = 960, 330, 150
 TOP, STEP, BAR = 96, 62, 20
-COLOURS = {"aim": "#1a7f4b", "must": "#2f6fbf", "missed": "#c0392b", "no target": "#8a8f98"}
+COLOUR = "#2f6fbf"
 STYLE = """
   text { font: 13px system-ui, sans-serif; fill: #222 }
   .title { font-size: 19px; font-weight: 600 }
@@ -23,41 +23,35 @@ def text(x, y, words, kind="", anchor="start"):
             f"{escape(words)}</text>")
 
 
-def mark(x, y, colour, label, label_y, anchor):
-    """A limit: a line across the lane and its name beside it."""
+def peer_mark(x, y):
+    """The ratio 1: a line across the lane and its name above it."""
     return (f'<line x1="{x:.1f}" x2="{x:.1f}" y1="{y - 4}" y2="{y + BAR + 4}" '
-            f'stroke="{colour}" stroke-width="2"/>' + text(x, label_y, label, "small", anchor))
+            'stroke="#888" stroke-width="2"/>' + text(x, y - 7, "peer", "small", "middle"))
 
 
 def lane(row, y):
     """One row: ours as a share of the peer's, on a scale that ends past every mark."""
     ratio = row["ratio"]
-    most = max(ratio["max"], row["must"] or 0, row["aim"] or 0, 1.0) * 1.12
+    most = max(ratio["max"], 1.0) * 1.12
     span = WIDTH - LEFT - RIGHT
 
     def place(value):
         return LEFT + value / most * span
 
-    colour = COLOURS[row["verdict"]]
     ours, peer = (row["sides"][side][row["measure"]]["median"] for side in ("ours", "peer"))
-    middle, below = y + BAR / 2, y + BAR + 14
+    middle = y + BAR / 2
     return "\n".join([
         text(16, y + 9, row["title"]),
         text(16, y + 25, f"against {row['peer']}, {row['unit']}, "
              f"{'less' if row['lower_is_better'] else 'more'} is better", "small"),
-        *([text(16, y + 39, f"measured {row['machine']['date'][:10]}, commit "
-                f"{row['machine']['commit']}", "small")] if "machine" in row else []),
+        *([text(16, y + 39, f"measured {row['machine']['date'][:10]} on {row['machine']['cpu']}",
+                "small")] if "machine" in row else []),
         f'<rect class="lane" x="{LEFT}" y="{y}" width="{span}" height="{BAR}" fill="#eef0f3"/>',
         f'<rect x="{LEFT}" y="{y}" width="{place(ratio["median"]) - LEFT:.1f}" height="{BAR}" '
-        f'fill="{colour}"/>',
+        f'fill="{COLOUR}"/>',
         f'<line x1="{place(ratio["min"]):.1f}" x2="{place(ratio["max"]):.1f}" y1="{middle}" '
         f'y2="{middle}" stroke="#111" stroke-width="1.5"/>',
-        mark(place(1.0), y, "#888", "peer", y - 7, "middle"),
-        *([mark(place(row["must"]), y, "#d98200", f"must {limit(row['must'])}", below,
-                "start" if row["lower_is_better"] else "end"),
-           mark(place(row["aim"]), y, "#1a7f4b", f"aim {limit(row['aim'])}", below,
-                "end" if row["lower_is_better"] else "start")]
-          if row["must"] else [text(LEFT, below, "no target", "small")]),
+        peer_mark(place(1.0), y),
         text(WIDTH - RIGHT + 12, y + 9, f"{ratio['median']:.2f}×", "value"),
         text(WIDTH - RIGHT + 12, y + 25, f"{amount(ours)} / {amount(peer)}", "small"),
     ])
@@ -76,9 +70,7 @@ def chart(document):
         f'<rect class="page" width="{WIDTH}" height="{height}" fill="#fff"/>',
         text(16, 32, "Downpour against its peers", "title"),
         text(16, 52, f"{machine['cpu']}, {machine['cores']} cores, kernel "
-             f"{machine['kernel']}, {machine['date']}, commit {machine['commit']}"
-             f"{' (changed)' if machine['dirty'] else ''}", "small"),
+             f"{machine['kernel']}, {machine['date']}", "small"),
         text(16, 68, "Bars: ours divided by the peer's, medians of the same run; thin lines: "
-             "the spread of the pairs. Green holds its aim, blue its must, red misses.",
-             "small"),
+             "the spread of the pairs.", "small"),
         *body, "</svg>", ""])

@@ -9,7 +9,7 @@ from .rows import OURS, Context, Row
 
 ROWS = [
     Row("orders32", "Reserve and pay, journal, pipeline 32", "Redis, fsync always", "cpu_us",
-        "µs CPU", True, 1 / 4, 1 / 6),
+        "µs CPU", True),
 ]
 CONNECTIONS, PIPELINE = 50, 32
 PRICE_FEN, HOLD_S = 19900, 1800

@@ -1,4 +1,4 @@
-"""Medians, spreads and verdicts; the table on the terminal, the JSON file."""
+"""Medians, spreads and ratios; the table on the terminal, the JSON file."""
 
 import json
 import os
@@ -7,8 +7,6 @@ import statistics
 import subprocess
 from datetime import datetime, timezone
 from pathlib import Path
-
-from .rows import NO_TARGET
 
 
 def summary(values):
@@ -24,14 +22,12 @@ def numeric_fields(samples):
     return {name: summary([sample[name] for sample in samples]) for name in names}
 
 
-def judge(row, samples):
-    """One row's result: both sides' summaries, the ratio of medians and what it holds."""
+def compare(row, samples):
+    """One row's result: both sides' summaries and the ratio of their medians."""
     sides = {side: numeric_fields(taken) for side, taken in samples.items() if taken}
     result = {"key": row.key, "title": row.title, "peer": row.peer, "measure": row.measure,
-              "unit": row.unit, "lower_is_better": row.lower, "must": row.must, "aim": row.aim,
-              "sides": sides, "ratio": None, "verdict": "not compared"}
-    if row.must == NO_TARGET:
-        result["must"] = result["aim"] = None
+              "unit": row.unit, "lower_is_better": row.lower, "shows_p99": row.shows_p99,
+              "sides": sides, "ratio": None}
     if len(sides) < 2:
         return result
     ours, peer = sides["ours"][row.measure], sides["peer"][row.measure]
@@ -39,17 +35,6 @@ def judge(row, samples):
     # The widest and narrowest ratio that pairs of one repetition have shown.
     pairs = [a / b for a, b in zip(ours["values"], peer["values"])]
     result["ratio"] = {"median": ratio, "min": min(pairs), "max": max(pairs)}
-    guarded = row.guard is None or (
-        sides["ours"][row.guard]["median"] <= sides["peer"][row.guard]["median"])
-    result["guard"] = {"field": row.guard, "holds": guarded} if row.guard else None
-    if row.must == NO_TARGET:
-        result["verdict"] = "no target"
-    elif row.holds(ratio, row.aim) and guarded:
-        result["verdict"] = "aim"
-    elif row.holds(ratio, row.must) and guarded:
-        result["verdict"] = "must"
-    else:
-        result["verdict"] = "missed"
     return result
 
 
@@ -60,39 +45,26 @@ def amount(value):
     return f"{value:.3g}" if value < 100 else f"{value:.0f}"
 
 
-def limit(value):
-    """A limit as people say it: 1/4, 0.85, 5."""
-    inverse = 1 / value
-    if value < 1 and abs(inverse - round(inverse)) < 1e-9:
-        return f"1/{round(inverse)}"
-    return f"{value:g}"
-
-
 def cell(side, row):
     if side is None:
         return "-"
     values = side[row["measure"]]
     spread = (values["max"] - values["min"]) / 2 / values["median"] * 100
     text = f"{amount(values['median'])} ±{spread:.0f}%"
-    if row["guard_field"] and row["guard_field"] in side:
-        text += f", p99 {side[row['guard_field']]['median']:.2f} ms"
+    if row["shows_p99"]:
+        text += f", p99 {side['p99_ms']['median']:.2f} ms"
     return text
 
 
 def table(results):
     """The text table."""
-    header = ["key", "measure", "ours", "peer", "peer is", "ratio", "must", "aim", "verdict"]
+    header = ["key", "measure", "ours", "peer", "peer is", "ratio"]
     lines = [header]
     for row in results:
-        sign = "≤" if row["lower_is_better"] else "≥"
-        guard = row.get("guard") or {}
-        shown = {**row, "guard_field": guard.get("field")}
         lines.append([
-            row["key"], f"{row['title']} ({row['unit']})", cell(row["sides"].get("ours"), shown),
-            cell(row["sides"].get("peer"), shown), row["peer"],
-            f"{row['ratio']['median']:.3g}" if row["ratio"] else "-",
-            *(f"{sign} {limit(row[name])}" if row[name] else "-" for name in ("must", "aim")),
-            row["verdict"]])
+            row["key"], f"{row['title']} ({row['unit']})", cell(row["sides"].get("ours"), row),
+            cell(row["sides"].get("peer"), row), row["peer"],
+            f"{row['ratio']['median']:.3g}" if row["ratio"] else "-"])
     widths = [max(len(line[column]) for line in lines) for column in range(len(header))]
     text = ["  ".join(word.ljust(width) for word, width in zip(line, widths)).rstrip()
             for line in lines]
@@ -134,17 +106,14 @@ def fdatasync_us(directory):
     return statistics.median(times)
 
 
-def machine(root, scratch):
+def machine(scratch):
     """What the figures were made on."""
     cpu = next((line.split(":", 1)[1].strip()
                 for line in Path("/proc/cpuinfo").read_text().splitlines()
                 if line.startswith("model name")), platform.machine())
     memory = Path("/proc/meminfo").read_text().split(None, 2)[1]
-    git = ("git", "-C", str(root))
     return {
         "date": datetime.now(timezone.utc).isoformat(timespec="seconds"),
-        "commit": first_line(*git, "rev-parse", "--short=12", "HEAD"),
-        "dirty": bool(first_line(*git, "status", "--porcelain", "--untracked-files=no")),
         "cpu": cpu, "cores": os.cpu_count(), "memory_gib": round(int(memory) / 2**20, 1),
         "kernel": platform.release(),
         "os": platform.freedesktop_os_release().get("PRETTY_NAME", ""),

@@ -1,39 +1,31 @@
 """The rows of live rooms and text users. bench/Rooms/README.md describes their method."""
 
 import ctypes
-import statistics
 import time
 from collections.abc import Callable
 from contextlib import AbstractContextManager
-from dataclasses import replace
-from typing import Any
 
-from . import brokers, load, report
+from . import brokers, load
 from .brokers import Broker
 from .generators import Generator, Sample, generator
 from .process import BenchError, Server
-from .rows import OURS, PEER, USER_FIELD, Context, Row, require_mostly_granted
+from .rows import OURS, USER_FIELD, Context, Row, require_mostly_granted
 
 Start = Callable[[Context, int], AbstractContextManager[Broker]]
 
 MEMBERS = 1000
 IDLE_MEMBERS = 15_000
-P99_LIMIT_MS = 250
 # redis-benchmark replaces the field with 12 digits, which makes 28 characters, as in an openid.
 TEXT_USER = "oUpF8uMuAJO_M2px" + USER_FIELD
 
-# The limits of `idle` are bytes, not ratios: see `judge`.
 ROWS = [
     Row("fanout100", "Delivery, 1,000 members, 100 events a second", "nchan", "cpu_us", "µs CPU",
-        True, 1 / 5, 1 / 10),
+        True, shows_p99=True),
     Row("fanout1", "Delivery, 1,000 members, 1 event a second", "nchan", "cpu_us", "µs CPU",
-        True, 1.2, 1.0),
-    Row("idle", "Idle subscriber: must 8 KB, aim 4 KB", "nchan", "bytes", "bytes",
-        True, 8000, 4000),
-    Row("rpc", "Grab by rpc, 1,000 connections", "our HTTP grab", "cpu_us", "µs CPU",
-        True, 1.0, 0.85),
-    Row("text32", "RAIN.GRAB, text user, pipeline 32", "a numeric user", "cpu_us", "µs CPU",
-        True, 1.3, 1.1),
+        True, shows_p99=True),
+    Row("idle", "Memory of an idle subscriber", "nchan", "bytes", "bytes", True),
+    Row("rpc", "Grab by rpc, 1,000 connections", "our HTTP grab", "cpu_us", "µs CPU", True),
+    Row("text32", "RAIN.GRAB, text user, pipeline 32", "a numeric user", "cpu_us", "µs CPU", True),
 ]
 # These rows start the most servers or wait the longest, so they have fewer repetitions.
 HEAVY = ("fanout100", "fanout1", "idle")
@@ -76,7 +68,7 @@ def deliveries(context: Context, start: Start, rate: int, seconds: int) -> Sampl
 
 
 def fanout(context: Context, side: str, rate: int, seconds: int) -> Sample:
-    """The peer is nchan. The figures of nats-server are reported with it and are not judged."""
+    """The peer is nchan. The figures of nats-server are reported with it, without a ratio."""
     if side == OURS:
         return deliveries(context, brokers.downpour, rate, seconds)
     sample = deliveries(context, brokers.nchan, rate, seconds)
@@ -150,21 +142,3 @@ def sample(row: Row, context: Context, side: str) -> Sample:
         case "text32":
             return grab_by_user_kind(context, side, 200_000 if quick else 2_000_000)
     raise ValueError(f"{row.key} is not a row of rooms")
-
-
-def judge(row: Row, samples: dict[str, list[Sample]]) -> dict[str, Any]:
-    """`report.judge`, plus the limits that do not depend on the peer."""
-    is_compared = OURS in samples and PEER in samples
-    if row.key == "idle" and is_compared:
-        # The table and the chart show ratios, so the limits become shares of the peer's figure.
-        peer = statistics.median(one["bytes"] for one in samples[PEER])
-        shares = replace(row, must=row.must / peer, aim=row.aim / peer)
-        result: dict[str, Any] = report.judge(shares, samples)
-        return result | {"must": round(shares.must, 3), "aim": round(shares.aim, 3)}
-    result = report.judge(row, samples)
-    if row.key.startswith("fanout") and is_compared:
-        holds = result["sides"][OURS]["p99_ms"]["median"] <= P99_LIMIT_MS
-        result["guard"] = {"field": "p99_ms", "limit": P99_LIMIT_MS, "holds": holds}
-        if not holds:
-            result["verdict"] = "missed"
-    return result

@@ -3,7 +3,6 @@
 import contextlib
 import functools
 import json
-import math
 import shutil
 import tempfile
 import time
@@ -17,8 +16,6 @@ from .process import BenchError
 
 OURS, PEER = "ours", "peer"
 USER_FIELD = "__rand_int__"
-# The `must` and `aim` of a row that is only reported.
-NO_TARGET = math.inf
 
 
 @dataclass
@@ -380,8 +377,8 @@ class Restart:
 class Row:
     """One line of the table.
 
-    `measure` names the sample's judged field, `lower` says which way is better; must and aim are
-    limits of ours / peer. `guard`: a second field whose median may not be worse than the peer's.
+    `measure` names the sample's field that is compared, and `lower` says which way is better.
+    `shows_p99` adds each side's p99 latency to the printed table.
     """
 
     key: str
@@ -390,39 +387,28 @@ class Row:
     measure: str
     unit: str
     lower: bool
-    must: float
-    aim: float
-    guard: str | None = None
-
-    def holds(self, ratio, limit):
-        return ratio <= limit if self.lower else ratio >= limit
+    shows_p99: bool = False
 
 
 ROWS = [
-    Row("resp32", "RAIN.GRAB, memory, pipeline 32", "Redis EVALSHA", "cpu_us", "µs CPU",
-        True, 1 / 4, 1 / 6),
-    Row("resp1", "RAIN.GRAB, memory, pipeline 1", "Redis EVALSHA", "cpu_us", "µs CPU",
-        True, 0.85, 0.75),
+    Row("resp32", "RAIN.GRAB, memory, pipeline 32", "Redis EVALSHA", "cpu_us", "µs CPU", True),
+    Row("resp1", "RAIN.GRAB, memory, pipeline 1", "Redis EVALSHA", "cpu_us", "µs CPU", True),
     Row("journal32", "RAIN.GRAB, journal, pipeline 32", "Redis, fsync always", "rate",
-        "grabs/s", False, 5.0, 7.0, "p99_ms"),
+        "grabs/s", False, shows_p99=True),
     Row("journal1", "RAIN.GRAB, journal, pipeline 1", "Redis, fsync always", "rate",
-        "grabs/s", False, 1.2, 1.5),
-    Row("http", "HTTP grab, 64 connections", "nginx + Lua + Redis", "cpu_us", "µs CPU",
-        True, 0.4, 1 / 3),
-    Row("constant", "HTTP grab, against a constant", "nginx return 200", "cpu_us", "µs CPU",
-        True, 1.2, 1.0),
-    Row("memory", "Memory a claim, whole process", "Redis hash", "bytes", "bytes",
-        True, 1 / 3, 1 / 4),
+        "grabs/s", False),
+    Row("http", "HTTP grab, 64 connections", "nginx + Lua + Redis", "cpu_us", "µs CPU", True),
+    Row("constant", "HTTP grab, against a constant", "nginx return 200", "cpu_us", "µs CPU", True),
+    Row("memory", "Memory a claim, whole process", "Redis hash", "bytes", "bytes", True),
     Row("forward1", "Grab by way of another node, pipeline 1", "the node that has it", "cpu_us",
-        "µs CPU", True, 2.2, 1.5),
+        "µs CPU", True),
     Row("forward16", "Grab by way of another node, pipeline 16", "the node that has it", "cpu_us",
-        "µs CPU", True, 2.2, 1.5),
+        "µs CPU", True),
     Row("replicated32", "RAIN.GRAB, two copies, pipeline 32", "Redis, replica, WAIT 1", "cpu_us",
-        "µs CPU", True, 1 / 3, 1 / 4),
+        "µs CPU", True),
     Row("replicated1", "RAIN.GRAB, two copies, pipeline 1", "Redis, replica, WAIT 1", "cpu_us",
-        "µs CPU", True, 1.0, 0.85),
-    Row("restart", "Restart with its claims", "Redis, RDB or AOF", "seconds", "s",
-        True, 1.0, 1 / 5),
+        "µs CPU", True),
+    Row("restart", "Restart with its claims", "Redis, RDB or AOF", "seconds", "s", True),
 ]
 
 

@@ -12,11 +12,11 @@ from .generators import Sample, generator
 from .peers import PEERS, nginx_program, sample_body
 from .process import BenchError, Server, free_port
 from .resp import Connection
-from .rows import NO_TARGET, OURS, Context, Row
+from .rows import OURS, Context, Row
 
 ROWS = [
     Row("tls", "HTTP grab, a new TLS connection each", "nginx return 200", "cpu_us", "µs CPU",
-        True, NO_TARGET, NO_TARGET),
+        True),
 ]
 CONNECTIONS = 64
 

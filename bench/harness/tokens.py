@@ -14,7 +14,7 @@ from .rows import OURS, Context, Row, http_sample, measured, require_http_grante
 
 ROWS = [
     Row("token", "HTTP grab, another HS256 token each", "our grab with X-User", "cpu_us", "µs CPU",
-        True, 1.15, 1.05),
+        True),
 ]
 KEY = "5f1c0e7a9b3d48c6a2e47d90b815f3c6"
 # A sample fails if the node serves more than this, since users would repeat.

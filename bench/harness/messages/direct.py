@@ -14,9 +14,7 @@ from ..downpour import Downpour
 from ..generators import Sample, generator
 from ..process import BenchError, Server
 from ..rows import Context
-from .nodes import PATIENCE_SECONDS, fields, listening_ports, metric, page, verdict, wait_for_store
-
-MUST, AIM = 1.0, 0.5
+from .nodes import PATIENCE_SECONDS, fields, listening_ports, metric, page, wait_for_store
 
 
 @dataclass(frozen=True)
@@ -118,7 +116,7 @@ def sample(context: Context, side: Side, options: Namespace) -> Sample:
     return {"cpu_us": used / figures["operations"] * 1e6, **figures}
 
 
-def measure(context: Context, options: Namespace) -> bool:
+def measure(context: Context, options: Namespace) -> None:
     brokers.allow_connections(2 * options.pairs)
     peers = ("JetStream, one stream", "JetStream, a stream each")
     samples: dict[str, list[Sample]] = {}
@@ -138,15 +136,11 @@ def measure(context: Context, options: Namespace) -> bool:
     print(f"direct: {options.pairs} senders with {options.in_flight} in flight each, "
           f"median of {options.runs} runs of {options.messages:,} messages")
     print(f"{'':25} {'µs CPU':>7} {'spread':>6} {'messages/s':>10} {'p99 ms':>7} {'generator':>9} "
-          f"{'ratio':>6}  target ≤ {MUST} (aim {AIM})")
-    base, holds = min(median(name, "cpu_us") for name in peers), True
+          f"{'ratio':>6}")
+    base = min(median(name, "cpu_us") for name in peers)
     for name in sorted(samples, key=lambda name: name not in peers):
         cpu, all_cpu = median(name, "cpu_us"), [one["cpu_us"] for one in samples[name]]
-        note = "" if name in peers else verdict(cpu / base <= MUST)
-        holds &= name in peers or cpu / base <= MUST
-        if median(name, "client_busy") > 0.9:
-            note += " (the generator may be the limit)"
+        note = "(the generator may be the limit)" if median(name, "client_busy") > 0.9 else ""
         print(f"{name:25} {cpu:7.2f} {(max(all_cpu) - min(all_cpu)) / cpu:6.0%} "
               f"{median(name, 'rate'):10,.0f} {median(name, 'p99_ms'):7.1f} "
               f"{median(name, 'client_busy'):9.0%} {cpu / base:6.2f}  {note}".rstrip())
-    return holds

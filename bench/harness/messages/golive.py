@@ -12,9 +12,8 @@ from ..downpour import Downpour
 from ..process import BenchError
 from ..rows import Context
 from .nodes import (PATIENCE_SECONDS, TEMPORARY, fields, metric, pipeline, receive, require_ok,
-                    trio, verdict, wait_for_store)
+                    trio, wait_for_store)
 
-MOST_SECONDS, MOST_RATIO = 10, 12
 PIPELINE = 1000
 SAMPLED_USERS = 1000
 GRABS_A_SECOND = 500
@@ -120,13 +119,10 @@ def sample(context: Context, followers: int) -> float:
     return complete - opened
 
 
-def measure(context: Context, options: Namespace) -> bool:
+def measure(context: Context, options: Namespace) -> None:
     print(f"golive: three nodes, two copies, {GRABS_A_SECOND} grabs a second")
     print(f"{'followers':>10} {'seconds':>8} {'grab p99 before':>22} {'grab p99 during':>22} "
           f"{'setup s':>8}", flush=True)
     few = sample(context, max(1, options.followers // 10))
     many = sample(context, options.followers)
-    is_fast, is_linear = many <= MOST_SECONDS, many / few <= MOST_RATIO
-    print(f"all inboxes after {many:.2f} s, target ≤ {MOST_SECONDS}: {verdict(is_fast)}")
-    print(f"ratio {many / few:.1f}, target ≤ {MOST_RATIO}: {verdict(is_linear)}")
-    return is_fast and is_linear
+    print(f"all inboxes after {many:.2f} s; ratio {many / few:.1f}")

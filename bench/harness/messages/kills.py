@@ -19,7 +19,7 @@ from websockets.exceptions import ConnectionClosed
 from ..process import BenchError
 from ..resp import Connection
 from ..rows import Context
-from .nodes import NAMES, PATIENCE_SECONDS, TEMPORARY, Trio, fields, trio, verdict
+from .nodes import NAMES, PATIENCE_SECONDS, TEMPORARY, Trio, fields, trio
 
 ROOMS = 8
 ROOMS_A_VIEWER = 2
@@ -288,8 +288,7 @@ class Show:
 
     def report(self) -> bool:
         columns = ("lost", "out of order", "twice")
-        print(f"{'':16} {'acknowledged':>12} {'repeats':>8}", *(f"{one:>12}" for one in columns),
-              " target 0")
+        print(f"{'':16} {'acknowledged':>12} {'repeats':>8}", *(f"{one:>12}" for one in columns))
         events, messages = self.event_faults(), self.message_faults()
         for name, count, repeats, found in (
             ("events", sum(len(one.acknowledged) for one in self.publishers),
@@ -297,12 +296,10 @@ class Show:
             ("direct messages", sum(one.sent for one in self.viewers),
              sum(one.repeats for one in self.viewers), messages),
         ):
-            print(f"{name:16} {count:12,} {repeats:8,}", *(f"{found[one]:12,}" for one in columns),
-                  f" {verdict(not found)}")
+            print(f"{name:16} {count:12,} {repeats:8,}", *(f"{found[one]:12,}" for one in columns))
         unrecovered = sum(one.unrecovered for one in self.watchers)
         print(f"recovered: false in {unrecovered} of "
-              f"{sum(one.subscriptions - 1 for one in self.watchers)} resubscriptions, "
-              f"target 0: {verdict(not unrecovered)}")
+              f"{sum(one.subscriptions - 1 for one in self.watchers)} resubscriptions")
         print(f"{sum(one.resent for one in self.viewers + self.absent):,} messages were resent "
               "with an id that the app had seen, which is allowed")
         return not (events or messages or unrecovered)
@@ -330,8 +327,9 @@ async def run(cluster: Trio, options: Namespace) -> bool:
             await show.close()
 
 
-def measure(context: Context, options: Namespace) -> bool:
+def measure(context: Context, options: Namespace) -> None:
     # The SDK logs each lost connection.
     logging.getLogger("centrifuge").setLevel(logging.CRITICAL)
     with trio(context, "--room-dm-rate", "0", "--room-call-rate", "0") as cluster:
-        return asyncio.run(run(cluster, options))
+        if not asyncio.run(run(cluster, options)):
+            raise BenchError("deliveries or recoveries went wrong; see the counts above")

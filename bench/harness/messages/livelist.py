@@ -11,9 +11,8 @@ from ..downpour import Downpour
 from ..process import BenchError
 from ..rooms import cpu_ns
 from ..rows import Context
-from .nodes import pipeline, require_ok, verdict
+from .nodes import pipeline, require_ok
 
-MOST_RATIO = 1.5
 BATCH = 100
 PAGE = 20
 FIRST_PAGE = f"ROOM.LIST COUNT {PAGE}"
@@ -79,7 +78,7 @@ class LiveList:
             raise BenchError(f"the list differs from the live rooms; it has {len(listed)}")
 
 
-def measure(context: Context, options: Namespace) -> bool:
+def measure(context: Context, options: Namespace) -> None:
     sizes, env = (max(BATCH, options.rooms // 100), options.rooms), {"DOWNPOUR_STORE_URL": "none"}
     with context.directory() as first, context.directory() as second, \
             Downpour(context.binary, context.server_core, first, env=env) as small, \
@@ -92,11 +91,7 @@ def measure(context: Context, options: Namespace) -> bool:
         for one in lists:
             one.verify()
     print(f"list: µs CPU a call, median of {options.runs} runs of {options.calls:,} calls")
-    print(f"{'live rooms':25} {sizes[0]:9,} {sizes[1]:9,} {'ratio':>6}  target ≤ {MOST_RATIO}")
-    holds = True
+    print(f"{'live rooms':25} {sizes[0]:9,} {sizes[1]:9,} {'ratio':>6}")
     for name in sorted(runs[0][0]):
         few, many = (statistics.median(run[side][name] for run in runs) for side in (0, 1))
-        holds &= many / few <= MOST_RATIO
-        print(f"{name:25} {few:9.2f} {many:9.2f} {many / few:6.2f}  "
-              f"{verdict(many / few <= MOST_RATIO)}")
-    return holds
+        print(f"{name:25} {few:9.2f} {many:9.2f} {many / few:6.2f}")

@@ -1,4 +1,4 @@
-"""What the rows share: a cluster of three nodes, pipelined commands, metrics and verdicts."""
+"""What the rows share: a cluster of three nodes, pipelined commands and metrics."""
 
 import json
 import random
@@ -22,10 +22,6 @@ PATIENCE_SECONDS = 120
 STORE_PATIENCE_SECONDS = 900
 # Errors after which the same command is sent again.
 TEMPORARY = ("TRYAGAIN", "UNKNOWN")
-
-
-def verdict(holds: bool) -> str:
-    return "met" if holds else "MISSED"
 
 
 def page(port: int, path: str) -> str:
