@@ -169,6 +169,11 @@ def test_the_readme_lists_every_page_of_the_manual():
     assert [page.name for page in MANUAL.glob("*.md") if name_of(page) not in readme] == []
 
 
+def test_the_upgrade_notes_are_for_this_version():
+    version = downpour("--version").stdout.strip()
+    assert f"| this one | {version} |" in (ROOT / "topology/README.md").read_text()
+
+
 def first_cells(page, pattern):
     """What `pattern` matches at the start of the first cell of a table's rows."""
     return set(re.findall(rf"^\| `({pattern})[` ]", (MANUAL / page).read_text(), re.MULTILINE))
