@@ -10,8 +10,11 @@
 #endif
 
 static __thread uint64_t allocations __attribute__((tls_model("initial-exec")));
+static __thread uint64_t releases __attribute__((tls_model("initial-exec")));
 
 uint64_t downpour_allocations(void) { return allocations; }
+
+int64_t downpour_live_allocations(void) { return (int64_t)(allocations - releases); }
 
 #if defined(DOWNPOUR_SANITIZED)
 
@@ -24,6 +27,7 @@ extern void *__libc_malloc(size_t);
 extern void *__libc_calloc(size_t, size_t);
 extern void *__libc_realloc(void *, size_t);
 extern void *__libc_memalign(size_t, size_t);
+extern void __libc_free(void *);
 
 int downpour_counts_allocations(void) { return 1; }
 
@@ -37,8 +41,14 @@ void *calloc(size_t count, size_t size) {
     return __libc_calloc(count, size);
 }
 
+void free(void *memory) {
+    if (memory != NULL) releases += 1;
+    __libc_free(memory);
+}
+
 void *realloc(void *memory, size_t size) {
     allocations += 1;
+    if (memory != NULL) releases += 1;
     return __libc_realloc(memory, size);
 }
 

@@ -3,6 +3,7 @@
 import http.client
 import json
 import os
+import select
 import shutil
 import signal
 import socket
@@ -372,16 +373,36 @@ def test_a_copied_data_directory_serves_the_same(crashed, make_node):
     require_told(other, "r", crashed.told)
 
 
-def test_acknowledgements_wait_for_the_disk_even_if_the_client_goes(start_node):
-    """Commands without a reader are applied whole or not at all, and the books balance."""
-    node = start_node()
+def test_acknowledgements_wait_for_the_disk_even_if_the_client_goes(start_node, directory):
+    """No reply shows a grab before its sync, also if the client that sent it has left."""
+    library, gate = directory / "held_sync.so", directory / "gate"
+    source = os.path.join(os.path.dirname(__file__), "held_sync.c")
+    subprocess.run(["gcc", "-shared", "-fPIC", "-o", library, source], check=True)
+    node = start_node(env={
+        "LD_PRELOAD": str(library), "HELD_SYNC": str(gate), "DOWNPOUR_STORE_URL": "none"})
     with node.resp() as connection:
         connection.call("RAIN.CREATE r AMOUNT 1000000 COUNT 10000")
+        connection.call("RAIN.CREATE unsynced AMOUNT 100 COUNT 10 DURABILITY memory")
+        for rain in ("r", "unsynced"):
+            assert connection.call("RAIN.GRAB", rain, 9999)[0] == "granted"
+    gate.touch()
+    with node.resp() as connection:
+        # The node keeps serving, so the silence below is the wait for the disk.
+        assert connection.call("RAIN.GRAB unsynced 1")[0] == "granted"
     for number in range(20):
         with socket.create_connection(("127.0.0.1", node.port("resp"))) as one:
             one.sendall(b"".join(encode("RAIN.GRAB", "r", number * 100 + user)
                                  for user in range(100)))
-    eventually(lambda: granted_count(node, "r") > 0)
+    with node.resp() as retry, node.resp() as fresh:
+        retry.send(encode("RAIN.GRAB", "r", 0))
+        fresh.send(encode("RAIN.GRAB", "r", 5000))
+        assert select.select([retry.socket, fresh.socket], [], [], 0.5)[0] == []
+        gate.unlink()
+        told = {0: retry.read(), 5000: fresh.read()}
     node.kill()
     node.start()
+    with node.resp() as connection:
+        for user, (outcome, *prize) in told.items():
+            assert outcome in ("granted", "repeat")
+            assert connection.call("RAIN.GRAB", "r", user) == ["repeat", *prize]
     require_balance(node, "r", 1000000, 10000)
