@@ -451,13 +451,30 @@ if !coreOnly {
             name: "EdgeServerTests",
             dependencies: [
                 "EdgeServer", "EdgeWire", "EdgeCluster", "EdgeJournal", "EdgeMemory", "EdgeTypes",
-                "Rooms", "COpenSSL",
+                "Rooms", "COpenSSL", "CAllocationCounter",
                 .product(name: "Logging", package: "swift-log"),
                 .product(name: "NIOCore", package: "swift-nio"),
                 .product(name: "NIOEmbedded", package: "swift-nio"),
                 .product(name: "NIOPosix", package: "swift-nio"),
             ],
             swiftSettings: strict),
+        // A node inside the test's process, and a client that calls routes without a socket.
+        .target(
+            name: "RouteTestSupport",
+            dependencies: [
+                "EdgeServer", "DownpourClient",
+                .product(name: "Hummingbird", package: "hummingbird"),
+                .product(name: "Logging", package: "swift-log"),
+                .product(name: "NIOCore", package: "swift-nio"),
+                .product(name: "NIOEmbedded", package: "swift-nio"),
+            ],
+            path: "Tests/RouteTestSupport", swiftSettings: application),
+        .testTarget(
+            name: "EdgeAdminTests", dependencies: ["EdgeAdmin", "RouteTestSupport"],
+            swiftSettings: application),
+        .testTarget(
+            name: "MarketTests", dependencies: ["Market", "RouteTestSupport"],
+            swiftSettings: application),
         .testTarget(
             name: "EdgeStoresTests",
             dependencies: [
@@ -502,6 +519,17 @@ if fuzzes {
 for (folder, modules) in modulesByFolder {
     for target in targets where modules.contains(target.name) {
         target.path = "Sources/\(folder)/\(target.name)"
+    }
+}
+
+// DOWNPOUR_TESTABLE=1 makes a release build serve every kind of test, so that each module is
+// compiled once. Tests can import its internals, and exclusive access is checked as in a debug
+// build. The tests themselves compile much faster without optimisation.
+if ProcessInfo.processInfo.environment["DOWNPOUR_TESTABLE"] == "1" {
+    for target in targets where target.swiftSettings != nil {
+        let isTest = target.isTest || target.name.hasSuffix("TestSupport")
+        let checks = ["-Xfrontend", "-enforce-exclusivity=checked"]
+        target.swiftSettings?.append(.unsafeFlags(checks + [isTest ? "-Onone" : "-enable-testing"]))
     }
 }
 

@@ -19,8 +19,12 @@ package final class AdminServer: AdminListener {
 
     package var address: SocketAddress? { channel.localAddress }
 
-    /// Binds; serves until `stop`.
-    package static func start(_ runner: NodeRunner) async throws -> AdminServer {
+    static func responder(_ runner: NodeRunner) -> AdminResponder {
+        AdminResponder(router(runner), runner.options, runner.shared)
+    }
+
+    /// All routes, each behind the token that it needs.
+    static func router(_ runner: NodeRunner) -> Router<BasicRequestContext> {
         let router = Router()
         router.addMiddleware { AdminErrors() }
         AdminHealth.add(to: router, runner)
@@ -41,6 +45,11 @@ package final class AdminServer: AdminListener {
             .addMiddleware { AdminActionLog(log: runner.telemetry?.actions) }
         AdminJournal.add(to: secret, runner)
         AdminBackup.add(to: secret, runner)
+        return router
+    }
+
+    /// Binds; serves until `stop`.
+    package static func start(_ runner: NodeRunner) async throws -> AdminServer {
         let (channels, running) = AsyncThrowingStream<any Channel, any Error>.makeStream()
         let listener = runner.options.admin
         let shared = runner.shared
@@ -48,7 +57,7 @@ package final class AdminServer: AdminListener {
         // Beyond this many sockets, further clients wait in the kernel's queue.
         let sockets = shared.settings.limits.adminConnections + DescriptorBudget.rejectedSockets
         let application = Application(
-            responder: AdminResponder(router, runner.options, shared),
+            responder: responder(runner),
             server: HTTPServerBuilder { AdminChannel(responder: $0, shared: shared) },
             configuration: .init(
                 address: .hostname(listener.host, port: listener.port), backlog: 4_096,

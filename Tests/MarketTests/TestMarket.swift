@@ -1,0 +1,91 @@
+import DownpourClient
+import RouteTestSupport
+import Testing
+
+@testable import Market
+
+/// The market's routes and background loops on SQLite, beside a node, all in this process.
+struct TestMarket: Sendable {
+    struct User: Sendable {
+        let id: Int64
+        let api: RouteClient
+        let refreshToken: String
+    }
+
+    static let price: Int64 = 20_000_000
+    static let deposit = price / 20
+    static let car = """
+        {"title":"宝马 325Li","description":"One owner.","brand":"宝马","series":"3系",
+         "model":"325Li","city":"杭州","price":\(price),"newPrice":34000000,"km":30000,
+         "months":36,"inspection":[0,1,0,0,0,0],"retention":3000}
+        """
+
+    let platform: Platform
+    /// Sends no token.
+    let guest: RouteClient
+
+    static func with(_ body: (TestMarket) async throws -> Void) async throws {
+        try await InProcessNode.with { node in
+            let platform = try await Platform(
+                Settings(environment: [
+                    "DOWNPOUR_TOKEN_KEY": "the-token-key-of-the-market-tests",
+                    "DOWNPOUR_MARKET_DATABASE_URL": "sqlite:\(node.folder)/market.sqlite",
+                    "DOWNPOUR_MARKET_EDGE": node.respAddress,
+                    "DOWNPOUR_MARKET_PASSWORD_COST": "10",
+                ]))
+            var registry = Registry(platform)
+            try await Services.register(in: &registry)
+            let guest = RouteClient(registry.routes.router(for: platform).buildResponder())
+            let loops = registry.allLoops
+            try await withThrowingTaskGroup(of: Void.self) { tasks in
+                for loop in loops { tasks.addTask { await loop.run(log: platform.log) } }
+                var failure: (any Error)?
+                do { try await body(TestMarket(platform: platform, guest: guest)) } catch {
+                    failure = error
+                }
+                tasks.cancelAll()
+                await platform.edge.close()
+                if let failure { throw failure }
+            }
+        }
+    }
+
+    func user(_ name: String, as role: Account.Role = .buyer) async throws -> User {
+        let session = try await guest.call(
+            "POST /v1/accounts",
+            """
+            {"email":"\(name)@example.com","password":"correct horse","name":"\(name)",
+             "seller":\(role == .seller)}
+            """)
+        let id = try #require(session["account"]?["id"]?.integer)
+        if role == .operator {
+            _ = try await platform.database.write {
+                try $0.execute("UPDATE market_accounts SET is_operator = 1 WHERE id = \(id)")
+            }
+        }
+        return User(
+            id: id, api: guest.with(token: try #require(session["accessToken"]?.text)),
+            refreshToken: try #require(session["refreshToken"]?.text))
+    }
+
+    /// Submits the car, has a new operator approve it, and returns its id.
+    func publish(by seller: User) async throws -> Int64 {
+        let id = try #require(await seller.api.call("POST /v1/listings", Self.car)["id"]?.integer)
+        try await user("reviewer\(id)", as: .operator).api.call(
+            "POST /v1/listings/\(id)/approval", #"{"version":1,"tags":["a","b","c"]}"#)
+        return id
+    }
+
+    func fund(_ user: User, fen: Int64) async throws {
+        let before = try await wallet(of: user)[0]
+        try await platform.edge.call(
+            .walletTransfer(from: "external:bank", to: "user:\(user.id)", fen: fen))
+        try await waitUntil("the credit arrives") { try await wallet(of: user)[0] == before + fen }
+    }
+
+    /// The balance, the held amount and a seller's earnings, in fen.
+    func wallet(of user: User) async throws -> [Int64] {
+        let wallet = try await user.api.call("GET /v1/me/wallet")
+        return try ["balance", "held", "earnings"].map { try #require(wallet[$0]?.integer) }
+    }
+}
