@@ -3,11 +3,11 @@
 # do and exits 69. Reads nothing but PATH and HOME.
 
 # How release builds are made. They leave out the run-time checks of exclusive access to properties
-# of classes: 8 % of the CPU of an HTTP grab, most of it within SwiftNIO. Debug builds keep them,
-# and with them everything that the unit tests run. The only C++ is BoringSSL, which compiles a
-# quarter faster without debug information.
+# of classes: 8 % of the CPU of an HTTP grab, most of it within SwiftNIO. The tests' builds keep them.
+# They also leave out debug information, which is more than half of the executable. A backtrace
+# still names the functions.
 # shellcheck disable=SC2034
-release_flags=(-c release -Xswiftc -enforce-exclusivity=unchecked -Xcxx -g0)
+release_flags=(-c release -Xswiftc -enforce-exclusivity=unchecked -debug-info-format none)
 
 need_swift() {
     local place version

@@ -1,0 +1,122 @@
+# shellcheck shell=bash disable=SC2034
+# Sourced by Tests/run: the tests of each domain. A full run fails if a test is in none.
+
+domains=(
+    pools rains stock wallets rooms coordination core cluster stores journal base server admin
+    client market simulator operations
+)
+
+# Sets domain_units and domain_files. A unit is a Swift test target, or TARGET:PATTERN for some of
+# its suites. A file is a pattern for the NAME of Tests/IntegrationTests/test_NAME.py.
+select_domain() {
+    case $1 in
+        pools)
+            domain_units=(PoolsTests EdgeLedgerTests 'EdgeCoreTests:Node|Pool|TextUser|Retirement')
+            domain_files=('conformance_*' 'archive*' quarantine retired text_users values)
+            ;;
+        rains)
+            domain_units=({Pools,EdgeCore}'Tests:Rain|RedPacket|Door|Treasury')
+            domain_files=(conformance_rain quarantine retired)
+            ;;
+        stock)
+            domain_units=({Pools,EdgeCore}'Tests:Stock|Order|Correction')
+            domain_files=(conformance_stock corrections due_refunds)
+            ;;
+        wallets)
+            domain_units=('EdgeCoreTests:Wallet')
+            domain_files=('wallets*' corrections)
+            ;;
+        rooms)
+            domain_units=({Rooms,ViewerProtocol,WordFilter,EdgeWebSocket}Tests)
+            domain_files=('rooms*' viewer_page)
+            ;;
+        coordination)
+            domain_units=(TimersTests 'EdgeCoreTests:Lock|Timer|Outbox')
+            domain_files=(locks timers rate_limits)
+            ;;
+        core)
+            domain_units=(EdgeCoreTests)
+            domain_files=(released_data)
+            ;;
+        cluster)
+            domain_units=(EdgeClusterTests TopologyFileTests)
+            domain_files=('cluster*' replicas regions arbiter 'topology*' 'upgrade*' namespaces)
+            ;;
+        stores)
+            domain_units=(EdgeStoresTests EdgeLedgerTests)
+            domain_files=(
+                stores 'redis*' database_states 'archive*' remote_audit event_groups 'sinks_*'
+                'backup*'
+            )
+            ;;
+        journal)
+            domain_units=(EdgeJournalTests)
+            domain_files=(durability disk_stands_still short_logs data_directory)
+            ;;
+        base)
+            domain_units=(EdgeMemoryTests EdgeWireTests QuantitiesTests)
+            domain_files=(input_files)
+            ;;
+        server)
+            domain_units=(EdgeServerTests EdgeWireTests)
+            domain_files=(
+                'http*' 'resp*' proxies_tls 'settings*' logs operators misbehaving_clients secrets
+                socket_paths 'token*'
+            )
+            ;;
+        admin)
+            domain_units=(EdgeAdminTests)
+            domain_files=('console*' 'observability*' operators)
+            ;;
+        client)
+            domain_units=(DownpourClientTests)
+            domain_files=(client_library)
+            ;;
+        market)
+            domain_units=(MarketTests)
+            domain_files=('market_*')
+            ;;
+        simulator)
+            domain_units=(SimulatorTests CapacityTests)
+            domain_files=(simulate capacity_report 'load*')
+            ;;
+        operations)
+            domain_units=()
+            domain_files=('front*' 'packages*' container_health manual without_checkout)
+            ;;
+        *) return 1 ;;
+    esac
+}
+
+# A pattern for the ids of the selected domain's Swift tests.
+domain_filter() {
+    local unit patterns=() IFS='|'
+    for unit in "${domain_units[@]}"; do
+        case $unit in
+            *:*) patterns+=("^${unit%%:*}\\.[A-Za-z0-9]*(${unit#*:})") ;;
+            *) patterns+=("^$unit\\.") ;;
+        esac
+    done
+    echo "${patterns[*]}"
+}
+
+domain_paths() {
+    local name
+    for name in "${domain_files[@]}"; do compgen -G "Tests/IntegrationTests/test_$name.py"; done
+}
+
+# Each file of integration tests is in a domain, and so is the whole of each Swift test target.
+check_domains() {
+    local name missing
+    missing=$(
+        for name in "${domains[@]}"; do
+            select_domain "$name"
+            printf 'Tests/%s\n' "${domain_units[@]}"
+            domain_paths
+        done | grep -vxFf - <(ls -d Tests/*Tests Tests/IntegrationTests/test_*.py) |
+            grep -vx Tests/IntegrationTests
+    ) || true
+    [[ -n $missing ]] || return 0
+    printf 'Add these to a domain in Tests/domains.sh:\n%s\n' "$missing" >&2
+    return 1
+}
