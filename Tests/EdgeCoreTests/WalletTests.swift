@@ -54,6 +54,33 @@ struct WalletTests {
         }
     }
 
+    @Test("a record that makes money stops the process")
+    func madeMoney() async {
+        await #expect(processExitsWith: .failure) {
+            var accounts = Accounts()
+            accounts.enter {
+                $0.change(WalletName(user: 1), balance: -5, held: 0)
+                $0.credit(WalletName(user: 2), 6)
+            }
+        }
+    }
+
+    @Test("a journal that has lost a credit still replays, and its wallet pays no more")
+    func lostCredit() throws {
+        let (core, payer) = (DomainCore(), WalletName(user: 1))
+        _ = try core.settled("wallet.transfer external:bank user:1 1000 first")
+        let transfer = Transfer(
+            request: RequestMark(key: 1, values: 1), from: payer, to: WalletName(user: 2),
+            fen: 1_500, memo: [])
+        var header = try #require(core.journal.last).header
+        header.sequence += 1
+        core.journal.append((header, .record(WalletRecordType.transferred.record(transfer))))
+        try core.restart(fromSnapshots: false)
+        #expect(
+            try core.ask("wallet.transfer user:1 user:2 1 r").parts
+                == [.text("insufficient"), .integer(-500)])
+    }
+
     @Test("many credits to one wallet arrive as one")
     func hotWallet() throws {
         let core = try funded()

@@ -168,7 +168,8 @@ extension WalletMachine {
             let (payer, fen) = (ask.hold.from, ask.hold.fen)
             let isCovered = covers(
                 fen, payer, balance: accounts.balance(of: payer), shards: step.shards)
-            commit(.chargeDecided, ask.with(isCovered ? .secured : .declined), &step)
+            commit(
+                .chargeDecided, ask.with(isCovered ? .secured : .declined), debiting: payer, &step)
         }
     }
 
@@ -179,7 +180,7 @@ extension WalletMachine {
         guard Int(charge.driver) < step.shards,
             type != .chargeDecided || charges.asks.first?.name == charge.name
         else { return false }
-        charge.enter(type, in: &accounts)
+        accounts.enter(arrivingFen: charge.arrivingFen(type)) { charge.enter(type, in: &$0) }
         switch type {
         case .chargeBegun:
             charges.driven.put(charge)

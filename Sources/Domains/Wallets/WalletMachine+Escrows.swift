@@ -43,7 +43,7 @@ extension WalletMachine {
 
     mutating func apply(_ returned: EscrowReturn) -> Bool {
         guard let slot = escrows.find(returned.escrow) else { return false }
-        returned.enter(in: &accounts)
+        accounts.enter { returned.enter(in: &$0) }
         if escrows[slot].isOver { escrows.remove(slot) } else { escrows[slot].returnedFen = 0 }
         return true
     }

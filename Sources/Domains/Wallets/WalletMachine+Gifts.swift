@@ -65,7 +65,8 @@ extension WalletMachine {
         let paid = PaidGift(
             request: request, note: note, giver: giver, host: host,
             hostFen: fen.share(basisPoints: gift.share))
-        commit(.giftPaid, paid, &step)
+        precondition(paid.hostFen <= fen, "a host's share exceeds the gift")
+        commit(.giftPaid, paid, debiting: giver, &step)
         reply("sent")
     }
 
@@ -75,7 +76,7 @@ extension WalletMachine {
         guard type == .giftSet else {
             guard let paid = PaidGift(record) else { return false }
             remember(paid.request, timeMs: step.timeMs)
-            paid.enter(in: &accounts)
+            accounts.enter { paid.enter(in: &$0) }
             accounts.transit.add(paid.note)
             return true
         }

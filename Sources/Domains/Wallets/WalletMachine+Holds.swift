@@ -22,7 +22,7 @@ extension WalletMachine {
             let hold = Hold(
                 request: request, from: from, to: to, fen: fen, createdMs: step.timeMs,
                 expiresMs: step.timeMs + 1_000 * Int64(seconds))
-            commit(.held, hold, &step)
+            commit(.held, hold, debiting: from, &step)
             (outcome, id) = ("held", hold.id(on: step.shard))
         } else {
             outcome = "insufficient"
@@ -47,6 +47,8 @@ extension WalletMachine {
             )
         }
         guard let end = row.end?.how else {
+            precondition(wanted.capturedFen <= row.hold.fen, "a capture exceeds its hold")
+            precondition(wanted.fee?.fen ?? 0 <= wanted.capturedFen, "a fee exceeds its capture")
             commit(.holdEnded, wanted, &step)
             return step.reply(command.ticket, .array([.text("captured")]))
         }
@@ -120,14 +122,14 @@ extension WalletMachine {
         if type == .held {
             guard let hold = Hold(record) else { return false }
             remember(hold.request, timeMs: hold.createdMs)
-            hold.enter(in: &accounts)
+            accounts.enter { hold.enter(in: &$0) }
             watchHold(holds.put(HoldRow(hold)), step)
         } else if type == .holdEnded {
             guard let end = HoldEnd(record), let slot = holds.find(HoldRow(end.hold).name),
                 holds[slot].end == nil
             else { return false }
             holds[slot].end = (end, step.timeMs)
-            end.enter(in: &accounts, as: .capture, memo: [])
+            accounts.enter { end.enter(in: &$0, as: .capture, memo: []) }
             watchHold(slot, step)
         } else {
             var reader = FieldReader(record.bytes)

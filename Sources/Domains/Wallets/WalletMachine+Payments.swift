@@ -94,7 +94,7 @@ extension WalletMachine {
         guard let payment = ProviderPayment(record) else { return false }
         if case .topUp = payment.purpose { payments.issuedFen += payment.fen }
         watchPayment(payments.rows.put(payment), step)
-        payment.enter(in: &accounts)
+        accounts.enter { payment.enter(in: &$0) }
         // The reply waits for the credit.
         accounts.transit.flush(&step)
         return true

@@ -17,7 +17,7 @@ extension WalletMachine {
             outcome = "repeat"
         } else if try mayDebit(fen, from, balance: balance, step) {
             let transfer = Transfer(request: request, from: from, to: to, fen: fen, memo: memo)
-            commit(.transferred, transfer, &step)
+            commit(.transferred, transfer, debiting: from, &step)
             (outcome, balance) = ("transferred", balance - fen)
         } else {
             outcome = "insufficient"

@@ -82,6 +82,18 @@ public struct WalletMachine: ShardStateMachine, ~Copyable {
         commit(type.rawValue, &step) { body.write(to: &$0) }
     }
 
+    /// Commits a record that takes money from `payer`, and asserts that it overdraws no wallet.
+    @inline(__always)
+    mutating func commit(
+        _ type: WalletRecordType, _ body: some RecordBody, debiting payer: WalletName,
+        _ step: inout ShardStep
+    ) {
+        let debtFen = accounts.debtFen
+        commit(type, body, &step)
+        precondition(
+            accounts.debtFen <= debtFen || payer.kind == .external, "a wallet is overdrawn")
+    }
+
     // MARK: Time
 
     public mutating func tick(_ step: inout ShardStep) {
@@ -150,12 +162,12 @@ public struct WalletMachine: ShardStateMachine, ~Copyable {
         case .transferred:
             guard let transfer = Transfer(record) else { return false }
             remember(transfer.request, timeMs: step.timeMs)
-            transfer.enter(in: &accounts)
+            accounts.enter { transfer.enter(in: &$0) }
         case .flushed: accounts.transit.flush(&step)
         case .parcels:
             guard let parcels = Parcels(record) else { return false }
             for parcel in parcels.items {
-                parcel.enter(in: &accounts)
+                accounts.enter(arrivingFen: parcel.arrivingFen) { parcel.enter(in: &$0) }
                 noteForEscrow(parcel)
             }
         case .requestsForgotten:

@@ -20,6 +20,8 @@ struct Accounts: Books {
     private var holds = NamedTable<Row>()
     /// The sum of the negative balances, as a positive number.
     private(set) var debtFen: Fen = 0
+    /// What the record that is being entered has yet to account for. It is 0 between records.
+    private var unbalancedFen: Fen = 0
     var transit = Transit()
 
     var count: Int { balances.count + holds.count }
@@ -29,11 +31,26 @@ struct Accounts: Books {
     }
     func held(in wallet: WalletName) -> Fen { holds.find(wallet).map { holds[$0].fen } ?? 0 }
 
+    /// Enters one record, and asserts that it neither makes nor destroys money: its changes of
+    /// balances, holds and transit add up to what it brings from another shard.
+    ///
+    /// The assertion holds for any amounts, so it also holds for the books of a shard that has lost
+    /// entries. Those may have negative balances, which is why `apply` does not assert against them.
+    @inline(__always)
+    mutating func enter(arrivingFen: Fen = 0, _ record: (inout Accounts) -> Void) {
+        precondition(unbalancedFen == 0, "a balance was changed outside of a record")
+        record(&self)
+        precondition(unbalancedFen == arrivingFen, "a record makes or destroys money")
+        unbalancedFen = 0
+    }
+
     mutating func change(_ wallet: WalletName, balance: Fen, held: Fen) {
+        unbalancedFen &+= balance &+ held
         if held != 0 { _ = Self.add(held, to: wallet, in: &holds) }
         guard balance != 0 else { return }
         let after = Self.add(balance, to: wallet, in: &balances)
         debtFen += min(0, after - balance) - min(0, after)
+        precondition(debtFen >= -min(0, after), "the shard's debt leaves out a negative balance")
     }
 
     private static func add(_ fen: Fen, to wallet: WalletName, in table: inout NamedTable<Row>)
@@ -55,7 +72,10 @@ struct Accounts: Books {
         _: Fen, from: WalletName, to: WalletName, _: PostingKind, memo: @autoclosure () -> [UInt8]
     ) {}
 
-    mutating func credit(_ wallet: WalletName, _ fen: Fen) { transit.add(.credit(wallet, fen)) }
+    mutating func credit(_ wallet: WalletName, _ fen: Fen) {
+        unbalancedFen &+= fen
+        transit.add(.credit(wallet, fen))
+    }
 
     // MARK: Snapshots
 

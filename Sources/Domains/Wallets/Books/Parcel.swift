@@ -19,6 +19,14 @@ enum Parcel: Sendable {
         }
     }
 
+    /// The money that it brings to the addressee's shard. A payout is taken from the escrow there.
+    var arrivingFen: Fen {
+        switch self {
+        case .credit(_, let fen): fen
+        case .payout, .sealed, .returned: 0
+        }
+    }
+
     /// On the addressee's shard.
     func enter(in books: inout some Books) {
         switch self {

@@ -45,6 +45,13 @@ struct Charge: NamedRow {
             : HoldEnd(hold: hold, state: .voided)
     }
 
+    /// The money that the record of one step brings to its shard; negative if it takes money away.
+    /// Only a rain's funding travels with its charge instead of through `Transit`.
+    func arrivingFen(_ step: WalletRecordType) -> Fen {
+        guard kind == .rain, state == .secured else { return 0 }
+        return step == .chargeAnswered ? hold.fen : step == .chargeDecided ? -hold.fen : 0
+    }
+
     /// What the record of one step does on the shard whose log has it.
     func enter(_ step: WalletRecordType, in books: inout some Books) {
         switch (step, kind) {
