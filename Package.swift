@@ -99,7 +99,8 @@ var targets: [Target] = [
     .target(
         name: "EdgeCore",
         dependencies: [
-            "Pools", "Locks", "Timers", "RateLimits", "Rooms", "Inboxes", "Wallets",
+            "Pools", "Locks", "Timers", "RateLimits", "Rooms", "Inboxes", "Wallets", "RoomTypes",
+            "Quantities",
             "EdgeMachine", "EdgeCluster", "EdgeWire", "EdgeMemory", "EdgeTypes",
         ],
         swiftSettings: strict),

@@ -15,6 +15,8 @@ final class DomainCore {
     var journal: [(header: EntryHeader, entry: Entry)] = []
     /// By the number that `send` gave. An error is its code as text.
     private(set) var replies: [UInt32: Value] = [:]
+    /// The same replies, as a listener gets them.
+    private(set) var answers: [UInt32: CoreAnswer] = [:]
     /// Messages that have left and were not delivered.
     var messages: [ShardMessage] = []
     var signals: [Signal] = []
@@ -119,6 +121,8 @@ final class DomainCore {
         precondition(offset == effects.journal.count)
         for index in 0..<effects.replies.count {
             let reply = effects.replies[index]
+            answers[reply.ticket.position] = CoreAnswer(
+                reply, reply.body < 0 ? nil : effects.bodies[Int(reply.body)])
             replies[reply.ticket.position] =
                 switch reply.shape {
                 case .error: .text("\(reply.error)")

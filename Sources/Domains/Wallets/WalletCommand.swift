@@ -17,7 +17,14 @@ public enum WalletCommand: UInt8, CaseIterable, Sendable {
         var spec = declaration
         spec.protocolVersion = ProtocolVersion.wallets
         spec.isInternal = self == .giftPay || self == .paymentTake
-        spec.runsInListener = self == .history || self == .giftSend
+        spec.inListener =
+            switch self {
+            case .history: .walletHistory
+            case .giftSend: .giftSend
+            case .transfer, .hold, .capture, .void, .info, .giftSet, .giftList, .giftPay,
+                .paymentTake:
+                nil
+            }
         switch self {
         case .transfer, .hold, .info, .history, .giftPay:
             let what: StaticString = self == .transfer || self == .hold ? "from" : "wallet"
@@ -34,6 +41,11 @@ public enum WalletCommand: UInt8, CaseIterable, Sendable {
         }
         return spec
     }
+
+    /// The command as a listener submits it.
+    public var declared: DeclaredCommand { Self.commands[Int(rawValue)] }
+
+    private static let commands = Domain.wallets(WalletSettings(), hasStore: false).commands
 
     private static let request = Argument(
         "request", .request, help: "An id that makes a retry safe. It is scoped to the payer.")

@@ -58,7 +58,7 @@ public final class DeclaredCommand: Sendable {
     public let role: RESPRole
     public let effect: CommandSpec.Effect
     public let isListing: Bool
-    public let runsInListener: Bool
+    public let inListener: ListenerCommand?
     let arguments: [CommandSpec.Argument]
     let protocolVersion: UInt16
     let locate: CommandSpec.Locator?
@@ -70,14 +70,14 @@ public final class DeclaredCommand: Sendable {
         self.spec = spec
         (role, effect, isListing) = (spec.role, spec.effect, spec.isListing)
         (arguments, protocolVersion, arity) = (spec.arguments, spec.protocolVersion, spec.arity)
-        (locate, runsInListener) = (spec.locate, spec.runsInListener)
+        (locate, inListener) = (spec.locate, spec.inListener)
         self.domain = domain
         self.verb = verb
     }
 
     /// A command of no domain, which never reaches a shard.
     public convenience init(inListener spec: CommandSpec) {
-        precondition(spec.runsInListener)
+        precondition(spec.inListener != nil)
         self.init(spec, ShardOutbox.domain, 0)
     }
 
@@ -92,7 +92,7 @@ public final class DeclaredCommand: Sendable {
         _ bytes: UnsafeRawBufferPointer, count: Int, word: (Int) -> Range<Int>
     ) throws(ArgumentError) -> CommandArguments {
         let read = try CommandArguments(arguments, bytes, count: count, word: word) { spec.usage }
-        if isListing || runsInListener { try read.check() }
+        if isListing || inListener != nil { try read.check() }
         return read
     }
 

@@ -7,6 +7,15 @@ public enum PoolReport: Sendable {
     case found(PoolAnnouncement.State?, opensAtMs: UnixMs)
     case failed(ErrorCode, String)
 
+    /// Reads the reply to `RAIN.INFO` or `STOCK.INFO`.
+    public init(_ answer: CoreAnswer) {
+        switch answer {
+        case .body(.map(let fields)): self.init(info: fields)
+        case .error(let code, let text): self = .failed(code, text)
+        default: self = .failed(.tryAgain, "the pool's state cannot be read; try again")
+        }
+    }
+
     /// Reads the map of `RAIN.INFO` or `STOCK.INFO`.
     public init(info fields: [Value.Field]) {
         func number(_ key: String) -> Int64 {

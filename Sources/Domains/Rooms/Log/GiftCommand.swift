@@ -9,6 +9,9 @@ public enum GiftCommand: UInt8, CaseIterable, Sendable {
     /// The first step of `GIFT.SEND`.
     case host
 
+    /// The command as a listener submits it.
+    public var declared: DeclaredCommand { Domain.rooms.commands[Int(rawValue)] }
+
     public var spec: CommandSpec {
         let room = CommandSpec.Argument("room", .id, help: "The room's id.")
         var spec =

@@ -39,12 +39,18 @@ public struct RoomMachine: ShardStateMachine, ~Copyable {
         guard let name = RoomID(given.name("room").bytes) else {
             preconditionFailure("the core has checked the id")
         }
-        guard GiftCommand(rawValue: command.verb) == .host else {
+        switch GiftCommand(rawValue: command.verb) {
+        case .top:
             let top = gifts.top(of: name, count: Int(given.number("count") ?? 10))
-            return step.reply(command.ticket, top)
+            step.reply(command.ticket, top)
+        case .host: findHost(command, name, &step)
+        case nil: preconditionFailure("the core has checked the verb")
         }
+    }
+
+    private func findHost(_ command: Command, _ name: RoomID, _ step: inout ShardStep) {
         let room = rooms.find(name).map { rooms[$0] }
-        if let viewer = given["viewer"].flatMap(RoomUser.init),
+        if let viewer = command.arguments["viewer"].flatMap(RoomUser.init),
             room?.bans.end(for: viewer, nowMs: step.timeMs) != nil
         {
             return step.fail(command.ticket, .noPermission, "you are banned from room \(name.name)")

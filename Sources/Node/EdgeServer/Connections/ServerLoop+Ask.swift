@@ -1,38 +1,7 @@
+import EdgeCore
 import EdgeMemory
 public import EdgeTypes
-import EdgeWire
 import NIOCore
-
-/// How a core answered, once it was durable.
-public enum CoreAnswer: Sendable {
-    case grab(Outcome, fen: Fen, packet: Int64?, timeMs: UnixMs)
-    case reserve(Outcome, OrderID?, timeMs: UnixMs)
-    case outcome(Outcome)
-    case ok
-    case error(ErrorCode, String)
-    case body(Value)
-
-    init(_ reply: Reply, _ body: Value?) {
-        switch reply.shape {
-        case .grab:
-            self = .grab(
-                reply.outcome, fen: reply.fen, packet: reply.packet < 0 ? nil : reply.packet,
-                timeMs: reply.timeMs)
-        case .reserve:
-            self = .reserve(
-                reply.outcome, reply.order.rawValue == 0 ? nil : reply.order,
-                timeMs: reply.timeMs)
-        case .outcome: self = .outcome(reply.outcome)
-        case .ok: self = .ok
-        case .error:
-            var text = ""
-            if case .text(let detail) = body { text = detail }
-            self = .error(reply.error, text)
-        case .body: self = .body(body ?? .null)
-        case .archived: self = .error(.tryAgain, RESPEncoder.archivedDetail)
-        }
-    }
-}
 
 /// An answer to the admin plane that waits for the journal.
 struct HeldAnswer {

@@ -111,7 +111,7 @@ public class ServerLoop: @unchecked Sendable {
     /// Of clients behind trusted proxies, whose connections carry many, by the hash of their address.
     final var httpClientBuckets: UserBuckets
     /// Limits viewers' own red packets.
-    final lazy var rainBuckets = UserBuckets(Self.rainRate, users: 65_536)
+    final lazy var rainBuckets = UserBuckets(RainSend.rate, users: 65_536)
     final let httpTexts: HTTPTexts
 
     /// - Parameter journal: nil where nothing is durable: then no answer waits.

@@ -20,7 +20,7 @@ extension RESPConnection {
             }
             if command.isListing {
                 loop.list(command, arguments, for: ticket)
-            } else if command.runsInListener {
+            } else if command.inListener != nil {
                 loop.run(command, arguments) { [loop, ticket] in loop.deliver($0, to: ticket) }
             } else {
                 let (request, payload) = try command.request(arguments, ticket)

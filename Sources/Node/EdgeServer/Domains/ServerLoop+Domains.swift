@@ -1,3 +1,4 @@
+import EdgeCore
 import EdgeMachine
 import EdgeTypes
 import NIOCore
@@ -12,14 +13,14 @@ extension ServerLoop {
     ) async -> CoreAnswer {
         do throws(ArgumentError) {
             if command.isListing { return try await page(command, arguments) }
-            if command.runsInListener {
+            if command.inListener != nil {
                 return await withCheckedContinuation { continuation in
                     eventLoop.execute { [self] in
                         run(command, arguments) { continuation.resume(returning: $0) }
                     }
                 }
             }
-            let (request, payload) = try command.request(arguments, Self.noTicket)
+            let (request, payload) = try command.request(arguments, .unassigned)
             return await ask(request, payload: .command(payload))
         } catch {
             return .error(.badArgument, error.description)
@@ -51,7 +52,7 @@ extension ServerLoop {
             let part = Command.Page(
                 position: UInt32(truncatingIfNeeded: cursor), count: count - names.count)
             let (request, payload) = try command.request(
-                arguments, Self.noTicket, shard: ShardID(shard), page: part)
+                arguments, .unassigned, shard: ShardID(shard), page: part)
             let answer = await ask(request, payload: .command(payload))
             guard case .body(.array(let fields)) = answer, case .array(let more)? = fields.last
             else { return answer }
@@ -64,7 +65,4 @@ extension ServerLoop {
         return .body(
             .array([.text((cursor >> 32) < shards ? String(cursor) : "0"), .array(names)]))
     }
-
-    /// `ask` sets the real one.
-    static let noTicket = Ticket(core: 0, generation: 0, connection: 0, position: 0)
 }

@@ -2,7 +2,7 @@ import EdgeMachine
 import EdgeWire
 
 /// The commands with which consumer groups read the store's events. They belong to no shard.
-package enum EventCommand: String, CaseIterable, Sendable {
+package enum EventCommand: CaseIterable, Sendable {
     case read, ack, drop
 
     package static let help = "Read and acknowledge events as a consumer group."
@@ -38,7 +38,12 @@ package enum EventCommand: String, CaseIterable, Sendable {
                     help: "Deletes a group, with its position.",
                     replyHelp: "1, or 0 if there was no such group.")
             }
-        spec.runsInListener = true
+        spec.inListener =
+            switch self {
+            case .read: .eventsRead
+            case .ack: .eventsAck
+            case .drop: .eventsDrop
+            }
         return spec
     }
 

@@ -5,6 +5,7 @@ import Logging
 import NIOCore
 import NIOHTTP1
 import Rooms
+import Wallets
 
 /// From a request's head and body to what the core is asked.
 extension HTTPConnection {
@@ -210,8 +211,8 @@ extension HTTPConnection {
             request.family = .stock
             request.order = order
         case .rooms: return listRooms()
-        case .wallet: return readWallet("wallet.info", of: caller)
-        case .walletHistory: return readWallet("wallet.history", of: caller)
+        case .wallet: return readWallet(.info, of: caller)
+        case .walletHistory: return readWallet(.history, of: caller)
         case .health, .ready, .webSocket, .payment, .unknown, .badID:
             preconditionFailure("served before")
         }

@@ -32,16 +32,7 @@ extension NodeOptions {
 
 extension NodeRunner {
     /// Runs a back end's command.
-    package func ask(_ call: RoomCall) async -> CoreAnswer {
-        await withCheckedContinuation { continuation in
-            loops[0].eventLoop.execute { [loop = loops[0]] in
-                guard !loop.isHalted else {
-                    return continuation.resume(returning: .error(.tryAgain, "the node is stopping"))
-                }
-                loop.rooms.submit(call, for: .task(continuation))
-            }
-        }
-    }
+    package func ask(_ call: RoomCall) async -> CoreAnswer { await loops[0].ask(call) }
 
     /// Closes the viewers' connections over most of the drain time, so that they come back to the
     /// other nodes a few at a time.

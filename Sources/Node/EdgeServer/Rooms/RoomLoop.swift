@@ -1,3 +1,4 @@
+import EdgeCore
 import EdgeMachine
 import EdgeMemory
 import EdgeTypes
@@ -146,13 +147,7 @@ package final class RoomLoop {
     /// The reply to a query. An announcement promises nothing, so it does not wait for the disk.
     func poolReplied(_ reply: Reply, _ body: Value?) {
         guard let pool = poolQueries.removeValue(forKey: reply.ticket.position) else { return }
-        let report: PoolReport =
-            switch CoreAnswer(reply, body) {
-            case .body(.map(let fields)): PoolReport(info: fields)
-            case .error(let code, let text): .failed(code, text)
-            default: .failed(.tryAgain, "the pool's state cannot be read; try again")
-            }
-        core.poolReported(pool, report, now: now)
+        core.poolReported(pool, PoolReport(CoreAnswer(reply, body)), now: now)
         wake()
     }
 

@@ -1,13 +1,15 @@
+import EdgeCore
 import EdgeMachine
 import EdgeTypes
+import Wallets
 
 /// The routes of the client listener that are about money.
 extension HTTPConnection {
     /// `GET /v1/wallet` and `GET /v1/wallet/history`.
-    func readWallet(_ commandName: String, of caller: TokenClaims) {
+    func readWallet(_ query: WalletCommand, of caller: TokenClaims) {
         var given = RequestTarget(fields.target).parameters
         given["wallet"] = Array("user:\(caller.text ?? String(caller.user))".utf8)
-        let command = DomainCommands.named(commandName)
+        let command = query.declared
         current.shape = .pool
         loop.run(command, given) { [loop, ticket] in
             loop.deliver($0.ofRead.named(as: command.spec.reply), to: ticket)
@@ -25,14 +27,14 @@ extension HTTPConnection {
             return refuse(problem)
         }
         let callback = body.withUnsafeBytes { bytes in
-            Result { () throws(HTTPProblem) in try PaymentCallback(provider: provider, body: bytes)
+            Result { () throws(HTTPProblem) in try PaymentTake(provider: provider, body: bytes)
             }
         }
         switch callback {
         case .failure(let problem): refuse(problem)
         case .success(let callback):
             current.shape = .pool
-            Task { [loop, ticket] in loop.deliver(await loop.take(callback), to: ticket) }
+            loop.run(callback) { [loop, ticket] in loop.deliver($0, to: ticket) }
             awaitReply()
         }
     }

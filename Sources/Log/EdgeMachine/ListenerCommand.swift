@@ -1,0 +1,8 @@
+/// The commands that a listener runs itself, because they take several steps or read the store.
+///
+/// A `CommandSpec` names its case, and the server has one exhaustive switch over them.
+public enum ListenerCommand: Sendable {
+    case giftSend
+    case walletHistory
+    case eventsRead, eventsAck, eventsDrop
+}

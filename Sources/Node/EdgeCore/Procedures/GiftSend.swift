@@ -1,0 +1,54 @@
+import EdgeMachine
+import EdgeTypes
+import RoomTypes
+import Rooms
+import Wallets
+
+/// `GIFT.SEND`, and a viewer's `gift.send`: asks the room's shard for the host, and then the giver's
+/// shard to pay.
+public struct GiftSend: Procedure {
+    private enum State {
+        case findingHost
+        case paying
+    }
+
+    private var state = State.findingHost
+    /// The arguments of both steps, by name.
+    private var given: [String: [UInt8]] = [:]
+
+    /// A back end's command. It is not subject to the room's bans.
+    public init(_ arguments: CommandArguments) throws(ArgumentError) {
+        guard let giver = arguments["user"]?.withUnsafeBytes({ WalletName(.user, id: $0) }) else {
+            throw ArgumentError(UserName.rule)
+        }
+        for name in ["room", "gift", "count", "request"] { given[name] = arguments[name] }
+        given["wallet"] = Array(giver.description.utf8)
+    }
+
+    /// A viewer's call. A viewer who is banned from the room is rejected.
+    public init(room: RoomID, viewer: RoomUser, gift: [UInt8], count: UInt64, key: [UInt8]) {
+        given = [
+            "room": Array(room.name.utf8), "viewer": viewer.bytes,
+            "wallet": Array("user:".utf8) + viewer.bytes, "gift": gift,
+            "count": Array(String(count).utf8), "request": key,
+        ]
+    }
+
+    public func start() -> ProcedureStep { .send(GiftCommand.host.declared, given) }
+
+    public mutating func resume(with answer: CoreAnswer) -> ProcedureStep {
+        switch state {
+        case .findingHost:
+            guard case .body(let live) = answer else { return .reply(answer.ofRead) }
+            if case .array(let fields) = live, case .text(let host)? = fields.first,
+                case .integer(let openedMs)? = fields.last
+            {
+                (given["host"], given["opened"]) = (Array(host.utf8), Array(String(openedMs).utf8))
+            }
+            // The giver's shard is asked even if the room is closed, because this may be a retry.
+            state = .paying
+            return .send(WalletCommand.giftPay.declared, given)
+        case .paying: return .reply(answer)
+        }
+    }
+}

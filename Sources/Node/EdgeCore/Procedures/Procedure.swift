@@ -1,0 +1,44 @@
+import EdgeMachine
+import EdgeTypes
+import Rooms
+
+/// A request of several steps, as a state machine without I/O. The server and the simulator only
+/// carry its steps out, one at a time.
+///
+/// A procedure lives in the memory of one listener, and may be lost after any step. The client then
+/// sends its request again, so each step must be safe to repeat.
+public protocol Procedure: Sendable {
+    /// The first step.
+    func start() -> ProcedureStep
+
+    /// Takes the reply to the last step, and returns the next step.
+    ///
+    /// - Precondition: the last step was not `reply`.
+    mutating func resume(with answer: CoreAnswer) -> ProcedureStep
+}
+
+/// What a `Procedure` needs next.
+public enum ProcedureStep: Sendable {
+    /// Send a domain's command to its shard.
+    case command(DeclaredCommand, CommandArguments)
+    /// Send a request to the pools. The caller sets its ticket.
+    case pools(Request, Payload?)
+    /// Send a call to a room's home.
+    case room(RoomCall)
+    /// Read the store. The step's reply is made of the rows, or is `CoreAnswer.storeIsDown`.
+    case read(RowQuery, reply: @Sendable ([[Projection.Cell]]) -> CoreAnswer)
+    /// Reply to the client. The procedure is over.
+    case reply(CoreAnswer)
+
+    /// The step that sends a command, or the reply that rejects its arguments.
+    static func send(_ command: DeclaredCommand, _ given: [String: [UInt8]]) -> ProcedureStep {
+        do { return .command(command, try CommandArguments(command.spec, named: given)) } catch {
+            return .reply(.error(.badArgument, error.description))
+        }
+    }
+}
+
+extension Ticket {
+    /// Stands in for the ticket of a request until it is submitted.
+    public static let unassigned = Ticket(core: 0, generation: 0, connection: 0, position: 0)
+}

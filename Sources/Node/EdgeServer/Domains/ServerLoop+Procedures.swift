@@ -1,0 +1,102 @@
+import EdgeCore
+import EdgeLedger
+import EdgeMachine
+import EdgeStores
+import EdgeTypes
+import NIOCore
+import Rooms
+import Wallets
+
+/// Runs commands that take several steps or read the store. Everything here runs on the loop, so that
+/// the gifts of one connection keep their order.
+extension ServerLoop {
+    /// Runs any domain's command but a listing.
+    final func run(
+        _ command: DeclaredCommand, _ given: [String: [UInt8]], then: @escaping (CoreAnswer) -> Void
+    ) {
+        do { run(command, try CommandArguments(command.spec, named: given), then: then) } catch {
+            then(.error(.badArgument, error.description))
+        }
+    }
+
+    final func run(
+        _ command: DeclaredCommand, _ given: CommandArguments, then: @escaping (CoreAnswer) -> Void
+    ) {
+        do throws(ArgumentError) {
+            switch command.inListener {
+            case nil:
+                let (request, payload) = try command.request(given, .unassigned)
+                ask(request, payload: .command(payload), then: then)
+            case .giftSend: run(try GiftSend(given), then: then)
+            case .walletHistory:
+                let history = try HistoryQuery(given)
+                read(history.query, reply: { .body(history.reply($0)) }, then: then)
+            case .eventsRead: run(EventCommand.read, given, then: then)
+            case .eventsAck: run(EventCommand.ack, given, then: then)
+            case .eventsDrop: run(EventCommand.drop, given, then: then)
+            }
+        } catch {
+            then(.error(.badArgument, error.description))
+        }
+    }
+
+    final func run(_ procedure: some Procedure, then: @escaping (CoreAnswer) -> Void) {
+        perform(procedure.start(), of: procedure, then: then)
+    }
+
+    private final func perform(
+        _ step: ProcedureStep, of procedure: some Procedure, then: @escaping (CoreAnswer) -> Void
+    ) {
+        func resume(_ answer: CoreAnswer) {
+            var procedure = procedure
+            let next = procedure.resume(with: answer)
+            perform(next, of: procedure, then: then)
+        }
+        switch step {
+        case .command(let command, let given): run(command, given, then: resume)
+        case .pools(let request, let payload): ask(request, payload: payload, then: resume)
+        case .room(let call):
+            eventLoop.makeFutureWithTask { await self.ask(call) }
+                .assumeIsolated().whenSuccess(resume)
+        case .read(let query, let reply): read(query, reply: reply, then: resume)
+        case .reply(let answer): then(answer)
+        }
+    }
+
+    /// Sends a call to a room's home. From any thread.
+    final func ask(_ call: RoomCall) async -> CoreAnswer {
+        await withCheckedContinuation { continuation in
+            eventLoop.execute { [self] in
+                guard !isHalted else {
+                    return continuation.resume(returning: .error(.tryAgain, "the node is stopping"))
+                }
+                rooms.submit(call, for: .task(continuation))
+            }
+        }
+    }
+
+    private final func read(
+        _ query: RowQuery, reply: @escaping ([[Projection.Cell]]) -> CoreAnswer,
+        then: @escaping (CoreAnswer) -> Void
+    ) {
+        guard let archive = shared.settings.archive else { return then(.storeIsDown) }
+        let seen = query.seen.map { [EntryID.of(shard: $0.shard, sequence: $0.sequence)] } ?? []
+        let found = eventLoop.makePromise(of: ArchiveReader.Found.self)
+        found.futureResult.assumeIsolated().whenSuccess {
+            if case .rows(let rows) = $0 { then(reply(rows)) } else { then(.storeIsDown) }
+        }
+        archive.read(seen: seen, { .rows(try $0.rows(query)) }) { found.succeed($0) }
+    }
+}
+
+extension CoreAnswer {
+    /// Gives the items of an array, or a single value, the names that the spec has for JSON.
+    package func named(as shape: CommandSpec.Reply) -> CoreAnswer {
+        switch (self, shape) {
+        case (.body(let value), .value(let name)): .body(.map([.init(name, value)]))
+        case (.body(.array(let values)), .array(let names)):
+            .body(.map(zip(names, values).map { .init($0, $1) }))
+        default: self
+        }
+    }
+}
