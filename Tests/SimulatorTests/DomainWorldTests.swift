@@ -38,6 +38,17 @@ struct DomainWorldTests {
     }
 
     @Test(
+        "the oracle of wallets finds a retry that pays again",
+        arguments: [
+            (WalletDefect.forgottenRequest, "took effect twice within"),
+            (.redPacketPaidTwice, "packet-"),
+        ])
+    func findsRetry(defect: WalletDefect, detail: String) throws {
+        let failure = try #require(run(["wallets"], faulty: nil, defect: defect))
+        #expect(failure.detail.contains(detail), "\(failure.detail)")
+    }
+
+    @Test(
         "the oracle of wallets finds a gift that is not counted once",
         arguments: [WalletDefect.lostGift, .doubledGift])
     func findsGift(defect: WalletDefect) throws {

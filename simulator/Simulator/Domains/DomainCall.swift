@@ -4,21 +4,45 @@ import EdgeMemory
 import EdgeTypes
 import EdgeWire
 
-/// Turns the words of a workload's command into a request, as a listener does.
-enum DomainCall {
-    private static let commands = Domain.all().flatMap(\.commands)
-    private static let noTicket = Ticket(core: 0, generation: 0, connection: 0, position: 0)
+/// What a workload's client sends, as a listener takes it.
+struct DomainCall {
+    enum Work {
+        /// The driver gives the request its ticket.
+        case request(Request, Payload?)
+        /// Makes the procedure for one copy of the call.
+        case procedure(() throws -> any Procedure)
+    }
 
-    /// The caller gives the request its ticket.
-    static func parse(_ words: [String], _ world: World) -> (Request, Payload?) {
-        guard let command = commands.first(where: { $0.spec.name == words[0] }) else {
-            return parsePoolCommand(words, world)
+    private static let commands = Domain.all().flatMap(\.commands)
+
+    /// For traces and failures.
+    let text: String
+    let work: Work
+
+    /// A viewer's call or a provider's callback.
+    init(_ text: String, procedure: @escaping () throws -> any Procedure) {
+        self.text = text
+        work = .procedure(procedure)
+    }
+
+    /// A command of a domain or of the pools.
+    init(_ words: [String], _ world: World) {
+        text = words.joined(separator: " ")
+        guard let command = Self.commands.first(where: { $0.spec.name == words[0] }) else {
+            let (request, payload) = Self.parsePoolCommand(words, world)
+            work = .request(request, payload)
+            return
         }
         let given = words.dropFirst().map { Array($0.utf8) }
         guard let arguments = try? CommandArguments(command.spec, words: given),
-            let (request, payload) = try? command.request(arguments, noTicket)
+            let (request, payload) = try? command.request(arguments, .unassigned)
         else { preconditionFailure("a workload wrote an invalid command: \(words)") }
-        return (request, .command(payload))
+        switch command.inListener {
+        case nil: work = .request(request, .command(payload))
+        case .giftSend: work = .procedure { try GiftSend(arguments) }
+        case .walletHistory, .eventsRead, .eventsAck, .eventsDrop:
+            preconditionFailure("\(words[0]) is not simulated")
+        }
     }
 
     private static func parsePoolCommand(_ words: [String], _ world: World) -> (Request, Payload?) {
@@ -29,7 +53,7 @@ enum DomainCall {
             preconditionFailure("a workload wrote an unknown command: \(words)")
         }
         let parsed = RESPRequests.parse(
-            command, bytes.span.bytes, arguments, ticket: noTicket, actor: "operator")
+            command, bytes.span.bytes, arguments, ticket: .unassigned, actor: "operator")
         switch parsed {
         case .request(let request): return (request, nil)
         case .payload(let request, let payload): return (request, payload)
@@ -49,17 +73,17 @@ enum CallResult {
     case value(Value)
     case error(ErrorCode, String)
 
-    init(_ reply: Reply, _ body: Value?) {
-        let outcome = Value.text("\(reply.outcome)")
+    init(_ answer: CoreAnswer) {
         self =
-            switch reply.shape {
-            case .body: .value(body ?? .null)
+            switch answer {
+            case .body(let body): .value(body)
             case .ok: .value(.array([.text("OK")]))
-            case .outcome: .value(.array([outcome]))
-            case .grab: .value(.array([outcome, .integer(reply.fen)]))
-            case .reserve: .value(.array([outcome, .text(reply.order.text)]))
-            case .error: .error(reply.error, body?.text ?? "")
-            case .archived: .error(.tryAgain, "the pool is archived")
+            case .outcome(let outcome): .value(.array([.text("\(outcome)")]))
+            case .grab(let outcome, let fen, _, _):
+                .value(.array([.text("\(outcome)"), .integer(fen)]))
+            case .reserve(let outcome, let order, _):
+                .value(.array([.text("\(outcome)"), order.map { .text($0.text) } ?? .null]))
+            case .error(let code, let text): .error(code, text)
             }
     }
 

@@ -13,6 +13,8 @@ final class DomainDriver {
         let watcher: (any CallWatcher)?
         /// What is to be done with the reply; nil once that has been done.
         var done: ((CallResult?) -> Void)?
+        /// Set instead if the node itself has asked. Such a reply is never lost.
+        var resume: ((CoreAnswer) -> Void)?
     }
 
     unowned let world: World
@@ -48,23 +50,22 @@ final class DomainDriver {
     ///
     /// - Parameter done: gets the reply; nil after an error, or if none has come in time.
     func call(_ words: [String], timeoutMs: UInt64 = 2_000, done: @escaping (Value?) -> Void) {
-        send(words, timeoutMs: timeoutMs, watcher: nil) { done($0?.value) }
+        send(DomainCall(words, world), timeoutMs: timeoutMs, watcher: nil) { done($0?.value) }
     }
 
-    /// Sends a command of a domain or of the pools once.
+    /// Sends a call once.
     ///
     /// - Parameter done: gets the reply; nil if none has come in time.
     func send(
-        _ words: [String], timeoutMs: UInt64 = 2_000, watcher: (any CallWatcher)?,
+        _ call: DomainCall, timeoutMs: UInt64 = 2_000, watcher: (any CallWatcher)?,
         done: @escaping (CallResult?) -> Void
     ) {
-        let (request, payload) = DomainCall.parse(words, world)
         let number = calls.count
         calls.append(Call(watcher: watcher, done: done))
-        world.note("call \(number): \(words.joined(separator: " "))")
-        after(ms: below(4)) { [unowned self] in deliver(request, payload, number, copy: 0) }
+        world.note("call \(number): \(call.text)")
+        after(ms: below(4)) { [unowned self] in deliver(call, number, copy: 0) }
         if below(20) == 0 {
-            after(ms: below(300)) { [unowned self] in deliver(request, payload, number, copy: 1) }
+            after(ms: below(300)) { [unowned self] in deliver(call, number, copy: 1) }
         }
         after(ms: timeoutMs) { [unowned self] in calls[number].done.take()?(nil) }
     }
@@ -77,11 +78,39 @@ final class DomainDriver {
         }
     }
 
-    private func deliver(_ parsed: Request, _ payload: Payload?, _ number: Int, copy: UInt16) {
+    private func deliver(_ call: DomainCall, _ number: Int, copy: UInt16) {
         let node = world.nodes[Int(below(UInt64(world.nodes.count)))]
         guard node.isRunning, node.acceptsConnections else { return }
         let core = Int(below(UInt64(node.cores.count)))
         guard !node.cores[core].isHeldBack else { return }
+        calls[number].watcher?.delivered()
+        switch call.work {
+        case .request(let request, let payload):
+            submit(request, payload, number, copy: copy, at: node, core: core)
+        case .procedure(let make):
+            guard let procedure = try? make() else {
+                preconditionFailure("a workload wrote an invalid call: \(call.text)")
+            }
+            SimulatedListener(self, node, core: core).run(procedure) { [unowned self] in
+                reply(CallResult($0), to: number)
+            }
+        }
+    }
+
+    /// A running node sends a request to one of its own cores.
+    func ask(
+        _ request: Request, _ payload: Payload?, at node: SimulatedNode, core: Int,
+        then resume: @escaping (CoreAnswer) -> Void
+    ) {
+        calls.append(Call(watcher: nil, resume: resume))
+        world.note("call \(calls.count - 1): node \(node.index) asks \(request.operation)")
+        submit(request, payload, calls.count - 1, copy: 0, at: node, core: core)
+    }
+
+    private func submit(
+        _ parsed: Request, _ payload: Payload?, _ number: Int, copy: UInt16, at node: SimulatedNode,
+        core: Int
+    ) {
         var request = parsed
         // The pools tell waiting requests apart by their tickets.
         request.ticket = Ticket(
@@ -92,13 +121,20 @@ final class DomainDriver {
         case let payload?: node.cores[core].batch.append(request, payload: payload)
         case nil: node.cores[core].batch.requests.append(request)
         }
-        calls[number].watcher?.delivered()
         node.scheduleTick(core)
     }
 
     /// A node lets a reply go.
     func reply(_ reply: Reply, _ body: Value?) {
-        let (number, result) = (Int(reply.ticket.position), CallResult(reply, body))
+        let (number, answer) = (Int(reply.ticket.position), CoreAnswer(reply, body))
+        guard let resume = calls[number].resume.take() else {
+            return self.reply(CallResult(answer), to: number)
+        }
+        world.note("reply to call \(number): \(answer)")
+        resume(answer)
+    }
+
+    private func reply(_ result: CallResult, to number: Int) {
         world.note("reply to call \(number): \(result)")
         calls[number].watcher?.replied(result)
         guard below(30) != 0 else { return }

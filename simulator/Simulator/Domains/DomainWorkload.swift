@@ -1,5 +1,6 @@
 import EdgeCore
 import EdgeMachine
+import Wallets
 
 /// The clients of one domain in a fault run, with the oracle that judges what they see.
 protocol DomainWorkload: AnyObject {
@@ -47,8 +48,8 @@ public enum DomainWorkloads {
         guard !scenario.isUpgraded, !scenario.checksLogs, !scenario.allows(.storeRestored) else {
             return "domains cannot be combined with upgrade, check-logs or storeRestored"
         }
-        if scenario.hasWallets, scenario.rooms != nil || scenario.isArchiving {
-            return "wallets cannot be combined with rooms or with archiving"
+        if scenario.hasWallets, scenario.rooms != nil {
+            return "wallets cannot be combined with rooms"
         }
         let jumps = scenario.allows(.clockForward) || scenario.allows(.clockBack)
         return domains.contains(TimerWorkload.name) && jumps
@@ -56,9 +57,11 @@ public enum DomainWorkloads {
     }
 
     /// The machines of a simulated core. `faulty` names the domain that gets a bug.
-    static func domains(faulty: String?, walletDefect: WalletDefect?) -> [Domain] {
-        Domain.all(hasStore: true).map { domain in
-            if let walletDefect { return walletDefect.wrap(domain) }
+    static func domains(faulty: String?, walletDefect: WalletDefect?, wallets: WalletSettings)
+        -> [Domain]
+    {
+        Domain.all(hasStore: true, wallets: wallets).map { domain in
+            if let walletDefect { return walletDefect.wrap(domain, wallets) }
             guard domain.name == faulty else { return domain }
             return all.first { $0.name == faulty }?.faulty(domain) ?? domain
         }

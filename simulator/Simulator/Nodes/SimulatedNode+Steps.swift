@@ -307,6 +307,7 @@ extension SimulatedNode {
 
     func answer(_ reply: Reply, _ body: Value?) {
         if reply.ticket.connection == DomainDriver.slot {
+            if reply.shape == .archived, let body { return askStore(reply, body) }
             return world.domains?.reply(reply, body) ?? ()
         }
         if reply.ticket.connection == Self.busSlot { return answerNode(reply, body) }

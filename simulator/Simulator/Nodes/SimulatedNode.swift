@@ -206,7 +206,8 @@ final class SimulatedNode {
             configure: {
                 $0.poolWrapper = FaultyPools(world.mutant)
                 $0.domains = DomainWorkloads.domains(
-                    faulty: world.faultyDomain, walletDefect: world.walletDefect)
+                    faulty: world.faultyDomain, walletDefect: world.walletDefect,
+                    wallets: world.scenario.walletSettings)
             })
     }
 

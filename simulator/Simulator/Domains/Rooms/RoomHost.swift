@@ -136,14 +136,25 @@ final class RoomHost {
     private func read(_ query: RowQuery, id: UInt64) {
         post("the store answers rooms", atNs: world.nowNs + rooms.below(20_000_000)) { [self] in
             var reply = StoreReply.failed("the store is down or behind")
-            if let marks = try? node.store.watermarks(),
-                query.seen.map({ marks[$0.shard].sequence >= $0.sequence }) ?? true
-            {
-                reply = .rows(node.store.projected.rows(query))
+            if let rows = node.store.read(query) {
+                reply = .rows(rows)
                 rooms.report.storeReads += 1
             }
             machine.core.storeReplied(id, reply, now: node.now)
             wake()
+        }
+    }
+
+    /// Only the clients of wallets attach pools to rooms.
+    private func query(_ pool: PoolName) {
+        let request = Request(
+            ticket: .unassigned, operation: .poolInfo, family: pool.family,
+            pool: .of(pool.family, Text64(pool.id)))
+        world.domains?.ask(request, nil, at: node, core: core) { [self] answer in
+            post("a pool replies to rooms", atNs: world.nowNs) { [self] in
+                machine.core.poolReported(pool, PoolReport(answer), now: node.now)
+                wake()
+            }
         }
     }
 
@@ -177,6 +188,7 @@ final class RoomHost {
             node.cores[core].batch.localCalls += effects.logCalls
             node.scheduleTick(core)
         }
+        for pool in effects.poolQueries { query(pool) }
         for (id, query) in effects.storeQueries { read(query, id: id) }
         for (token, result) in effects.results { waiters.removeValue(forKey: token)?(result) }
         for output in effects.outputs {

@@ -28,6 +28,7 @@ struct StoredWallets {
         var peer: String
         var fen: Fen
         var memo: String
+        var timeMs: UnixMs
     }
 
     let fold: LedgerFold
@@ -56,7 +57,7 @@ struct StoredWallets {
         for row in rows("postings") {
             let posting = Posting(
                 wallet: row.text("wallet"), peer: row.text("peer"), fen: row.number("fen"),
-                memo: row.text("memo"))
+                memo: row.text("memo"), timeMs: row.number("posted_at"))
             postedFen[posting.wallet, default: 0] += posting.fen
             if posting.fen > 0 { credits[row.text("kind"), default: []].append(posting) }
         }
@@ -72,6 +73,11 @@ struct StoredWallets {
     /// The rains with a funder that were created.
     var fundedRains: [LedgerFold.Pool] {
         fold.pools.filter { $0.created && $0.definition.funder != nil }
+    }
+
+    /// Those of them that viewers have sent.
+    var redPackets: [LedgerFold.Pool] {
+        fundedRains.filter { $0.definition.name.description.hasPrefix(MoneyCall.rainPrefix) }
     }
 
     /// The packets that a user has of a rain.

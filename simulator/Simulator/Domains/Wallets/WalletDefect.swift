@@ -13,21 +13,30 @@ public enum WalletDefect: CaseIterable, Sendable {
     case unpaidGrant
     /// An order is paid, and its hold is voided.
     case unpaidOrder
+    /// Request ids leave memory before their retention is over.
+    case forgottenRequest
+    /// Each attempt of a viewer's red packet gets another id.
+    case redPacketPaidTwice
 
     /// The type of the record that carries credits to another shard.
     private static let credits: UInt8 = 3
 
-    func wrap(_ domain: Domain) -> Domain {
+    func wrap(_ domain: Domain, _ settings: WalletSettings = WalletSettings()) -> Domain {
         func wallets(_ defect: FaultyMachine<WalletMachine>.Defect) -> Domain {
             guard domain.holdsMoney else { return domain }
             return domain.with {
                 FaultyMachine(
-                    inner: WalletMachine(WalletSettings(), hasStore: true), defect: defect)
+                    inner: WalletMachine(settings, hasStore: true), defect: defect)
             }
         }
         func rooms(_ defect: FaultyMachine<Rooms.RoomMachine>.Defect) -> Domain {
             guard domain.id == GiftNote.domain else { return domain }
             return domain.with { FaultyMachine(inner: Rooms.RoomMachine(), defect: defect) }
+        }
+        func forgetful() -> Domain {
+            var settings = settings
+            settings.retentionMs = 0
+            return domain.holdsMoney ? .wallets(settings, hasStore: true) : domain
         }
         return switch self {
         case .lostCredit: wallets(.lostMessages(type: Self.credits))
@@ -36,6 +45,8 @@ public enum WalletDefect: CaseIterable, Sendable {
         case .doubledGift: rooms(.doubledMessages(type: GiftNote.recordType))
         case .unpaidGrant: wallets(.missedGrants)
         case .unpaidOrder: wallets(.missedOrders)
+        case .forgottenRequest: forgetful()
+        case .redPacketPaidTwice: domain
         }
     }
 }

@@ -16,6 +16,8 @@ struct WalletOracle {
     let requests: [WalletRequest]
     let users: [String]
     let store: StoredWallets
+    /// How long a shard must remember a request id.
+    let retentionMs: Int64
     /// The reply to `WALLET.INFO` for every wallet that the clients have used.
     let memory: [(wallet: String, info: Value)]
 
@@ -25,7 +27,7 @@ struct WalletOracle {
     }
 
     private func requestProblem() -> String? {
-        requests.lazy.compactMap { $0.problem(effects: $0.stored(store)) }.first
+        requests.lazy.compactMap { $0.problem(in: store, retentionMs: retentionMs) }.first
     }
 
     /// An order is paid or refunded if and only if the money has moved.
@@ -42,11 +44,19 @@ struct WalletOracle {
         return nil
     }
 
-    /// A rain pays each user what it granted, and returns the rest.
+    /// A rain or a viewer's red packet is paid for once, pays each user what it granted, and returns
+    /// the rest to its funder.
     private func rainProblem() -> String? {
         for rain in store.fundedRains {
             let escrow = "escrow:\(rain.definition.name)"
+            let funder = rain.definition.funder?.description ?? ""
             var restFen = rain.definition.amountFen
+            let fundedFen =
+                store.creditedFen("rain_funding") { ($0.peer, $0.wallet) == (funder, escrow) }
+                - store.creditedFen("rain_cancelled") { ($0.peer, $0.wallet) == (escrow, funder) }
+            guard fundedFen == restFen else {
+                return "\(funder) paid \(fundedFen) fen into \(escrow), which has \(restFen)"
+            }
             for user in users {
                 let granted = store.grants(of: user, in: rain.key)?.fen ?? 0
                 let paid = store.creditedFen("rain_payout") {
@@ -57,7 +67,9 @@ struct WalletOracle {
                 }
                 restFen -= granted
             }
-            let returned = store.creditedFen("rain_return") { $0.peer == escrow }
+            let returned = store.creditedFen("rain_return") {
+                ($0.peer, $0.wallet) == (escrow, funder)
+            }
             if returned != restFen { return "\(escrow) returned \(returned) of \(restFen) fen" }
         }
         return nil
@@ -75,7 +87,7 @@ struct WalletOracle {
 
     /// The balances that follow from the requests that took effect. They add up to zero.
     private var impliedFen: [String: Fen] {
-        var moves = requests.filter { $0.stored(store) == 1 }.flatMap(\.moves)
+        var moves = requests.flatMap { repeatElement($0.moves, count: $0.stored(store)).joined() }
         for rain in store.fundedRains {
             let funder = rain.definition.funder?.description ?? ""
             for user in users {

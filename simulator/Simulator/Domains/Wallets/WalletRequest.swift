@@ -12,7 +12,8 @@ final class WalletRequest: CallWatcher {
     }
 
     let label: String
-    /// The outcomes that say that this copy took effect. At most one copy may get one.
+    /// The outcomes that say that this copy took effect. Only one copy may get one while the id
+    /// is remembered.
     private let firstOutcomes: [String]
     /// The outcomes that say that the request has taken effect, now or earlier.
     private let repeatOutcomes: [String]
@@ -20,6 +21,12 @@ final class WalletRequest: CallWatcher {
     let moves: [Move]
     /// How often the store shows the request's effect.
     let stored: (StoredWallets) -> Int
+    /// When the request took effect, if its id leaves memory. It may then take effect again.
+    private var timesMs: ((StoredWallets) -> [UnixMs])?
+    /// The errors that say that the request has taken effect.
+    var repeatErrors: [ErrorCode] = []
+    /// Outcomes other than the repeats that a retry may get after the request was acknowledged.
+    var lateOutcomes: [String] = []
     /// Is given each reply that is not an error.
     var inspect: (Value) -> Void = { _ in }
 
@@ -27,6 +34,8 @@ final class WalletRequest: CallWatcher {
     private var rejections = 0
     private var firsts = 0
     private var repeats = 0
+    /// The reply to a retry that has denied an earlier acknowledgement.
+    private var denial: Value?
 
     init(
         _ label: String, first: [String], repeated: [String] = ["repeat"], moves: [Move] = [],
@@ -38,14 +47,26 @@ final class WalletRequest: CallWatcher {
         self.stored = stored
     }
 
+    /// A request whose id a shard remembers only for the wallets' retention.
+    convenience init(
+        forgettable label: String, first: [String], moves: [Move] = [],
+        timesMs: @escaping (StoredWallets) -> [UnixMs]
+    ) {
+        self.init(label, first: first, moves: moves) { timesMs($0).count }
+        self.timesMs = timesMs
+    }
+
+    var isAcknowledged: Bool { firsts + repeats > 0 }
+
     func delivered() { copies += 1 }
 
     func replied(_ result: CallResult) {
         switch result {
+        case .error(let code, _) where repeatErrors.contains(code): repeats += 1
         case .error(let code, _): if code != .unknown { rejections += 1 }
         case .value(let value):
             inspect(value)
-            let outcome = value[0].text ?? ""
+            let outcome = Self.outcome(of: value)
             if firstOutcomes.contains(outcome) {
                 firsts += 1
             } else if repeatOutcomes.contains(outcome) {
@@ -56,11 +77,30 @@ final class WalletRequest: CallWatcher {
         }
     }
 
-    /// Nil if the replies agree with the number of times that the request took effect.
-    func problem(effects: Int) -> String? {
-        let least = firsts + repeats > 0 ? 1 : 0
-        let most = rejections == copies ? 0 : 1
-        guard firsts > 1 || effects < least || effects > most else { return nil }
+    /// Takes the final reply to a retry that was sent after an acknowledgement; null after an error.
+    func repliedLate(_ value: Value) {
+        let isAllowed =
+            value == .null
+            ? !repeatErrors.isEmpty
+            : (repeatOutcomes + lateOutcomes).contains(Self.outcome(of: value))
+        if timesMs == nil, !isAllowed { denial = value }
+    }
+
+    private static func outcome(of value: Value) -> String {
+        value[0].text ?? value["outcome"].text ?? ""
+    }
+
+    /// Nil if the replies agree with the times that the request took effect.
+    func problem(in store: StoredWallets, retentionMs: Int64) -> String? {
+        if let denial { return "\(label) was acknowledged, and a later retry got \(denial)" }
+        let times = timesMs?(store).sorted() ?? []
+        if let gapMs = zip(times.dropFirst(), times).map({ $0 - $1 }).min(), gapMs < retentionMs {
+            return "\(label) took effect twice within \(gapMs) ms"
+        }
+        let effects = stored(store)
+        let least = max(firsts, min(repeats, 1))
+        let most = min(copies - rejections, timesMs == nil ? 1 : .max)
+        guard effects < least || effects > most else { return nil }
         return "\(label) took effect \(effects) times; of its \(copies) copies, \(firsts) were "
             + "acknowledged as new, \(repeats) as repeats, and \(rejections) were rejected"
     }

@@ -1,3 +1,4 @@
+import EdgeCore
 import EdgeLedger
 import EdgeMemory
 import EdgeTypes
@@ -5,7 +6,9 @@ import EdgeTypes
 /// The clients of rains with a funder, and of orders that are paid from wallets.
 extension WalletWorkload {
     static let skuPrefix = "wallet-sku-"
-    private static let skuCount = 2
+    /// Providers pay its orders, so they move no money in wallets.
+    private static let providerSKU = "provider-sku"
+    private static let skus = ["\(skuPrefix)0", "\(skuPrefix)1", providerSKU]
     private static let priceFen: Fen = 210
     private static let holdMs: UInt64 = 2_000
 
@@ -31,18 +34,22 @@ extension WalletWorkload {
                     $0.key == key && $0.definition.funder?.description == funder
                 }
             })
-        insist(
+        submit(
             ["RAIN.CREATE", name, "FROM", funder] + terms, request,
-            finalErrors: [.insufficient, .exists], mayGiveUp: true
+            finalErrors: [.insufficient, .exists]
         ) { [unowned self] reply in
-            guard reply != .null else { return }
-            for user in Self.users where driver.below(5) > 0 {
-                later(ms: driver.below(1_000)) { [unowned self] in grab(name, key, user) }
-            }
-            // Some rains stay open until the audit, through the last power loss.
-            guard driver.below(4) > 0 else { return }
-            later(ms: driver.below(2_000)) { [unowned self] in insist(["RAIN.CLOSE", name]) }
+            if reply != .null { grabAndClose(name) }
         }
+    }
+
+    func grabAndClose(_ name: String) {
+        let key = PoolKey.of(.rain, Text64(name))
+        for user in Self.users where driver.below(5) > 0 {
+            later(ms: driver.below(1_000)) { [unowned self] in grab(name, key, user) }
+        }
+        // Some rains stay open until the audit, through the last power loss.
+        guard driver.below(4) > 0 else { return }
+        later(ms: driver.below(2_000)) { [unowned self] in insist(["RAIN.CLOSE", name]) }
     }
 
     private func grab(_ name: String, _ key: PoolKey, _ user: String) {
@@ -51,8 +58,7 @@ extension WalletWorkload {
             WalletRequest(label, first: ["granted"]) {
                 Int($0.grants(of: user, in: key)?.packets ?? 0)
             })
-        insist(["RAIN.GRAB", name, user], request, finalErrors: [.noRain], mayGiveUp: true) {
-            [unowned self] reply in
+        submit(["RAIN.GRAB", name, user], request, finalErrors: [.noRain]) { [unowned self] reply in
             guard let fen = reply[1].number, fen > 0 else { return }
             expect("the payout of \(fen) fen for \(label)") {
                 $0.credits("rain_payout").count {
@@ -76,20 +82,26 @@ extension WalletWorkload {
 
     // MARK: Orders
 
-    /// With replicas, a blackout can lose the second SKU's unpaid orders.
+    /// With replicas, a blackout can lose the second SKU's unpaid orders. Where orders are archived,
+    /// the SKUs close while payments and refunds are still coming.
     func createSKUs() {
-        for number in 0..<Self.skuCount {
+        for (number, sku) in Self.skus.enumerated() {
             let isReplicated = number == 1 && driver.world.scenario.replicas > 1
             insist([
-                "STOCK.CREATE", "\(Self.skuPrefix)\(number)", "UNITS", "60", "LIMIT", "20",
+                "STOCK.CREATE", sku, "UNITS", "60", "LIMIT", "20",
                 "PRICE", "\(Self.priceFen)", "HOLD", "\(Self.holdMs / 1_000)", "SLICES", "2",
                 "DURABILITY", isReplicated ? "replicated" : "journal",
-            ])
+            ]) { [unowned self] _ in
+                guard driver.world.scenario.archiveOrdersAfterNs > 0 else { return }
+                later(ms: 4_000 + driver.below(8_000)) { [unowned self] in
+                    insist(["STOCK.CLOSE", sku], finalErrors: [.noStock])
+                }
+            }
         }
     }
 
     func order() {
-        let sku = "\(Self.skuPrefix)\(driver.below(UInt64(Self.skuCount)))"
+        let sku = pick(Self.skus)
         let (user, quantity) = (pick(Self.users), 1 + Fen(driver.below(2)))
         let words = ["STOCK.RESERVE", sku, user, "\(quantity)", "reserve-\(nextSerial())"]
         insist(words, finalErrors: [.noStock], mayGiveUp: true) { [unowned self] reply in
@@ -100,6 +112,9 @@ extension WalletWorkload {
                 from: "user:\(user)", to: Self.shop, fen: quantity * Self.priceFen)
             // The payment comes at once, as the order expires, or late.
             let waitMs = pick([0, 0, 0, Self.holdMs - driver.below(20), Self.holdMs + 300])
+            guard sku != Self.providerSKU else {
+                return later(ms: waitMs) { [unowned self] in payThroughProvider(order, move.fen) }
+            }
             later(ms: waitMs) { [unowned self] in pay(order, move) }
             let rivalMs = waitMs + driver.below(6)
             switch driver.below(5) {
@@ -113,6 +128,16 @@ extension WalletWorkload {
         }
     }
 
+    private func payThroughProvider(_ order: String, _ fen: Fen) {
+        guard let id = OrderID(text: order) else { preconditionFailure("not an order: \(order)") }
+        let payment = "payment-\(nextSerial())"
+        let request = record(
+            WalletRequest("\(payment) of order \(order)", first: ["paid", "late"]) {
+                $0.payments.count { $0.payment == Text64(payment) && $0.bought }
+            })
+        submit(callback(payment, fen, for: .order(id)), request)
+    }
+
     private func pay(_ order: String, _ move: WalletRequest.Move) {
         let payment = "pay-\(nextSerial())"
         let request = record(
@@ -121,13 +146,15 @@ extension WalletWorkload {
             })
         let words = ["ORDER.PAY", order, payment, "WALLET", move.to]
         duplicate(words, request)
-        insist(words, request, finalErrors: [.noOrder], mayGiveUp: true) { [unowned self] reply in
+        // The wallets forget a purchase once it is refunded in full, and the pools once it is archived.
+        if driver.world.scenario.archiveOrdersAfterNs > 0 { request.lateOutcomes = ["returned"] }
+        submit(words, request, finalErrors: [.noOrder]) { [unowned self] reply in
             guard ["paid", "late", "repeat"].contains(reply[0].text) else { return }
             // The amounts differ, so they identify the refunds. Together they can exceed the payment.
             for thirds in [1, 2, 3] as [Fen] where driver.below(3) == 0 {
                 let refund = WalletRequest.Move(
                     from: move.to, to: move.from, fen: move.fen * thirds / 3)
-                later(ms: pick([0, 2, 900])) { [unowned self] in self.refund(order, refund) }
+                later(ms: pick([0, 2, 900, 5_000])) { [unowned self] in self.refund(order, refund) }
             }
         }
     }
@@ -140,14 +167,15 @@ extension WalletWorkload {
             })
         let words = ["ORDER.REFUND", order, id, "\(move.fen)"]
         duplicate(words, request)
-        insist(words, request, finalErrors: [.badArgument], mayGiveUp: true)
+        submit(words, request, finalErrors: [.badArgument])
     }
 
     /// Sometimes sends further copies, at growing intervals, to meet a charge in each of its steps.
     private func duplicate(_ words: [String], _ request: WalletRequest) {
         guard driver.below(3) == 0 else { return }
+        let call = DomainCall(words, driver.world)
         for delayMs: UInt64 in [2, 4, 6, 9, 14, 22, 35, 55, 90, 150] {
-            later(ms: delayMs) { [unowned self] in driver.send(words, watcher: request) { _ in } }
+            later(ms: delayMs) { [unowned self] in driver.send(call, watcher: request) { _ in } }
         }
     }
 }

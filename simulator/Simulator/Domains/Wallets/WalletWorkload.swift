@@ -1,6 +1,9 @@
+import EdgeCore
 import EdgeLedger
 import EdgeMachine
+import EdgeMemory
 import EdgeTypes
+import Wallets
 
 /// Clients that compete for the money of a few poor wallets, in every way that money can move.
 ///
@@ -28,6 +31,7 @@ final class WalletWorkload: DomainWorkload {
     var wallets =
         WalletWorkload.users.map { "user:\($0)" }
         + [hotWallet, shop, feeWallet, giftWallet, "external:\(provider)"]
+    var redPacketRates = UserBuckets(RainSend.rate, users: 16)
     private var serial = 0
     /// The requests without a final reply, and the steps that clients have scheduled.
     private var pending = 0
@@ -39,7 +43,7 @@ final class WalletWorkload: DomainWorkload {
         self.driver = driver
         for user in Self.users { later(ms: 0) { [unowned self] in topUp("user:\(user)") } }
         later(ms: 0) { [unowned self] in
-            prepareGifts()
+            prepareRooms()
             createSKUs()
         }
         for _ in 0..<Self.clients { later(ms: 500 + driver.below(500), act) }
@@ -53,13 +57,14 @@ final class WalletWorkload: DomainWorkload {
 
     private func act() {
         guard driver.isBusy, serial < Self.amountCount - 100 else { return }
-        switch driver.below(20) {
+        switch driver.below(22) {
         case 0...1: topUp(anyPayer())
         case 2...5: transfer()
         case 6...8: hold()
         case 9...12: sendGift()
         case 13: rain()
         case 14...17: order()
+        case 18...19: sendRedPacket()
         default: readBalance(pick(wallets)) { _ in }
         }
         // Bursts make requests race each other.
@@ -100,28 +105,28 @@ final class WalletWorkload: DomainWorkload {
         return request
     }
 
-    /// Sends a command once.
+    /// Sends a call once.
     ///
     /// - Parameters:
     ///   - finalErrors: the errors that the command may get for good. Other such errors are bugs.
     ///   - retry: runs a little later if there was no reply, or an error that may pass.
     ///   - done: gets the reply, or null after a final error.
-    func attempt(
-        _ words: [String], _ request: WalletRequest?, finalErrors: [ErrorCode] = [],
+    private func attempt(
+        _ call: DomainCall, _ request: WalletRequest?, finalErrors: [ErrorCode],
         retry: @escaping () -> Void, done: @escaping (Value) -> Void
     ) {
         pending += 1
         // An impatient client retries while its first attempt is still under way.
         let timeoutMs = driver.isBusy && driver.below(8) == 0 ? 1 + driver.below(10) : 2_000
-        driver.send(words, timeoutMs: timeoutMs, watcher: request) { [unowned self] result in
+        driver.send(call, timeoutMs: timeoutMs, watcher: request) { [unowned self] result in
             switch result {
             case .value(let value): done(value)
             case .error(let code, _) where finalErrors.contains(code): done(.null)
             case nil: later(ms: driver.below(5), retry)
-            case .error(.tryAgain, _), .error(.unknown, _), .error(.full, _):
+            case .error(.tryAgain, _), .error(.unknown, _), .error(.full, _), .error(.throttled, _):
                 later(ms: 50 + driver.below(700), retry)
             case .error(let code, let text):
-                fail("\(words.joined(separator: " ")) failed with \(code): \(text)")
+                fail("\(call.text) failed with \(code): \(text)")
             }
             finishStep()
         }
@@ -132,11 +137,42 @@ final class WalletWorkload: DomainWorkload {
         _ words: [String], _ request: WalletRequest? = nil, finalErrors: [ErrorCode] = [],
         mayGiveUp: Bool = false, done: @escaping (Value) -> Void = { _ in }
     ) {
+        let call = DomainCall(words, driver.world)
+        insist(call, request, finalErrors: finalErrors, mayGiveUp: mayGiveUp, done: done)
+    }
+
+    func insist(
+        _ call: DomainCall, _ request: WalletRequest?, finalErrors: [ErrorCode] = [],
+        mayGiveUp: Bool = false, done: @escaping (Value) -> Void = { _ in }
+    ) {
         let retry = { [unowned self] in
             if mayGiveUp, driver.below(6) == 0 { return }
-            insist(words, request, finalErrors: finalErrors, mayGiveUp: mayGiveUp, done: done)
+            insist(call, request, finalErrors: finalErrors, mayGiveUp: mayGiveUp, done: done)
         }
-        attempt(words, request, finalErrors: finalErrors, retry: retry, done: done)
+        attempt(call, request, finalErrors: finalErrors, retry: retry, done: done)
+    }
+
+    /// Sends a request that moves money, and may give up. Some clients send it again seconds later,
+    /// when its id, its pool or its order may have left memory.
+    func submit(
+        _ call: DomainCall, _ request: WalletRequest, finalErrors: [ErrorCode] = [],
+        done: @escaping (Value) -> Void = { _ in }
+    ) {
+        insist(call, request, finalErrors: finalErrors, mayGiveUp: true, done: done)
+        guard driver.below(3) == 0 else { return }
+        later(ms: pick([1_500, 4_000, 6_000])) { [unowned self] in
+            let wasAcknowledged = request.isAcknowledged
+            insist(call, request, finalErrors: finalErrors, mayGiveUp: true) {
+                if wasAcknowledged { request.repliedLate($0) }
+            }
+        }
+    }
+
+    func submit(
+        _ words: [String], _ request: WalletRequest, finalErrors: [ErrorCode] = [],
+        done: @escaping (Value) -> Void = { _ in }
+    ) {
+        submit(DomainCall(words, driver.world), request, finalErrors: finalErrors, done: done)
     }
 
     func checkBalance(_ balance: Value, of wallet: String) {
@@ -167,9 +203,7 @@ final class WalletWorkload: DomainWorkload {
         let deadlineMs = auditDeadlineMs ?? latestMs + Self.settlingMs
         auditDeadlineMs = deadlineMs
         if !memory.isEmpty {
-            let oracle = WalletOracle(
-                requests: requests, users: Self.users, store: store, memory: memory)
-            guard let problem = oracle.problem else { return true }
+            guard let problem = problem(in: store) else { return true }
             world.note("wallets have not settled: \(problem)")
             if clocksMs.allSatisfy({ $0 > deadlineMs }) { fail(problem) }
         }
@@ -183,11 +217,31 @@ final class WalletWorkload: DomainWorkload {
         return false
     }
 
+    private func problem(in store: StoredWallets) -> String? {
+        WalletOracle(
+            requests: requests, users: Self.users, store: store,
+            retentionMs: driver.world.scenario.walletSettings.retentionMs, memory: memory
+        ).problem
+    }
+
     func ended() {
         let store = StoredWallets(driver.world.nodes[0].store)
+        // Pools are archived after the audit, and that must move no money.
+        if driver.world.scenario.isArchiving, let problem = problem(in: store) { fail(problem) }
         let kinds = ["top_up", "transfer", "capture", "gift", "rain_payout", "order", "refund"]
-        let counts = kinds.map { "\(store.credits($0).count) \($0)" }
+        let counts =
+            kinds.map { "\(store.credits($0).count) \($0)" }
+            + ["\(store.redPackets.count) red packets"]
         driver.world.note("postings: \(counts.joined(separator: ", "))")
         if store.credits("top_up").isEmpty { fail("no wallet ever had money") }
+    }
+}
+
+extension Scenario {
+    /// Where pools leave memory, so do request ids, ended holds and providers' payments.
+    var walletSettings: WalletSettings {
+        var settings = WalletSettings()
+        if isArchiving { settings.retentionMs = 2_000 }
+        return settings
     }
 }

@@ -1,0 +1,81 @@
+import EdgeCore
+import EdgeLedger
+import EdgeMachine
+import EdgeReconciler
+import EdgeTypes
+import Rooms
+
+/// One event loop, for one life of its process, as it carries out the steps of `Procedure`s.
+///
+/// A procedure waits while the process is paused, and dies with it.
+struct SimulatedListener {
+    private unowned let driver: DomainDriver
+    private unowned let node: SimulatedNode
+    private let core: Int
+    private let boot: Int
+
+    init(_ driver: DomainDriver, _ node: SimulatedNode, core: Int) {
+        self.driver = driver
+        self.node = node
+        self.core = core
+        boot = node.boot
+    }
+
+    func run(_ procedure: any Procedure, then: @escaping (CoreAnswer) -> Void) {
+        perform(procedure.start(), of: procedure, then: then)
+    }
+
+    private func perform(
+        _ step: ProcedureStep, of procedure: any Procedure, then: @escaping (CoreAnswer) -> Void
+    ) {
+        func resume(_ answer: CoreAnswer) {
+            // Some gaps are long, so that faults fall between two steps.
+            post(afterMs: driver.below(driver.below(8) == 0 ? 400 : 3)) {
+                var procedure = procedure
+                let next = procedure.resume(with: answer)
+                perform(next, of: procedure, then: then)
+            }
+        }
+        switch step {
+        case .command(let command, let given):
+            guard let (request, payload) = try? command.request(given, .unassigned) else {
+                preconditionFailure("the arguments of \(command.spec.name) are too long")
+            }
+            driver.ask(request, .command(payload), at: node, core: core, then: resume)
+        case .pools(let request, let payload):
+            driver.ask(request, payload, at: node, core: core, then: resume)
+        case .room(let call):
+            // The rooms' hosts are gone once the clients have finished.
+            guard let hosts = driver.world.rooms?.hosts[node.index], core < hosts.count else {
+                return
+            }
+            hosts[core].submit(call) { result in
+                let (shape, error, body) = result.reply(isForHTTP: true)
+                resume(CoreAnswer(Reply(ticket: .unassigned, shape: shape, error: error), body))
+            }
+        case .read(let query, let reply):
+            post(afterMs: driver.below(20)) {
+                resume(node.store.read(query).map(reply) ?? .storeIsDown)
+            }
+        case .reply(let answer): then(answer)
+        }
+    }
+
+    private func post(afterMs: UInt64, _ action: @escaping () -> Void) {
+        driver.after(ms: afterMs) {
+            guard driver.world.alive(node.index, boot) != nil, !node.isHalted else { return }
+            if node.isRunning { return action() }
+            node.backlog.append(.domains { post(afterMs: 0, action) })
+        }
+    }
+}
+
+extension StoreModel {
+    /// The rows of a projection's table; nil while the store is down, or behind the query.
+    func read(_ query: RowQuery) -> [[Projection.Cell]]? {
+        guard let marks = try? watermarks(),
+            query.seen.map({ marks[$0.shard].sequence >= $0.sequence }) ?? true
+        else { return nil }
+        return projected.rows(query)
+    }
+}
