@@ -65,7 +65,7 @@ let modulesByFolder: KeyValuePairs<String, [String]> = [
     "Domains/Pools": ["EdgeLedger"],
     "Domains/Rooms": ["RoomTypes", "ViewerProtocol", "WordFilter"],
     "Log": ["EdgeMachine", "EdgeCluster", "EdgeJournal", "TopologyFiles"],
-    "Base": ["EdgeWire", "EdgeMemory", "EdgeTypes", "StrictYAML", "Quantities"],
+    "Base": ["EdgeWire", "EdgeMemory", "EdgeTypes", "JSON", "StrictYAML", "Quantities"],
     "Base/C": [
         "CChecksum", "CCurl", "CHiredis", "CLoad", "CMariaDB", "COpenSSL", "CPrefetch",
         "CSendRing", "CZstd",
@@ -93,6 +93,9 @@ var targets: [Target] = [
     // Times, money, durations and counts as people write them, for every entrance.
     .target(name: "Quantities", swiftSettings: strict),
     .testTarget(name: "QuantitiesTests", dependencies: ["Quantities"], swiftSettings: strict),
+    .target(name: "JSON", dependencies: ["EdgeMemory", "EdgeTypes"], swiftSettings: strict),
+    .testTarget(
+        name: "JSONTests", dependencies: ["JSON", "EdgeMemory", "EdgeTypes"], swiftSettings: strict),
     .target(
         name: "EdgeWire", dependencies: ["Quantities", "EdgeMemory", "EdgeTypes"],
         swiftSettings: strict),
@@ -105,10 +108,10 @@ var targets: [Target] = [
         ],
         swiftSettings: strict),
     domain("Locks"),
-    domain("Timers", uses: ["Quantities", "ViewerProtocol"]),
+    domain("Timers", uses: ["Quantities", "JSON"]),
     domain("RateLimits"),
     domain("Inboxes", uses: ["RoomTypes"]),
-    domain("Wallets", uses: ["RoomTypes", "EdgeCluster", "Quantities", "ViewerProtocol"]),
+    domain("Wallets", uses: ["RoomTypes", "EdgeCluster", "Quantities", "JSON"]),
     // What rooms, inboxes and wallets all know: ids, and the messages between them.
     .target(
         name: "RoomTypes", dependencies: ["EdgeMachine", "EdgeWire", "EdgeMemory", "EdgeTypes"],
@@ -126,12 +129,12 @@ var targets: [Target] = [
         swiftSettings: strict),
     .target(name: "WordFilter", exclude: ["generate-tables.py"], swiftSettings: strict),
     // Centrifugo's client protocol, in JSON and Protobuf.
-    .target(name: "ViewerProtocol", dependencies: ["EdgeMemory"], swiftSettings: strict),
+    .target(name: "ViewerProtocol", dependencies: ["JSON", "EdgeMemory"], swiftSettings: strict),
     .target(
         name: "Rooms",
         dependencies: [
             "RoomTypes", "EdgeMachine", "ViewerProtocol", "WordFilter", "EdgeWire", "EdgeMemory",
-            "EdgeTypes",
+            "EdgeTypes", "JSON",
         ],
         exclude: ["README.md", "RoomTypes", "ViewerProtocol", "WordFilter"],
         swiftSettings: strict),
@@ -145,8 +148,7 @@ var targets: [Target] = [
         name: "EdgeReconciler",
         dependencies: [
             "Timers", "Rooms", "Inboxes", "Wallets", "EdgeMachine", "EdgeJournal", "EdgeLedger",
-            "EdgeWire",
-            "EdgeMemory", "EdgeTypes",
+            "EdgeWire", "JSON", "EdgeMemory", "EdgeTypes",
         ],
         swiftSettings: strict),
     // How a node comes back, in the server and in the simulator.
@@ -165,6 +167,7 @@ var targets: [Target] = [
             "EdgeRecovery", "EdgeCore", "EdgeReconciler", "EdgeJournal", "EdgeLedger", "EdgeWire",
             "Pools", "EdgeCluster", "EdgeMemory", "EdgeTypes", "Rooms", "ViewerProtocol",
             "EdgeMachine", "Locks", "Timers", "RateLimits", "Inboxes", "RoomTypes", "Wallets",
+            "JSON",
         ],
         path: "simulator/Simulator", exclude: ["Domains/Rooms/README.md"], swiftSettings: strict),
     .executableTarget(
@@ -212,7 +215,7 @@ var targets: [Target] = [
         swiftSettings: strict),
     .testTarget(name: "WordFilterTests", dependencies: ["WordFilter"], swiftSettings: strict),
     .testTarget(
-        name: "ViewerProtocolTests", dependencies: ["ViewerProtocol", "EdgeMemory"],
+        name: "ViewerProtocolTests", dependencies: ["ViewerProtocol", "JSON", "EdgeMemory"],
         swiftSettings: strict),
     .testTarget(
         name: "RoomsTests",
@@ -330,7 +333,7 @@ if !coreOnly {
                 "EdgeRecovery", "EdgeCore", "EdgeJournal", "EdgeReconciler", "EdgeStores",
                 "EdgeLedger", "EdgeWire", "Pools", "EdgeCluster", "EdgeMemory", "EdgeTypes",
                 "Rooms", "EdgeMachine", "ViewerProtocol", "WordFilter", "EdgeWebSocket", "COpenSSL",
-                "Quantities", "Timers", "RoomTypes", "Wallets", "CSendRing",
+                "Quantities", "Timers", "RoomTypes", "Wallets", "CSendRing", "JSON",
                 .product(name: "NIOConcurrencyHelpers", package: "swift-nio"),
                 .product(name: "NIOCore", package: "swift-nio"),
                 .product(name: "NIOPosix", package: "swift-nio"),
@@ -347,7 +350,7 @@ if !coreOnly {
             dependencies: [
                 "EdgeServer", "EdgeCore", "EdgeJournal", "EdgeReconciler", "EdgeStores",
                 "EdgeLedger", "EdgeWire", "EdgeCluster", "EdgeMemory", "EdgeTypes", "Rooms",
-                "EdgeMachine", "ViewerProtocol", "Quantities", "Pools",
+                "EdgeMachine", "JSON", "Quantities", "Pools",
                 .product(name: "NIOCore", package: "swift-nio"),
                 .product(name: "NIOPosix", package: "swift-nio"),
                 .product(name: "NIOHTTP1", package: "swift-nio"),
@@ -362,7 +365,7 @@ if !coreOnly {
         .target(
             name: "Market",
             dependencies: [
-                "DownpourClient", "WordFilter", "CCurl", "CMariaDB", "COpenSSL",
+                "DownpourClient", "WordFilter", "JSON", "CCurl", "CMariaDB", "COpenSSL",
                 .product(name: "ArgumentParser", package: "swift-argument-parser"),
                 .product(name: "GRDB", package: "GRDB.swift"),
                 .product(name: "Hummingbird", package: "hummingbird"),
@@ -384,7 +387,7 @@ if !coreOnly {
                 "EdgeServer", "EdgeCore", "EdgeCluster", "EdgeStores", "EdgeReconciler",
                 "EdgeJournal", "EdgeLedger", "EdgeWire", "Pools", "EdgeMemory", "EdgeTypes",
                 "COpenSSL", "ScenarioFiles", "CapacitySimulator", "Simulator", "TopologyFiles",
-                "StrictYAML", "Rooms", "EdgeMachine", "Quantities", "Timers", "ViewerProtocol",
+                "StrictYAML", "Rooms", "EdgeMachine", "Quantities", "Timers", "JSON",
                 "EdgeAdmin", "Wallets", "CLoad", "Market",
                 .product(name: "ArgumentParser", package: "swift-argument-parser"),
                 .product(name: "NIOCore", package: "swift-nio"),
@@ -502,7 +505,7 @@ if fuzzes {
         fuzzer("FuzzJournal", ["EdgeJournal", "EdgeWire"]),
         fuzzer("FuzzReplay", ["EdgeCore", "EdgeWire"]),
         fuzzer("FuzzBus", ["EdgeWire"]),
-        fuzzer("FuzzViewer", ["Rooms", "Inboxes", "EdgeMachine", "ViewerProtocol"]),
+        fuzzer("FuzzViewer", ["Rooms", "Inboxes", "EdgeMachine", "ViewerProtocol", "JSON"]),
         fuzzer("FuzzRoomMessages", ["Rooms", "Inboxes", "EdgeMachine", "ViewerProtocol"]),
     ]
     if !coreOnly {

@@ -139,9 +139,6 @@ struct TokenTests {
             bytes[next(below: bytes.count)] = UInt8(next(below: 256))
             let result = verify(verifier, String(decoding: bytes, as: UTF8.self))
             #expect(bytes == token || !result.isSuccess, "seed \(seed)")
-            var json = Array(#"{"a":[1,{"b":"\u00e9\n"}],"c":-1.5e+3,"d":true}"#.utf8)
-            json[next(below: json.count)] = UInt8(next(below: 256))
-            _ = json.withUnsafeBytes { JSONReader.object($0) }
             var claims = Array(#"{"sub":"\ud83d\ude00","exp":2.5e+3,"aud":["a",{"b":null}]}"#.utf8)
             claims[next(below: claims.count)] = UInt8(next(below: 128))
             let cut = claims.dropLast(next(below: 2) * next(below: claims.count))
@@ -152,43 +149,6 @@ struct TokenTests {
 
 extension Result {
     fileprivate var isSuccess: Bool { if case .success = self { true } else { false } }
-}
-
-@Suite("JSON")
-struct JSONReaderTests {
-    private func read(_ text: String) -> [String: JSONReader.Scalar]? {
-        let fields = Array(text.utf8).withUnsafeBytes { JSONReader.object($0) }
-        return fields.map { Dictionary(uniqueKeysWithValues: $0.map { ($0.key, $0.value) }) }
-    }
-
-    @Test("one object is read, values as they stand")
-    func object() {
-        #expect(
-            read(#" {"a" : 1.5e3 , "b":"\u00e9\ud83d\ude00\/" ,"c":[[],{}] ,"d":null} "#) == [
-                "a": .number("1.5e3"), "b": .text("é😀/"), "c": .nested, "d": .null,
-            ])
-        #expect(read("{}") == [:])
-    }
-
-    @Test(
-        "what is not exactly one valid object is nothing",
-        arguments: [
-            "", "1", "[]", "{", "{}x", "{}{}", #"{"a"}"#, #"{"a":}"#, #"{"a":01}"#, #"{"a":1,}"#,
-            #"{"a":1.}"#, #"{"a":.5}"#, #"{"a":+1}"#, #"{"a":1e}"#, #"{a:1}"#, #"{"a":'b'}"#,
-            #"{"a":"\x"}"#, #"{"a":"\ud800"}"#, #"{"a":"\udc00"}"#, "{\"a\":\"\n\"}",
-            #"{"a":tru}"#, #"{"a":1,"a":2}"#, #"{"a":nan}"#,
-        ])
-    func invalid(_ text: String) { #expect(read(text) == nil) }
-
-    @Test("nesting is bounded")
-    func depth() {
-        let deep = String(repeating: "[", count: 100_000)
-        #expect(read("{\"a\":\(deep)") == nil)
-        let open = String(repeating: "[", count: 15)
-        let shut = String(repeating: "]", count: 15)
-        #expect(read("{\"a\":\(open)\(shut)}") != nil)
-        #expect(read("{\"a\":[\(open)\(shut)]}") == nil)
-    }
 }
 
 @Suite("Dates and buckets")

@@ -1,10 +1,7 @@
 import EdgeMemory
+import JSON
 import Testing
 import ViewerProtocol
-
-private func isValid(_ bytes: [UInt8]) -> Bool {
-    bytes.withUnsafeBytes { JSONSlice(validating: $0) != nil }
-}
 
 /// Each command of a frame as `id kind channel epoch offset`; nil if the frame is malformed.
 private func read(_ frame: [UInt8], _ format: WireFormat) -> [String]? {
@@ -28,37 +25,6 @@ private func read(_ frame: [UInt8], _ format: WireFormat) -> [String]? {
 
 @Suite("The client protocol")
 struct ViewerProtocolTests {
-    @Test(
-        "text that is not exactly one JSON value is rejected",
-        arguments: [
-            "", "{", "{}}", "[1,]", "{\"a\"}", "{a:1}", "01", "1.", "-", "1e", "tru", "\"a",
-            "\"\\x\"", "\"\\u12\"", "\"a\nb\"",
-            String(repeating: "[", count: 33) + String(repeating: "]", count: 33),
-        ])
-    func invalid(text: String) { #expect(!isValid(Array(text.utf8))) }
-
-    @Test(
-        "overlong forms, surrogates and cut characters are not UTF-8",
-        arguments: [[0xc0, 0x80], [0xed, 0xa0, 0x80], [0xe4, 0xb8], [0xf4, 0x90, 0x80, 0x80]]
-            as [[UInt8]])
-    func notUTF8(bytes: [UInt8]) { #expect(!isValid([0x22] + bytes + [0x22])) }
-
-    @Test("compacting removes white space between tokens only")
-    func compacts() {
-        let text = Array(" {\n \"a b\\\\\" : [ 1.50 , \"\\\" c\" ] }".utf8)
-        let compact = text.withUnsafeBytes { JSONSlice(validating: $0)?.compacted() }
-        #expect(compact == Array(#"{"a b\\":[1.50,"\" c"]}"#.utf8))
-    }
-
-    @Test("escapes are decoded, and half a surrogate pair is no text")
-    func escapes() {
-        func text(_ json: String) -> [UInt8]? {
-            Array(json.utf8).withUnsafeBytes { JSONSlice(validating: $0)?.text?.bytes }
-        }
-        #expect(text(#""\u7ea2\ud83e\udde7\n""#) == Array("红🧧\n".utf8))
-        #expect(text(#""\ud83e""#) == nil)
-    }
-
     @Test("both encodings give the same commands, and unknown fields are ignored")
     func sameCommands() {
         let json =

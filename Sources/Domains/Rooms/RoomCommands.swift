@@ -2,6 +2,7 @@ public import EdgeMachine
 import EdgeMemory
 import EdgeTypes
 import EdgeWire
+import JSON
 import RoomTypes
 import ViewerProtocol
 

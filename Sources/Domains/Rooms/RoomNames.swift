@@ -1,6 +1,6 @@
 import EdgeTypes
+import JSON
 import RoomTypes
-import ViewerProtocol
 
 extension RoomID {
     /// Reads the channel name `room:ID`.

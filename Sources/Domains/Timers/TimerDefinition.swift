@@ -1,7 +1,7 @@
 import EdgeMachine
 import EdgeTypes
+import JSON
 import Quantities
-import ViewerProtocol
 
 /// What `TIMER.SET` says of a timer.
 struct TimerDefinition: Equatable, Sendable {

@@ -1,3 +1,5 @@
+import JSON
+
 /// A command of MongoDB in JSON, whose interpolated values are numbers and strings.
 ///
 /// Operators and extended JSON are keys, and only the literal text has keys. So a user's text cannot
@@ -19,15 +21,5 @@ struct MongoCommand: Sendable, ExpressibleByStringInterpolation, StringInterpola
         json += "[" + numbers.map { String($0) }.joined(separator: ",") + "]"
     }
 
-    mutating func appendInterpolation(_ text: String) {
-        json += "\""
-        for scalar in text.unicodeScalars {
-            if scalar.value < 0x20 || scalar == "\"" || scalar == "\\" {
-                json += (scalar.value < 0x10 ? "\\u000" : "\\u00") + String(scalar.value, radix: 16)
-            } else {
-                json.unicodeScalars.append(scalar)
-            }
-        }
-        json += "\""
-    }
+    mutating func appendInterpolation(_ text: String) { json += JSONWriter.quoted(text) }
 }

@@ -2,8 +2,8 @@ import EdgeTypes
 import EdgeWire
 import Foundation
 import Hummingbird
+import JSON
 import Quantities
-import ViewerProtocol
 
 /// A JSON object of a request: every key is known, and asked for by type.
 struct AdminBody {

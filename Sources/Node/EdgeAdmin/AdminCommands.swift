@@ -4,8 +4,8 @@ import EdgeServer
 import EdgeTypes
 import Foundation
 import Hummingbird
+import JSON
 import Rooms
-import ViewerProtocol
 
 /// The routes of the commands that are declared by a `CommandSpec`.
 enum AdminCommands {

@@ -429,7 +429,7 @@ public final class BatchBooks {
 
     private func event(
         _ header: EntryHeader, _ type: String, _ record: OrderRecord,
-        _ more: [(String, EventValue)]
+        _ more: [(StaticString, EventValue)]
     ) throws(HistoryFault) {
         let name = try named(header, record.pool)
         guard name.family == .stock else {
@@ -446,7 +446,8 @@ public final class BatchBooks {
     }
 
     private func add(
-        _ header: EntryHeader, _ type: String, _ subject: Text64, _ fields: [(String, EventValue)]
+        _ header: EntryHeader, _ type: String, _ subject: Text64,
+        _ fields: [(StaticString, EventValue)]
     ) {
         events.append(
             EventRow(

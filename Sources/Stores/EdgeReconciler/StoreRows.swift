@@ -1,5 +1,6 @@
 public import EdgeLedger
 public import EdgeTypes
+import JSON
 
 // Rows of a store as values, whatever engine holds them.
 
@@ -115,19 +116,17 @@ enum EventValue {
     case integer(Int64)
     case flag(Bool)
 
-    static func json(_ fields: [(String, EventValue)]) -> String {
-        var out = "{"
-        for (key, value) in fields {
-            if out.utf8.count > 1 { out += "," }
-            out += "\"\(key)\":"
-            switch value {
-            case .text(let text): out += CloudEvent.quoted(text.description)
-            case .user(let name): out += CloudEvent.quoted(name)
-            case .integer(let value): out += String(value)
-            case .flag(let value): out += value ? "true" : "false"
+    static func json(_ fields: [(StaticString, EventValue)]) -> String {
+        JSONObject.text(lineFeed: .hexadecimal) {
+            for (key, value) in fields {
+                switch value {
+                case .text(let text): $0.add(key, text.description)
+                case .user(let name): $0.add(key, name)
+                case .integer(let value): $0.add(key, value)
+                case .flag(let value): $0.add(key, flag: value)
+                }
             }
         }
-        return out + "}"
     }
 }
 

@@ -3,9 +3,9 @@ import EdgeCore
 import EdgeMachine
 import EdgeServer
 import Foundation
+import JSON
 import Rooms
 import Timers
-import ViewerProtocol
 import Wallets
 
 /// The subcommands that are derived from `CommandSpec`s: `room`, `user`, and one for each domain.

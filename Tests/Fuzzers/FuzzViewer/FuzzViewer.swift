@@ -3,6 +3,7 @@ import EdgeMemory
 import EdgeTypes
 import FuzzSupport
 import Inboxes
+import JSON
 import Rooms
 import ViewerProtocol
 

@@ -1,5 +1,6 @@
 import EdgeMachine
 import EdgeTypes
+import JSON
 import RoomTypes
 
 /// The rows of a `RowQuery`, or the text of the error that a viewer gets.

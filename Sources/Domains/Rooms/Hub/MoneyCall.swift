@@ -1,5 +1,6 @@
 import EdgeTypes
 import EdgeWire
+import JSON
 import RoomTypes
 import ViewerProtocol
 

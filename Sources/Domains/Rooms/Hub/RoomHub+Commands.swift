@@ -1,5 +1,6 @@
 import EdgeMemory
 import EdgeTypes
+import JSON
 import RoomTypes
 import ViewerProtocol
 import WordFilter

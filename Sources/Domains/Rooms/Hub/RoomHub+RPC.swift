@@ -1,6 +1,7 @@
 import EdgeMemory
 import EdgeTypes
 import EdgeWire
+import JSON
 import RoomTypes
 import ViewerProtocol
 

@@ -1,6 +1,7 @@
 import EdgeMachine
 import EdgeMemory
 import EdgeTypes
+import JSON
 import RoomTypes
 
 /// The rules of rooms: which records a request makes, and what its caller is told.

@@ -1,8 +1,8 @@
 import EdgeMachine
 import EdgeMemory
 import EdgeTypes
+import JSON
 import RoomTypes
-import ViewerProtocol
 
 /// One room's gifts: those that no event has counted yet, and the leaderboard of its broadcast.
 struct RoomGifts: NamedRow {

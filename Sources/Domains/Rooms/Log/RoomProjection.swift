@@ -1,5 +1,6 @@
 import EdgeMachine
 import EdgeTypes
+import JSON
 import RoomTypes
 
 extension Projection {

@@ -1,4 +1,5 @@
 public import EdgeTypes
+import JSON
 import RoomTypes
 import ViewerProtocol
 

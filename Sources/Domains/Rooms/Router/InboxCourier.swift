@@ -1,5 +1,6 @@
 import EdgeMachine
 import EdgeTypes
+import JSON
 import RoomTypes
 
 /// Sends the messages of inboxes to the users who are connected, again and again until they are

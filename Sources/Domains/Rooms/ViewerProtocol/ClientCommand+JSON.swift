@@ -1,3 +1,5 @@
+import JSON
+
 extension ClientCommand {
     /// Unknown fields are ignored, and so are requests after the first.
     init(json object: JSONSlice) throws(MalformedCommand) {

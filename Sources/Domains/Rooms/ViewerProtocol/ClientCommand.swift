@@ -1,3 +1,5 @@
+public import JSON
+
 /// The two encodings of Centrifugo's client protocol.
 public enum WireFormat: UInt8, Sendable, CaseIterable {
     /// Text frames with one JSON object per line.

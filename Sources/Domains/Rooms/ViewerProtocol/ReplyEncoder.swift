@@ -1,4 +1,5 @@
 public import EdgeMemory
+import JSON
 
 /// Writes the server's messages in either encoding, one after the other, into one buffer.
 ///

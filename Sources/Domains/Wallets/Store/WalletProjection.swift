@@ -1,8 +1,8 @@
 import EdgeMachine
 import EdgeMemory
 import EdgeTypes
+import JSON
 import RoomTypes
-import ViewerProtocol
 
 extension Projection {
     /// The tables of money, and the events `wallet.topped_up` and `gift.sent`.
@@ -170,7 +170,7 @@ private struct WalletRows: Books {
     private mutating func add(_ paid: PaidGift) {
         let (note, id) = (paid.note, nextID())
         paid.enter(in: &self)
-        let fields: [(String, Cell)] = [
+        let fields: [(StaticString, Cell)] = [
             ("room", .text(note.room.name)), ("user", Cell(utf8: note.user.bytes)),
             ("host", Cell(utf8: paid.host.id)), ("gift", .text(note.gift.description)),
             ("count", .integer(note.count)), ("fen", .integer(note.fen)),
@@ -188,7 +188,7 @@ private struct WalletRows: Books {
         case .order(let id): order = .text(id.description)
         case .topUp(let name):
             wallet = .text(name.description)
-            let fields = [
+            let fields: [(StaticString, Cell)] = [
                 ("provider", key[0]), ("payment", key[1]), ("wallet", wallet), ("fen", fen),
             ]
             output.event = ("wallet.topped_up", payment.name.payment, Self.json(fields))
@@ -197,19 +197,15 @@ private struct WalletRows: Books {
             ("provider_payments", key, [wallet, order, fen, .integer(header.timeMs)]))
     }
 
-    private static func json(_ fields: [(String, Cell)]) -> String {
-        var sink = ByteSink(capacity: 256)
-        for (key, value) in fields {
-            sink.append(sink.count == 0 ? "{" : ",")
-            sink.append(jsonString: key.utf8)
-            sink.append(":")
-            if let text = value.text {
-                sink.append(jsonString: text.utf8)
-            } else {
-                sink.append(decimal: value.number ?? 0)
+    private static func json(_ fields: [(StaticString, Cell)]) -> String {
+        JSONObject.text {
+            for (key, value) in fields {
+                if let text = value.text {
+                    $0.add(key, text)
+                } else {
+                    $0.add(key, value.number ?? 0)
+                }
             }
         }
-        sink.append("}")
-        return String(decoding: sink.bytes, as: UTF8.self)
     }
 }

@@ -1,5 +1,6 @@
 import EdgeMemory
 import EdgeTypes
+import JSON
 
 /// Writing answers: fixed parts as ready bytes, the body counted before its length is written.
 extension HTTPConnection {

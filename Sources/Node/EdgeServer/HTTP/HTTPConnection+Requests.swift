@@ -1,6 +1,7 @@
 import EdgeMemory
 import EdgeTypes
 import EdgeWire
+import JSON
 import Logging
 import NIOCore
 import NIOHTTP1
@@ -256,19 +257,19 @@ extension HTTPConnection {
             refuse(.init(.unsupportedMedia, "not-json", "Content-Type must be application/json"))
             return nil
         }
-        guard let object = body.withUnsafeBytes({ JSONReader.object($0) }) else {
+        let (isObject, quantity) = body.withUnsafeBytes { bytes -> (Bool, UInt64?) in
+            let object = JSONSlice(validating: bytes, maximumDepth: 16, strings: .unicode)?
+                .distinctFields(limit: 64)
+            let number = object?.first { $0.key == "qty" }?.value.number
+            return (object != nil, number?.isPlain == true ? number?.whole : nil)
+        }
+        guard isObject else {
             refuse(
                 .init(
                     .badRequest, "bad-json", "the body must be a JSON object, such as {\"qty\":1}"))
             return nil
         }
-        for field in object where field.key == "qty" {
-            if case .number(let text) = field.value, let quantity = Int64(text),
-                quantity >= 1, quantity <= Int64(Limits.unitsPerOrder)
-            {
-                return quantity
-            }
-        }
+        if let quantity, quantity >= 1, quantity <= Limits.unitsPerOrder { return Int64(quantity) }
         refuse(
             .init(
                 .badRequest, "bad-argument",

@@ -1,6 +1,7 @@
 import EdgeMemory
 import EdgeTypes
 import EdgeWire
+import JSON
 
 /// The JSON of the pools' replies. HTTP and a viewer's rpc send the same.
 extension ServerLoop {

@@ -1,6 +1,7 @@
 import EdgeMemory
 public import EdgeTypes
 import Foundation
+import JSON
 import Logging
 import NIOCore
 import ServiceLifecycle

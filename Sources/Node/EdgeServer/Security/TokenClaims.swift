@@ -71,7 +71,7 @@ public enum TokenAlgorithm: String, Sendable {
     /// True if a shared secret verifies it, false if a public key does.
     public var isHMAC: Bool { self == .hs256 || self == .hs384 || self == .hs512 }
 
-    init?(_ text: TokenJSON.Text) {
+    init?(_ text: TokenFields.Text) {
         switch text {
         case "HS256": self = .hs256
         case "HS384": self = .hs384

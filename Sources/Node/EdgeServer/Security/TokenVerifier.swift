@@ -1,6 +1,7 @@
 import EdgeMemory
 import EdgeTypes
 import EdgeWire
+import JSON
 import Logging
 import Synchronization
 
@@ -109,10 +110,10 @@ public final class TokenVerifier: Sendable {
 
     private struct Header {
         let algorithm: TokenAlgorithm
-        private(set) var kid: TokenJSON.Text?
+        private(set) var kid: TokenFields.Text?
 
         init(_ bytes: UnsafeMutableRawBufferPointer) throws(TokenFailure) {
-            var json = TokenJSON(bytes)
+            var json = TokenFields(bytes)
             var names = Names()
             var algorithm: TokenAlgorithm?
             while let key = try json.key() {
@@ -179,9 +180,9 @@ public final class TokenVerifier: Sendable {
     private func claims(
         _ payload: UnsafeMutableRawBufferPointer, nowSeconds: Int64
     ) throws(TokenFailure) -> TokenClaims {
-        var json = TokenJSON(payload)
+        var json = TokenFields(payload)
         var names = Names()
-        var subject = TokenJSON.Value.other
+        var subject = TokenFields.Value.other
         var expires: Int64?
         var notBefore: Int64 = 0
         var region: UInt32 = 0
@@ -237,7 +238,7 @@ public final class TokenVerifier: Sendable {
         return caller
     }
 
-    private static func caller(_ subject: TokenJSON.Value) -> TokenClaims? {
+    private static func caller(_ subject: TokenFields.Value) -> TokenClaims? {
         switch subject {
         case .text(let text):
             if let user = UserName.number(text.bytes) {
@@ -257,7 +258,7 @@ public final class TokenVerifier: Sendable {
     }
 
     /// A NumericDate without its fraction, limited so that its milliseconds fit 64 bits.
-    private static func seconds(_ value: TokenJSON.Value) -> Int64? {
+    private static func seconds(_ value: TokenFields.Value) -> Int64? {
         guard case .number(let number) = value else { return nil }
         let magnitude = Int64(min(number.whole ?? .max, 1_000_000_000_000_000))
         return number.isNegative ? -magnitude : magnitude

@@ -1,7 +1,7 @@
 import EdgeCore
 import EdgeMemory
 import EdgeTypes
-import ViewerProtocol
+import JSON
 
 extension PaymentTake {
     /// Reads the body of `POST /v1/payments/{provider}`. Other keys are ignored, because providers

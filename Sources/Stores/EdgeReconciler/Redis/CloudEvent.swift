@@ -1,5 +1,6 @@
 import EdgeLedger
 import EdgeTypes
+import JSON
 
 /// An event as other systems read it: CloudEvents 1.0 in JSON, the same as the store's `v1_events`.
 package enum CloudEvent {
@@ -41,19 +42,7 @@ package enum CloudEvent {
         return String(repeating: "0", count: max(0, width - text.utf8.count)) + text
     }
 
-    /// A JSON string.
-    package static func quoted(_ text: String) -> String {
-        var out = "\""
-        for scalar in text.unicodeScalars {
-            switch scalar {
-            case "\"": out += "\\\""
-            case "\\": out += "\\\\"
-            case _ where scalar.value < 0x20:
-                let hex = String(scalar.value, radix: 16)
-                out += "\\u" + String(repeating: "0", count: 4 - hex.utf8.count) + hex
-            default: out.unicodeScalars.append(scalar)
-            }
-        }
-        return out + "\""
+    private static func quoted(_ text: String) -> String {
+        JSONWriter.quoted(text, lineFeed: .hexadecimal)
     }
 }

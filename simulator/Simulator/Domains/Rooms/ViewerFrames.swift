@@ -1,3 +1,4 @@
+import JSON
 import ViewerProtocol
 
 /// The JSON commands that simulated viewers send. A command's id names its kind.

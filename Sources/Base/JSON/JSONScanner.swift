@@ -1,44 +1,98 @@
 import EdgeMemory
 
-/// Checks the JSON grammar and finds where values end. It never traps, whatever the input.
-struct JSONScanner {
-    private let bytes: UnsafeRawBufferPointer
-    private(set) var offset: Int
+/// Checks the JSON grammar (RFC 8259) and finds where values end. It never traps, whatever the input,
+/// and allocates nothing.
+public struct JSONScanner {
+    /// What a string must be, beyond the grammar.
+    public enum Strings: Sendable {
+        /// Any bytes. The caller checks the strings that it uses.
+        case unchecked
+        /// Valid UTF-8. An escape may name half of a surrogate pair, as in a truncated nickname.
+        case utf8
+        /// Valid UTF-8, also after its escapes are resolved.
+        case unicode
+    }
 
-    init(_ bytes: UnsafeRawBufferPointer, at offset: Int = 0) {
+    @usableFromInline let bytes: UnsafeRawBufferPointer
+    @usableFromInline let maximumDepth: Int
+    @usableFromInline let strings: Strings
+    /// Where the next byte is read.
+    public var offset: Int
+
+    /// - Parameter maximumDepth: the deepest nesting of objects and arrays in one value.
+    @inlinable
+    public init(
+        _ bytes: UnsafeRawBufferPointer, at offset: Int = 0,
+        maximumDepth: Int = JSONSlice.maximumDepth, strings: Strings = .utf8
+    ) {
         self.bytes = bytes
         self.offset = offset
+        self.maximumDepth = maximumDepth
+        self.strings = strings
     }
 
     /// The next byte. It is 0 at the end, which no token contains.
-    private var next: UInt8 { offset < bytes.count ? bytes[offset] : 0 }
+    @inlinable var next: UInt8 { offset < bytes.count ? bytes[offset] : 0 }
 
     /// True if only white space is left.
-    var isAtEnd: Bool {
+    @inlinable public var isAtEnd: Bool {
         mutating get {
             skipSpace()
             return offset == bytes.count
         }
     }
 
+    /// True if a string comes next.
+    @inlinable public var isAtString: Bool {
+        mutating get {
+            skipSpace()
+            return next == UInt8(ascii: "\"")
+        }
+    }
+
     /// Reads the next value. After nil, the position is undefined.
-    mutating func value() -> JSONSlice? {
+    public mutating func value() -> JSONSlice? {
         skipSpace()
         let start = offset
         guard skipValue(depth: 0) else { return nil }
         return JSONSlice(checked: UnsafeRawBufferPointer(rebasing: bytes[start..<offset]))
     }
 
+    /// Reads the next value if it is a string. After nil, the position is undefined.
+    public mutating func string() -> WireText? {
+        guard take("\"") else { return nil }
+        let start = offset
+        let plain = Self.plainCount(bytes, from: start)
+        var bits: UInt8 = plain.isASCII ? 0 : 0x80
+        offset += plain.count
+        // The plain bytes end at the closing quote, at an escape or at an error.
+        let isEscaped = next != UInt8(ascii: "\"")
+        while next != UInt8(ascii: "\"") {
+            let byte = next
+            guard byte >= 0x20 else { return nil }
+            bits |= byte
+            offset += 1
+            if byte == UInt8(ascii: "\\"), !skipEscape() { return nil }
+        }
+        let content = UnsafeRawBufferPointer(rebasing: bytes[start..<offset])
+        let text = WireText(content, isEscaped: isEscaped)
+        offset += 1
+        if strings != .unchecked, bits >= 0x80, !UTF8Validator.isValid(content) { return nil }
+        if strings == .unicode, isEscaped, !text.resolve({ _ in }) { return nil }
+        return text
+    }
+
     /// Consumes a punctuation character if it comes next.
-    mutating func take(_ character: Unicode.Scalar) -> Bool {
+    @inlinable @inline(__always)
+    public mutating func take(_ character: Unicode.Scalar) -> Bool {
         skipSpace()
         guard next == UInt8(ascii: character) else { return false }
         offset += 1
         return true
     }
 
-    @inline(__always)
-    private mutating func skipSpace() {
+    @inlinable @inline(__always)
+    mutating func skipSpace() {
         if next > 0x20 { return }
         while next == 0x20 || next == 0x0a || next == 0x0d || next == 0x09 { offset += 1 }
     }
@@ -46,7 +100,7 @@ struct JSONScanner {
     private mutating func skipValue(depth: Int) -> Bool {
         skipSpace()
         switch next {
-        case UInt8(ascii: "\""): return skipString()
+        case UInt8(ascii: "\""): return string() != nil
         case UInt8(ascii: "{"): return skipMembers(until: "}", depth: depth + 1)
         case UInt8(ascii: "["): return skipMembers(until: "]", depth: depth + 1)
         case UInt8(ascii: "t"): return skip("true")
@@ -57,14 +111,11 @@ struct JSONScanner {
     }
 
     private mutating func skipMembers(until end: Unicode.Scalar, depth: Int) -> Bool {
-        guard depth <= JSONSlice.maximumDepth else { return false }
+        guard depth <= maximumDepth else { return false }
         offset += 1
         if take(end) { return true }
         repeat {
-            if end == "}" {
-                skipSpace()
-                guard next == UInt8(ascii: "\""), skipString(), take(":") else { return false }
-            }
+            guard end != "}" || (string() != nil && take(":")) else { return false }
             guard skipValue(depth: depth) else { return false }
         } while take(",")
         return take(end)
@@ -99,24 +150,6 @@ struct JSONScanner {
         offset += 1
         if next == UInt8(ascii: "+") || next == UInt8(ascii: "-") { offset += 1 }
         return skipDigits()
-    }
-
-    private mutating func skipString() -> Bool {
-        offset += 1
-        let start = offset
-        let plain = Self.plainCount(bytes, from: start)
-        var bits: UInt8 = plain.isASCII ? 0 : 0x80
-        offset += plain.count
-        while next != UInt8(ascii: "\"") {
-            let byte = next
-            guard byte >= 0x20 else { return false }
-            bits |= byte
-            offset += 1
-            if byte == UInt8(ascii: "\\"), !skipEscape() { return false }
-        }
-        let content = UnsafeRawBufferPointer(rebasing: bytes[start..<offset])
-        offset += 1
-        return bits < 0x80 || UTF8Validator.isValid(content)
     }
 
     /// The number of bytes before the first quote, backslash or control character. `isASCII` may be

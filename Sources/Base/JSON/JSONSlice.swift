@@ -1,5 +1,3 @@
-public import EdgeMemory
-
 /// One valid JSON value (RFC 8259) inside a buffer that the caller keeps alive.
 ///
 /// Nothing is copied or allocated. Each lookup scans the value again, which suits small messages.
@@ -7,21 +5,24 @@ public struct JSONSlice {
     /// The value, without the white space around it.
     public let bytes: UnsafeRawBufferPointer
 
-    /// The deepest nesting of objects and arrays that is accepted.
-    public static let maximumDepth = 32
+    /// The deepest nesting of objects and arrays that is accepted, unless a caller names another.
+    @inlinable public static var maximumDepth: Int { 32 }
 
-    /// Returns nil unless `bytes` is exactly one JSON value in valid UTF-8.
-    public init?(validating bytes: UnsafeRawBufferPointer) {
-        var scanner = JSONScanner(bytes)
+    /// Returns nil unless `bytes` is exactly one JSON value.
+    public init?(
+        validating bytes: UnsafeRawBufferPointer, maximumDepth: Int = JSONSlice.maximumDepth,
+        strings: JSONScanner.Strings = .utf8
+    ) {
+        var scanner = JSONScanner(bytes, maximumDepth: maximumDepth, strings: strings)
         guard let value = scanner.value(), scanner.isAtEnd else { return nil }
         self = value
     }
 
     init(checked bytes: UnsafeRawBufferPointer) { self.bytes = bytes }
 
-    public var isObject: Bool { bytes[0] == UInt8(ascii: "{") }
-    public var isArray: Bool { bytes[0] == UInt8(ascii: "[") }
-    public var isNull: Bool { bytes[0] == UInt8(ascii: "n") }
+    @inlinable public var isObject: Bool { bytes[0] == UInt8(ascii: "{") }
+    @inlinable public var isArray: Bool { bytes[0] == UInt8(ascii: "[") }
+    @inlinable public var isNull: Bool { bytes[0] == UInt8(ascii: "n") }
 
     public var boolean: Bool? {
         bytes[0] == UInt8(ascii: "t") ? true : bytes[0] == UInt8(ascii: "f") ? false : nil
@@ -35,6 +36,11 @@ public struct JSONSlice {
         return WireText(content, isEscaped: isEscaped)
     }
 
+    /// The exact value of a number, however it is written.
+    public var number: JSONNumber? {
+        bytes[0] == UInt8(ascii: "-") || bytes[0] &- 0x30 < 10 ? JSONNumber(checked: bytes) : nil
+    }
+
     /// A whole number that fits 64 bits, written as a number or as a string of digits.
     public var unsigned: UInt64? { (text ?? WireText(bytes)).unsigned }
 
@@ -45,13 +51,19 @@ public struct JSONSlice {
         return digits.unsigned.flatMap { Int64(exactly: $0) }.map { -$0 }
     }
 
+    /// A scanner inside the brackets. It does not repeat the checks that this value has passed.
+    @inlinable var members: JSONScanner {
+        JSONScanner(bytes, at: 1, maximumDepth: .max, strings: .unchecked)
+    }
+
     /// Calls `body` with each field of an object, in order. Other values have no fields.
+    @inlinable
     public func forEachField<Failure>(
         _ body: (WireText, JSONSlice) throws(Failure) -> Void
     ) throws(Failure) {
         guard isObject else { return }
-        var scanner = JSONScanner(bytes, at: 1)
-        while let key = scanner.value()?.text, scanner.take(":"), let value = scanner.value() {
+        var scanner = members
+        while let key = scanner.string(), scanner.take(":"), let value = scanner.value() {
             try body(key, value)
             guard scanner.take(",") else { return }
         }
@@ -66,10 +78,28 @@ public struct JSONSlice {
         return found
     }
 
+    /// The fields of an object, in order.
+    ///
+    /// - Returns: nil for another value, for more than `limit` fields, and if a key is not text or
+    ///   appears twice, because readers disagree on which of two values counts.
+    /// - Complexity: O(`limit`²) comparisons of keys.
+    public func distinctFields(limit: Int) -> [(key: String, value: JSONSlice)]? {
+        var fields: [(key: String, value: JSONSlice)] = []
+        var isValid = isObject
+        forEachField { key, value in
+            guard isValid, fields.count < limit,
+                let name = key.withBytes({ String(decoding: $0, as: UTF8.self) }),
+                !fields.contains(where: { $0.key == name })
+            else { return isValid = false }
+            fields.append((name, value))
+        }
+        return isValid ? fields : nil
+    }
+
     /// The elements of an array. Other values have none.
     public var elements: [JSONSlice] {
         guard isArray else { return [] }
-        var scanner = JSONScanner(bytes, at: 1)
+        var scanner = members
         var elements: [JSONSlice] = []
         while let value = scanner.value() {
             elements.append(value)
@@ -90,40 +120,5 @@ public struct JSONSlice {
             isEscaped = byte == UInt8(ascii: "\\") && !isEscaped
         }
         return result
-    }
-}
-
-extension ByteSink {
-    /// Appends valid UTF-8 as a quoted JSON string.
-    @inlinable
-    public mutating func append(jsonString text: some Sequence<UInt8>) {
-        let done: Void? = text.withContiguousStorageIfAvailable {
-            append(escaping: UnsafeRawBufferPointer($0))
-        }
-        if done == nil { Array(text).withUnsafeBytes { append(escaping: $0) } }
-    }
-
-    @usableFromInline
-    mutating func append(escaping text: UnsafeRawBufferPointer) {
-        append(byte: UInt8(ascii: "\""))
-        let plain = JSONScanner.plainCount(text, from: 0).count
-        append(UnsafeRawBufferPointer(rebasing: text[..<plain]))
-        for byte in text[plain...] {
-            switch byte {
-            case UInt8(ascii: "\""): append("\\\"")
-            case UInt8(ascii: "\\"): append("\\\\")
-            case 0x0a: append("\\n")
-            case 0..<0x20:
-                append("\\u00")
-                append(byte: 0x30 + (byte >> 4))
-                append(byte: (byte & 15) + (byte & 15 < 10 ? 0x30 : 0x57))
-            default: append(byte: byte)
-            }
-        }
-        append(byte: UInt8(ascii: "\""))
-    }
-
-    public mutating func append(contentsOf bytes: [UInt8]) {
-        bytes.withUnsafeBytes { append($0) }
     }
 }

@@ -1,6 +1,6 @@
 import EdgeMemory
+import JSON
 import Testing
-import ViewerProtocol
 
 @Suite("JSON strings")
 struct JSONStringTests {

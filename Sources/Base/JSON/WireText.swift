@@ -1,8 +1,8 @@
 /// A string field of a message, still in the buffer that it was read from.
 public struct WireText {
-    private let raw: UnsafeRawBufferPointer
+    @usableFromInline let raw: UnsafeRawBufferPointer
     /// True if `raw` contains JSON escapes, whose grammar has been checked.
-    private let isEscaped: Bool
+    @usableFromInline let isEscaped: Bool
 
     public init(_ bytes: UnsafeRawBufferPointer = .init(start: nil, count: 0)) {
         self.init(bytes, isEscaped: false)
@@ -13,21 +13,31 @@ public struct WireText {
         self.isEscaped = isEscaped
     }
 
-    public var isEmpty: Bool { raw.isEmpty }
+    @inlinable public var isEmpty: Bool { raw.isEmpty }
 
     /// A copy of the text. It is nil if an escape names half of a surrogate pair.
     public var bytes: [UInt8]? { isEscaped ? unescaped() : Array(raw) }
 
     /// Calls `body` with the text, without a copy unless it has escapes.
+    @inlinable
     public func withBytes<Result>(_ body: (UnsafeRawBufferPointer) -> Result?) -> Result? {
         isEscaped ? unescaped()?.withUnsafeBytes(body) : body(raw)
     }
 
+    @inlinable
     public func equals(_ word: StaticString) -> Bool {
         let wanted = UnsafeRawBufferPointer(start: word.utf8Start, count: word.utf8CodeUnitCount)
         if isEscaped { return unescaped()?.elementsEqual(wanted) == true }
         return raw.count == wanted.count && raw.elementsEqual(wanted)
     }
+
+    /// Resolves the escapes by overwriting them, which allocates nothing. Half of a surrogate pair
+    /// becomes invalid UTF-8.
+    ///
+    /// - Precondition: the buffer may be written, and this text and the values around it are not read
+    ///   again.
+    @inlinable
+    public func resolvedInPlace() -> UnsafeRawBufferPointer { isEscaped ? overwritten() : raw }
 
     /// The number that the text spells in decimal digits, if it fits 64 bits.
     public var unsigned: UInt64? {
@@ -42,33 +52,62 @@ public struct WireText {
         return number
     }
 
-    private func unescaped() -> [UInt8]? {
+    @usableFromInline
+    func unescaped() -> [UInt8]? {
         var text: [UInt8] = []
+        text.reserveCapacity(raw.count)
+        return resolve { text.append($0) } ? text : nil
+    }
+
+    @usableFromInline
+    func overwritten() -> UnsafeRawBufferPointer {
+        // SAFETY: the caller may write the buffer. UTF-8 is shorter than its escape, so only bytes
+        // that were read are overwritten.
+        let target = UnsafeMutableRawBufferPointer(mutating: raw)
+        var count = 0
+        _ = resolve {
+            target[count] = $0
+            count += 1
+        }
+        return UnsafeRawBufferPointer(rebasing: raw[..<count])
+    }
+
+    /// Passes the text's bytes to `put`, with its escapes resolved.
+    ///
+    /// - Returns: false if an escape names half of a surrogate pair, which is passed like a character.
+    func resolve(_ put: (UInt8) -> Void) -> Bool {
+        var isUnicode = true
         var at = 0
         while at < raw.count {
-            guard raw[at] == UInt8(ascii: "\\") else {
-                text.append(raw[at])
+            if raw[at] != UInt8(ascii: "\\") {
+                put(raw[at])
                 at += 1
-                continue
-            }
-            if let byte = Self.escaped(by: raw[at + 1]) {
-                text.append(byte)
-                at += 2
-                continue
-            }
-            guard var value = codeUnit(at: at) else { return nil }
-            at += 6
-            if (0xd800..<0xdc00).contains(value) {
-                guard let low = codeUnit(at: at), (0xdc00..<0xe000).contains(low) else {
-                    return nil
-                }
-                value = 0x1_0000 + ((value - 0xd800) << 10) + (low - 0xdc00)
+            } else if var value = codeUnit(at: at) {
                 at += 6
+                if (0xd800..<0xdc00).contains(value), let low = codeUnit(at: at),
+                    (0xdc00..<0xe000).contains(low)
+                {
+                    value = 0x1_0000 + ((value - 0xd800) << 10) + (low - 0xdc00)
+                    at += 6
+                }
+                if (0xd800..<0xe000).contains(value) { isUnicode = false }
+                Self.encode(value, put)
+            } else {
+                put(Self.escaped(by: raw[at + 1]) ?? 0)
+                at += 2
             }
-            guard let scalar = Unicode.Scalar(value) else { return nil }
-            UTF8.encode(scalar) { text.append($0) }
         }
-        return text
+        return isUnicode
+    }
+
+    /// Encodes a code point as UTF-8. Unlike `UTF8.encode`, it takes a surrogate too.
+    private static func encode(_ point: UInt32, _ put: (UInt8) -> Void) {
+        let trailing = point < 0x80 ? 0 : point < 0x800 ? 1 : point < 0x1_0000 ? 2 : 3
+        let lead: UInt32 = trailing == 0 ? 0 : 0xff80 >> trailing
+        put(UInt8(truncatingIfNeeded: lead | (point >> (6 * trailing))))
+        for index in (0..<trailing).reversed() {
+            put(UInt8(0x80 | ((point >> (6 * index)) & 0x3f)))
+        }
     }
 
     /// The value of a `\uXXXX` escape at `start`.

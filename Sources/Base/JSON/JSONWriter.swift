@@ -1,29 +1,21 @@
-import EdgeMemory
-import EdgeTypes
+public import EdgeMemory
+public import EdgeTypes
 
-/// Writes JSON into a byte sink.
-package enum JSONWriter {
-    static func append(text: String, to sink: inout ByteSink) {
-        sink.append("\"")
-        for byte in text.utf8 {
-            switch byte {
-            case UInt8(ascii: "\""): sink.append("\\\"")
-            case UInt8(ascii: "\\"): sink.append("\\\\")
-            case 0x0a: sink.append("\\n")
-            case 0..<0x20:
-                sink.append("\\u00")
-                sink.append(byte: hex(byte >> 4))
-                sink.append(byte: hex(byte & 15))
-            default: sink.append(byte: byte)
-            }
-        }
-        sink.append("\"")
+/// Writes strings and replies' values as JSON. `JSONObject` builds an object from single fields.
+public enum JSONWriter {
+    public static func append(text: String, to sink: inout ByteSink) {
+        sink.append(jsonString: text.utf8)
     }
 
-    private static func hex(_ digit: UInt8) -> UInt8 { digit < 10 ? 0x30 + digit : 0x57 + digit }
+    /// The text as a JSON string, with its quotes.
+    public static func quoted(_ text: String, lineFeed: JSONLineFeed = .letter) -> String {
+        var sink = ByteSink(capacity: text.utf8.count + 16)
+        sink.append(jsonString: text.utf8, lineFeed: lineFeed)
+        return String(decoding: sink.bytes, as: UTF8.self)
+    }
 
     /// A core's value. Keys of maps are turned into those of the HTTP interface.
-    static func append(_ value: Value, to sink: inout ByteSink) {
+    public static func append(_ value: Value, to sink: inout ByteSink) {
         switch value {
         case .null: sink.append("null")
         case .boolean(let isTrue): sink.append(isTrue ? "true" : "false")
@@ -44,7 +36,7 @@ package enum JSONWriter {
     }
 
     /// The fields of a map, without its braces.
-    static func append(fields: [Value.Field], to sink: inout ByteSink) {
+    public static func append(fields: [Value.Field], to sink: inout ByteSink) {
         for (index, field) in fields.enumerated() {
             if index > 0 { sink.append(",") }
             append(text: key(field.key), to: &sink)
@@ -60,7 +52,7 @@ package enum JSONWriter {
     }
 
     /// `opens` → `opensAt`, `granted_fen` → `grantedFen`.
-    package static func key(_ key: String) -> String {
+    public static func key(_ key: String) -> String {
         switch key {
         case "opens": return "opensAt"
         case "closes": return "closesAt"
@@ -74,7 +66,7 @@ package enum JSONWriter {
     }
 
     /// An array of arrays as an array of objects with these keys.
-    static func append(rows: Value, keys: [String], to sink: inout ByteSink) {
+    public static func append(rows: Value, keys: [String], to sink: inout ByteSink) {
         guard case .array(let rows) = rows else { return sink.append("[]") }
         sink.append("[")
         for (index, row) in rows.enumerated() {
