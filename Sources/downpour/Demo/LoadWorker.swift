@@ -1,6 +1,6 @@
 import ArgumentParser
+import EdgeTypes
 import Foundation
-import Glibc
 
 /// The demo's users: a second process that drives nodes over real sockets and reports in JSON.
 ///
@@ -27,63 +27,61 @@ struct LoadWorker: AsyncParsableCommand {
         help: "Where each answer goes: its moment (monotonic, ns) and latency (µs), 64 bits each.")
     var answers: String?
 
+    /// Requests are sent again for a minute, so that they outlast a failover on a busy machine.
+    private static let bounds = LoadDriver.Bounds(
+        open: .max, attempts: 200, patienceNs: 60_000_000_000, spins: false)
+
     func run() async throws {
         let crowd = Crowd(users: users, spreadMs: spreadMs, seed: seed)
-        let storm = try Storm(
-            StormLines.addresses(resp), connections: connections, crowd: crowd,
-            keepsAnswers: answers != nil)
-        try storm.rain(rain, middle: min(users, max(2, packets ?? users)) / 2) {
-            Console.say(Self.halfway)
-        }
+        let driver = try LoadDriver(
+            connectingTo: LoadTarget(resp: LoadTarget.addresses(resp)), count: connections)
+        let grabs = DemoRain(
+            rain, crowd: crowd, keepsAnswers: answers != nil,
+            middle: min(users, max(2, packets ?? users)) / 2
+        ) { Console.say(Self.halfway) }
+        driver.run(grabs, bounds: Self.bounds)
+        let seconds = Double(LoadDriver.now() - grabs.startNs) / 1e9
         if let answers {
-            let bytes = storm.answers.withUnsafeBytes { Data($0) }
+            let bytes = grabs.answers.withUnsafeBytes { Data($0) }
             try bytes.write(to: URL(fileURLWithPath: answers))
         }
-        try storm.sale(sku, buyers: buyers, price: price)
-        let data = try JSONSerialization.data(
-            withJSONObject: storm.report, options: [.sortedKeys])
+        // A cluster that has stopped replying gets no sale.
+        let sale = grabs.unanswered > 0 ? ["unanswered": grabs.unanswered] : sell(driver)
+        var report = grabs.report
+        report["sale"] = sale
+        report["seconds"] = seconds
+        report["connections"] = driver.lines.count
+        let data = try JSONSerialization.data(withJSONObject: report, options: [.sortedKeys])
         Console.say(String(decoding: data, as: UTF8.self))
     }
-}
 
-/// When each user comes: notified at some moment, then a human reaction (log-normal, median
-/// 350 ms). Draws are a hash of (seed, user, use): no state, the same every time.
-struct Crowd {
-    let users: Int
-    let seed: UInt64
-    /// Users in order of arrival, and when, in milliseconds.
-    let order: [UInt32]
-    let arrivalMs: [UInt32]
-
-    /// Users are notified evenly over this part of the spread.
-    static let notifiedShare = 0.6
-
-    init(users: Int, spreadMs: Double, seed: UInt64) {
-        self.users = users
-        self.seed = seed
-        var times = [UInt32](repeating: 0, count: users)
-        for user in 0..<users {
-            let notified = Self.draw(seed, UInt64(user), 1) * spreadMs * Self.notifiedShare
-            let u = max(Self.draw(seed, UInt64(user), 2), 1e-12)
-            let normal = sqrt(-2 * log(u)) * cos(2 * .pi * Self.draw(seed, UInt64(user), 3))
-            times[user] = UInt32(min(notified + 350 * exp(0.5 * normal), spreadMs * 4))
+    /// Every buyer reserves one unit. Of those who get one, seven in ten pay, one pays twice, one
+    /// cancels, and one lets the hold run out.
+    ///
+    /// - Returns: the number of replies with each outcome.
+    private func sell(_ driver: LoadDriver) -> [String: Int] {
+        let reservations = driver.send(
+            (0..<buyers).map { "STOCK.RESERVE \(sku) \($0) 1 r\($0)" }, bounds: Self.bounds)
+        var commands: [String] = []
+        for (buyer, reply) in reservations.enumerated() {
+            guard let reply, reply.outcome == .reserved || reply.outcome == .repeat else {
+                continue
+            }
+            let order = reply.text
+            switch Int(Crowd.draw(seed, UInt64(buyer), 7) * 10) {
+            case 0: commands.append("ORDER.CANCEL \(order)")
+            case 1: break
+            case 2:
+                commands.append("ORDER.PAY \(order) p\(buyer) \(price)")
+                commands.append("ORDER.PAY \(order) q\(buyer) \(price)")
+            default: commands.append("ORDER.PAY \(order) p\(buyer) \(price)")
+            }
         }
-        var starts = [Int](repeating: 0, count: Int(times.max() ?? 0) + 2)
-        for time in times { starts[Int(time) + 1] += 1 }
-        for index in 1..<starts.count { starts[index] += starts[index - 1] }
-        var order = [UInt32](repeating: 0, count: users)
-        for user in 0..<users {
-            order[starts[Int(times[user])]] = UInt32(user)
-            starts[Int(times[user])] += 1
+        var outcomes: [String: Int] = [:]
+        for reply in reservations + driver.send(commands, bounds: Self.bounds) {
+            let word = reply?.isTemporary == false ? reply?.outcome?.word ?? "error" : "unanswered"
+            outcomes[word, default: 0] += 1
         }
-        self.order = order
-        arrivalMs = times
-    }
-
-    static func draw(_ seed: UInt64, _ user: UInt64, _ use: UInt64) -> Double {
-        var z = seed &+ (user &* 0x9e37_79b9_7f4a_7c15) &+ (use &* 0xd1b5_4a32_d192_ed03)
-        z = (z ^ (z >> 30)) &* 0xbf58_476d_1ce4_e5b9
-        z = (z ^ (z >> 27)) &* 0x94d0_49bb_1331_11eb
-        return Double((z ^ (z >> 31)) >> 11) / Double(1 << 53)
+        return outcomes
     }
 }

@@ -24,7 +24,7 @@ final class ClientTLS {
             return
         }
         guard SSL_CTX_load_verify_locations(context, authorities, nil) == 1 else {
-            throw RESPPipe.Failure(
+            throw LoadFailure(
                 description: "\(authorities) is not a readable PEM file of certificates")
         }
     }
@@ -104,10 +104,10 @@ final class ClientSocket {
         let verdict = SSL_get_verify_result(session)
         guard verdict == X509_V_OK else {
             let text = String(cString: X509_verify_cert_error_string(verdict))
-            throw RESPPipe.Failure(
+            throw LoadFailure(
                 description: "its certificate is not trusted (\(text)); see --tls-ca")
         }
-        if reason == SSL_ERROR_SSL { throw RESPPipe.Failure(description: "TLS failed") }
+        if reason == SSL_ERROR_SSL { throw LoadFailure(description: "TLS failed") }
         errno = failure
         throw reason == SSL_ERROR_SYSCALL && failure != 0 ? Self.systemFailure : Self.closed
     }
@@ -133,11 +133,11 @@ final class ClientSocket {
         }
     }
 
-    private static var closed: RESPPipe.Failure {
-        RESPPipe.Failure(description: "the node closed the connection")
+    private static var closed: LoadFailure {
+        LoadFailure(description: "the node closed the connection")
     }
 
-    private static var systemFailure: RESPPipe.Failure {
-        RESPPipe.Failure(description: String(cString: strerror(errno)))
+    private static var systemFailure: LoadFailure {
+        LoadFailure(description: String(cString: strerror(errno)))
     }
 }

@@ -68,7 +68,7 @@ struct LoadCommand: ParsableCommand {
     func run() throws {
         do {
             try load()
-        } catch let failure as RESPPipe.Failure {
+        } catch let failure as LoadFailure {
             Console.note("downpour load: \(failure)")
             throw failure.isRefusal ? Exit.refused : Exit.unreachable
         }
@@ -76,7 +76,7 @@ struct LoadCommand: ParsableCommand {
 
     private func load() throws {
         let (wanted, costs) = try wantedScenario()
-        let target = try target(for: wanted)
+        var target = try target(for: wanted)
         let nodes = wanted.entrance.via == .resp ? target.resp.count : target.http.count
         var shared = connections ?? Entrance.standardConnections
         if connections == nil, case .perNode(let count) = wanted.entrance.connections {
@@ -88,13 +88,12 @@ struct LoadCommand: ParsableCommand {
             throw ValidationError("--compare: on \(nodes) nodes, \(problem)")
         }
         let (seed, prefix) = (seed ?? wanted.seed, try checkedPrefix(wanted))
-        let (login, keys) = (try login(), try keys(for: wanted))
-        let control = try StormLines(
-            target.resp, count: target.resp.count, login: login, tls: target.tls,
-            bounds: StormLines.Bounds(attempts: 60))
+        target.login = try login()
+        let keys = try keys(for: wanted)
+        let control = try LoadDriver(connectingTo: target, count: target.resp.count)
         let requests = try LoadRequests(
             wanted, arrivals: ArrivalSchedule(wanted, seed: seed).arrivals, prefix: prefix,
-            login: login, keys: keys)
+            keys: keys)
         let lines = LoadLines(requests, target, shared: shared)
         guard lines.count + 100 < downpour_raise_file_limit() else {
             throw ValidationError("\(lines.count) connections exceed the limit on open files")
@@ -162,9 +161,9 @@ struct LoadCommand: ParsableCommand {
     }
 
     private func target(for wanted: CapacityScenario) throws -> LoadTarget {
-        var target = LoadTarget(resp: try StormLines.addresses(resp))
+        var target = LoadTarget(resp: try LoadTarget.addresses(resp))
         if wanted.entrance.via != .resp || !wanted.rooms.isEmpty {
-            target.http = try StormLines.addresses(http, flag: "--http")
+            target.http = try LoadTarget.addresses(http, flag: "--http")
         }
         guard wanted.entrance.hasTLS || tlsCa == nil else {
             throw ValidationError("--tls-ca needs a scenario whose entrance has tls: true")
@@ -204,13 +203,13 @@ struct LoadCommand: ParsableCommand {
         }
     }
 
-    private func login() throws -> RESPPipe.Login? {
+    private func login() throws -> LoadTarget.Login? {
         guard let text = try Secret.read("RESP_USER") else { return nil }
         guard let colon = text.firstIndex(of: ":") else {
             Console.note("downpour load: DOWNPOUR_RESP_USER is not name:password")
             throw Exit.configuration
         }
-        return RESPPipe.Login(
+        return LoadTarget.Login(
             name: String(text[..<colon]), password: String(text[text.index(after: colon)...]))
     }
 }

@@ -1,171 +1,129 @@
-import CapacitySimulator
-import EdgeTypes
-import Histogram
+import Glibc
 import NIOCore
 
-/// Sends a crowd's requests at their times, whether or not earlier ones have a reply, with the
-/// payments and room events that go with them. One thread.
+/// The load generator of `load`, `demo` and `simulate calibrate`. One thread.
+///
+/// It sends a workload's requests at their times, whether or not earlier ones have a reply. A request
+/// that is told to try again, or loses its connection, is sent again later to the next node.
 final class LoadDriver {
     struct Bounds {
-        /// Requests that may wait for a reply. Further users are sent late.
+        /// Requests that may wait for a reply. Further ones are sent late.
         var open = 1_000_000
-        /// No user is sent after this time from the start.
+        /// No scheduled request is sent after this time from the start.
         var sendsForNs = UInt64.max
+        /// How often a request is sent again. 60 times take about 17 s.
+        var attempts: UInt16 = 60
+        /// All requests are given up after this long without any reply.
+        var patienceNs: UInt64 = 15_000_000_000
+        /// True polls without sleeping, for exact times. False leaves the CPU to nodes that share it.
+        var spins = true
+
+        /// Waits a minute for a reply, without spinning.
+        static let patient = Bounds(patienceNs: 60_000_000_000, spins: false)
     }
 
-    /// How long after its intended time each user was sent: the generator's own delay.
-    private(set) var lateness = PoolTally.histogram()
+    let lines: LoadLines
+    /// The scheduled requests that the last run sent, and its retries.
+    private(set) var sent = 0
     private(set) var retries = 0
-    private(set) var usersSent = 0
-    /// Room events that the cluster accepted, times their viewers; and those that viewers received.
-    private(set) var deliveriesDue = 0
-    private(set) var deliveries = 0
 
-    private let requests: LoadRequests
-    private let lines: LoadLines
-    private let bounds: Bounds
+    private var bounds = Bounds()
     private var open = 0
     private var later: [(dueNs: UInt64, job: LoadJob)] = []
     private var laterCheckNs: UInt64 = 0
-    /// For each pool, its payments in the order in which they are due.
-    private var payments: [CircularBuffer<(dueNs: UInt64, job: LoadJob)>]
-    private var eventsSent: [UInt32]
 
-    private static let mostAttempts = 60
-    /// Requests are given up after this long without any reply.
-    private static let patienceNs: UInt64 = 15_000_000_000
     /// The generator polls without sleeping this long after its last work, and before its next.
     private static let spinNs: UInt64 = 1_000_000
 
-    init(_ requests: LoadRequests, _ lines: LoadLines, bounds: Bounds = Bounds()) {
-        self.requests = requests
-        self.lines = lines
-        self.bounds = bounds
-        payments = requests.scenario.pools.map { _ in CircularBuffer() }
-        eventsSent = requests.scenario.rooms.map { _ in 0 }
+    init(_ lines: LoadLines) { self.lines = lines }
+
+    /// Opens `count` pipelined RESP connections, and at least one to each node.
+    ///
+    /// - Throws: `LoadFailure` if one fails, or none opens for 5 s.
+    convenience init(connectingTo target: LoadTarget, count: Int) throws {
+        self.init(LoadLines(target, resp: count))
+        try lines.open(patienceSeconds: 5, redials: false)
     }
+
+    /// The monotonic clock, in nanoseconds.
+    static func now() -> UInt64 { NIODeadline.now().uptimeNanoseconds }
 
     /// Runs until every request has a reply, or the cluster has stopped replying.
-    ///
-    /// - Parameters:
-    ///   - startNs: the monotonic time that the arrivals count from.
-    ///   - replied: takes each request's final reply, or nil if it got none, and the time.
-    func run(startNs: UInt64, replied: (LoadJob, LoadReply?, UInt64) -> Void) {
-        let arrivals = requests.arrivals
-        var (nowNs, workNs) = (StormLines.now(), startNs)
-        var heardNs = startNs
+    func run(_ workload: some Workload, bounds: Bounds) {
+        (self.bounds, sent, retries, open) = (bounds, 0, 0, 0)
+        let (startNs, count) = (workload.startNs, workload.count)
+        var (nowNs, workNs, heardNs) = (Self.now(), startNs, startNs)
         while true {
-            let isSending =
-                usersSent < arrivals.count && nowNs < startNs &+ min(bounds.sendsForNs, 1 << 62)
-            var nextNs = UInt64.max
-            if isSending {
-                let sent = usersSent
-                sendUsers(dueBy: nowNs, from: startNs)
-                if nowNs >= startNs { sendEvents(elapsedNs: nowNs - startNs) }
-                if usersSent < arrivals.count { nextNs = startNs + arrivals[usersSent].sendNs }
-                if open == usersSent - sent { heardNs = max(heardNs, nowNs) }
+            let isSending = sent < count && nowNs < startNs &+ min(bounds.sendsForNs, 1 << 62)
+            let wasIdle = open == 0
+            if isSending { sendScheduled(workload, dueBy: nowNs) }
+            while let job = workload.takeDue(atNs: nowNs, isSending: isSending) {
+                start(job, workload)
             }
-            if sendDue(nowNs) { heardNs = max(heardNs, nowNs) }
-            let waits = nowNs > workNs + Self.spinNs && nextNs > nowNs + Self.spinNs
+            if wasIdle, open > 0 { heardNs = max(heardNs, nowNs) }
+            sendRetries(workload, dueBy: nowNs)
+            let isDueSoon =
+                isSending && sent < count
+                && startNs + workload.sendNs(at: sent) <= nowNs + Self.spinNs
+            let waits = !isDueSoon && (!bounds.spins || nowNs > workNs + Self.spinNs)
             var replies = 0
-            let worked = lines.exchange(waits: waits || nowNs + Self.spinNs < startNs) { input in
+            let worked = lines.exchange(workload, waits: waits || nowNs + Self.spinNs < startNs) {
                 replies += 1
-                take(input, atNs: StormLines.now(), replied)
+                take($0, workload, atNs: Self.now())
             }
-            retryLost(nowNs, replied)
-            let endNs = StormLines.now()
-            if replies > 0 { heardNs = max(heardNs, endNs) }
-            if worked { workNs = endNs }
-            nowNs = endNs
+            if !worked, isDueSoon, !bounds.spins { usleep(100) }
+            retryLost(workload, nowNs)
+            nowNs = Self.now()
+            if replies > 0 { heardNs = max(heardNs, nowNs) }
+            if worked { workNs = nowNs }
             let silentNs = nowNs - min(nowNs, heardNs)
-            let isDelivered = deliveries >= deliveriesDue || silentNs > 2_000_000_000
-            if !isSending, open == 0, payments.allSatisfy(\.isEmpty), isDelivered { return }
-            if open > 0, silentNs > Self.patienceNs { break }
-        }
-        let unsent = (usersSent..<arrivals.count).map { LoadJob(kind: .user, number: UInt32($0)) }
-        let unpaid = payments.flatMap { $0.map(\.job) }
-        for job in lines.closeAll() + later.map(\.job) + unsent + unpaid {
-            replied(job, nil, nowNs)
+            let isDelivered = !workload.awaitsDeliveries || silentNs > 2_000_000_000
+            let isScheduleOver = !isSending || sent == count
+            if isScheduleOver, open == 0, !workload.hasFollowUps, isDelivered { return }
+            if open > 0, silentNs > bounds.patienceNs { return giveUp(workload, nowNs) }
         }
     }
 
-    private func sendUsers(dueBy nowNs: UInt64, from startNs: UInt64) {
+    private func sendScheduled(_ workload: some Workload, dueBy nowNs: UInt64) {
         // A round is limited, so that a generator that is behind still reads replies.
-        let end = min(requests.arrivals.count, usersSent + min(8_192, bounds.open - open))
-        while usersSent < end, startNs + requests.arrivals[usersSent].sendNs <= nowNs {
-            lateness.record(nowNs - startNs - requests.arrivals[usersSent].sendNs)
-            start(LoadJob(kind: .user, number: UInt32(usersSent)))
-            usersSent += 1
+        let end = min(workload.count, sent + min(8_192, bounds.open - open))
+        let startNs = workload.startNs
+        while sent < end, case let dueNs = startNs + workload.sendNs(at: sent), dueNs <= nowNs {
+            start(LoadJob(kind: .scheduled, number: UInt32(sent)), workload)
+            workload.noteSent(sent, lateNs: nowNs - dueNs)
+            sent += 1
         }
     }
 
-    private func sendEvents(elapsedNs: UInt64) {
-        for (index, room) in requests.scenario.rooms.enumerated()
-        where UInt64(eventsSent[index]) * 1_000_000_000 / UInt64(room.eventsPerSecond) <= elapsedNs
-        {
-            start(LoadJob(kind: .roomEvent, number: eventsSent[index], room: UInt16(index)))
-            eventsSent[index] += 1
-        }
-    }
-
-    /// Sends the payments and the retries that are due.
-    ///
-    /// - Returns: true if a payment was sent while no other request was open.
-    private func sendDue(_ nowNs: UInt64) -> Bool {
-        let wasIdle = open == 0
-        for pool in payments.indices {
-            while let first = payments[pool].first, first.dueNs <= nowNs {
-                start(payments[pool].removeFirst().job)
-            }
-        }
-        if !later.isEmpty, nowNs >= laterCheckNs {
-            laterCheckNs = nowNs + 10_000_000
-            for entry in later where entry.dueNs <= nowNs { lines.send(entry.job) }
-            later.removeAll { $0.dueNs <= nowNs }
-        }
-        return wasIdle && open > 0
+    private func sendRetries(_ workload: some Workload, dueBy nowNs: UInt64) {
+        guard !later.isEmpty, nowNs >= laterCheckNs else { return }
+        laterCheckNs = nowNs + 10_000_000
+        for entry in later where entry.dueNs <= nowNs { lines.send(entry.job, workload) }
+        later.removeAll { $0.dueNs <= nowNs }
     }
 
     @inline(__always)
-    private func start(_ job: LoadJob) {
+    private func start(_ job: LoadJob, _ workload: some Workload) {
         open += 1
-        lines.send(job)
+        lines.send(job, workload)
     }
 
     @inline(__always)
-    private func take(
-        _ input: LoadLine.Input, atNs nowNs: UInt64,
-        _ replied: (LoadJob, LoadReply?, UInt64) -> Void
-    ) {
-        guard case .reply(let job, let reply) = input else { return deliveries += 1 }
-        if reply.isTemporary, job.attempts < Self.mostAttempts { return retry(job, nowNs) }
+    private func take(_ input: LoadLine.Input, _ workload: some Workload, atNs nowNs: UInt64) {
+        guard case .reply(let job, let reply) = input else { return workload.noteDelivery() }
+        if reply.isTemporary, job.attempts < bounds.attempts { return retry(job, nowNs) }
         open -= 1
-        replied(job, reply, nowNs)
-        switch job.kind {
-        case .user: if !reply.isError, !reply.text.isEmpty { schedulePayment(job, reply, nowNs) }
-        case .payment: requests.orders[job.number] = nil
-        case .roomEvent:
-            if !reply.isError { deliveriesDue += requests.scenario.rooms[Int(job.room)].viewers }
-        }
+        workload.finish(job, reply, atNs: nowNs)
     }
 
-    private func schedulePayment(_ job: LoadJob, _ reply: LoadReply, _ nowNs: UInt64) {
-        let arrival = requests.arrivals[Int(job.number)]
-        let terms = requests.scenario.pools[Int(arrival.pool)].payments
-        guard reply.outcome != .limit, terms.covers(arrival.user) else { return }
-        requests.orders[job.number] = reply.text
-        payments[Int(arrival.pool)].append(
-            (nowNs + terms.afterNs, LoadJob(kind: .payment, number: job.number)))
-    }
-
-    private func retryLost(_ nowNs: UInt64, _ replied: (LoadJob, LoadReply?, UInt64) -> Void) {
+    private func retryLost(_ workload: some Workload, _ nowNs: UInt64) {
         guard !lines.lost.isEmpty else { return }
         for job in lines.lost {
-            if job.attempts < Self.mostAttempts {
+            if job.attempts < bounds.attempts {
                 retry(job, nowNs)
             } else {
                 open -= 1
-                replied(job, nil, nowNs)
+                workload.finish(job, nil, atNs: nowNs)
             }
         }
         lines.lost.removeAll()
@@ -179,5 +137,18 @@ final class LoadDriver {
         job.attempts += 1
         let draw = Crowd.draw(UInt64(job.attempts), UInt64(job.number), 11)
         later.append((nowNs + UInt64(mostNs * (1 + draw) / 2), job))
+    }
+
+    /// Finishes every remaining request without a reply. The connections are closed, so that a late
+    /// reply cannot be taken for that of the next run's request.
+    private func giveUp(_ workload: some Workload, _ nowNs: UInt64) {
+        for job in lines.closeAll() + later.map(\.job) { workload.finish(job, nil, atNs: nowNs) }
+        later = []
+        for place in sent..<workload.count {
+            workload.finish(LoadJob(kind: .scheduled, number: UInt32(place)), nil, atNs: nowNs)
+        }
+        while let job = workload.takeDue(atNs: .max, isSending: false) {
+            workload.finish(job, nil, atNs: nowNs)
+        }
     }
 }

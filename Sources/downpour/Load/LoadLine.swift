@@ -8,8 +8,8 @@ final class LoadLine {
         case shared
         /// It is opened for one request.
         case single
-        /// A user's WebSocket, which may be in one of the scenario's rooms.
-        case viewer(user: String, room: Int?)
+        /// A user's WebSocket. `signIn` writes its first commands, and returns their number.
+        case viewer(signIn: (inout ByteBuffer) throws -> Int)
     }
 
     let via: Entrance.Via
@@ -40,13 +40,13 @@ final class LoadLine {
         self.node = node
     }
 
-    func connect(to address: SocketAddress, tls: ClientTLS?, _ requests: LoadRequests) throws {
-        let socket = try ClientSocket(to: address, tls: tls)
+    func connect(to address: SocketAddress, of target: LoadTarget) throws {
+        let socket = try ClientSocket(to: address, tls: target.tls)
         socket.resetOnClose()
         self.socket = socket
         let isShared = if case .shared = role { true } else { false }
         switch via {
-        case .resp: greetings = requests.greetRESP(isShared: isShared, to: &output)
+        case .resp: greetings = target.greetRESP(isShared: isShared, to: &output)
         case .http:
             if isShared { output.writeStaticString(LoadRequests.healthCheck) }
             greetings = isShared ? 1 : 0
@@ -85,20 +85,20 @@ final class LoadLine {
     ///
     /// - Parameter untilEnd: true if the node has closed its side, so that the end must be read.
     func read(
-        into buffer: UnsafeMutableRawBufferPointer, untilEnd: Bool, _ requests: LoadRequests,
+        into buffer: UnsafeMutableRawBufferPointer, untilEnd: Bool, readsFields: Bool,
         _ take: (Input) -> Void
     ) throws {
         while let socket, case let count = try socket.read(into: buffer), count > 0 {
             let fresh = UnsafeRawBufferPointer(rebasing: buffer[..<count])
             if partial.isEmpty {
-                partial.append(contentsOf: fresh[try parse(fresh, requests, take)...])
+                partial.append(contentsOf: fresh[try parse(fresh, readsFields, take)...])
             } else {
                 let bytes = partial + fresh
                 partial = Array(
-                    bytes[try bytes.withUnsafeBytes { try parse($0, requests, take) }...])
+                    bytes[try bytes.withUnsafeBytes { try parse($0, readsFields, take) }...])
             }
             guard partial.count <= Self.mostReplyBytes else {
-                throw RESPPipe.Failure(description: "the reply is not \(via.rawValue)")
+                throw LoadFailure(description: "the reply is not \(via.rawValue)")
             }
             if count < buffer.count, socket.isDrainedByShortRead, !untilEnd { return }
         }
@@ -106,20 +106,22 @@ final class LoadLine {
 
     /// - Returns: the number of bytes that complete replies took.
     private func parse(
-        _ bytes: UnsafeRawBufferPointer, _ requests: LoadRequests, _ take: (Input) -> Void
+        _ bytes: UnsafeRawBufferPointer, _ readsFields: Bool, _ take: (Input) -> Void
     ) throws -> Int {
         var reader = ReplyReader(bytes)
-        while !isUpgraded, let reply = via == .resp ? reader.resp() : reader.http() {
+        while !isUpgraded,
+            let reply = via == .resp ? reader.resp(readsFields: readsFields) : reader.http()
+        {
             try accept(reply, take)
-            guard case .viewer(let user, let room) = role else { continue }
+            guard case .viewer(let signIn) = role else { continue }
             isUpgraded = true
-            greetings = try requests.signIn(user, room: room, to: &output)
+            greetings = try signIn(&output)
         }
         while isUpgraded, let frame = reader.frame() {
             var payload = frame.payload
             guard frame.opcode != 8 else {
                 let code = bytes[payload].prefix(2).reduce(0) { ($0 << 8) | Int($1) }
-                throw RESPPipe.Failure(
+                throw LoadFailure(
                     description: "the node closed the WebSocket with code \(code)",
                     isRefusal: code == 3_500)
             }
@@ -139,8 +141,9 @@ final class LoadLine {
     private func accept(_ reply: LoadReply, _ take: (Input) -> Void) throws {
         if greetings > 0 {
             guard !reply.isError else {
-                throw RESPPipe.Failure(
-                    description: "the node replied \(reply.text)", isRefusal: !reply.isTemporary)
+                throw LoadFailure(
+                    description: via == .resp ? reply.text : "the node replied \(reply.text)",
+                    isRefusal: !reply.isTemporary)
             }
             greetings -= 1
         } else if let job = waiting.popFirst() {

@@ -4,14 +4,6 @@ import EdgeTypes
 import Glibc
 import NIOCore
 
-/// Where a cluster's nodes listen, and how to be admitted there.
-struct LoadTarget {
-    var resp: [SocketAddress]
-    /// Empty if the scenario has neither HTTP nor WebSockets.
-    var http: [SocketAddress] = []
-    var tls: ClientTLS?
-}
-
 /// All connections of a load run: opens them, picks one for each request, and repairs them.
 final class LoadLines {
     /// The shared connections to one node.
@@ -29,7 +21,6 @@ final class LoadLines {
     /// The connections that stay open for the whole run.
     var count: Int { standing.count }
 
-    private let requests: LoadRequests
     private let target: LoadTarget
     private let via: Entrance.Via
     private let isPipelined: Bool
@@ -40,7 +31,7 @@ final class LoadLines {
     private var standing: [LoadLine] = []
     private var broken: [LoadLine] = []
     private var redialNs: UInt64 = 0
-    private var lastFailure: RESPPipe.Failure?
+    private var lastFailure: LoadFailure?
     private var byDescriptor: [LoadLine?] = []
     private var dirty: [LoadLine] = []
     private let poll = downpour_poll_open()
@@ -48,12 +39,21 @@ final class LoadLines {
     // SAFETY: owned by this object, and freed with it.
     private let buffer = UnsafeMutableRawBufferPointer.allocate(byteCount: 1 << 16, alignment: 8)
 
+    /// `count` pipelined RESP connections to all nodes together.
+    init(_ target: LoadTarget, resp count: Int) {
+        self.target = target
+        via = .resp
+        isPipelined = true
+        users = lanes(.resp, count: count)
+    }
+
+    /// The connections of a scenario.
+    ///
     /// - Parameters:
     ///   - shared: the users' shared connections to all nodes together.
     ///   - pipelines: false keeps RESP to one request at a time on a connection, as HTTP is.
     init(_ requests: LoadRequests, _ target: LoadTarget, shared: Int, pipelines: Bool = true) {
         let scenario = requests.scenario
-        self.requests = requests
         self.target = target
         via = scenario.entrance.via
         isPipelined = via == .resp && pipelines
@@ -64,13 +64,15 @@ final class LoadLines {
         if via == .websocket {
             var byUser: [UserID: LoadLine] = [:]
             for arrival in requests.arrivals {
-                let line = byUser[arrival.user] ?? viewer("\(arrival.user)", room: nil)
+                let line = byUser[arrival.user] ?? viewer("\(arrival.user)", room: nil, requests)
                 byUser[arrival.user] = line
                 ownLines.append(line)
             }
         }
         for (index, room) in scenario.rooms.enumerated() {
-            for number in 0..<room.viewers { _ = viewer("viewer-\(index)-\(number)", room: index) }
+            for number in 0..<room.viewers {
+                _ = viewer("viewer-\(index)-\(number)", room: index, requests)
+            }
         }
     }
 
@@ -93,9 +95,10 @@ final class LoadLines {
         return lanes
     }
 
-    private func viewer(_ user: String, room: Int?) -> LoadLine {
+    private func viewer(_ user: String, room: Int?, _ requests: LoadRequests) -> LoadLine {
         let node = standing.count % target.http.count
-        let line = LoadLine(via: .websocket, role: .viewer(user: user, room: room), node: node)
+        let role = LoadLine.Role.viewer(signIn: { try requests.signIn(user, room: room, to: &$0) })
+        let line = LoadLine(via: .websocket, role: role, node: node)
         standing.append(line)
         return line
     }
@@ -104,33 +107,36 @@ final class LoadLines {
 
     /// Opens the standing connections, a few hundred at a time.
     ///
-    /// - Throws: `RESPPipe.Failure` if a node rejects one, or none opens for 10 s.
-    func open() throws {
+    /// - Parameter redials: false gives up when the first connection fails.
+    /// - Throws: `LoadFailure` if a node rejects one, or none opens for `patienceSeconds`.
+    func open(patienceSeconds: UInt64 = 10, redials: Bool = true) throws {
+        let nothing = CommandList([])
         var opening: [LoadLine] = []
         var next = 0
-        var progressNs = StormLines.now()
+        var progressNs = LoadDriver.now()
         while next < standing.count || !opening.isEmpty {
             while opening.count < 256, next < standing.count {
                 dial(standing[next])
                 opening.append(standing[next])
                 next += 1
             }
-            _ = exchange(waits: true) { _ in }
-            if let lastFailure, lastFailure.isRefusal { throw lastFailure }
+            _ = exchange(nothing, waits: true) { _ in }
+            if let lastFailure, lastFailure.isRefusal || !redials { throw lastFailure }
             let before = opening.count
             opening.removeAll(where: \.isOpen)
-            if opening.count < before { progressNs = StormLines.now() }
-            guard StormLines.now() - progressNs < 10_000_000_000 else {
-                throw lastFailure ?? RESPPipe.Failure(description: "no reply within 10 s")
+            if opening.count < before { progressNs = LoadDriver.now() }
+            guard LoadDriver.now() - progressNs < patienceSeconds * 1_000_000_000 else {
+                let silence = LoadFailure(description: "no reply within \(patienceSeconds) s")
+                throw lastFailure ?? opening.first.map { located(silence, $0) } ?? silence
             }
         }
     }
 
     private func dial(_ line: LoadLine) {
         do {
-            try line.connect(to: addresses(line.via)[line.node], tls: target.tls, requests)
+            try line.connect(to: addresses(line.via)[line.node], of: target)
             guard let descriptor = line.socket?.descriptor, downpour_poll_add(poll, descriptor) == 0
-            else { throw RESPPipe.Failure(description: "cannot watch another connection") }
+            else { throw LoadFailure(description: "cannot watch another connection") }
             while byDescriptor.count <= descriptor { byDescriptor.append(nil) }
             byDescriptor[Int(descriptor)] = line
             markDirty(line)
@@ -145,12 +151,7 @@ final class LoadLines {
             byDescriptor[Int(descriptor)] = nil
         }
         lost += line.close()
-        if var failure = error as? RESPPipe.Failure {
-            let address = addresses(line.via)[line.node]
-            failure.description =
-                "\(address.ipAddress ?? ""):\(address.port ?? 0): \(failure.description)"
-            lastFailure = failure
-        }
+        if let failure = error as? LoadFailure { lastFailure = located(failure, line) }
         switch line.role {
         case .single: return
         case .viewer: line.node = (line.node + 1) % target.http.count
@@ -164,42 +165,57 @@ final class LoadLines {
         broken.append(line)
     }
 
+    /// The failure with the address of the line's node before it.
+    private func located(_ failure: LoadFailure, _ line: LoadLine) -> LoadFailure {
+        let address = addresses(line.via)[line.node]
+        return LoadFailure(
+            description: "\(address.ipAddress ?? ""):\(address.port ?? 0): \(failure.description)",
+            isRefusal: failure.isRefusal)
+    }
+
     // MARK: Sending
 
     /// Queues a request. A request that finds no open connection joins `lost`.
-    func send(_ job: LoadJob) {
-        let turn = Int(job.number) &+ Int(job.attempts)
-        if job.kind != .user { return send(job, over: backEnds, turn: turn, pipelines: true) }
-        if !users.isEmpty { return send(job, over: users, turn: turn, pipelines: isPipelined) }
+    func send(_ job: LoadJob, _ workload: some Workload) {
+        let turn = Int(job.number) &+ Int(job.attempts) &+ (job.kind == .check ? 1 : 0)
+        if job.kind == .payment || job.kind == .roomEvent {
+            return send(job, workload, over: backEnds, turn: turn, pipelines: true)
+        }
+        if !users.isEmpty {
+            return send(job, workload, over: users, turn: turn, pipelines: isPipelined)
+        }
         if via == .websocket {
             let line = ownLines[Int(job.number)]
-            return line.isOpen ? put(job, on: line) : lost.append(job)
+            return line.isOpen ? put(job, workload, on: line) : lost.append(job)
         }
         let line = LoadLine(via: via, role: .single, node: turn % addresses(via).count)
         dial(line)
-        if line.socket == nil { lost.append(job) } else { put(job, on: line) }
+        if line.socket == nil { lost.append(job) } else { put(job, workload, on: line) }
     }
 
     @inline(__always)
-    private func send(_ job: LoadJob, over lanes: [Lane], turn: Int, pipelines: Bool) {
+    private func send(
+        _ job: LoadJob, _ workload: some Workload, over lanes: [Lane], turn: Int, pipelines: Bool
+    ) {
         for step in lanes.indices {
             let lane = lanes[(turn &+ step) % lanes.count]
             while !pipelines, let line = lane.idle.popLast() {
                 line.isIdle = false
-                if line.isOpen { return put(job, on: line) }
+                if line.isOpen { return put(job, workload, on: line) }
             }
             for _ in lane.lines.indices {
                 lane.next = lane.next + 1 == lane.lines.count ? 0 : lane.next + 1
                 guard lane.lines[lane.next].isOpen else { continue }
-                return pipelines ? put(job, on: lane.lines[lane.next]) : lane.queue.append(job)
+                return pipelines
+                    ? put(job, workload, on: lane.lines[lane.next]) : lane.queue.append(job)
             }
         }
         lost.append(job)
     }
 
     @inline(__always)
-    private func put(_ job: LoadJob, on line: LoadLine) {
-        requests.write(job, to: &line.output)
+    private func put(_ job: LoadJob, _ workload: some Workload, on line: LoadLine) {
+        workload.write(job, to: &line.output)
         line.waiting.append(job)
         markDirty(line)
     }
@@ -228,9 +244,10 @@ final class LoadLines {
     ///
     /// - Parameter waits: true waits up to a millisecond for input.
     /// - Returns: false if there was nothing to write or read.
-    func exchange(waits: Bool, _ take: (LoadLine.Input) -> Void) -> Bool {
-        if !broken.isEmpty, StormLines.now() >= redialNs {
-            redialNs = StormLines.now() + 50_000_000
+    func exchange(_ workload: some Workload, waits: Bool, _ take: (LoadLine.Input) -> Void) -> Bool
+    {
+        if !broken.isEmpty, LoadDriver.now() >= redialNs {
+            redialNs = LoadDriver.now() + 50_000_000
             let lines = broken.suffix(512)
             broken.removeLast(lines.count)
             for line in lines { dial(line) }
@@ -240,7 +257,7 @@ final class LoadLines {
         let count = downpour_poll_wait(poll, &events, waits && !wrote ? 1 : 0)
         for event in events.prefix(Int(max(0, count))) {
             guard let line = byDescriptor[Int(event & ~DOWNPOUR_POLL_HANGUP)] else { continue }
-            serve(line, hangsUp: event & DOWNPOUR_POLL_HANGUP != 0, take)
+            serve(line, workload, hangsUp: event & DOWNPOUR_POLL_HANGUP != 0, take)
         }
         return wrote || count > 0
     }
@@ -253,14 +270,16 @@ final class LoadLines {
         dirty.removeAll(keepingCapacity: true)
     }
 
-    private func serve(_ line: LoadLine, hangsUp: Bool, _ take: (LoadLine.Input) -> Void) {
+    private func serve(
+        _ line: LoadLine, _ workload: some Workload, hangsUp: Bool, _ take: (LoadLine.Input) -> Void
+    ) {
         do {
-            try line.read(into: buffer, untilEnd: hangsUp, requests, take)
+            try line.read(into: buffer, untilEnd: hangsUp, readsFields: workload.readsFields, take)
             if line.waiting.isEmpty, line.isOpen {
                 if case .single = line.role { return drop(line, nil) }
                 if let lane = proxyLane(of: line), !line.isIdle {
                     if let job = lane.queue.popFirst() {
-                        requests.write(job, to: &line.output)
+                        workload.write(job, to: &line.output)
                         line.waiting.append(job)
                     } else {
                         line.isIdle = true
@@ -274,10 +293,11 @@ final class LoadLines {
         }
     }
 
-    /// Closes every connection, and returns the requests that got no reply.
+    /// Closes every connection, and returns the requests that got no reply. The next `exchange`
+    /// opens the standing ones again.
     func closeAll() -> [LoadJob] {
         for line in byDescriptor { if let line { drop(line, nil) } }
-        defer { (lost, broken) = ([], []) }
+        defer { lost = [] }
         return lost
     }
 }

@@ -6,14 +6,19 @@ struct LoadReply {
     var outcome: Outcome?
     var fen: Int64 = 0
     var packet: Int64 = -1
-    /// The id of a reservation's order, or an error's code.
+    /// The id of a reservation's order, or an error's text.
     var text = ""
     var isError = false
     /// True if the same request should be sent again.
     var isTemporary = false
+    /// The numbers of a RESP map, by their keys, if the workload reads them.
+    var fields: [String: Int64]?
 
-    static func error(_ code: String, isTemporary: Bool = false) -> LoadReply {
-        LoadReply(text: code, isError: true, isTemporary: isTemporary)
+    /// An error's first word, or its status.
+    var code: String { String(text.prefix { $0 != " " }) }
+
+    static func error(_ text: String, isTemporary: Bool = false) -> LoadReply {
+        LoadReply(text: text, isError: true, isTemporary: isTemporary)
     }
 }
 
@@ -31,22 +36,25 @@ struct ReplyReader {
 
     // MARK: RESP
 
-    mutating func resp() -> LoadReply? {
+    mutating func resp(readsFields: Bool) -> LoadReply? {
         var cursor = position
         guard let head = line(&cursor) else { return nil }
         var reply = LoadReply()
         if bytes[head.lowerBound] == UInt8(ascii: "-") {
-            let code = text(head.dropFirst().prefix { bytes[$0] != UInt8(ascii: " ") })
-            reply = .error(code, isTemporary: ["TRYAGAIN", "UNKNOWN", "THROTTLED"].contains(code))
+            reply = .error(text(head.dropFirst()))
+            reply.isTemporary = ["TRYAGAIN", "UNKNOWN", "THROTTLED"].contains(reply.code)
         } else if bytes[head.lowerBound] == UInt8(ascii: "*") {
+            var word = 0..<0
+            if readsFields { reply.fields = [:] }
             for place in 0..<max(0, number(at: head.lowerBound + 1)) {
                 guard let item = line(&cursor) else { return nil }
                 let value = number(at: item.lowerBound + 1)
                 if bytes[item.lowerBound] == UInt8(ascii: ":") {
                     if place == 1 { reply.fen = value } else if place == 2 { reply.packet = value }
+                    if readsFields, place % 2 == 1 { reply.fields?[text(word)] = value }
                 } else if bytes[item.lowerBound] == UInt8(ascii: "$"), value >= 0 {
                     guard value <= bytes.count - cursor - 2 else { return nil }
-                    let word = cursor..<cursor + Int(value)
+                    word = cursor..<cursor + Int(value)
                     if place == 0 { reply.outcome = outcome(word) } else { reply.text = text(word) }
                     cursor = word.upperBound + 2
                 }

@@ -77,14 +77,14 @@ struct LoadReport: Encodable {
         self.connections = connections
         users = scenario.users
         retries = run.driver.retries
-        generatorLate = Latency(run.driver.lateness)
+        generatorLate = Latency(run.workload.lateness)
         let isShared = scenario.entrance.connections != .each
         entrance = scenario.entrance.text(connectionsPerNode: isShared ? connections / nodes : nil)
         let firstNs = run.tallies.map(\.firstNs).min() ?? 0
         let lastNs = run.tallies.map(\.lastNs).max() ?? 0
         repliesPerSecond = lastNs > firstNs ? Double(users) * 1e9 / Double(lastNs - firstNs) : 0
         unserved = run.tallies.reduce(0) { $0 + $1.unserved }
-        roomDeliveries = scenario.rooms.isEmpty ? nil : run.driver.deliveries
+        roomDeliveries = scenario.rooms.isEmpty ? nil : run.workload.deliveries
         pools = run.tallies.map(Pool.init)
         var all = PoolTally.histogram()
         for tally in run.tallies { all.add(tally.latencies) }
@@ -138,7 +138,9 @@ struct LoadReport: Encodable {
             checks.append(Check(name: "every payment was accepted and counted once", holds: holds))
         }
         if !scenario.rooms.isEmpty {
-            let holds = run.failedEvents == 0 && run.driver.deliveries == run.driver.deliveriesDue
+            let holds =
+                run.workload.failedEvents == 0
+                && run.workload.deliveries == run.workload.deliveriesDue
             checks.append(Check(name: "every viewer received every room event", holds: holds))
         }
         return checks

@@ -4,24 +4,6 @@ import EdgeTypes
 import Foundation
 import NIOCore
 
-/// One generated request, for as many attempts as it takes.
-struct LoadJob {
-    enum Kind: UInt8 {
-        /// A user's grab or reservation.
-        case user
-        /// The payment of that user's order.
-        case payment
-        case roomEvent
-    }
-
-    var kind: Kind
-    /// The user's place among the arrivals, or a room event's number.
-    var number: UInt32
-    /// For an event, the room's place in the scenario.
-    var room: UInt16 = 0
-    var attempts: UInt16 = 0
-}
-
 /// Writes a crowd's requests in the protocol of its entrance.
 final class LoadRequests {
     let scenario: CapacityScenario
@@ -31,7 +13,6 @@ final class LoadRequests {
     let rooms: [String]
     /// Orders that wait for their payment, by the buyer's place among the arrivals.
     var orders: [UInt32: String] = [:]
-    private let login: RESPPipe.Login?
     private let keys: TokenKeyRing?
     /// The HTTP users' tokens. They are signed in advance, because signing takes longer than sending.
     private var tokens: [String] = []
@@ -42,11 +23,10 @@ final class LoadRequests {
 
     init(
         _ scenario: CapacityScenario, arrivals: [ArrivalSchedule.Arrival], prefix: String,
-        login: RESPPipe.Login?, keys: TokenKeyRing?
+        keys: TokenKeyRing?
     ) throws {
         self.scenario = scenario
         self.arrivals = arrivals
-        self.login = login
         self.keys = keys
         pools = scenario.pools.map { prefix + $0.name }
         rooms = scenario.rooms.map { prefix + $0.name }
@@ -96,22 +76,6 @@ final class LoadRequests {
 
     // MARK: Greetings
 
-    /// Writes what a new RESP connection sends first.
-    ///
-    /// - Parameter isShared: true if the connection is to prove that it works before it is used.
-    /// - Returns: the number of replies to expect.
-    func greetRESP(isShared: Bool, to output: inout ByteBuffer) -> Int {
-        if let login {
-            output.writeString("*3\r\n$4\r\nAUTH\r\n")
-            for part in [login.name, login.password] {
-                output.writeString("$\(part.utf8.count)\r\n\(part)\r\n")
-            }
-        } else if isShared {
-            output.writeStaticString("PING\r\n")
-        }
-        return login != nil || isShared ? 1 : 0
-    }
-
     static let healthCheck: StaticString = "GET /healthz HTTP/1.1\r\nHost: localhost\r\n\r\n"
     static let upgrade =
         "GET /v1/ws HTTP/1.1\r\nHost: localhost\r\nConnection: Upgrade\r\nUpgrade: websocket\r\n"
@@ -143,7 +107,7 @@ final class LoadRequests {
 
     func write(_ job: LoadJob, to output: inout ByteBuffer) {
         switch job.kind {
-        case .user: writeUser(Int(job.number), to: &output)
+        case .scheduled, .check: writeUser(Int(job.number), to: &output)
         case .payment:
             output.writeString("ORDER.PAY \(orders[job.number] ?? "") p\(job.number)\r\n")
         case .roomEvent:
@@ -181,7 +145,7 @@ final class LoadRequests {
         }
     }
 
-    private static func write(decimal number: UInt64, to output: inout ByteBuffer) {
+    static func write(decimal number: UInt64, to output: inout ByteBuffer) {
         withUnsafeTemporaryAllocation(of: UInt8.self, capacity: 20) { digits in
             var (rest, start) = (number, digits.count)
             repeat {

@@ -12,31 +12,30 @@ final class LoadRun {
     }
 
     let driver: LoadDriver
-    private(set) var tallies: [PoolTally]
+    let workload: ScenarioWorkload
+    var tallies: [PoolTally] { workload.tallies }
     /// Nil for a pool that the cluster did not report on.
     private(set) var books: [Books?] = []
-    /// Room events that got an error or no reply.
-    private(set) var failedEvents = 0
     /// True if no node replied after the last user.
     private(set) var isUnreachable = false
     private let requests: LoadRequests
-    private let lines: LoadLines
+    private let bounds: LoadDriver.Bounds
     /// The operator's connections.
-    private let control: StormLines
+    private let control: LoadDriver
     private var names: [String] { requests.pools }
 
     /// Between the agreement on the moment at which the crowd begins, and that moment.
     static let leadMs: Int64 = 500
 
     init(
-        _ requests: LoadRequests, lines: LoadLines, control: StormLines,
+        _ requests: LoadRequests, lines: LoadLines, control: LoadDriver,
         bounds: LoadDriver.Bounds = .init()
     ) {
         self.requests = requests
-        self.lines = lines
+        self.bounds = bounds
         self.control = control
-        driver = LoadDriver(requests, lines, bounds: bounds)
-        tallies = requests.scenario.pools.map { PoolTally($0) }
+        driver = LoadDriver(lines)
+        workload = ScenarioWorkload(requests)
     }
 
     /// One command for each pool, with the prefix `RAIN.` or `STOCK.`.
@@ -62,14 +61,14 @@ final class LoadRun {
             Console.note("downpour load: \(name) was used before: name another --prefix")
             throw Exit.failed
         }
-        try lines.open()
+        try driver.lines.open()
     }
 
     /// Sends every user at their time, and waits for the last replies.
     ///
     /// - Parameter replied: called with the time of each reply to a user.
-    func play(leadMs: Int64 = LoadRun.leadMs, replied: (UInt64) -> Void) throws {
-        let startNs = StormLines.now() + UInt64(leadMs) * 1_000_000
+    func play(leadMs: Int64 = LoadRun.leadMs, replied: @escaping (UInt64) -> Void) throws {
+        workload.startNs = LoadDriver.now() + UInt64(leadMs) * 1_000_000
         let startMs = Int64(Date().timeIntervalSince1970 * 1_000) + leadMs
         _ = try require(
             zip(commands("ALTER"), tallies).compactMap { command, tally in
@@ -77,70 +76,50 @@ final class LoadRun {
                     "\(command) load CLOSES \(startMs + Int64($0 / 1_000_000))"
                 }
             })
-        let arrivals = requests.arrivals
-        driver.run(startNs: startNs) { job, reply, nowNs in
-            guard job.kind != .roomEvent else {
-                return failedEvents += reply?.isError == false ? 0 : 1
-            }
-            let arrival = arrivals[Int(job.number)]
-            guard job.kind == .user else {
-                return tallies[Int(arrival.pool)].notePayment(reply, attempts: job.attempts)
-            }
-            tallies[Int(arrival.pool)].note(
-                reply, attempts: job.attempts, meantNs: startNs + arrival.sendNs, atNs: nowNs)
-            replied(nowNs)
-        }
+        workload.replied = replied
+        driver.run(workload, bounds: bounds)
     }
 
     /// Asks what was granted, and closes the pools.
     func close() {
-        _ = lines.closeAll()
-        let replies = ask(commands("INFO"), patienceNs: 15_000_000_000)
+        _ = driver.lines.closeAll()
+        let replies = control.send(commands("INFO"), bounds: LoadDriver.Bounds(spins: false))
         books = replies.map { $0.flatMap(Self.books) }
         isUnreachable = replies.allSatisfy { $0 == nil }
-        if !isUnreachable { _ = ask(commands("CLOSE")) }
+        if !isUnreachable { _ = control.send(commands("CLOSE")) }
     }
 
-    private static func books(_ info: RESPReply) -> Books? {
-        if let packets = info["granted"], let fen = info["granted_fen"] {
+    private static func books(_ info: LoadReply) -> Books? {
+        if let packets = info.fields?["granted"], let fen = info.fields?["granted_fen"] {
             return Books(packets: packets, fen: fen, sold: 0)
         }
-        guard let pending = info["pending"], let sold = info["sold"] else { return nil }
+        guard let pending = info.fields?["pending"], let sold = info.fields?["sold"] else {
+            return nil
+        }
         return Books(packets: pending + sold, fen: 0, sold: sold)
     }
 
     /// The median time of a `PING` to a node.
     func roundTripNs() throws -> UInt64 {
         let times = try (0..<101).map { _ in
-            let startNs = StormLines.now()
+            let startNs = LoadDriver.now()
             _ = try require(["PING"])
-            return StormLines.now() - startNs
+            return LoadDriver.now() - startNs
         }
         return times.sorted()[times.count / 2]
     }
 
-    private func ask(_ commands: [String], patienceNs: UInt64 = StormLines.patienceNs)
-        -> [RESPReply?]
-    {
-        var replies = [RESPReply?](repeating: nil, count: commands.count)
-        control.closedLoop(commands, patienceNs: patienceNs) { place, reply in
-            replies[place] = reply
-        }
-        _ = control.abandon()
-        return replies
-    }
-
     /// Ends the command with the right exit code where the cluster refuses.
-    private func require(_ commands: [String]) throws -> [RESPReply] {
-        try zip(commands, ask(commands)).map { command, reply in
+    private func require(_ commands: [String]) throws -> [LoadReply] {
+        try zip(commands, control.send(commands)).map { command, reply in
             guard let reply else {
                 Console.note("downpour load: no answer to \(command)")
                 throw Exit.unreachable
             }
             guard reply.isError else { return reply }
             Console.note("downpour load: \(command): \(reply.text)")
-            if reply.saysTryAgain { throw Exit.tryLater }
-            let isDenied = ["NOPERM ", "NOAUTH "].contains { reply.text.hasPrefix($0) }
+            if reply.isTemporary { throw Exit.tryLater }
+            let isDenied = ["NOPERM", "NOAUTH"].contains(reply.code)
             throw isDenied ? Exit.refused : Exit.failed
         }
     }

@@ -51,7 +51,7 @@ struct PoolTally {
         lastNs = max(lastNs, nowNs)
         guard let reply, var outcome = reply.outcome else {
             failed += 1
-            errors[reply.map { $0.isError ? $0.text : "unexpected" } ?? "unanswered", default: 0] +=
+            errors[reply.map { $0.isError ? $0.code : "unexpected" } ?? "unanswered", default: 0] +=
                 1
             return
         }

@@ -75,7 +75,7 @@ struct CalibrateCommand: ParsableCommand {
         do {
             let costs = try nodes.measure(core: core)
             return (costs, nodes.variation)
-        } catch let failure as RESPPipe.Failure {
+        } catch let failure as LoadFailure {
             Console.note("downpour simulate calibrate: \(failure)")
             throw Exit.failed
         }

@@ -27,11 +27,7 @@ struct CalibrationBench: ~Copyable {
         clockNs = best
     }
 
-    static func nowNs() -> UInt64 {
-        var time = timespec()
-        clock_gettime(CLOCK_MONOTONIC, &time)
-        return UInt64(time.tv_sec) * 1_000_000_000 + UInt64(time.tv_nsec)
-    }
+    static func nowNs() -> UInt64 { LoadDriver.now() }
 
     /// - Parameter progress: told what is measured next.
     mutating func measure(_ progress: (String) -> Void) -> [Calibration.Measurement] {

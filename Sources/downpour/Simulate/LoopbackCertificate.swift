@@ -17,7 +17,7 @@ enum LoopbackCertificate {
             EVP_PKEY_free(key)
             EVP_PKEY_CTX_free(generator)
         }
-        let failure = RESPPipe.Failure(description: "cannot write \(certificatePath)")
+        let failure = LoadFailure(description: "cannot write \(certificatePath)")
         guard generator != nil, certificate != nil, address != nil, !files.contains(nil),
             EVP_PKEY_keygen_init(generator) == 1,
             EVP_PKEY_CTX_set_group_name(generator, "P-256") == 1,

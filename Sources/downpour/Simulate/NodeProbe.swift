@@ -45,14 +45,14 @@ struct NodeProbe {
         let (scenario, arrivals) = crowd(shape)
         let keys = try TokenKeyRing(ProbeCluster.tokenKey)
         let requests = try LoadRequests(
-            scenario, arrivals: arrivals, prefix: "", login: nil, keys: keys)
+            scenario, arrivals: arrivals, prefix: "", keys: keys)
         try cluster.waitUntilReady()
         let target = cluster.target
         let run = LoadRun(
             requests,
             lines: LoadLines(
                 requests, target, shared: connections ?? 0, pipelines: open > connections ?? 0),
-            control: try StormLines(target.resp, count: shape.nodes, tls: target.tls),
+            control: try LoadDriver(connectingTo: target, count: shape.nodes),
             bounds: LoadDriver.Bounds(open: open, sendsForNs: forNs))
         try run.open()
         var result = Result()
@@ -63,9 +63,9 @@ struct NodeProbe {
             lastNs = nowNs
         }
         let after = cluster.usage
-        let count = Double(viewers > 0 ? run.driver.deliveries : run.driver.usersSent)
+        let count = Double(viewers > 0 ? run.workload.deliveries : run.driver.sent)
         guard count > 0, run.tallies.allSatisfy({ $0.failed == 0 }) else {
-            throw RESPPipe.Failure(description: "the nodes replied \(run.tallies[0].outcomes)")
+            throw LoadFailure(description: "the nodes replied \(run.tallies[0].outcomes)")
         }
         let servingNs = after.servingNs - before.servingNs
         let backgroundNs = after.backgroundNs - before.backgroundNs

@@ -37,7 +37,7 @@ final class ProbeCluster {
         try FileManager.default.createDirectory(at: directory, withIntermediateDirectories: true)
         let ports = DemoCluster.freePorts(shape.nodes * 4)
         guard ports.count == shape.nodes * 4 else {
-            throw RESPPipe.Failure(description: "no free ports on 127.0.0.1")
+            throw LoadFailure(description: "no free ports on 127.0.0.1")
         }
         func listeners(_ offset: Int) -> [Int] { (0..<shape.nodes).map { ports[$0 * 4 + offset] } }
         func addresses(_ offset: Int) -> String {
@@ -55,8 +55,8 @@ final class ProbeCluster {
         }
         adminPorts = listeners(2)
         target = LoadTarget(
-            resp: try StormLines.addresses(addresses(1)),
-            http: try StormLines.addresses(addresses(0)),
+            resp: try LoadTarget.addresses(addresses(1)),
+            http: try LoadTarget.addresses(addresses(0)),
             tls: try common["DOWNPOUR_TLS_CERT"].map { try ClientTLS(authorities: $0) })
         if let cpus { downpour_pin(cpus.nodes) }
         defer { if let cpus { downpour_pin(cpus.own) } }
@@ -111,7 +111,7 @@ final class ProbeCluster {
             if isReady { return }
             usleep(20_000)
         }
-        throw RESPPipe.Failure(description: "a node did not start\n" + nodes.map(\.log).joined())
+        throw LoadFailure(description: "a node did not start\n" + nodes.map(\.log).joined())
     }
 
     var usage: Usage {
@@ -154,7 +154,7 @@ final class ProbeCluster {
 
     /// Returns the body of a reply from an admin listener; nil if there is none within 5 s.
     private func get(_ path: String, _ port: Int) -> String? {
-        guard let address = try? StormLines.addresses("127.0.0.1:\(port)").first,
+        guard let address = try? LoadTarget.addresses("127.0.0.1:\(port)").first,
             let socket = try? ClientSocket(to: address, tls: nil)
         else { return nil }
         var request = Array(

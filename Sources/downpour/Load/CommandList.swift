@@ -1,0 +1,39 @@
+import NIOCore
+
+/// Inline RESP commands that are all due at once. They may be applied in any order.
+final class CommandList: Workload {
+    let startNs = LoadDriver.now()
+    /// The reply to each command; nil if it got none.
+    private(set) var replies: [LoadReply?]
+    private let commands: [String]
+
+    init(_ commands: [String]) {
+        self.commands = commands
+        replies = commands.map { _ in nil }
+    }
+
+    var count: Int { commands.count }
+    var readsFields: Bool { true }
+
+    func sendNs(at place: Int) -> UInt64 { 0 }
+
+    func write(_ job: LoadJob, to output: inout ByteBuffer) {
+        output.writeString(commands[Int(job.number)])
+        output.writeStaticString("\r\n")
+    }
+
+    func finish(_ job: LoadJob, _ reply: LoadReply?, atNs nowNs: UInt64) {
+        replies[Int(job.number)] = reply
+    }
+}
+
+extension LoadDriver {
+    /// Sends the commands, 2,048 at a time, and returns the reply to each; nil if it got none.
+    func send(_ commands: [String], bounds: Bounds = .patient) -> [LoadReply?] {
+        let list = CommandList(commands)
+        var bounds = bounds
+        bounds.open = 2_048
+        run(list, bounds: bounds)
+        return list.replies
+    }
+}

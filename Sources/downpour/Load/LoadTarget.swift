@@ -1,0 +1,55 @@
+import ArgumentParser
+import NIOCore
+
+/// A node cannot be reached, or does not admit the load generator.
+struct LoadFailure: Error, CustomStringConvertible {
+    var description: String
+    /// True if the node rejected the credentials, or their lack.
+    var isRefusal = false
+}
+
+/// Where a cluster's nodes listen, and how to be admitted there.
+struct LoadTarget {
+    /// A RESP user.
+    struct Login {
+        let name: String
+        let password: String
+    }
+
+    var resp: [SocketAddress]
+    /// Empty if the scenario has neither HTTP nor WebSockets.
+    var http: [SocketAddress] = []
+    var tls: ClientTLS?
+    var login: Login?
+
+    /// Reads `HOST:PORT,…` and looks the hosts up.
+    static func addresses(_ text: String, flag: String = "--resp") throws -> [SocketAddress] {
+        try text.split(separator: ",", omittingEmptySubsequences: false).map { address in
+            guard let colon = address.lastIndex(of: ":"), colon > address.startIndex,
+                let port = UInt16(address[address.index(after: colon)...])
+            else { throw ValidationError("\(flag) HOST:PORT,…") }
+            let host = address[..<colon].drop { $0 == "[" }.prefix { $0 != "]" }
+            do {
+                return try SocketAddress.makeAddressResolvingHost(String(host), port: Int(port))
+            } catch {
+                throw LoadFailure(description: "\(host) is not known")
+            }
+        }
+    }
+
+    /// Writes what a new RESP connection sends first.
+    ///
+    /// - Parameter isShared: true if the connection is to prove that it works before it is used.
+    /// - Returns: the number of replies to expect.
+    func greetRESP(isShared: Bool, to output: inout ByteBuffer) -> Int {
+        if let login {
+            output.writeString("*3\r\n$4\r\nAUTH\r\n")
+            for part in [login.name, login.password] {
+                output.writeString("$\(part.utf8.count)\r\n\(part)\r\n")
+            }
+        } else if isShared {
+            output.writeStaticString("PING\r\n")
+        }
+        return login != nil || isShared ? 1 : 0
+    }
+}
