@@ -65,7 +65,9 @@ let modulesByFolder: KeyValuePairs<String, [String]> = [
     "Domains/Pools": ["EdgeLedger"],
     "Domains/Rooms": ["RoomTypes", "ViewerProtocol", "WordFilter"],
     "Log": ["EdgeMachine", "EdgeCluster", "EdgeJournal", "TopologyFiles"],
-    "Base": ["EdgeWire", "EdgeMemory", "EdgeTypes", "JSON", "StrictYAML", "Quantities"],
+    "Base": [
+        "EdgeWire", "EdgeMemory", "EdgeTypes", "JSON", "StrictYAML", "Quantities", "ChildNodes",
+    ],
     "Base/C": [
         "CChecksum", "CCurl", "CHiredis", "CLoad", "CMariaDB", "COpenSSL", "CPrefetch",
         "CSendRing", "CZstd",
@@ -365,7 +367,8 @@ if !coreOnly {
         .target(
             name: "Market",
             dependencies: [
-                "DownpourClient", "WordFilter", "JSON", "CCurl", "CMariaDB", "COpenSSL",
+                "DownpourClient", "WordFilter", "JSON", "ChildNodes", "CCurl", "CMariaDB",
+                "COpenSSL",
                 .product(name: "ArgumentParser", package: "swift-argument-parser"),
                 .product(name: "GRDB", package: "GRDB.swift"),
                 .product(name: "Hummingbird", package: "hummingbird"),
@@ -380,6 +383,9 @@ if !coreOnly {
             swiftSettings: application),
         .executableTarget(name: "downpour-market", dependencies: ["Market"], swiftSettings: strict),
 
+        // Starts nodes as child processes, for the demos and the calibration. It knows no edge type.
+        .target(name: "ChildNodes", swiftSettings: strict),
+        .testTarget(name: "ChildNodesTests", dependencies: ["ChildNodes"], swiftSettings: strict),
         .target(name: "CLoad"),
         .executableTarget(
             name: "downpour",
@@ -388,7 +394,7 @@ if !coreOnly {
                 "EdgeJournal", "EdgeLedger", "EdgeWire", "Pools", "EdgeMemory", "EdgeTypes",
                 "COpenSSL", "ScenarioFiles", "CapacitySimulator", "Simulator", "TopologyFiles",
                 "StrictYAML", "Rooms", "EdgeMachine", "Quantities", "Timers", "JSON",
-                "EdgeAdmin", "Wallets", "CLoad", "Market",
+                "EdgeAdmin", "Wallets", "CLoad", "Market", "ChildNodes",
                 .product(name: "ArgumentParser", package: "swift-argument-parser"),
                 .product(name: "NIOCore", package: "swift-nio"),
                 .product(name: "NIOPosix", package: "swift-nio"),

@@ -54,7 +54,7 @@ select_domain() {
             domain_files=(durability disk_stands_still short_logs data_directory)
             ;;
         base)
-            domain_units=(EdgeMemoryTests EdgeWireTests QuantitiesTests)
+            domain_units=(EdgeMemoryTests EdgeWireTests QuantitiesTests JSONTests ChildNodesTests)
             domain_files=(input_files)
             ;;
         server)

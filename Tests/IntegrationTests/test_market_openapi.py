@@ -41,7 +41,8 @@ def test_imports_nothing_of_the_edge_but_its_client():
         for path in SOURCES.rglob("*.swift")
         for name in re.findall(r"^import (\w+)", path.read_text(), re.MULTILINE)
     }
-    assert imported & ours <= {"DownpourClient", "WordFilter", "JSON", "CCurl", "CMariaDB", "COpenSSL"}
+    assert imported & ours <= {
+        "DownpourClient", "WordFilter", "JSON", "ChildNodes", "CCurl", "CMariaDB", "COpenSSL"}
 
 
 def test_schemathesis_finds_nothing(marketplace):

@@ -1,4 +1,5 @@
 import ArgumentParser
+import ChildNodes
 import EdgeCluster
 import EdgeLedger
 import EdgeMemory

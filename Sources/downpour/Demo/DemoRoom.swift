@@ -1,3 +1,4 @@
+import ChildNodes
 import Foundation
 
 /// The live room's part of the demo: viewers enter and chat, grab from the announced rain, and

@@ -1,3 +1,4 @@
+import ChildNodes
 import Foundation
 
 /// Keeps the room of `demo --serve` alive: a sale, a rain at intervals, and viewers who chat and
@@ -96,7 +97,6 @@ struct DemoShow {
     private mutating func restartEndedNodes() throws {
         for node in cluster.nodes where !node.isRunning {
             guard let since = downSince[node.name] else {
-                node.forgetProcess()
                 downSince[node.name] = .now
                 Console.note("\(node.name) has ended")
                 continue

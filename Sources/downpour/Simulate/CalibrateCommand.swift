@@ -1,5 +1,6 @@
 import ArgumentParser
 import CapacitySimulator
+import ChildNodes
 import Foundation
 
 /// Measures what the work of a node takes on this machine.

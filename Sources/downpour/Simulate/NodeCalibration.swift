@@ -1,5 +1,6 @@
 import CLoad
 import CapacitySimulator
+import ChildNodes
 import EdgeTypes
 import Foundation
 

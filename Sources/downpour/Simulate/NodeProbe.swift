@@ -1,4 +1,5 @@
 import CapacitySimulator
+import ChildNodes
 import EdgeServer
 import EdgeTypes
 import Foundation

@@ -1,4 +1,5 @@
 import CLoad
+import ChildNodes
 import Foundation
 import Glibc
 
@@ -23,7 +24,7 @@ final class ProbeCluster {
 
     static let tokenKey = String(repeating: "calibrate", count: 4)
 
-    let nodes: [DemoNode]
+    let nodes: [ChildNode]
     let target: LoadTarget
     private let directory: URL
     private let adminPorts: [Int]
@@ -35,32 +36,21 @@ final class ProbeCluster {
     ) throws {
         self.directory = directory
         try FileManager.default.createDirectory(at: directory, withIntermediateDirectories: true)
-        let ports = DemoCluster.freePorts(shape.nodes * 4)
-        guard ports.count == shape.nodes * 4 else {
+        let names = (0..<shape.nodes).map { "n\($0)" }
+        guard var plan = LocalCluster(name: "calibrate", in: directory, nodeNames: names) else {
             throw LoadFailure(description: "no free ports on 127.0.0.1")
         }
-        func listeners(_ offset: Int) -> [Int] { (0..<shape.nodes).map { ports[$0 * 4 + offset] } }
-        func addresses(_ offset: Int) -> String {
-            listeners(offset).map { "127.0.0.1:\($0)" }.joined(separator: ",")
-        }
-        let common = try Self.environment(shape, directory, ports)
-        nodes = (0..<shape.nodes).map { index in
-            var environment = common
-            for (offset, name) in ["HTTP", "RESP", "ADMIN"].enumerated() where shape.nodes == 1 {
-                environment["DOWNPOUR_" + name] = addresses(offset)
-            }
-            return DemoNode(
-                "n\(index)", directory: directory.appendingPathComponent("n\(index)"),
-                environment: environment, children)
-        }
-        adminPorts = listeners(2)
+        plan.replicas = shape.replicas
+        plan.httpHost = "127.0.0.1"
+        plan.settings = try Self.settings(shape, directory)
+        adminPorts = plan.ports.map(\.admin)
         target = LoadTarget(
-            resp: try LoadTarget.addresses(addresses(1)),
-            http: try LoadTarget.addresses(addresses(0)),
-            tls: try common["DOWNPOUR_TLS_CERT"].map { try ClientTLS(authorities: $0) })
+            resp: try plan.ports.flatMap { try LoadTarget.addresses("127.0.0.1:\($0.resp)") },
+            http: try plan.ports.flatMap { try LoadTarget.addresses("127.0.0.1:\($0.http)") },
+            tls: try plan.settings["DOWNPOUR_TLS_CERT"].map { try ClientTLS(authorities: $0) })
         if let cpus { downpour_pin(cpus.nodes) }
         defer { if let cpus { downpour_pin(cpus.own) } }
-        for node in nodes { try node.launch() }
+        nodes = try plan.launch(children)
     }
 
     deinit {
@@ -68,37 +58,17 @@ final class ProbeCluster {
         try? FileManager.default.removeItem(at: directory)
     }
 
-    private static func environment(
-        _ shape: Shape, _ directory: URL, _ ports: [Int]
-    ) throws -> [String: String] {
-        var environment = ProcessInfo.processInfo.environment.filter {
-            !$0.key.hasPrefix("DOWNPOUR_") && !$0.key.hasPrefix("OTEL_")
-        }
+    private static func settings(_ shape: Shape, _ directory: URL) throws -> [String: String] {
         func file(_ name: String) -> String { directory.appendingPathComponent(name).path }
-        environment["DOWNPOUR_CORES"] = "\(shape.cores)"
-        environment["DOWNPOUR_INSECURE"] = "true"
-        environment["DOWNPOUR_TOKEN_KEY"] = shape.hasTokens ? tokenKey : nil
-        environment["DOWNPOUR_STORE_URL"] = "sqlite:" + file("store.sqlite")
+        var settings = ["DOWNPOUR_CORES": "\(shape.cores)", "DOWNPOUR_INSECURE": "true"]
+        settings["DOWNPOUR_TOKEN_KEY"] = shape.hasTokens ? tokenKey : nil
+        settings["DOWNPOUR_STORE_URL"] = "sqlite:" + file("store.sqlite")
         if shape.hasTLS {
             try LoopbackCertificate.write(certificate: file("tls.crt"), key: file("tls.key"))
-            environment["DOWNPOUR_TLS_CERT"] = file("tls.crt")
-            environment["DOWNPOUR_TLS_KEY"] = file("tls.key")
+            settings["DOWNPOUR_TLS_CERT"] = file("tls.crt")
+            settings["DOWNPOUR_TLS_KEY"] = file("tls.key")
         }
-        guard shape.nodes > 1 else { return environment }
-        var text = "version: 1\ncluster: calibrate\nshards: 64\nreplicas: \(shape.replicas)\n"
-        text += "arbiter: \(shape.replicas > 1 ? "store" : "none")\n"
-        text += "regions:\n  - name: here\n    nodes:\n"
-        for index in 0..<shape.nodes {
-            let own = Array(ports[(index * 4)...])
-            text += "      - {name: n\(index), zone: z\(index), host: 127.0.0.1, http: \(own[0]), "
-            text += "resp: \(own[1]), admin: \(own[2]), bus: \(own[3])}\n"
-        }
-        try text.write(toFile: file("topology.yaml"), atomically: true, encoding: .utf8)
-        environment["DOWNPOUR_TOPOLOGY"] = file("topology.yaml")
-        environment["DOWNPOUR_CLUSTER_KEY"] = (0..<32).map { _ in
-            String(format: "%02x", UInt8.random(in: .min ... .max))
-        }.joined()
-        return environment
+        return settings
     }
 
     /// Waits until every node serves, and every shard has its copies.
