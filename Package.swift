@@ -158,8 +158,12 @@ var targets: [Target] = [
         name: "EdgeRecovery",
         dependencies: [
             "EdgeCore", "Pools", "EdgeMachine", "EdgeJournal", "EdgeWire", "EdgeCluster",
-            "EdgeMemory", "EdgeTypes",
+            "EdgeReconciler", "EdgeLedger", "EdgeMemory", "EdgeTypes",
         ],
+        swiftSettings: strict),
+    .testTarget(
+        name: "EdgeRecoveryTests",
+        dependencies: ["EdgeRecovery", "EdgeReconciler", "EdgeLedger", "EdgeCluster", "EdgeTypes"],
         swiftSettings: strict),
 
     // The simulator: virtual clocks, disks, networks and stores around the same core.
@@ -352,7 +356,7 @@ if !coreOnly {
             dependencies: [
                 "EdgeServer", "EdgeCore", "EdgeJournal", "EdgeReconciler", "EdgeStores",
                 "EdgeLedger", "EdgeWire", "EdgeCluster", "EdgeMemory", "EdgeTypes", "Rooms",
-                "EdgeMachine", "JSON", "Quantities", "Pools",
+                "EdgeMachine", "JSON", "Quantities", "Pools", "EdgeRecovery",
                 .product(name: "NIOCore", package: "swift-nio"),
                 .product(name: "NIOPosix", package: "swift-nio"),
                 .product(name: "NIOHTTP1", package: "swift-nio"),
@@ -394,7 +398,7 @@ if !coreOnly {
                 "EdgeJournal", "EdgeLedger", "EdgeWire", "Pools", "EdgeMemory", "EdgeTypes",
                 "COpenSSL", "ScenarioFiles", "CapacitySimulator", "Simulator", "TopologyFiles",
                 "StrictYAML", "Rooms", "EdgeMachine", "Quantities", "Timers", "JSON",
-                "EdgeAdmin", "Wallets", "CLoad", "Market", "ChildNodes",
+                "EdgeAdmin", "Wallets", "CLoad", "Market", "ChildNodes", "EdgeRecovery",
                 .product(name: "ArgumentParser", package: "swift-argument-parser"),
                 .product(name: "NIOCore", package: "swift-nio"),
                 .product(name: "NIOPosix", package: "swift-nio"),

@@ -1,4 +1,5 @@
 import EdgeJournal
+import EdgeRecovery
 import EdgeServer
 import EdgeStores
 import EdgeTypes

@@ -1,3 +1,4 @@
+import EdgeRecovery
 import EdgeServer
 import EdgeStores
 import EdgeTypes
@@ -37,7 +38,7 @@ enum AdminLosses {
                 ]))
         }
         router.post("v1/losses/dismiss") { _, _ in
-            let count = runner.losses.dismiss()
+            let count = runner.losses.update { $0.dismiss() }
             try await BackgroundThread.run { try runner.losses.save() }
             return AdminJSON.response(.map([.init("dismissed", .integer(Int64(count)))]))
         }

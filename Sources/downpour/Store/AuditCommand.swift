@@ -3,6 +3,7 @@ import EdgeAdmin
 import EdgeJournal
 import EdgeLedger
 import EdgeReconciler
+import EdgeRecovery
 import EdgeServer
 import EdgeStores
 import EdgeTypes

@@ -1,5 +1,6 @@
 import EdgeJournal
 import EdgeReconciler
+import EdgeRecovery
 import EdgeStores
 import EdgeTypes
 import Foundation

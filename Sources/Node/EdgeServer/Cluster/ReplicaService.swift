@@ -4,6 +4,7 @@ import EdgeJournal
 import EdgeLedger
 import EdgeMemory
 import EdgeReconciler
+import EdgeRecovery
 import EdgeStores
 import EdgeTypes
 import Glibc
@@ -83,12 +84,14 @@ package final class ReplicaService: @unchecked Sendable {
         self.reconciler = reconciler
         self.view = view
         self.log = log
-        heldAtStart = HeldAtStart(start)
+        heldAtStart = HeldAtStart(
+            start.held, records: start.records, unreadable: start.lost,
+            acceptsLoss: start.acceptsLoss)
         decided = start.target
         agent = ReplicaAgent(
             me, plan: Self.plan(start.target, view.plan.nodes), nodes: start.nodes,
             sole: heldAtStart.records, held: heldAtStart.logs, cleanBoot: start.cleanBoot,
-            evidence: losses.evidence(start.lives, lost: heldAtStart.lost.keys),
+            evidence: losses.evidence(start.lives, heldAtStart),
             nowNs: SystemClock.now().monotonicNs)
         agent.follow(agent.plan, isPaused: decided.isPaused, atOnce: decided.shardsAtOnce)
         view.want(decided)
@@ -612,7 +615,7 @@ package final class ReplicaService: @unchecked Sendable {
                 service.heardArbiter(problem)
             }
         }
-        guard losses.expectsWaiting(rows, lives, node: me.node) else { return onReady() }
+        guard losses.facts.expectsWaiting(rows, lives, node: me.node) else { return onReady() }
         // By then the agent has said which shards wait, and that keeps the node from being ready.
         loop.eventLoop.scheduleTask(in: .milliseconds(500)) { [self] in
             if isRunning, !isStopping { onReady() }

@@ -71,7 +71,7 @@ public final class NodeRunner: Sendable {
         let cluster = options.cluster
         let losses = try LossBook(directory, log)
         self.losses = losses
-        let checked = try CheckedRecovery(options, directory, &parts, losses, log)
+        let checked = try NodeStart.recover(options, directory, &parts, losses, log)
         let (recovery, report) = (checked.recovery, checked.report)
         logFacts = checked.facts
         parts?.recovered(recovery, report)
@@ -164,7 +164,7 @@ public final class NodeRunner: Sendable {
             return try JournalDirectory(
                 path: path, identity: identity, configuration: configuration)
         } catch {
-            CheckedRecovery.logRemedy(forIdentity: error, log)
+            NodeStart.logRemedy(forIdentity: error, log)
             guard case .foreign = error else { throw error }
             throw ClusterError(
                 description: "\(path) is of another node, of another cluster, or of a topology "
@@ -229,7 +229,6 @@ public final class NodeRunner: Sendable {
         follow: @escaping @Sendable (StoreChanges) -> Void
     ) throws -> Reconciler? {
         guard let store = try storeURL(options) else { return nil }
-        let watch = LogWatch(loops: loops, fencesAll: shipping == nil, losses: losses, log: log)
         return Reconciler(
             openSources: {
                 let verdict = shipping?.verdicts()
@@ -246,7 +245,10 @@ public final class NodeRunner: Sendable {
                 }
                 return opened
             }, follow: follow, committed: { shipping?.committed ?? [] },
-            journaled: { watch.served() }, witness: { watch.witness() },
+            journaled: { LoopLogs(loops: loops).served() },
+            witness: {
+                LogWatch(LoopLogs(loops: loops), losses, isReplicated: shipping != nil).witness()
+            },
             report: { problem in
                 if let problem {
                     log.warning("the store does not follow", metadata: ["error": "\(problem)"])

@@ -68,7 +68,7 @@ struct ReplicaParts: Sendable {
             let sole = try directory.openSoleRecords()
             return (sole, try directory.lives(lastBoot: sole.boot))
         } catch {
-            CheckedRecovery.logRemedy(forIdentity: error, log)
+            NodeStart.logRemedy(forIdentity: error, log)
             throw error
         }
     }

@@ -1,11 +1,14 @@
 import EdgeCore
 import EdgeLedger
 import EdgeMemory
+import EdgeRecovery
 import EdgeStores
 import EdgeTypes
 import Foundation
 import Logging
 import NIOCore
+
+extension StoredLog: StoredHistory {}
 
 /// Extends short logs with the store's entries. It blocks, and is used by one thread at a time.
 final class LogRestorer: @unchecked Sendable {
@@ -35,16 +38,13 @@ final class LogRestorer: @unchecked Sendable {
         let source = try stored.take() ?? StoredLog(store)
         var end = try loop.eventLoop.submit { loop.core.standing(of: shard) }.wait()
         let first = end.sequence
-        var follows = try !source.contradicts(end)
-        while follows {
-            let entries = try source.read(shard, after: end.sequence)
-            guard let last = entries.last?.header.sequence else { break }
+        var restore = LogRestore(from: source)
+        while let entries = try restore.next(after: end) {
             end = try loop.eventLoop.submit {
                 loop.batch.replicas.append(.restored(shard, entries))
                 loop.forceStep()
                 return loop.core.standing(of: shard)
             }.wait()
-            follows = end.sequence == last
             while try loop.eventLoop.submit({
                 loop.lastPosition > loop.committed + Self.mostUnsyncedBytes
             }).wait() {
@@ -64,7 +64,7 @@ final class LogRestorer: @unchecked Sendable {
             log.info("restored a shard's entries from the store", metadata: facts)
         }
         let pools = try loop.eventLoop.submit { loop.core.poolNames(on: shard) }.wait()
-        losses.describe(shard, pools: pools, endMs: end.timeMs)
+        losses.update { $0.describe(shard, pools: pools, endMs: end.timeMs) }
         return end
     }
 }

@@ -54,19 +54,6 @@ public final class StoredLog {
         }
     }
 
-    /// Whether a log that ends with this entry is provably of another history than the store's.
-    public func contradicts(_ end: EntryHeader) throws -> Bool {
-        let mark = ends[end.shard]
-        // The tail of a log of an earlier epoch was never committed.
-        if end.sequence > mark.sequence { return end.epoch < mark.epoch }
-        return try timeMs(of: end.shard, at: end.sequence).map { $0 != end.timeMs } ?? false
-    }
-
-    /// Whether the store can give back a shard's first entry.
-    public func hasBeginning(of shard: ShardID) throws -> Bool {
-        try !read(shard, after: 0, limit: 1).isEmpty
-    }
-
     /// Whether the store can give back all its entries after `sequence`. At most 64 reads are made;
     /// holes are left by earlier releases, so they come early.
     public func canRestore(_ shard: ShardID, after sequence: UInt64) throws -> Bool {
@@ -90,14 +77,6 @@ public final class StoredLog {
             names[shard]?.append(row.text(1))
         }
         return names
-    }
-
-    /// The time of an entry, which tells one history from another; nil if the store lacks it.
-    private func timeMs(of shard: ShardID, at sequence: UInt64) throws -> UnixMs? {
-        guard sequence > 0, sequence <= ends[shard].sequence else { return nil }
-        if sequence == ends[shard].sequence { return ends[shard].timeMs }
-        let first = try read(shard, after: sequence - 1, limit: 1).first
-        return first?.header.sequence == sequence ? first?.header.timeMs : nil
     }
 
     /// The entries that follow `sequence` without a hole, about `limit` of them. Empty at the end of

@@ -1,41 +1,14 @@
 import EdgeCluster
-import EdgeJournal
+import EdgeRecovery
 import EdgeTypes
 import Logging
 
-/// What this node's disk held when it started, against what the arbiter knows: a node does not take
-/// part where one of the two is not what it was.
-struct HeldAtStart {
-    /// By shard; nil: what is there is of no use.
-    let logs: [ReplicaAgent.Held?]
-    /// The disk's small records, without those of shards that are lost.
-    let records: [SoleRecord]
-    /// By shard: at which epoch its log began.
-    let born: [ShardID: UInt32]
-    /// Shards that are not as the last process left them, and why.
-    let lost: [ShardID: String]
-    private let acceptsLoss: Bool
-
+/// A node ends itself if its disk and the arbiter contradict each other.
+extension HeldAtStart {
     /// Why the node ends.
     struct Refusal: Error {
         var problem: Logger.Message
         var facts: Logger.Metadata
-    }
-
-    init(_ start: ReplicaStart) {
-        acceptsLoss = start.acceptsLoss
-        var lost = start.lost
-        let records = start.records.filter { start.lost[$0.shard] == nil }
-        born = Dictionary(uniqueKeysWithValues: records.map { ($0.shard, $0.born) })
-        for record in records {
-            let last = start.held[Int(record.shard)]?.last ?? 0
-            guard last < record.least else { continue }
-            lost[record.shard] = "it has \(last) entries of at least \(record.least)"
-        }
-        self.lost = lost
-        logs = start.held.enumerated().map { lost[ShardID($0)] == nil ? $1 : nil }
-        // Who accepts a loss has such shards opened sealed.
-        self.records = acceptsLoss ? records.filter { lost[$0.shard] == nil } : records
     }
 
     /// - Parameter rows: what the arbiter knows of all shards.

@@ -1,0 +1,33 @@
+import EdgeLedger
+import EdgeTypes
+
+/// `losses.json` in a data directory: at most one record of each kind for each shard.
+package struct LossFile: Codable, Hashable, Sendable {
+    package var version = 1
+    /// Shards that are not served.
+    package var waiting: [ShortShard] = []
+    /// Shards whose log grew although it was short, so that it contradicts the store.
+    package var diverged: [ShortShard] = []
+    /// Shards that are served and may have lost entries, until an operator dismisses the report.
+    package var reports: [ShortShard] = []
+
+    /// Logs that a node with replicas has continued while the store was down; nil if there are none.
+    var unconfirmed: [Opening]?
+
+    /// Where a log ended when it was continued, and the last epoch before that.
+    struct Opening: Codable, Hashable, Sendable {
+        var shard: ShardID
+        var epoch: UInt32
+        var last: UInt64
+
+        /// True if the store has later entries of those epochs, so that the log was short.
+        func isContradicted(by marks: WatermarkTable) -> Bool {
+            Int(shard) < Limits.shards && marks[shard].sequence > last
+                && marks[shard].epoch <= epoch
+        }
+    }
+
+    package static let name = "losses.json"
+
+    package init() {}
+}
