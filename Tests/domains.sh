@@ -50,7 +50,7 @@ select_domain() {
             )
             ;;
         journal)
-            domain_units=(EdgeJournalTests)
+            domain_units=(EdgeJournalTests EdgeRecoveryTests)
             domain_files=(durability disk_stands_still short_logs data_directory)
             ;;
         base)

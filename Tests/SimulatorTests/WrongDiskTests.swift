@@ -10,7 +10,6 @@ struct WrongDiskTests {
         scenario.nodes = 3
         scenario.isCluster = true
         scenario.replicas = 2
-        scenario.checksLogs = true
         scenario.mostCores = 1
         scenario.shards = 8
         scenario.users = 20
@@ -33,5 +32,24 @@ struct WrongDiskTests {
         #expect(sound.probes.contains(.shardWaited))
         let failure = run(withholdsEvidence: true).failure
         #expect(failure?.oracle == "short logs")
+    }
+
+    @Test("a single node that has lost its disk waits, and is rebuilt once the loss is accepted")
+    func singleNode() {
+        var scenario = Scenario()
+        scenario.mostCores = 1
+        scenario.shards = 8
+        scenario.users = 10
+        scenario.poolsPerNode = 1
+        scenario.maintenanceNs = 500_000_000
+        scenario.crowdEndNs = 10_000_000_000
+        scenario.faultsEndNs = 10_000_000_000
+        let fault = Fault(
+            kind: .diskLoss, startNs: 3_000_000_000, endNs: 3_500_000_000, node: 0, magnitude: 1,
+            id: 1)
+        let world = World(scenario, seed: 1, plan: FaultPlan([fault]))
+        world.run()
+        #expect(world.failure == nil)
+        #expect(world.probes.isSuperset(of: [.shardWaited, .lossAccepted, .logRestored]))
     }
 }

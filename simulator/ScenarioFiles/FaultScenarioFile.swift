@@ -10,7 +10,6 @@ public import StrictYAML
 ///     nodes: 1
 ///     cluster: false    # whether the nodes are one
 ///     replicas: 1       # copies of each shard of a cluster
-///     check-logs: true  # nodes check their logs for missing entries; needs replicas
 ///     redis: false      # whether each store has a Redis behind it
 ///     store-writers: 1  # most transactions that a store takes one batch in
 ///     cores: 3          # most event loops of a node
@@ -25,7 +24,7 @@ public import StrictYAML
 ///     absence: 40s      # one node is away for so long after the crowd; more than 20s
 ///     archive-orders: 500ms # likewise the orders of closed SKUs
 ///     retire: true      # small rains are packed, and retire when they are archived
-///     upgrade: true     # nodes begin with the oldest protocol; each restart upgrades its node
+///     upgrade: 11       # nodes begin with this protocol (true: the oldest); a restart upgrades
 ///     rooms: {count: 3, viewers: 24} # live rooms beside the pools; needs a cluster
 ///     domains: [locks, timers, rates] # their clients run beside the pools; needs a cluster
 ///     faults: {from: 500ms, until: 20s, most: 3, only: [crash], without: [bitRot]}
@@ -119,12 +118,8 @@ public enum FaultScenarioFile {
                 throw replicas.error("replicas above 1 need cluster: true")
             }
         }
-        if let checks = map.optional("check-logs") {
-            scenario.checksLogs = try checks.bool()
-            guard scenario.replicas > 1 else {
-                throw checks.error("check-logs needs replicas above 1")
-            }
-        }
+        // Nodes always check their logs. Files of earlier releases may have the key.
+        _ = try map.optional("check-logs")?.bool()
         scenario.mostCores = try map.required("cores").count(in: 1...8)
         let shards = try map.required("shards")
         scenario.shards = try shards.count(in: 8...1_024)
@@ -170,7 +165,15 @@ public enum FaultScenarioFile {
             scenario.recentBytes = try recent.count(in: 1_000...(4 << 20))
         }
         if let retire = map.optional("retire") { scenario.retiresRains = try retire.bool() }
-        if let upgrade = map.optional("upgrade") { scenario.isUpgraded = try upgrade.bool() }
+        if let upgrade = map.optional("upgrade") {
+            if try Int(upgrade.text()) != nil {
+                let known = Int(ProtocolVersion.oldest)...Int(ProtocolVersion.newest)
+                scenario.upgradesFrom = UInt16(try upgrade.count(in: known))
+                scenario.isUpgraded = true
+            } else {
+                scenario.isUpgraded = try upgrade.bool()
+            }
+        }
         if let rooms = map.optional("rooms") {
             scenario.rooms = try rooms.map { map throws(StrictYAMLError) in
                 RoomWorkload(

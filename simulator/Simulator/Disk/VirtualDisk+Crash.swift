@@ -55,6 +55,15 @@ extension VirtualDisk {
         file.flip(bit: bit, at: offset)
     }
 
+    /// Shortens a file durably, as an interrupted copy of it would.
+    func cut(_ path: String, to size: Int) {
+        guard let file = file(at: path) else { preconditionFailure("no file \(path)") }
+        let before = file.blockBytes
+        file.resize(to: size)
+        _ = file.sync()
+        usedBytes += file.blockBytes - before
+    }
+
     // MARK: Looking
 
     /// What a file holds up to the highest offset written; nil where there is no such file.

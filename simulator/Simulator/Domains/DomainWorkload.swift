@@ -45,8 +45,8 @@ public enum DomainWorkloads {
         }
         if Set(domains).count < domains.count { return "a domain is listed twice" }
         guard scenario.isCluster else { return "domains need cluster: true" }
-        guard !scenario.isUpgraded, !scenario.checksLogs, !scenario.allows(.storeRestored) else {
-            return "domains cannot be combined with upgrade, check-logs or storeRestored"
+        if scenario.allows(.storeRestored) {
+            return "domains cannot be combined with storeRestored"
         }
         if scenario.hasWallets, scenario.rooms != nil {
             return "wallets cannot be combined with rooms"

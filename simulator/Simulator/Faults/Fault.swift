@@ -99,6 +99,9 @@ public enum FaultKind: String, Sendable, CaseIterable, Codable {
     case wrongDiskOfLastMember
     /// The same, after all nodes have failed at once.
     case wrongDiskAfterBlackout
+    /// A node fails as the last member of some shards, and the share `magnitude` of each journal file
+    /// that it was writing is cut off.
+    case journalCut
     // Stores.
     case storeDown
     /// The store takes `magnitude` times as long.
@@ -165,9 +168,10 @@ extension FaultKind {
             || isWrongDisk
     }
 
-    /// Whether a node restarts on an empty or an older disk.
+    /// Whether a node restarts on an empty, an older or a cut disk.
     var isWrongDisk: Bool {
         self == .wrongDisk || self == .wrongDiskOfLastMember || self == .wrongDiskAfterBlackout
+            || self == .journalCut
     }
 
     /// Whether it takes all members of some shards.

@@ -29,6 +29,7 @@ public struct FaultPlan: Sendable, Hashable, Codable {
             faults.sort { (random.word(.plan, $0.id), $0.id) < (random.word(.plan, $1.id), $1.id) }
             faults.removeLast(faults.count - most)
         }
+        faults += rollingUpgrade(window, scenario)
         faults.sort { ($0.startNs, $0.id) < ($1.startNs, $1.id) }
         return FaultPlan(faults)
     }
@@ -48,6 +49,23 @@ public struct FaultPlan: Sendable, Hashable, Codable {
             return fault
         }
     }
+
+    /// The domains serve only once every node is upgraded. So in a run with domains an operator restarts
+    /// the nodes in turn, during the first half of the faults.
+    private static func rollingUpgrade(_ window: Range<UInt64>, _ scenario: Scenario) -> [Fault] {
+        guard scenario.isUpgraded, scenario.domains != nil else { return [] }
+        let turnNs = (window.upperBound - window.lowerBound) / 2 / UInt64(scenario.nodes)
+        return (0..<scenario.nodes).map { node in
+            let startNs = window.lowerBound + turnNs * UInt64(node) + turnNs / 2
+            return Fault(
+                kind: scenario.replicas > 1 ? .leave : .drain, startNs: startNs,
+                endNs: startNs + turnNs / 4, node: node, magnitude: 1,
+                id: (Self.upgrade << 16) + UInt64(node))
+        }
+    }
+
+    /// Names the restarts of an upgrade in draws: no kind of faults has this number.
+    private static let upgrade: UInt64 = 1 << 26
 
     /// Names a zone's losses in draws: no kind of faults has this number.
     private static let zone: UInt64 = 1 << 25
@@ -86,6 +104,7 @@ public struct FaultPlan: Sendable, Hashable, Codable {
         case .retryStorm: 0.1 + 0.9 * unit
         case .wrongDisk, .wrongDiskOfLastMember, .wrongDiskAfterBlackout:
             unit < 0.5 ? 0 : 50 + 8_000 * (unit - 0.5)
+        case .journalCut: 0.3 * unit * unit
         default: 1
         }
     }

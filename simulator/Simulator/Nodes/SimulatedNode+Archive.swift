@@ -103,8 +103,7 @@ extension SimulatedNode {
 extension Scenario {
     var smallRains: SmallRainSettings? {
         guard retiresRains else { return nil }
-        var settings = SmallRainSettings(
-            protocolAtStart: isUpgraded ? ProtocolVersion.oldest : ProtocolVersion.newest)
+        var settings = SmallRainSettings(protocolAtStart: firstProtocol)
         settings.unpacked = 0
         settings.hotRefusals = 8
         return settings

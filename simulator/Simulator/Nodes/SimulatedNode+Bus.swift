@@ -186,7 +186,7 @@ extension SimulatedNode {
 
     /// What this node's executable knows.
     var newestVersion: UInt16 {
-        world.scenario.isUpgraded && boot <= 1 ? ProtocolVersion.oldest : ProtocolVersion.newest
+        boot <= 1 ? world.scenario.firstProtocol : ProtocolVersion.newest
     }
 
     /// Cores write what all nodes of the cluster know, from their next step on.

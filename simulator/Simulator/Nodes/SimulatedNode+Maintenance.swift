@@ -56,6 +56,7 @@ extension SimulatedNode {
         maintenance.isScheduled = false
         guard isRunning, let directory else { return }
         disk.now = now
+        if replicas == nil { tickLosses() }
         if cores.contains(where: { $0.node.counters.compactions > 0 }) { world.probe(.compacted) }
         if cores.contains(where: { $0.node.counters.recalledStale > 0 }) {
             world.probe(.recalledTooLate)

@@ -14,9 +14,10 @@ extension SimulatedNode {
             configuration: configuration,
             openSources: { [unowned self] in
                 try directory.lanes().map { lane in
-                    let isReplicated = world.scenario.replicas > 1
-                    let verdict: ((EntryHeader) -> ShippingVerdict)? =
-                        isReplicated ? { [unowned self] in shipping($0) } : nil
+                    let verdict: (EntryHeader) -> ShippingVerdict = { [unowned self] in
+                        if world.scenario.replicas > 1 { return shipping($0) }
+                        return isFenced($0.shard) ? .skip : .ship
+                    }
                     guard lane.boot == number, Int(lane.core) < writers.count else {
                         return JournalSource(directory: directory, lane: lane, verdict: verdict)
                     }
@@ -30,8 +31,7 @@ extension SimulatedNode {
             }, openStore: { [store] in store },
             publish: { [unowned self] change in change(&status) },
             follow: { [unowned self] changes in followerTakes(changes) },
-            journaled: { [unowned self] in cores.flatMap { $0.node.served(atNs: now.monotonicNs) }
-            },
+            journaled: { [unowned self] in servedShards },
             witness: storeWitness, trustsStore: world.mutant == .storeTrusted)
     }
 

@@ -5,6 +5,7 @@ import EdgeLedger
 import EdgeMachine
 import EdgeMemory
 import EdgeReconciler
+import EdgeRecovery
 import EdgeTypes
 import EdgeWire
 
@@ -55,10 +56,13 @@ extension SimulatedNode {
         cleanBoot: Int?
     ) throws {
         let sole = try directory.openSoleRecords()
+        let found = HeldAtStart(
+            held, records: sole.records, unreadable: lost,
+            acceptsLoss: losses?.facts.setup.acceptsLoss ?? false)
         let agent = ReplicaAgent(
             replicaID, plan: world.scenario.replicaPlan, nodes: world.scenario.nodes,
-            sole: sole.records.filter { lost[$0.shard] == nil }, held: held,
-            cleanBoot: cleanBoot.map(UInt64.init), evidence: try evidence(directory, lost: lost),
+            sole: found.records, held: found.logs,
+            cleanBoot: cleanBoot.map(UInt64.init), evidence: try evidence(directory, found),
             nowNs: now.monotonicNs, mutant: world.replicationMutant)
         replicas = ReplicaShell(agent: agent, sole: sole)
     }
@@ -72,7 +76,8 @@ extension SimulatedNode {
         if case .paused = state { return backlog.append(.agent(node: index, boot: boot)) }
         guard isRunning, !isHalted else { return }
         scheduleAgent()
-        tickShortLogs()
+        replicas?.agent.seeksCopies = cores[0].node.spoken >= ProtocolVersion.formerCopies
+        tickLosses()
         var outputs: [AgentOutput] = []
         replicas?.agent.tick(nowNs: now.monotonicNs, into: &outputs)
         execute(outputs)
@@ -134,7 +139,6 @@ extension SimulatedNode {
 
     private func execute(_ outputs: [AgentOutput]) {
         for output in outputs {
-            executeShortLogs(output)
             switch output {
             case .beacon(let number, let to): send(.beacon(number: number), 0, to)
             case .beaconAnswer(let number, let to): send(.beaconAnswer(number: number), 0, to)
@@ -147,12 +151,14 @@ extension SimulatedNode {
                 }
             case .successor(let told): tell(.configuration(told), told.shard)
             case .resume(let told, let sole, let isWhole):
+                opened(told)
                 if reclaims(told) { continue }
                 tell(
                     .resume(
                         told, boot: sole.boot, epoch: sole.epoch, born: sole.born, isWhole: isWhole),
                     told.shard)
             case .reopen(let row, let last, let isSealed):
+                opened(row, last: last)
                 if isSealed { world.probe(.reopened) }
                 let born = replicas?.sole[row.shard]?.born ?? 0
                 tell(.reopen(row, last: last, isSealed: isSealed, born: born), row.shard)
@@ -160,7 +166,9 @@ extension SimulatedNode {
                 if let row = replicas?.agent.rows[Int(shard)], reclaims(row) { continue }
                 tell(.forget(shard), shard)
             case .quarantine(let shard): tell(.lostEntries(shard), shard)
-            case .mayHaveLost, .restore: break
+            case .mayHaveLost(let row, let reason, let isAccepted):
+                report(row, reason, isAccepted: isAccepted)
+            case .restore(let shard): losses?.restores.append((shard, nil))
             case .decided(let change, let outcome):
                 tell(.decided(change, outcome), change.next.shard)
             case .lost(let other): tellAll(.lost(other))
@@ -461,7 +469,7 @@ extension SimulatedNode {
     func shipping(_ header: EntryHeader) -> ShippingVerdict {
         let core = Int(header.shard) % coreCount
         guard cores.indices.contains(core), cores[core].node.isServing(header.shard),
-            !shortLogs.fenced.contains(header.shard),
+            !isFenced(header.shard),
             header.epoch >= cores[core].node.born(header.shard)
                 || world.mutant == .oldLogsShipped,
             let replica = cores[core].node.replica(of: header.shard)
@@ -473,7 +481,7 @@ extension SimulatedNode {
     /// What the store has, for whoever admits replicas.
     func tellStored() {
         guard replicas != nil || world.scenario.isArchiving else { return }
-        for shard in status.watermarks.shards {
+        for shard in status.watermarks.shards where !isFenced(shard) {
             tell(.stored(shard, status.watermarks[shard].sequence), shard)
         }
     }

@@ -79,7 +79,8 @@ final class SimulatedNode {
     var maintenance = Maintenance()
     /// Of a world with replicas.
     var replicas: ReplicaShell?
-    var shortLogs = ShortLogShell()
+    /// Nil while no process runs.
+    var losses: LossShell?
     /// About the directory on `disk`.
     var notes = Volume.Notes()
     /// Its next start is one with `--accept-loss`.
@@ -148,15 +149,16 @@ final class SimulatedNode {
         boot += 1
         isReconcileScheduled = false
         status = ReconcilerStatus()
-        beginShortLogs()
+        let opening: ShardOpening
         do {
-            try recover()
+            opening = try recover()
             hasFailedStart = false
         } catch {
             hasFailedStart = true
             cores = []
             directory = nil
             reconciler = nil
+            losses = nil
             disk.processCrash()
             state = .down("\(error)")
             world.startRefused(self, "\(error)")
@@ -181,12 +183,13 @@ final class SimulatedNode {
         scheduleReconciler(afterNs: 0)
         scheduleFollower(afterNs: 0)
         scheduleMaintenance(afterNs: world.scenario.maintenanceNs)
+        reopen(opening)
     }
 
-    private func makeRecovery() -> NodeRecovery {
+    func makeRecovery() -> NodeRecovery {
         let shards = world.scenario.shards
         let isCluster = world.scenario.isCluster
-        return NodeRecovery(
+        let recovery = NodeRecovery(
             shards: shards, cores: coreCount, node: isCluster ? index : 0,
             nodes: isCluster ? world.scenario.nodes : 1,
             owners: isCluster && world.scenario.replicas == 1
@@ -209,9 +212,12 @@ final class SimulatedNode {
                     faulty: world.faultyDomain, walletDefect: world.walletDefect,
                     wallets: world.scenario.walletSettings)
             })
+        let history = world.histories[index]
+        if world.scenario.replicas == 1 { recovery.observer = { history.take($0) } }
+        return recovery
     }
 
-    private func recover() throws {
+    private func recover() throws -> ShardOpening {
         var configuration = JournalConfiguration()
         configuration.segmentBytes = segmentBytes
         configuration.zeroFills = false
@@ -220,15 +226,11 @@ final class SimulatedNode {
         let directory = try JournalDirectory(
             path: "/node", identity: JournalIdentity(cluster: 0, node: UInt64(index)),
             configuration: configuration, system: disk)
-        var recovery = makeRecovery()
+        self.directory = directory
         let history = world.histories[index]
         history.begin(index, cores: coreCount)
-        if world.scenario.replicas == 1 { recovery.observer = { history.take($0) } }
-        var report = try recovery.run(directory)
-        if try dropContradictedLogs(recovery, directory) {
-            recovery = makeRecovery()
-            report = try recovery.run(directory)
-        }
+        let checked = try recoverChecked(directory)
+        let (recovery, report) = (checked.recovery, checked.report)
         let held = recovery.held
         // What was whole when the last process ended cannot be broken now.
         if let shard = recovery.lost.keys.filter(whole.contains).min(), !history.isDamaged {
@@ -254,7 +256,6 @@ final class SimulatedNode {
             made.append(
                 SimulatedCore(node: recovery.cores.removeLast(), writer: writer))
         }
-        self.directory = directory
         recovered = report.sequences
         cores = made.reversed()
         snapshotted = try directory.snapshots.coveredSequences(keeping: 1)
@@ -264,10 +265,7 @@ final class SimulatedNode {
             try beginAgent(
                 directory, lost: recovery.lost, held: held, cleanBoot: cleanBoot)
         }
-        for core in cores.indices {
-            cores[core].node.finishRecovery(
-                cleanStop: report.wasClean, now: now, into: &cores[core].effects)
-        }
+        return openShards(wasClean: report.wasClean)
     }
 
     /// The process is gone: kill -9, or its own end. What the kernel holds stays.
@@ -292,6 +290,7 @@ final class SimulatedNode {
     /// Another disk, with nothing on it.
     func loseDisk() {
         disk = VirtualDisk(number: UInt64(index) | UInt64(boot) << 32, now: now)
+        notes = Volume.Notes()
         snapshotted = ShardSequences()
         whole = []
     }
@@ -306,8 +305,27 @@ final class SimulatedNode {
         notes = volume.notes
         whole = []
         stoppedCleanly = false
-        world.shortLogs.suspects.insert(UInt64(index))
         return before
+    }
+
+    /// Cuts a share of the entries off each segment that the last process was writing.
+    func cutJournal(by share: Double) {
+        precondition(isDown)
+        let (folder, headerBytes) = ("/node/journal", 4_096)
+        var names: [String] = []
+        guard disk.list(folder, into: &names) == 0, let newest = names.max()?.prefix(10) else {
+            return
+        }
+        var lanes: Set<Substring> = []
+        for name in names.sorted(by: >) where name.hasPrefix(newest) && name.hasSuffix(".log") {
+            let bytes = disk.contents(folder + "/" + name)?.count ?? 0
+            guard bytes > headerBytes, lanes.insert(name.split(separator: "-")[1]).inserted else {
+                continue
+            }
+            disk.cut(folder + "/" + name, to: bytes - Int(Double(bytes - headerBytes) * share))
+        }
+        whole = []
+        stoppedCleanly = false
     }
 
     func loseProcess() {
@@ -329,6 +347,7 @@ final class SimulatedNode {
         reconciler = nil
         follower = SimulatedFollower()
         replicas = nil
+        losses = nil
         backlog = []
         maintenance = Maintenance()
         stop = .none

@@ -65,7 +65,7 @@ enum Oracles {
             DurabilityOracle(), SingleHistoryOracle(), ConvergenceOracle(), ConservationOracle(),
             BooksOracle(), OperatorsOracle(), ReadsOracle(), RefusalsOracle(operators),
             DoorsOracle(), BoundsOracle(), StrandedOracle(), ArchiveOracle(), MirrorOracle(),
-            EventsOracle(),
+            EventsOracle(), UpgradeOracle(),
         ]
     }
 }

@@ -2,12 +2,14 @@ import EdgeCluster
 import EdgeCore
 import EdgeJournal
 import EdgeLedger
+import EdgeRecovery
 import EdgeTypes
 import EdgeWire
 
 /// Acknowledged entries are there or are reported as possibly lost; a log that is known to be short
 /// is not opened without an operator's acceptance; nothing in the store is forgotten or granted again;
-/// and no shard waits or is reported unless a disk was exchanged.
+/// and no shard waits or is reported unless a disk was exchanged or damaged. Without replicas, only the
+/// last of these is checked, and that a log gets all of the store's entries back.
 ///
 /// An entry counts as acknowledged here once it is committed and on its primary's disk. The other
 /// oracles judge what a blackout may take before that.
@@ -47,8 +49,8 @@ final class ShortLogsOracle: Oracle {
     private var shards: [Shard]
     private var unflushed: [Unflushed] = []
     private var storedPackets: Set<Packet> = []
-    /// Nodes whose disk has been exchanged.
-    var suspects: Set<UInt64> = []
+    /// True once a disk has been exchanged or damaged.
+    var isDiskSuspect = false
     /// True once acknowledged entries are gone.
     private(set) var hasLostEntries = false
     /// True once more is gone than a quarantine makes up for: entries that other shards have acted on,
@@ -61,19 +63,22 @@ final class ShortLogsOracle: Oracle {
 
     // MARK: Reports and waits
 
-    func reported(
-        _ world: World, _ node: SimulatedNode, _ row: ShardConfiguration, _ reason: ShortLogReason,
-        isAccepted: Bool
-    ) {
-        shards[Int(row.shard)].isReported = true
-        shards[Int(row.shard)].isQuarantined = isAccepted
-        guard suspects.isEmpty else { return }
-        fail(world, node, row.shard, "is reported (\(reason)), but no disk was exchanged")
+    func reported(_ world: World, _ node: SimulatedNode, _ report: ShortShard) {
+        shards[Int(report.shard)].isReported = true
+        shards[Int(report.shard)].isQuarantined = report.isAccepted
+        if isDiskSuspect { return }
+        fail(world, node, report.shard, "is reported (\(report.reason)), but no disk was exchanged")
     }
 
     func waits(_ world: World, _ node: SimulatedNode, _ shard: ShardID) {
-        guard suspects.isEmpty else { return }
-        fail(world, node, shard, "waits, but no disk was exchanged")
+        if !isDiskSuspect { fail(world, node, shard, "waits, but no disk was exchanged") }
+    }
+
+    /// A node has extended a log from the store. With replicas, `opens` judges the result.
+    func restored(_ world: World, _ node: SimulatedNode, to end: EntryHeader) {
+        let stored = node.store.marks[end.shard].sequence
+        guard world.scenario.replicas == 1, end.sequence < stored else { return }
+        fail(world, node, end.shard, "is restored to \(end.sequence) of \(stored) entries")
     }
 
     private func fail(_ world: World, _ node: SimulatedNode, _ shard: ShardID, _ text: String) {
@@ -84,8 +89,9 @@ final class ShortLogsOracle: Oracle {
 
     func restarted(_ world: World, _ node: SimulatedNode) {
         unflushed.removeAll { $0.node == node.index }
+        let pending = node.losses?.keeper.state.pending.map(\.shard) ?? []
         for case let row? in world.arbiter.rows {
-            if node.shortLogs.acceptsLoss || node.notes.accepted.contains(row.shard) {
+            if node.losses?.facts.setup.acceptsLoss == true || pending.contains(row.shard) {
                 shards[Int(row.shard)].acceptedEpoch = row.epoch
             }
             guard let member = row.members.first(where: { $0.node == UInt64(node.index) }),
@@ -107,7 +113,7 @@ final class ShortLogsOracle: Oracle {
         {
             return true
         }
-        guard row.primary == member, let mark = node.shortLogs.stored?[row.shard] else {
+        guard row.primary == member, let mark = node.losses?.facts.marks?[row.shard] else {
             return false
         }
         return mark.sequence > node.recovered[row.shard]
@@ -123,7 +129,7 @@ final class ShortLogsOracle: Oracle {
         if isKnownShort(row, on: node), shards[shard].acceptedEpoch < row.epoch {
             return fail(world, node, row.shard, "is opened from a short log without an acceptance")
         }
-        guard let mark = node.shortLogs.stored?[row.shard], mark.sequence > 0 else { return }
+        guard let mark = node.losses?.facts.marks?[row.shard], mark.sequence > 0 else { return }
         let frames = shards[shard].logs.history(upTo: end.sequence, end.timeMs) ?? []
         if !frames.contains(where: { $0.isAt(mark.sequence, mark.timeMs) }) {
             fail(
@@ -147,7 +153,7 @@ final class ShortLogsOracle: Oracle {
             guard let opened = shards[place].logs.history(upTo: end.sequence, end.timeMs) else {
                 return fail(world, node, shard, "ends with an entry that no primary made")
             }
-            frames = opened
+            frames = Array(opened)
             if let before { judge(world, node, shard, frames, after: before) }
         }
         shards[place].logs.begin(epoch, with: frames, flushed: isNew ? last : before?.flushed ?? 0)
@@ -247,8 +253,8 @@ final class ShortLogsOracle: Oracle {
 
     /// Each new entry of the store continues the one before it, and grants no packet a second time.
     func reconciled(_ world: World, _ node: SimulatedNode) {
-        guard let log = node.store.log else { return }
-        for (place, entries) in log.shards.enumerated() {
+        guard world.scenario.replicas > 1 else { return }
+        for (place, entries) in node.store.log.shards.enumerated() {
             for index in shards[place].checked..<entries.count {
                 let header = entries[index].header
                 let frames = shards[place].logs.history(upTo: header.sequence, header.timeMs) ?? []

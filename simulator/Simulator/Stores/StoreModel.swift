@@ -44,8 +44,8 @@ public final class StoreModel: LedgerStore {
     private(set) var projected = ProjectedRows()
     /// What followers read; nil: nobody follows this store.
     var rows: RowsModel?
-    /// All its entries; nil unless the scenario rebuilds logs from them.
-    var log: StoredLogModel?
+    /// All its entries.
+    private(set) var log = StoredLogModel()
     private var books = BatchBooks()
     /// Watches what is committed, whoever is told of it.
     var committed: (StoreChanges) -> Void = { _ in }
@@ -79,6 +79,7 @@ public final class StoreModel: LedgerStore {
         var cursors: [(lane: String, cursor: SourceCursor)]
         var payments: [Payment]
         var rows: RowsModel?
+        var log: StoredLogModel
     }
 
     private var backups: [Backup] = []
@@ -159,6 +160,13 @@ public final class StoreModel: LedgerStore {
     public func watermarks() throws(StoreError) -> WatermarkTable {
         if faults.isDown { throw .cannotOpen("the store is down") }
         return marks
+    }
+
+    /// Its entries as they are now, for a node that extends a short log.
+    func openHistory() throws(StoreError) -> StoredLogModel {
+        var history = log
+        history.ends = try watermarks()
+        return history
     }
 
     public func cursor(lane: String) throws(StoreError) -> SourceCursor? {
@@ -324,7 +332,7 @@ public final class StoreModel: LedgerStore {
             note(batch.claims[claim])
             claim += 1
         }
-        log?.add(batch)
+        log.add(batch)
         digestRows(of: batch)
         committed(changes)
         return changes
@@ -359,7 +367,7 @@ public final class StoreModel: LedgerStore {
                 id: id, claims: claims, retiredRains: retiredRains, requests: requests,
                 refunds: refunds, fold: fold,
                 marks: marks, cursors: cursors,
-                payments: payments, rows: rows))
+                payments: payments, rows: rows, log: log))
     }
 
     /// Holds what it held when the backup was made.
@@ -379,6 +387,7 @@ public final class StoreModel: LedgerStore {
         cursors = backup.cursors
         payments = backup.payments
         rows = backup.rows
+        log = backup.log
         // It knows pools by name that may be gone.
         books = BatchBooks()
         return isLess

@@ -50,13 +50,13 @@ struct EpochLogs {
     }
 
     /// The history that ends with an entry; nil if no primary made that entry.
-    func history(upTo sequence: UInt64, _ timeMs: UnixMs) -> [Frame]? {
+    func history(upTo sequence: UInt64, _ timeMs: UnixMs) -> ArraySlice<Frame>? {
         if sequence == 0 { return [] }
         for log in logs.reversed() {
             guard let end = log.frames.lastIndex(where: { $0.isAt(sequence, timeMs) }) else {
                 continue
             }
-            return Array(log.frames[...end])
+            return log.frames[...end]
         }
         return nil
     }

@@ -1,3 +1,5 @@
+import EdgeTypes
+
 /// States that must be reached somewhere in a batch of runs: a simulator that never gets there
 /// tests nothing of them.
 public enum Probe: String, Sendable, CaseIterable {
@@ -85,6 +87,9 @@ public enum Probe: String, Sendable, CaseIterable {
     case lostBeyondQuarantine
     case storedPacketGrantedAgain
     case poolBroken
+    case journalCut
+    case walletWaited
+    case domainAwaitedUpgrade
     case allSettled
 
     private static let ofWrongDisks: [Probe] = [
@@ -128,6 +133,13 @@ public enum Probe: String, Sendable, CaseIterable {
             if !scenario.hasRedis, ofRedis.contains(probe) { return false }
             if ofWrongDisks.contains(probe), !scenario.allows(.wrongDiskOfLastMember) {
                 return false
+            }
+            if probe == .journalCut { return scenario.allows(.journalCut) }
+            if probe == .walletWaited {
+                return scenario.hasWallets && scenario.allows(.wrongDiskOfLastMember)
+            }
+            if probe == .domainAwaitedUpgrade {
+                return scenario.domains != nil && scenario.firstProtocol < ProtocolVersion.envelopes
             }
             // Once in some thousand seeds.
             if probe == .grantedAgain { return false }

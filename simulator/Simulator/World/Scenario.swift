@@ -44,9 +44,15 @@ public struct Scenario: Sendable, Hashable, Codable {
     var isArchiving: Bool { archiveAfterNs > 0 || archiveOrdersAfterNs > 0 }
     /// Entries that each core keeps for replicas which miss a few, in bytes.
     public var recentBytes = 4 << 20
-    /// Each node begins as an executable that knows the oldest protocol only; every start after its
-    /// first is that of today's.
+    /// Each node begins as an executable that knows no later protocol than `upgradesFrom`; every start
+    /// after its first is that of today's.
     public var isUpgraded = false
+    /// Nil: the oldest protocol.
+    public var upgradesFrom: UInt16?
+    /// The newest protocol that a node knows at its first start.
+    var firstProtocol: UInt16 {
+        isUpgraded ? upgradesFrom ?? ProtocolVersion.oldest : ProtocolVersion.newest
+    }
     /// Regions that the nodes of a cluster are in by turns, named as pools name theirs; 0: they know
     /// of none.
     public var regions = 0
@@ -66,22 +72,13 @@ public struct Scenario: Sendable, Hashable, Codable {
     public var domains: [String]?
     var hasWallets: Bool { domains?.contains(WalletWorkload.name) ?? false }
 
-    /// Whether nodes check their logs against the arbiter, each other and the store before they serve,
-    /// as servers do. It changes what a seed means, so it is off unless a scenario asks for it.
-    public var checksLogs: Bool {
-        get { logChecks ?? false }
-        set { logChecks = newValue ? true : nil }
-    }
-    /// Optional, so that bundles without it can be read.
-    private var logChecks: Bool?
-
     public init() {}
 
     /// Whether faults of a kind may come.
     public func allows(_ kind: FaultKind) -> Bool {
         if kind.isBetweenNodes || kind == .blackout, !isCluster { return false }
         if kind.isOfArbiter || kind == .shardPowerLoss, replicas == 1 { return false }
-        if kind.isWrongDisk, !checksLogs { return false }
+        if kind.isWrongDisk, replicas == 1 { return false }
         if kind.isOfRedis, !hasRedis { return false }
         // What a node cannot recover from by itself would end the whole cluster's run.
         if kind.isFatalAlone, isCluster { return false }

@@ -40,10 +40,13 @@ extension World {
         case .diskLoss:
             stop(node) { $0.losePower(fault.id) }
             node.loseDisk()
+            shortLogs.isDiskSuspect = true
             compromise(node, "its disk was exchanged")
-        case .wrongDisk, .wrongDiskOfLastMember, .wrongDiskAfterBlackout: beginWrongDisk(index)
+        case .wrongDisk, .wrongDiskOfLastMember, .wrongDiskAfterBlackout, .journalCut:
+            beginWrongDisk(index)
         case .misdirectedWrite:
             histories[node.index].misdirects()
+            shortLogs.isDiskSuspect = true
             node.disk.faults.misdirectsBy = 4_096
         case .pause: node.pause()
         case .clockForward: node.clock.step(Int64(fault.magnitude), at: nowNs)
@@ -107,7 +110,7 @@ extension World {
             }
         case .clockForward, .clockBack, .brokenConnections, .configRollback, .retryStorm,
             .busBroken, .redisFlushed, .redisKeyDeleted, .arbiterStalled, .wrongDisk,
-            .wrongDiskOfLastMember, .wrongDiskAfterBlackout:
+            .wrongDiskOfLastMember, .wrongDiskAfterBlackout, .journalCut:
             break
         case .arbiterDown: arbiter.isDown = isActive(.arbiterDown)
         case .arbiterAnswerLost: arbiter.losesAnswers = isActive(.arbiterAnswerLost)
@@ -295,6 +298,7 @@ extension World {
         if let offset = node.disk.rot(path, random, fault.id) {
             note("a bit flips in \(path) at \(offset)")
             histories[node.index].rotted(path)
+            shortLogs.isDiskSuspect = true
         }
     }
 

@@ -22,7 +22,9 @@ extension World {
         switch phase {
         case .crowd:
             guard nowNs > scenario.crowdEndNs, nowNs > scenario.faultsEndNs else { return }
-            if rooms?.isFinished == false || domains?.isFinished == false { return }
+            // After such a loss a client may wait for good, for a pool or a timer that is gone.
+            let isBusy = rooms?.isFinished == false || domains?.isFinished == false
+            if isBusy, !shortLogs.hasLostMore { return }
             guard wrongDisks.isEmpty else { return }
             enter(.answers)
         case .answers:

@@ -6,14 +6,15 @@ import EdgeWire
 extension World {
     func submitted(_ node: SimulatedNode, _ core: Int, _ bytes: UnsafeRawBufferPointer) {
         guard bytes.count > 0 else { return }
-        if scenario.checksLogs { shortLogs.submitted(node, core, bytes) }
-        if scenario.replicas > 1 { return histories[0].submitReplicated(node, bytes) }
+        if scenario.replicas > 1 {
+            shortLogs.submitted(node, core, bytes)
+            return histories[0].submitReplicated(node, bytes)
+        }
         histories[node.index].submit(node.index, core, bytes, end: node.cores[core].submitted)
     }
 
     func committed(_ node: SimulatedNode, _ core: Int, upTo position: UInt64) {
-        if scenario.checksLogs { shortLogs.flushed(node, core, upTo: position) }
-        if scenario.replicas > 1 { return }
+        if scenario.replicas > 1 { return shortLogs.flushed(node, core, upTo: position) }
         histories[node.index].commit(node.index, core, upTo: position)
     }
 
@@ -30,9 +31,7 @@ extension World {
         note("node \(node.index) serves shard \(shard) at epoch \(epoch) from \(last)")
         if isNew { domains?.takeovers += 1 }
         if epoch > 1 { probe(.tookOver) }
-        if scenario.checksLogs {
-            shortLogs.serves(self, node, shard, epoch: epoch, last: last, isNew: isNew)
-        }
+        shortLogs.serves(self, node, shard, epoch: epoch, last: last, isNew: isNew)
         histories[0].serves(
             node.index, shard, epoch: epoch, last: last, isNew: isNew, isSealed: isSealed)
     }

@@ -28,7 +28,7 @@ extension World {
         let fault = plan.faults[index]
         let node = nodes[fault.node]
         let number = fault.id << 8 | UInt64(fault.node)
-        let isEmpty = fault.magnitude <= 0
+        let isEmpty = fault.magnitude <= 0 || fault.kind == .journalCut
         wrongDisks[index] = WrongDisk(
             spare: isEmpty ? Volume(disk: VirtualDisk(number: number)) : node.backUp(as: number))
         schedule(
@@ -43,7 +43,7 @@ extension World {
             random.below(boundNs, .faultTimes, fault.id, 16 + UInt64(step.rawValue))
         }
         switch step {
-        case .stop where fault.kind == .wrongDiskOfLastMember:
+        case .stop where fault.kind == .wrongDiskOfLastMember || fault.kind == .journalCut:
             let offset = random.below(UInt64(nodes.count - 1), .faultTargets, fault.id, 16)
             halt(nodes[(fault.node + 1 + Int(offset)) % nodes.count], index)
             // Mostly after the node has dropped the other member, and before a third stands in.
@@ -56,8 +56,14 @@ extension World {
         case .stop, .stopLastMember:
             halt(node, index)
             schedule(restartNs, .wrongDisk(fault: index, .restart))
+        case .restart where fault.kind == .journalCut:
+            guard let state = wrongDisks.removeValue(forKey: index) else { return }
+            shortLogs.isDiskSuspect = true
+            node.cutJournal(by: fault.magnitude)
+            for stopped in state.stopped { start(nodes[stopped]) }
         case .restart:
             guard let state = wrongDisks.removeValue(forKey: index) else { return }
+            shortLogs.isDiskSuspect = true
             let own = node.exchangeDisk(for: state.spare)
             if random.happens(0.5, .faultTargets, fault.id, 17) {
                 wrongDisks[index] = WrongDisk(spare: own)

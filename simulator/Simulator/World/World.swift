@@ -54,10 +54,10 @@ public final class World {
     var dark: [Int: [Int]] = [:]
     /// By fault: the exchanges of disks that are not over yet.
     var wrongDisks: [Int: WrongDisk] = [:]
-    /// One of `oracles` if the scenario checks logs.
+    /// One of `oracles`.
     let shortLogs: ShortLogsOracle
-    /// Nodes believe their disks although the scenario checks logs: a bug for the oracle to find. Set
-    /// it before `run`.
+    let waitingWallets = WaitingWallets()
+    /// Nodes believe their disks: a bug for the oracle to find. Set it before `run`.
     public var withholdsEvidence = false
     var phase = Phase.crowd
     var demand: Demand?
@@ -130,7 +130,7 @@ public final class World {
         struck = active
         let shortLogs = ShortLogsOracle(shards: scenario.shards)
         self.shortLogs = shortLogs
-        oracles = Oracles.all() + (scenario.checksLogs ? [shortLogs] : [])
+        oracles = Oracles.all() + [shortLogs]
         for node in 0..<scenario.nodes {
             let isAlone = !scenario.isCluster || node == 0
             nodes.append(
@@ -149,7 +149,6 @@ public final class World {
                     PoolPlan.draw(index: pools.count, node: node, scenario, random))
             }
         }
-        if scenario.checksLogs { nodes[0].store.log = StoredLogModel(shards: scenario.shards) }
         if let topology = scenario.topology, let wanted = topology.move {
             move = TopologyMove(from: topology.members, to: wanted.members)
         }

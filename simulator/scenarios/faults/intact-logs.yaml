@@ -5,7 +5,6 @@ name: intact-logs
 nodes: 3
 cluster: true
 replicas: 2
-check-logs: true
 cores: 2
 shards: 8
 users: 60

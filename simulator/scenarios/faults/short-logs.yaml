@@ -6,7 +6,6 @@ name: short-logs
 nodes: 3
 cluster: true
 replicas: 2
-check-logs: true
 cores: 2
 shards: 8
 users: 60
