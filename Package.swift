@@ -123,6 +123,7 @@ var targets: [Target] = [
         name: "Pools",
         dependencies: [
             "EdgeMachine", "EdgeCluster", "EdgeLedger", "EdgeWire", "EdgeMemory", "EdgeTypes",
+            "Quantities",
         ],
         exclude: ["EdgeLedger"], swiftSettings: strict),
     // What every domain builds on: the log, commands, state machines and the commit rule.
@@ -208,7 +209,8 @@ var targets: [Target] = [
     .testTarget(
         name: "EdgeMemoryTests", dependencies: ["EdgeMemory", "EdgeTypes"], swiftSettings: strict),
     .testTarget(
-        name: "PoolsTests", dependencies: ["Pools", "EdgeMemory", "EdgeTypes"],
+        name: "PoolsTests",
+        dependencies: ["Pools", "EdgeMachine", "EdgeWire", "EdgeMemory", "EdgeTypes"],
         swiftSettings: strict),
     .testTarget(
         name: "EdgeClusterTests", dependencies: ["EdgeCluster", "EdgeMemory", "EdgeTypes"],
@@ -234,7 +236,7 @@ var targets: [Target] = [
     .executableTarget(
         name: "AllocationTest",
         dependencies: [
-            "CAllocationCounter", "EdgeCore", "EdgeWire", "EdgeMemory", "EdgeTypes",
+            "CAllocationCounter", "EdgeCore", "Pools", "EdgeWire", "EdgeMemory", "EdgeTypes",
         ],
         path: "Tests/AllocationTest", swiftSettings: strict),
     .testTarget(
@@ -465,7 +467,7 @@ if !coreOnly {
             name: "EdgeServerTests",
             dependencies: [
                 "EdgeServer", "EdgeWire", "EdgeCluster", "EdgeJournal", "EdgeMemory", "EdgeTypes",
-                "Rooms", "COpenSSL", "CAllocationCounter",
+                "Pools", "Rooms", "COpenSSL", "CAllocationCounter",
                 .product(name: "Logging", package: "swift-log"),
                 .product(name: "NIOCore", package: "swift-nio"),
                 .product(name: "NIOEmbedded", package: "swift-nio"),
@@ -511,7 +513,7 @@ if fuzzes {
         .target(
             name: "FuzzSupport", dependencies: ["CFuzz"], path: "Tests/Fuzzers/FuzzSupport",
             swiftSettings: strict),
-        fuzzer("FuzzRESP", ["EdgeWire"]),
+        fuzzer("FuzzRESP", ["Pools", "EdgeWire"]),
         fuzzer("FuzzJournal", ["EdgeJournal", "EdgeWire"]),
         fuzzer("FuzzReplay", ["EdgeCore", "EdgeWire"]),
         fuzzer("FuzzBus", ["EdgeWire"]),

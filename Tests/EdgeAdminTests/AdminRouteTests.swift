@@ -26,6 +26,22 @@ struct AdminRouteTests {
         }
     }
 
+    @Test("a user's claims are looked up in the user's region")
+    func claimsInRegion() async throws {
+        try await InProcessNode.with { node in
+            let admin = RouteClient(AdminServer.responder(node.runner))
+            try await admin.call(
+                "POST /v1/rains", #"{"id":"r","amount":9,"count":4,"regions":"a=1,b=1"}"#)
+            let edge = try DownpourClient(.init(nodes: [node.respAddress]))
+            _ = try await edge.call(.rainGrab("r", user: "7", region: "b"))
+            await edge.close()
+            for (region, count) in [("a", 0), ("b", 1)] {
+                let claims = try await admin.call("GET /v1/rains/r/claims?user=7&region=\(region)")
+                #expect(claims.elements.count == count, "\(region)")
+            }
+        }
+    }
+
     @Test("a dry run creates nothing")
     func dryRun() async throws {
         try await withAdmin { admin in

@@ -3,6 +3,7 @@ import EdgeServer
 import EdgeTypes
 import EdgeWire
 import NIOCore
+import Pools
 import Rooms
 import Testing
 
@@ -154,7 +155,8 @@ extension ServerTests {
                 #expect(try client.command("CLIENT SETNAME me") == "+OK")
                 #expect(try client.command("CLIENT GETNAME") == "me")
                 let commands =
-                    RESPCommand.allCases.count + RoomCommand.allCases.count
+                    RESPCommand.allCases.count + PoolCommand.allCases.count
+                    + RoomCommand.allCases.count
                     + DomainCommands.all.count
                 #expect(try client.command("COMMAND COUNT") == "\(commands)")
                 #expect(try client.command("COMMAND DOCS PING").hasPrefix("[ping [summary"))

@@ -1,6 +1,7 @@
 import EdgeMemory
 import EdgeTypes
 import EdgeWire
+import Pools
 import Testing
 
 @testable import Simulator
@@ -19,15 +20,15 @@ struct PoolPlanTests {
         let bytes = RESPCommandText.encode(words)
         var arguments = RESPArguments()
         guard case .command = RESPDecoder().decode(bytes.span.bytes, from: 0, into: &arguments),
-            let command = RESPRequests.command(bytes.span.bytes, arguments)
+            let command = PoolCommand.named(bytes.span.bytes, arguments)
         else { throw Refused(text: "no command") }
-        let request = RESPRequests.parse(
-            command, bytes.span.bytes, arguments,
+        let request = command.parse(
+            bytes.span.bytes, arguments,
             ticket: Ticket(core: 0, generation: 0, connection: 0, position: 0), actor: "operator")
         switch request {
         case .create(_, let draft): return draft
         case .refused(let refusal): throw Refused(text: refusal.text)
-        case .request, .payload, .local: throw Refused(text: "no creation")
+        case .request, .payload: throw Refused(text: "no creation")
         }
     }
 

@@ -51,7 +51,7 @@ public struct NameKey: Hashable, Comparable, Sendable {
 /// Finds the value of a name in O(log n), allocating nothing.
 public struct NameTable<Value: Sendable>: Sendable {
     private let keys: [NameKey]
-    private let values: [Value]
+    @usableFromInline let values: [Value]
 
     public init(_ entries: [(String, Value)]) {
         let sorted = entries.map { (NameKey($0.0), $0.1) }.sorted { $0.0 < $1.0 }
@@ -60,18 +60,23 @@ public struct NameTable<Value: Sendable>: Sendable {
         for index in keys.indices.dropFirst() { precondition(keys[index - 1] != keys[index]) }
     }
 
+    @inlinable
     public subscript(_ bytes: RawSpan, _ range: Range<Int>) -> Value? {
         guard let key = NameKey(bytes, range) else { return nil }
         return self[key]
     }
 
-    public subscript(_ key: NameKey) -> Value? {
+    @inlinable
+    public subscript(_ key: NameKey) -> Value? { index(of: key).map { values[$0] } }
+
+    @usableFromInline
+    func index(of key: NameKey) -> Int? {
         var low = 0
         var high = keys.count
         while low < high {
             let middle = (low + high) / 2
             if keys[middle] < key { low = middle + 1 } else { high = middle }
         }
-        return low < keys.count && keys[low] == key ? values[low] : nil
+        return low < keys.count && keys[low] == key ? low : nil
     }
 }

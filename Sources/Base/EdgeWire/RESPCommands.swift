@@ -12,15 +12,10 @@ public enum RESPRole: UInt8, Comparable, Sendable, CaseIterable {
     public static func < (a: RESPRole, b: RESPRole) -> Bool { a.rawValue < b.rawValue }
 }
 
-/// Every command of the RESP listener.
+/// The commands that the RESP listener replies to by itself.
 public enum RESPCommand: UInt8, Sendable, CaseIterable {
     case ping = 0
     case echo, hello, auth, quit, reset, select, command, config, info, client
-    case rainCreate, rainGrab, rainClaims, rainInfo, rainWarm, rainAlter, rainPause, rainResume
-    case rainClose, rainResolve, rainList
-    case stockCreate, stockReserve, stockOrders, stockRefill, stockInfo, stockWarm, stockAlter
-    case stockPause, stockResume, stockClose, stockResolve, stockList, stockWithdraw
-    case orderPay, orderCancel, orderRefund, orderInfo, orderExtend
     case nodes, shards
     case multi, exec, discard, watch, unwatch
     case role, time, dbsize, readonly, readwrite, cluster
@@ -54,35 +49,6 @@ public enum RESPCommand: UInt8, Sendable, CaseIterable {
         case .config: Info("config", -2, .app, "server")
         case .info: Info("info", -1, .app, "server")
         case .client: Info("client", -2, .app, "connection")
-        case .rainCreate: Info("rain.create", -6, .operator, "rain")
-        case .rainGrab: Info("rain.grab", -3, .app, "rain")
-        case .rainClaims: Info("rain.claims", -3, .app, "rain")
-        case .rainInfo: Info("rain.info", 2, .app, "rain")
-        case .rainWarm: Info("rain.warm", 2, .operator, "rain")
-        case .rainAlter: Info("rain.alter", -5, .operator, "rain")
-        case .rainPause: Info("rain.pause", 2, .operator, "rain")
-        case .rainResume: Info("rain.resume", 2, .operator, "rain")
-        case .rainClose: Info("rain.close", 2, .operator, "rain")
-        case .rainResolve: Info("rain.resolve", 4, .operator, "rain")
-        case .rainList: Info("rain.list", -1, .app, "rain")
-        case .stockCreate: Info("stock.create", -4, .operator, "stock")
-        case .stockReserve: Info("stock.reserve", -5, .app, "stock")
-        case .stockOrders: Info("stock.orders", -3, .app, "stock")
-        case .stockRefill: Info("stock.refill", 4, .operator, "stock")
-        case .stockInfo: Info("stock.info", 2, .app, "stock")
-        case .stockWarm: Info("stock.warm", 2, .operator, "stock")
-        case .stockAlter: Info("stock.alter", -5, .operator, "stock")
-        case .stockPause: Info("stock.pause", 2, .operator, "stock")
-        case .stockResume: Info("stock.resume", 2, .operator, "stock")
-        case .stockClose: Info("stock.close", 2, .operator, "stock")
-        case .stockResolve: Info("stock.resolve", 4, .operator, "stock")
-        case .stockList: Info("stock.list", -1, .app, "stock")
-        case .stockWithdraw: Info("stock.withdraw", 4, .operator, "stock")
-        case .orderExtend: Info("order.extend", 4, .pay, "order")
-        case .orderPay: Info("order.pay", -3, .pay, "order")
-        case .orderCancel: Info("order.cancel", 2, .app, "order")
-        case .orderRefund: Info("order.refund", -4, .pay, "order")
-        case .orderInfo: Info("order.info", 2, .app, "order")
         case .nodes: Info("nodes", 1, .app, "cluster")
         case .shards: Info("shards", -1, .app, "cluster")
         case .multi: Info("multi", 1, .app, "transactions")

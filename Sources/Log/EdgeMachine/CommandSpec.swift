@@ -109,16 +109,27 @@ public struct CommandSpec: Sendable {
     }
 
     /// A route of the admin API. `{name}` in the path is an argument. The other arguments are in
-    /// the query of a GET and in the JSON body of a POST.
+    /// the query of a GET and in the JSON body of any other request.
     public enum Route: Sendable, Hashable {
         case get(String)
         case post(String)
+        case patch(String)
         /// No route is derived: the command has its own parser, and its own route if any.
         case custom
 
         public var path: String {
             switch self {
-            case .get(let path), .post(let path): path
+            case .get(let path), .post(let path), .patch(let path): path
+            case .custom: ""
+            }
+        }
+
+        /// The HTTP method, in upper case.
+        public var method: String {
+            switch self {
+            case .get: "GET"
+            case .post: "POST"
+            case .patch: "PATCH"
             case .custom: ""
             }
         }

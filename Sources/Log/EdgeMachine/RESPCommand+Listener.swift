@@ -116,7 +116,10 @@ extension RESPCommand {
                 reply: "One map for each node, with its name, state and addresses.")
         case .shards:
             return row(
-                [.init("id", .id, .optional), .init("user", .user, .optional), .region], .read,
+                [
+                    .init("id", .id, .optional), .init("user", .user, .optional),
+                    .init("region", .id, .option, value: "r"),
+                ], .read,
                 "Shows which node serves each shard.",
                 reply: "One map for each shard: `shard`, `node`, and that node's `resp` and `http` "
                     + "addresses. With `id` and `user`, only the shard that [serves this user]"

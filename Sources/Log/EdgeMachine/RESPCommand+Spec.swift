@@ -1,6 +1,6 @@
 public import EdgeWire
 
-/// The `CommandSpec` table of the commands that `RESPRequests` parses.
+/// The `CommandSpec` table of the commands that the listener replies to by itself.
 extension RESPCommand {
     public var spec: CommandSpec { Self.specs[Int(rawValue)] }
 
@@ -8,7 +8,7 @@ extension RESPCommand {
     public var effect: CommandSpec.Effect { Self.effects[Int(rawValue)] }
 
     private static let specs: [CommandSpec] = allCases.map { command in
-        guard let spec = command.poolSpec ?? command.orderSpec ?? command.listenerSpec else {
+        guard let spec = command.listenerSpec else {
             preconditionFailure("\(command.info.name) has no CommandSpec")
         }
         return spec

@@ -46,6 +46,9 @@ struct AdminBody {
         values = fields.filter { $0.value != .null }
     }
 
+    /// For the parameters of a query, which are all strings.
+    init(texts: [String: String]) { values = texts.mapValues { .text($0) } }
+
     /// Bodies that people type may have a comma before a closing brace.
     private static func withoutTrailingCommas(_ json: [UInt8]) -> [UInt8] {
         var bytes = json
@@ -188,18 +191,18 @@ struct AdminBody {
     }
 
     /// An object of weights, or a string such as `a=60,b=40`; in the order of the names.
-    func regions() throws -> [RegionShare] {
-        guard let field = values["regions"] else { return [] }
+    func regions(_ key: String) throws -> [RegionShare]? {
+        guard let field = values[key] else { return nil }
         var weights: [(name: String, weight: Int64)] = []
         if case .object(let object) = field {
             for (name, value) in object {
-                let weight = try Self.quantity("regions.\(name)", value) { try Counts.weight($0) }
+                let weight = try Self.quantity("\(key).\(name)", value) { try Counts.weight($0) }
                 if let weight { weights.append((name, weight)) }
             }
         } else if case .text = field {
-            weights = try Self.quantity("regions", field) { try Counts.weights($0) } ?? []
+            weights = try Self.quantity(key, field) { try Counts.weights($0) } ?? []
         } else {
-            throw Self.wrongType("regions", field, "an object of names and weights")
+            throw Self.wrongType(key, field, "an object of names and weights")
         }
         return try weights.sorted { $0.name < $1.name }.map { name, weight in
             guard let text = Text64(name.utf8) else {

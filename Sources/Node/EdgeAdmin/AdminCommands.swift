@@ -3,11 +3,12 @@ import EdgeMemory
 import EdgeServer
 import EdgeTypes
 import Foundation
+import HTTPTypes
 import Hummingbird
 import JSON
 import Rooms
 
-/// The routes of the commands that are declared by a `CommandSpec`.
+/// The routes of the commands of rooms and of the domains on the log. Pools' are in `AdminPools`.
 enum AdminCommands {
     static func add(to router: RouterGroup<BasicRequestContext>, _ runner: NodeRunner) {
         for command in RoomCommand.allCases {
@@ -24,8 +25,7 @@ enum AdminCommands {
         _ spec: CommandSpec, to router: RouterGroup<BasicRequestContext>,
         run: @escaping @Sendable (CommandArguments) async throws -> CoreAnswer
     ) {
-        router.on(RouterPath(spec.route.path), method: spec.isReadOnly ? .get : .post) {
-            request, context in
+        router.on(spec.route) { request, context in
             let given = try await arguments(of: spec, request, context)
             AdminAction.describe(spec, given)
             do {
@@ -88,61 +88,17 @@ enum AdminCommands {
         }
         return given
     }
+}
 
-    // MARK: OpenAPI
-
-    /// The entries under `paths`.
-    static var contract: String {
-        (RoomCommand.allCases.map(\.spec) + DomainCommands.all.map(\.spec)).map(path).joined()
-    }
-
-    private static func path(of spec: CommandSpec) -> String {
-        var lines = [
-            "\(spec.route.path):", "  \(spec.isReadOnly ? "get" : "post"):",
-            "    summary: \"\(spec.help)\"",
-        ]
-        let inBody = spec.arguments.filter { !spec.isReadOnly && !spec.isInPath($0) }
-        if inBody.count < spec.arguments.count { lines.append("    parameters:") }
-        for argument in spec.arguments where spec.isReadOnly || spec.isInPath(argument) {
-            let place = spec.isInPath(argument) ? "path, required: true" : "query"
-            lines.append(
-                "      - {name: \(argument.name), in: \(place), schema: \(schema(argument))}")
+extension RouterGroup<BasicRequestContext> {
+    /// Adds the route of a declared command.
+    func on(
+        _ route: CommandSpec.Route,
+        use handler: @escaping @Sendable (Hummingbird.Request, Context) async throws -> Response
+    ) {
+        guard let method = HTTPRequest.Method(route.method) else {
+            preconditionFailure("the command has no route")
         }
-        if !inBody.isEmpty {
-            let required = inBody.filter { $0.isRequired && $0.kind != .request }.map(\.name)
-            lines += [
-                "    requestBody:", "      content:", "        application/json:",
-                "          schema:", "            type: object",
-                "            required: [\(required.joined(separator: ", "))]",
-                "            properties:",
-            ]
-            lines += inBody.map { "              \($0.name): \(schema($0))" }
-        }
-        lines += [
-            "    responses:", "      \"200\": {description: \"\(description(of: spec.reply))\"}",
-            "      default: {$ref: \"#/components/responses/problem\"}",
-        ]
-        return lines.map { "  \($0)\n" }.joined()
-    }
-
-    private static func schema(_ argument: CommandSpec.Argument) -> String {
-        let type =
-            switch argument.kind {
-            case .id, .label, .user, .request, .text: "type: string, "
-            case .json: ""
-            case .choice(let words): "enum: [\(words.joined(separator: ", "))], "
-            case .number(let range): "type: integer, minimum: \(range.lowerBound), "
-            }
-        return "{\(type)description: \"\(argument.help)\"}"
-    }
-
-    private static func description(of reply: CommandSpec.Reply) -> String {
-        let keys =
-            switch reply {
-            case .ok, .custom: ["ok"]
-            case .value(let name): [name]
-            case .array(let names), .map(let names): names
-            }
-        return "A JSON object with \(keys.map(JSONWriter.key).joined(separator: ", "))."
+        on(RouterPath(route.path), method: method, use: handler)
     }
 }

@@ -31,6 +31,27 @@ enum AdminHistory {
         }
     }
 
+    /// One page of all claims of a rain, after the query's `cursor`.
+    static func claims(ofRain rain: Text64, _ request: Request, _ runner: NodeRunner) async throws
+        -> Response
+    {
+        let after = try AdminBody.count(inQuery: "cursor", of: request) ?? 0
+        let rows = try await read(request, runner) { history in
+            try history.claims(ofPool: rain.description, after: after)
+        }
+        let values = rows.map { row in
+            Value.array([
+                .text(row.userText ?? String(row.user)), .integer(row.packet),
+                .integer(row.amountFen), .integer(row.grantedMs),
+            ])
+        }
+        return AdminJSON.response(
+            .map([
+                .init("cursor", rows.last.map { .integer($0.grantID) } ?? .null),
+                .init("claims", .array(values)),
+            ]))
+    }
+
     /// Asks the store, in a thread that may block.
     static func read<T: Sendable>(
         _ request: Request, _ runner: NodeRunner,

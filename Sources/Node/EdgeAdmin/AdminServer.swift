@@ -32,7 +32,6 @@ package final class AdminServer: AdminListener {
         let guarded = router.group().addMiddleware { AdminTokens(options: runner.options) }
             .addMiddleware { AdminActionLog(log: runner.telemetry?.actions) }
         AdminPools.add(to: guarded, runner)
-        AdminOrders.add(to: guarded, runner)
         AdminCommands.add(to: guarded, runner)
         AdminStore.add(to: guarded, runner)
         AdminLosses.add(to: guarded, runner)

@@ -23,40 +23,21 @@ enum DeclaredCommands {
             domain.commands.first.map { ($0.spec.group, domain.help) }
         }
 
-    static var subcommands: [any ParsableCommand.Type] { numbers(groups.count).map { $0.group } }
-
-    fileprivate static func numbers(_ count: Int) -> [any TypeNumber.Type] {
-        var numbers: [any TypeNumber.Type] = [Zero.self]
-        while numbers.count < count { numbers.append(numbers[numbers.count - 1].next) }
-        return numbers
+    static var subcommands: [any ParsableCommand.Type] {
+        typeNumbers(groups.count).map { $0.group }
     }
 }
 
-/// A number as a type. ArgumentParser wants a type for each subcommand, and these make one for each
-/// row of a table of any length.
-private protocol TypeNumber: SendableMetatype {
-    static var value: Int { get }
-}
-
 extension TypeNumber {
-    static var next: any TypeNumber.Type { Successor<Self>.self }
-    static var group: any ParsableCommand.Type { DeclaredGroup<Self>.self }
-    static var command: any ParsableCommand.Type { Declared<Self>.self }
-}
-
-private enum Zero: TypeNumber {
-    static var value: Int { 0 }
-}
-
-private enum Successor<Previous: TypeNumber>: TypeNumber {
-    static var value: Int { Previous.value + 1 }
+    fileprivate static var group: any ParsableCommand.Type { DeclaredGroup<Self>.self }
+    fileprivate static var command: any ParsableCommand.Type { Declared<Self>.self }
 }
 
 private struct DeclaredGroup<Index: TypeNumber>: ParsableCommand {
     static var configuration: CommandConfiguration {
         let (name, help) = DeclaredCommands.groups[Index.value]
         let specs = DeclaredCommands.specs
-        let own = zip(specs, DeclaredCommands.numbers(specs.count)).filter { $0.0.group == name }
+        let own = zip(specs, typeNumbers(specs.count)).filter { $0.0.group == name }
         return CommandConfiguration(
             commandName: name, abstract: help, subcommands: own.map { $0.1.command })
     }
@@ -102,7 +83,7 @@ private struct Declared<Index: TypeNumber>: AsyncParsableCommand {
         let (path, body) = try Self.request(arguments)
         // Longer than the longest WAIT of a lock.
         let answer = try await options.client.send(
-            spec.isReadOnly ? "GET" : "POST", path, json: body, timeoutSeconds: 45)
+            spec.route.method, path, json: body, timeoutSeconds: 45)
         show(try options.client.checked(answer))
         // So that `downpour lock acquire … && job` does not run the job without the lock.
         let failures =

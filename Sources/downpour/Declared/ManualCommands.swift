@@ -2,6 +2,7 @@ import ArgumentParser
 import EdgeMachine
 import EdgeWire
 import Foundation
+import Pools
 
 /// Writes the tables of Commands.md from the `CommandSpec` table.
 struct ManualCommands: ParsableCommand {
@@ -43,7 +44,9 @@ struct ManualCommands: ParsableCommand {
     }
 
     private static func block(_ groups: [String]) -> String {
-        let all = RESPCommand.allCases.map(\.spec) + DeclaredCommands.specs
+        let all: [CommandSpec] =
+            PoolCommand.allCases.map(\.spec) + RESPCommand.allCases.map(\.spec)
+            + DeclaredCommands.specs
         let specs = groups.flatMap { group in all.filter { $0.group == group } }
             .flatMap { ($0.replyHelp.isEmpty ? [] : [$0]) + $0.subcommands }
         var lines = [

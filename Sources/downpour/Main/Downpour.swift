@@ -12,11 +12,7 @@ struct Downpour: AsyncParsableCommand {
         subcommands: [
             InitCommand.self, NodeCommand.self, ManualSettings.self, TokenCommand.self,
             HealthCommand.self,
-            RainCommand.self,
-            StockCommand.self,
-            OrderCommand.self,
-            PoolCommand.self,
-        ] + DeclaredCommands.subcommands + [
+        ] + PoolCommands.subcommands + DeclaredCommands.subcommands + [
             AuditCommand.self, StoreCommand.self,
             OutboxCommand.self,
             BackupCommand.self, RestoreCommand.self,

@@ -1,4 +1,6 @@
+import EdgeMachine
 import Foundation
+import Pools
 import Quantities
 import StrictYAML
 
@@ -10,9 +12,15 @@ enum PoolFile {
         let line: Int
         let name: String
         let values: PoolValues
+
+        /// The route that creates it.
+        var path: String { PoolFile.creation(of: family).spec.route.path }
     }
 
-    private static let common = ["opens", "closes", "limit", "slices", "durability"]
+    /// A pool's keys are the arguments of the command that creates it.
+    private static func creation(of family: String) -> PoolDeclaration {
+        (family == "rains" ? PoolCommand.rainCreate : .stockCreate).declaration
+    }
 
     /// The pools in the file's order. A pool may be there twice if its values are the same.
     static func read(_ path: String) throws(StrictYAMLError) -> [Pool] {
@@ -45,20 +53,24 @@ enum PoolFile {
 
     private static func pool(_ item: StrictValue, _ family: String) throws(StrictYAMLError) -> Pool
     {
-        let required = family == "rains" ? ["id", "amount", "count"] : ["sku", "units"]
-        let others =
-            family == "rains" ? ["kind", "min", "max", "seed", "from"] : ["price", "hold"]
+        let arguments = creation(of: family).arguments
         return try item.map { map throws(StrictYAMLError) -> Pool in
             var values = PoolValues()
-            for key in required + others + common {
-                let given = try required.contains(key) ? map.required(key) : map.optional(key)
-                try given?.quantity { text throws(QuantityError) in try values.set(key, text) }
-            }
-            if let regions = map.optional("regions"), !regions.isNull {
-                values.setRegions(try weights(regions))
+            for argument in arguments {
+                let key = argument.key
+                guard
+                    let given = try argument.spec.isRequired ? map.required(key) : map.optional(key)
+                else { continue }
+                if argument.type != .regions {
+                    try given.quantity { text throws(QuantityError) in
+                        try values.set(argument, text)
+                    }
+                } else if !given.isNull {
+                    values.setRegions(key, try weights(given))
+                }
             }
             return Pool(
-                family: family, line: item.line, name: try map.required(required[0]).text(),
+                family: family, line: item.line, name: try map.required(arguments[0].key).text(),
                 values: values)
         }
     }

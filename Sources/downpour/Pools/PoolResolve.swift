@@ -1,5 +1,6 @@
 import ArgumentParser
 import Foundation
+import Pools
 
 /// An operator's word on units that a crash took out of play.
 struct PoolResolve: AsyncParsableCommand {
@@ -37,26 +38,19 @@ struct PoolResolve: AsyncParsableCommand {
     }
 
     func run() async throws {
-        let family = try await path()
+        let command: PoolCommand = try await findFamily() == .rain ? .rainResolve : .stockResolve
         let request = self.request ?? "resolve-\(UUID().uuidString.lowercased())"
         if self.request == nil { Console.note("to try the same again: --request \(request)") }
-        options.done(
-            try await options.client.require(
-                "POST", "/v1/\(family)/\(AdminClient.escaped(id))/resolve",
-                ["resolution": releases ? "release" : "return"], key: request))
+        let texts = ["id": id, "request": request, "resolution": releases ? "release" : "return"]
+        try await PoolCall(command, texts, options).run()
     }
 
     /// The family of pools that has the name.
-    private func path() async throws -> String {
-        switch family {
-        case .rain: return "rains"
-        case .stock: return "stock"
-        case nil: break
-        }
-        var found: [String] = []
-        for family in ["rains", "stock"] {
-            let answer = try await options.client.send(
-                "GET", "/v1/\(family)/\(AdminClient.escaped(id))")
+    private func findFamily() async throws -> Family {
+        if let family { return family }
+        var found: [Family] = []
+        for (family, info) in [(Family.rain, PoolCommand.rainInfo), (.stock, .stockInfo)] {
+            let answer = try await PoolCall(info, ["id": id], options).send()
             if answer.status == 404 { continue }
             _ = try options.client.checked(answer)
             found.append(family)
@@ -64,6 +58,6 @@ struct PoolResolve: AsyncParsableCommand {
         guard found.count < 2 else {
             throw ValidationError("a rain and a SKU have that name: --family says which is meant")
         }
-        return found.first ?? "rains"
+        return found.first ?? .rain
     }
 }

@@ -1,5 +1,4 @@
 import ArgumentParser
-import EdgeAdmin
 import EdgeCore
 import EdgeServer
 import EdgeTypes

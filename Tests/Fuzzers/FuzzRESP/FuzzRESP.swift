@@ -2,6 +2,7 @@ import EdgeMemory
 import EdgeTypes
 import EdgeWire
 import FuzzSupport
+import Pools
 
 // The RESP decoder and the command parser over arbitrary bytes.
 //
@@ -88,9 +89,8 @@ private struct Run: Equatable {
     private static func parse(_ source: [UInt8], _ arguments: borrowing RESPArguments) {
         let ticket = Ticket(core: 1, generation: 2, connection: 3, position: 4)
         let bytes = source.span.bytes
-        guard let command = RESPRequests.command(bytes, arguments) else { return }
-        let parsed = RESPRequests.parse(
-            command, bytes, arguments, ticket: ticket, actor: Text64("fuzz"))
+        guard let command = PoolCommand.named(bytes, arguments) else { return }
+        let parsed = command.parse(bytes, arguments, ticket: ticket, actor: Text64("fuzz"))
         if let plain = RESPRequests.plainGrab(bytes, arguments, ticket: ticket) {
             require(command == .rainGrab, "a plain grab of another command")
             if case .request(let request) = parsed {

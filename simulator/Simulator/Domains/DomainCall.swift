@@ -3,6 +3,7 @@ import EdgeMachine
 import EdgeMemory
 import EdgeTypes
 import EdgeWire
+import Pools
 
 /// What a workload's client sends, as a listener takes it.
 struct DomainCall {
@@ -49,11 +50,11 @@ struct DomainCall {
         let bytes = RESPCommandText.encode(words)
         var arguments = RESPArguments()
         _ = RESPDecoder().decode(bytes.span.bytes, from: 0, into: &arguments)
-        guard let command = RESPRequests.command(bytes.span.bytes, arguments) else {
+        guard let command = PoolCommand.named(bytes.span.bytes, arguments) else {
             preconditionFailure("a workload wrote an unknown command: \(words)")
         }
-        let parsed = RESPRequests.parse(
-            command, bytes.span.bytes, arguments, ticket: .unassigned, actor: "operator")
+        let parsed = command.parse(
+            bytes.span.bytes, arguments, ticket: .unassigned, actor: "operator")
         switch parsed {
         case .request(let request): return (request, nil)
         case .payload(let request, let payload): return (request, payload)
@@ -62,7 +63,7 @@ struct DomainCall {
             return (
                 request, .definition(world.definition(of: draft, seed: seed), actor: "operator")
             )
-        case .local, .refused:
+        case .refused:
             preconditionFailure("a workload wrote an invalid command: \(words), \(parsed)")
         }
     }

@@ -4,6 +4,7 @@ import EdgeMachine
 import EdgeMemory
 import EdgeTypes
 import EdgeWire
+import Pools
 
 /// From bytes to a step, and from its effects to bytes: what the server's loops do.
 extension SimulatedNode {
@@ -55,10 +56,9 @@ extension SimulatedNode {
         var arguments = RESPArguments()
         let decoded = RESPDecoder().decode(bytes.span.bytes, from: 0, into: &arguments)
         guard case .command(let end, false) = decoded, end == bytes.count,
-            let command = RESPRequests.command(bytes.span.bytes, arguments)
+            let command = PoolCommand.named(bytes.span.bytes, arguments)
         else { preconditionFailure("a client wrote what is no command") }
-        let request = RESPRequests.parse(
-            command, bytes.span.bytes, arguments, ticket: ticket, actor: "operator")
+        let request = command.parse(bytes.span.bytes, arguments, ticket: ticket, actor: "operator")
         switch request {
         case .request(let request): cores[core].batch.requests.append(request)
         case .payload(let request, let payload):
@@ -72,8 +72,6 @@ extension SimulatedNode {
             RESPEncoder.append(error: refusal.code, refusal.text, to: &sink)
             close(slot)
             return world.answer(self, operation, attempt, Array(sink.bytes))
-        case .local:
-            preconditionFailure("a client asks what this world does not know: \(request)")
         }
         scheduleTick(core)
     }

@@ -2,15 +2,16 @@ import EdgeMachine
 import EdgeMemory
 import EdgeTypes
 import EdgeWire
+import Pools
 import Rooms
 
 /// The `CommandSpec` table in the formats of Redis' `COMMAND INFO` and `COMMAND DOCS`.
 struct CommandDescription {
     var isRESP3: Bool
 
-    static let all =
-        RESPCommand.allCases.map(\.spec) + RoomCommand.allCases.map(\.spec)
-        + DomainCommands.all.map(\.spec)
+    static let all: [CommandSpec] =
+        RESPCommand.allCases.map(\.spec) + PoolCommand.allCases.map(\.spec)
+        + RoomCommand.allCases.map(\.spec) + DomainCommands.all.map(\.spec)
     private static let byName = Dictionary(
         uniqueKeysWithValues: (all + all.flatMap(\.subcommands)).map { ($0.name, $0) })
 

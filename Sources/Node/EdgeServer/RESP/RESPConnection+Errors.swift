@@ -96,10 +96,10 @@ extension RESPConnection {
     }
 
     /// Sends a parser's refusal. A syntax error gets the wrong keyword and the command's usage.
-    func refuse(_ refusal: RESPRefusal, of command: RESPCommand, _ bytes: RawSpan) {
+    func refuse(_ refusal: RESPRefusal, of spec: CommandSpec, _ bytes: RawSpan) {
         guard refusal == .syntax else { return refuse(refusal) }
         var words: [String] = []
         for index in 1..<loop.arguments.count { words.append(word(bytes, index)) }
-        refuse(RESPRefusal(refusal.code, command.spec.syntaxError(in: words)))
+        refuse(RESPRefusal(refusal.code, spec.syntaxError(in: words)))
     }
 }

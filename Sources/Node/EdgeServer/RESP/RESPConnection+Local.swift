@@ -1,4 +1,5 @@
 import EdgeCluster
+import EdgeMachine
 import EdgeMemory
 import EdgeTypes
 import EdgeWire
@@ -41,13 +42,6 @@ extension RESPConnection {
         case .client: client(bytes)
         case .nodes: value(nodes())
         case .shards: shards(bytes)
-        case .rainCreate, .rainGrab, .rainClaims, .rainInfo, .rainWarm, .rainAlter, .rainPause,
-            .rainResume, .rainClose, .rainResolve, .rainList, .stockCreate, .stockReserve,
-            .stockOrders,
-            .stockRefill, .stockInfo, .stockWarm, .stockAlter, .stockPause, .stockResume,
-            .stockClose, .stockResolve, .stockList, .orderPay, .orderCancel, .orderRefund,
-            .orderInfo, .stockWithdraw, .orderExtend:
-            preconditionFailure("a core's command")
         }
         // These replies can be large. Handing them over lets unread output pause the decoding.
         if loop.sink.count > 64 * 1_024 { loop.closeRun() }
@@ -69,9 +63,7 @@ extension RESPConnection {
         answer { sink in copy.withUnsafeBytes { RESPEncoder.append(bulk: $0, to: &sink) } }
     }
 
-    func wrongArity(_ name: String) {
-        refuse(RESPRefusal("ERR", "wrong number of arguments for '\(name)' command"))
-    }
+    func wrongArity(_ name: String) { refuse(.wrongCount(of: name)) }
 
     private func ping(_ bytes: RawSpan) {
         switch loop.arguments.count {
@@ -228,7 +220,7 @@ extension RESPConnection {
             if asksHome(of: whose.pool, whose.user, region: whose.region) { return }
             value(row(Int(try shard(whose.pool, whose.user, region: whose.region))))
         } catch {
-            refuse(error, of: .shards, bytes)
+            refuse(error, of: RESPCommand.shards.spec, bytes)
         }
     }
 

@@ -3,6 +3,7 @@ import EdgeMemory
 import EdgeTypes
 import EdgeWire
 import NIOCore
+import Pools
 import Rooms
 
 /// A RESP client. One handler is its whole pipeline (behind TLS, where there is TLS).
@@ -232,21 +233,31 @@ final class RESPConnection: ClientConnection, ChannelInboundHandler {
     @inline(never)
     private func otherCommand(_ bytes: RawSpan) -> Bool {
         if transaction.isOpen, queue(bytes) { return true }
-        guard let command = RESPRequests.command(bytes, loop.arguments) else {
+        if let command = PoolCommand.named(bytes, loop.arguments) {
+            return poolCommand(command, bytes)
+        }
+        guard let command = RESPCommand.byName[bytes, loop.arguments.range(0)] else {
             return declaredCommand(bytes)
         }
+        begin(CommandLabel(local: command))
+        let info = command.info
+        guard isPermitted(info.role, info.name), !transactionCommand(command) else { return true }
+        return admit(info.name, info.role, command.effect, bytes) { bytes in
+            guard info.accepts(loop.arguments.count) else { return wrongArity(info.name) }
+            local(command, bytes)
+        }
+    }
+
+    private func poolCommand(_ command: PoolCommand, _ bytes: RawSpan) -> Bool {
         begin(CommandLabel(command))
-        let needed = command.info.role
+        let needed = command.role
         if needed == .operator { noteAction(bytes) }
-        guard isPermitted(needed, command.info.name) else { return true }
-        if transactionCommand(command) { return true }
+        guard isPermitted(needed, command.spec.name) else { return true }
         let wasFast = takesPlainGrabs
-        let effect = command.effect
-        guard mayStart(effect, bytes) else { return false }
+        guard mayStart(command.effect, bytes) else { return false }
         // The first grab of a run is read as the others are.
         if takesPlainGrabs, !wasFast, command == .rainGrab { return self.command(bytes) }
-        let parsed = RESPRequests.parse(
-            command, bytes, loop.arguments, ticket: ticket, actor: userName)
+        let parsed = command.parse(bytes, loop.arguments, ticket: ticket, actor: userName)
         if let waitMs = throttle(parsed) {
             loop.statistics.throttled &+= 1
             refuse(RESPRefusal("THROTTLED", String(waitMs)))
@@ -256,8 +267,7 @@ final class RESPConnection: ClientConnection, ChannelInboundHandler {
         case .request(let request): enqueue(request)
         case .payload(let request, let payload): enqueue(request, payload)
         case .create(let request, let draft): create(request, draft)
-        case .local(let command): local(command, bytes)
-        case .refused(let refusal): refuse(refusal, of: command, bytes)
+        case .refused(let refusal): refuse(refusal, of: command.spec, bytes)
         }
         return true
     }
@@ -323,7 +333,7 @@ final class RESPConnection: ClientConnection, ChannelInboundHandler {
         case .request(let request): (operation, user) = (request.operation, request.user)
         case .payload(let request, .user(let text, _)):
             (operation, user) = (request.operation, text.rateKey)
-        case .payload, .create, .local, .refused: return nil
+        case .payload, .create, .refused: return nil
         }
         guard operation == .grab || operation == .reserve else { return nil }
         let waitMs = loop.respUserBuckets.take(user, nowMs: loop.nowMs)

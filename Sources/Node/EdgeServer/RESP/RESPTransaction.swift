@@ -2,6 +2,7 @@ import EdgeMachine
 import EdgeMemory
 import EdgeWire
 import NIOCore
+import Pools
 import Rooms
 
 /// The commands between MULTI and EXEC.
@@ -53,9 +54,10 @@ extension RESPConnection {
     ///
     /// - Returns: false if the caller must handle it: it is never queued, or the caller rejects it.
     func queue(_ bytes: RawSpan) -> Bool {
-        let command = RESPRequests.command(bytes, loop.arguments)
+        let command = RESPCommand.byName[bytes, loop.arguments.range(0)]
         let spec =
-            command?.spec ?? RoomCommand.byName[bytes, loop.arguments.range(0)]?.declared
+            command?.spec ?? PoolCommand.named(bytes, loop.arguments)?.spec
+            ?? RoomCommand.byName[bytes, loop.arguments.range(0)]?.declared
             ?? DomainCommands.byName[bytes, loop.arguments.range(0)]?.spec
         guard let spec, role >= spec.role, isWellFormed(spec, bytes) else {
             transaction.fail()

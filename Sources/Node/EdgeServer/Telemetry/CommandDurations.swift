@@ -1,4 +1,5 @@
 import EdgeWire
+import Pools
 
 /// One event loop's histograms of request durations, one for each `CommandLabel`.
 package struct CommandDurations: Sendable {

@@ -1,6 +1,7 @@
 import EdgeMachine
 import EdgeTypes
 import EdgeWire
+import Pools
 import Rooms
 
 /// The name under which a request is timed. The set is fixed, so a client cannot add a series.
@@ -9,9 +10,9 @@ import Rooms
 package struct CommandLabel: Hashable, Sendable {
     package let index: UInt16
 
-    /// The RESP listener's own commands come first, in the order of their raw values.
+    /// Pools' commands come first and the listener's own next, each in the order of their raw values.
     package static let names: [String] =
-        RESPCommand.allCases.map(\.info.name) + declaredNames + [
+        specs.map(\.name) + [
             "other", "payment.callback", "rain.send", "ws.connect", "ws.subscribe", "ws.publish",
             "ws.query", "ws.rpc",
         ]
@@ -19,7 +20,9 @@ package struct CommandLabel: Hashable, Sendable {
         DomainCommands.all.map(\.spec) + RoomCommand.allCases.map(\.spec)
     private static let declaredNames: [String] = declaredSpecs.map(\.name)
     /// For the names that have one.
-    private static let specs: [CommandSpec] = RESPCommand.allCases.map(\.spec) + declaredSpecs
+    private static let specs: [CommandSpec] =
+        PoolCommand.allCases.map(\.spec) + RESPCommand.allCases.map(\.spec) + declaredSpecs
+    private static let firstLocal = UInt16(PoolCommand.allCases.count)
     /// The commands that a `CommandSpec` declares.
     static let declared = NameTable(declaredNames.map { ($0, CommandLabel(named: $0)) })
 
@@ -58,7 +61,9 @@ package struct CommandLabel: Hashable, Sendable {
     }
 
     @inline(__always)
-    init(_ command: RESPCommand) { index = UInt16(command.rawValue) }
+    init(_ command: PoolCommand) { index = UInt16(command.rawValue) }
+
+    init(local command: RESPCommand) { index = Self.firstLocal + UInt16(command.rawValue) }
 
     init(route: HTTPRoute) {
         switch route {

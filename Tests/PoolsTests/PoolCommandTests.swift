@@ -1,10 +1,12 @@
+import EdgeMachine
 import EdgeMemory
 import EdgeTypes
 import EdgeWire
+import Pools
 import Testing
 
-@Suite("RESP requests")
-struct RESPRequestTests {
+@Suite("Commands of pools")
+struct PoolCommandTests {
     private let ticket = Ticket(core: 1, generation: 2, connection: 3, position: 4)
 
     private func parse(_ line: String) -> RESPRequest {
@@ -13,17 +15,16 @@ struct RESPRequestTests {
         let decoded = RESPDecoder().decode(bytes.span.bytes, from: 0, into: &arguments)
         precondition(decoded == .command(end: bytes.count, inline: true))
         let words = arguments.inlineBytes
-        guard let command = RESPRequests.command(words.span.bytes, arguments) else {
+        guard let command = PoolCommand.named(words.span.bytes, arguments) else {
             return .refused(RESPRefusal("ERR", "unknown"))
         }
-        return RESPRequests.parse(
-            command, words.span.bytes, arguments, ticket: ticket, actor: "ann")
+        return command.parse(words.span.bytes, arguments, ticket: ticket, actor: "ann")
     }
 
     private func request(_ line: String) -> Request? {
         switch parse(line) {
         case .request(let request), .payload(let request, _), .create(let request, _): request
-        case .local, .refused: nil
+        case .refused: nil
         }
     }
 
@@ -179,6 +180,15 @@ struct RESPRequestTests {
                 "stock.create s UNITS 5 REGIONS ,",
                 "BADARG REGIONS must be name=weight,… of at most 16"
             ),
+            ("stock.create s LIMIT 5", "BADARG UNITS is required"),
+            ("stock.alter s q", "ERR wrong number of arguments for 'stock.alter' command"),
+            ("rain.alter r q PRICE 5", "ERR syntax error"),
+            (
+                "rain.list STATE new",
+                "BADARG STATE is scheduled, open, paused, closing or closed, not 'new'"
+            ),
+            ("order.pay 1001z00000000 p WALLET merchant:1 100", "ERR syntax error"),
+            ("stock.refill s 0 q", "BADARG n: must be 1 to \(Limits.unitsPerPool), not '0'"),
             ("stock.reserve s 1 0 r", "BADARG qty: must be 1 to 10000, not '0'"),
             (
                 "order.info 123",
@@ -209,79 +219,61 @@ struct RESPRequestTests {
             let found = RESPCommand.byName[name.span.bytes, 0..<(name.count - 1)]
             #expect(found != command)
         }
-    }
-}
-
-@Suite("RESP answers")
-struct RESPEncoderTests {
-    private let ticket = Ticket(core: 0, generation: 0, connection: 0, position: 0)
-
-    private func text(_ reply: Reply, _ body: Value? = nil, resp3: Bool = false) -> String {
-        var sink = ByteSink(capacity: 1)
-        RESPEncoder.append(reply, body: body, resp3: resp3, to: &sink)
-        return String(decoding: sink.bytes, as: UTF8.self)
-    }
-
-    @Test("a grant has four fields, null in the protocol's own way")
-    func grab() {
-        let won = Reply(
-            ticket: ticket, shape: .grab, outcome: .granted, fen: 1_234, packet: 0, timeMs: 1_700)
-        #expect(text(won) == "*4\r\n$7\r\ngranted\r\n:1234\r\n:0\r\n:1700\r\n")
-        let none = Reply(ticket: ticket, shape: .grab, outcome: .soldOut)
-        #expect(text(none) == "*4\r\n$7\r\nsoldout\r\n:0\r\n$-1\r\n:0\r\n")
-        #expect(text(none, resp3: true) == "*4\r\n$7\r\nsoldout\r\n:0\r\n_\r\n:0\r\n")
-        let widest = Reply(
-            ticket: ticket, shape: .grab, outcome: .cancelled, fen: .min, packet: .max,
-            timeMs: .min)
-        #expect(
-            text(widest) == "*4\r\n$9\r\ncancelled\r\n:\(Int64.min)\r\n:\(Int64.max)\r\n"
-                + ":\(Int64.min)\r\n")
-    }
-
-    @Test("every outcome's length is its text's", arguments: Outcome.allCases)
-    func outcomes(_ outcome: Outcome) {
-        let reply = Reply(ticket: ticket, shape: .outcome, outcome: outcome)
-        #expect(text(reply) == "*1\r\n$\(outcome.text.utf8.count)\r\n\(outcome.text)\r\n")
-    }
-
-    @Test("a reservation names its order")
-    func reserve() {
-        let order = OrderID(shard: 3, number: 77)
-        let reply = Reply(
-            ticket: ticket, shape: .reserve, outcome: .reserved, timeMs: 5, order: order)
-        #expect(text(reply) == "*3\r\n$8\r\nreserved\r\n$13\r\n\(order.text)\r\n:5\r\n")
-        let none = Reply(ticket: ticket, shape: .reserve, outcome: .limit)
-        #expect(text(none) == "*3\r\n$5\r\nlimit\r\n$-1\r\n:0\r\n")
-    }
-
-    @Test("maps are flat in RESP2 and maps in RESP3; errors stay on one line")
-    func values() {
-        let body = Value.map([.init("a", .integer(1)), .init("b", .array([.null, .text("x")]))])
-        let reply = Reply(ticket: ticket, shape: .body)
-        #expect(text(reply, body) == "*4\r\n$1\r\na\r\n:1\r\n$1\r\nb\r\n*2\r\n$-1\r\n$1\r\nx\r\n")
-        #expect(
-            text(reply, body, resp3: true)
-                == "%2\r\n$1\r\na\r\n:1\r\n$1\r\nb\r\n*2\r\n_\r\n$1\r\nx\r\n")
-        #expect(text(reply, .boolean(true)) == ":1\r\n")
-        #expect(text(reply, .boolean(true), resp3: true) == "#t\r\n")
-        #expect(text(reply, .boolean(false), resp3: true) == "#f\r\n")
-        let error = Reply(ticket: ticket, shape: .error, error: .noRain)
-        #expect(text(error, .text("no\r\n+OK")) == "-NORAIN no  +OK\r\n")
-    }
-
-    @Test("orders read back from their text, in either case, and nothing else does")
-    func orders() {
-        for order in [
-            OrderID(shard: 0, number: 0), OrderID(shard: 16_383, number: (1 << 40) - 1),
-            OrderID(shard: 5, number: 123_456_789),
-        ] {
-            #expect(order.text.utf8.count == 13)
-            #expect(OrderID(text: order.text) == order)
-            #expect(OrderID(text: order.text.uppercased()) == order)
+        for command in PoolCommand.allCases {
+            let name = command.spec.name
+            #expect(refusal("\(name.uppercased()) ? ? ? ? ? ? ? ?") != "ERR unknown")
+            #expect(refusal(String(name.dropLast())) == "ERR unknown")
         }
-        #expect(OrderID(text: "zzzzzzzzzzzzz") == nil)
-        #expect(OrderID(text: "0000000000000") == nil)
-        #expect(OrderID(text: "il0ou00000000") == nil)
-        #expect(OrderID(text: "") == nil)
+    }
+
+    /// Two different valid values of an argument.
+    private func samples(_ argument: PoolArgument) -> [String] {
+        switch argument.type {
+        case .pool, .user, .region, .request, .refundID, .payment, .cursor: ["a", "b"]
+        case .order: [1, 2].map { OrderID(shard: 7, number: $0).text }
+        case .wallet: ["merchant:1", "merchant:2"]
+        case .count, .seconds, .slices: ["2", "3"]
+        case .fen(.minFen, _): ["2", "3"]
+        case .fen: ["100", "200"]
+        case .opens, .closes: ["+1h", "+2h"]
+        case .seed: ["0", "f"].map { String(repeating: $0, count: 64) }
+        case .regions: ["a=1", "b=1"]
+        case .choice(let choice): Array(choice.words.suffix(2))
+        }
+    }
+
+    @Test(
+        "every declared argument reaches a request that the core takes",
+        arguments: PoolCommand.allCases)
+    func arguments(of command: PoolCommand) {
+        let declared = command.declaration.arguments
+        for varied in declared.indices {
+            let requests = [0, 1].map { sample in
+                var words = [command.spec.name]
+                for (place, argument) in declared.enumerated() {
+                    // ALTER needs one option, and all options are valid together.
+                    let isNeeded = argument.spec.isRequired || !command.createsPool
+                    guard isNeeded || place == varied else { continue }
+                    if argument.spec.hasKeyword { words.append(argument.spec.name) }
+                    words.append(samples(argument)[place == varied ? sample : 0])
+                }
+                return parse(words.joined(separator: " "))
+            }
+            let texts = requests.map { String(reflecting: $0) }
+            #expect(texts[0] != texts[1], "\(declared[varied].key) changes nothing")
+            switch requests[0] {
+            case .request(let request): #expect(request.operation.takes(nil))
+            case .payload(let request, let payload): #expect(request.operation.takes(payload))
+            case .create(let request, _): #expect(request.operation == .poolCreate)
+            case .refused(let refusal): Issue.record("\(declared[varied].key): \(refusal.text)")
+            }
+        }
+    }
+
+    @Test("every command but a grab and a reserve has its own route")
+    func routes() {
+        let routed = PoolCommand.allCases.filter { $0.spec.route != .custom }
+        #expect(Set(PoolCommand.allCases).subtracting(routed) == [.rainGrab, .stockReserve])
+        #expect(Set(routed.map(\.spec.route)).count == routed.count)
     }
 }

@@ -1,0 +1,224 @@
+public import EdgeMachine
+import EdgeTypes
+
+/// An argument of a `PoolCommand`: its type, and its names and help at each entrance.
+public struct PoolArgument: Sendable {
+    /// How a value is read, and which field of `PoolArguments` gets it. RESP, the admin API and the
+    /// command line each have one switch over these types, and none over commands.
+    public enum ValueType: Hashable, Sendable {
+        /// The id of a rain or a SKU.
+        case pool
+        case order
+        case user
+        case region
+        /// A request id, of which only the hash is kept. The admin API takes it from the body, or
+        /// from the header `Idempotency-Key`.
+        case request(isHeader: Bool)
+        /// A request id that is kept as text.
+        case refundID
+        case payment
+        case wallet
+        /// - Parameter inAdminAPI: a wider range leaves the check to the draft or the shard.
+        case count(
+            PoolArguments.Number, ClosedRange<Int64>, inAdminAPI: ClosedRange<Int64> = 0 ... .max)
+        /// An amount of money. The admin API leaves `least` to the draft.
+        case fen(PoolArguments.Number, least: Int64 = 0)
+        /// A duration of whole seconds, up to the longest hold.
+        case seconds
+        case opens, closes
+        /// A count, or `auto`.
+        case slices
+        case seed
+        /// Regions with their weights.
+        case regions
+        case cursor
+        case choice(PoolArguments.Choice)
+    }
+
+    public let type: ValueType
+    /// The argument in RESP and in the manual.
+    public private(set) var spec: CommandSpec.Argument
+    /// Its name in the admin API, on the command line and in a pool file.
+    public let key: String
+    /// Its help on the command line and in OpenAPI.
+    public let help: String
+
+    /// - Parameter manual: the default and the meaning, for the manual's table of options.
+    private init(
+        _ name: String, _ type: ValueType, _ form: CommandSpec.Argument.Form = .positional,
+        value: String? = nil, key: String? = nil, help: String = "",
+        manual: (default: String, help: String)? = nil
+    ) {
+        self.type = type
+        self.key = key ?? name
+        self.help = help
+        spec = CommandSpec.Argument(
+            name, Self.kind(of: type), form, value: value, default: manual?.default,
+            help: manual?.help ?? "")
+    }
+
+    private static func kind(of type: ValueType) -> CommandSpec.Argument.Kind {
+        switch type {
+        case .pool, .region: .id
+        case .user: .user
+        case .request, .refundID: .request
+        case .count(_, let range, _): .number(UInt64(range.lowerBound)...UInt64(range.upperBound))
+        case .choice(let choice): .choice(choice.words)
+        case .order, .payment, .wallet, .fen, .seconds, .opens, .closes, .slices, .seed, .regions,
+            .cursor:
+            .text
+        }
+    }
+
+    /// Changes how the manual and `COMMAND DOCS` show the value, but not how it is read.
+    private func shown(as kind: CommandSpec.Argument.Kind) -> Self {
+        var argument = self
+        argument.spec.kind = kind
+        return argument
+    }
+}
+
+// MARK: Arguments of many commands
+
+extension PoolArgument {
+    private static let retryHelp = "An id that you choose, so that a retry is not applied twice."
+
+    static let rain = Self("id", .pool)
+    static let sku = Self("sku", .pool)
+    /// A SKU in a subcommand that rains have too.
+    static let stockID = Self("sku", .pool, key: "id")
+    static let order = Self("order", .order)
+    static let user = Self("user", .user)
+    static let region = Self("region", .region, .option, value: "r")
+    static let idempotencyKey = Self("request", .request(isHeader: true), help: retryHelp)
+
+    static func request(_ form: CommandSpec.Argument.Form = .positional) -> Self {
+        Self("request", .request(isHeader: false), form, help: retryHelp)
+    }
+}
+
+// MARK: Operators' commands
+
+extension PoolArgument {
+    private static let units = ValueType.count(.count, 1...Limits.unitsPerPool)
+
+    static let rainCreation: [Self] = ownOfRain + terms + layout(durability)
+    static let stockCreation: [Self] =
+        ownOfStock + terms + layout(durability.shown(as: .choice(["journal", "replicated"])))
+
+    private static let ownOfRain: [Self] = [
+        .rain,
+        Self(
+            "amount", .fen(.fen, least: 1), .keyword, value: "fen",
+            help: "The total: whole fen, or yuan such as ¥1,000.00 or 1000元."),
+        Self("count", units, .keyword, value: "n", help: "The number of packets."),
+        Self(
+            "kind", .choice(.kind), .option, help: "spread, luck or equal.",
+            manual: ("`spread`", "How the amount is [divided](Rain.md#kinds-of-rain).")),
+        Self(
+            "min", .fen(.minFen, least: 1), .option, value: "fen",
+            help: "The smallest amount of a packet.", manual: ("1", "The smallest packet.")),
+        Self(
+            "max", .fen(.maxFen), .option, value: "fen", help: "The largest amount of a packet.",
+            manual: ("none", "The largest packet.")),
+        Self(
+            "seed", .seed, .option, value: "hex", help: "64 hexadecimal digits; random by default.",
+            manual: (
+                "random", "64 hexadecimal digits. Anyone who knows the seed knows all amounts."
+            )),
+        Self(
+            "from", .wallet, .option, value: "wallet",
+            help: "The wallet that pays for it, such as merchant:7.",
+            manual: ("none", "The wallet that [pays for the rain](Wallets.md#rains-with-money).")),
+    ]
+
+    private static let ownOfStock: [Self] = [
+        .sku, Self("units", units, .keyword, value: "n", help: "The number of units."),
+        Self(
+            "price", .fen(.fen), .option, value: "fen",
+            help: "The price of one unit: whole fen, or yuan such as ¥199.00.",
+            manual: ("0", "The price of a unit.")),
+        Self(
+            "hold", .seconds, .option, value: "seconds",
+            help: "How long a reservation holds its units: 15m, or seconds.",
+            manual: ("1800", "How long an unpaid order holds its units.")),
+    ]
+
+    static let terms: [Self] = [
+        Self(
+            "opens", .opens, .option, value: "time",
+            help: "When it opens: 2026-12-31T20:00:00+08:00, +5m, Unix milliseconds, or now.",
+            manual: ("now", "When the pool opens.")),
+        Self(
+            "closes", .closes, .option, value: "time",
+            help: "When it closes, written like --opens, or never.",
+            manual: ("never", "When it closes.")),
+        Self(
+            "limit", .count(.limit, 1...Int64(Limits.perUser), inAdminAPI: 0...Int64(UInt32.max)),
+            .option, value: "k", help: "Most packets or units that one user may take.",
+            manual: ("1", "The most packets or units for one user.")),
+    ]
+
+    static let offer: [Self] = [
+        Self(
+            "price", .fen(.fen), .option, value: "fen",
+            help: "The price of one unit in new orders: whole fen, or yuan such as ¥199.00.",
+            manual: ("unchanged", "The price of a unit in new orders.")),
+        Self(
+            "hold", .seconds, .option, value: "seconds",
+            help: "How long new orders hold their units: 15m, or seconds.",
+            manual: ("unchanged", "How long new orders hold their units.")),
+    ]
+
+    private static let durability = Self(
+        "durability", .choice(.durability), .option, help: "memory, journal or replicated.",
+        manual: ("the node's", "See [what an acknowledgement means](Durability.md)."))
+
+    private static func layout(_ durability: Self) -> [Self] {
+        let slices = Self(
+            "slices", .slices, .option, value: "n",
+            help: "Slices that the pool is split into, or auto.",
+            manual: ("`auto`", "The number of [slices](Architecture.md#slices-and-treasuries)."))
+        let regions = Self(
+            "regions", .regions, .option, value: "a=60,b=40", help: "Shares of regions: a=60,b=40.",
+            manual: ("the cluster's", "Each region's share."))
+        return [slices, durability, regions]
+    }
+
+    static let listing: [Self] = [
+        Self("cursor", .cursor, .option, value: "c"),
+        Self("count", .count(.page, 1...1_000), .option, value: "n"),
+        Self("state", .choice(.state), .option, value: "s", help: "Only those in this state.")
+            .shown(as: .text),
+    ]
+
+    static let resolution = Self("resolution", .choice(.resolution))
+    static let addedUnits = Self("n", units, key: "units", help: "The number of units to add.")
+    static let withdrawnUnits = Self(
+        "n", .count(.count, 1...Limits.unitsPerPool, inAdminAPI: 1...Limits.unitsPerPool),
+        key: "units", help: "The most units to take out.")
+}
+
+// MARK: Orders
+
+extension PoolArgument {
+    static let quantity = Self("qty", .count(.count, 1...Int64(Limits.unitsPerOrder)))
+    static let payment = Self(
+        "payment", .payment, help: "The payment's id, which recognises a retry.")
+    static let paidFen = Self(
+        "fen", .fen(.fen), .optional,
+        help: "The amount, to check against the order: whole fen, or yuan such as ¥19.90.")
+    static let payee = Self(
+        "wallet", .wallet, .option, value: "to",
+        help: "Pay from the buyer's wallet into this one, such as merchant:7.")
+    static let addedSeconds = Self("seconds", .seconds, help: "The time to add: 5m, or seconds.")
+    static let refundID = Self("request", .refundID, help: "Recognises a retry.")
+    static let refundedFen = Self(
+        "fen", .fen(.fen), help: "The amount: whole fen, or yuan such as ¥19.90.")
+    static let restock = Self(
+        "restock", .count(.count, 0...Int64(Limits.unitsPerOrder)), .option, value: "n",
+        help: "Units to put back on the shelf.")
+    static let duePayment = Self(
+        "payment", .payment, .option, value: "id",
+        help: "The payment to give back; by default, the one that bought the order.")
+}

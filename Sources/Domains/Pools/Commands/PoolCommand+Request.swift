@@ -1,0 +1,139 @@
+import EdgeMemory
+public import EdgeTypes
+public import EdgeWire
+
+/// From checked arguments to the request for a shard.
+extension PoolCommand {
+    /// True if its request is `RESPRequest.create`.
+    public var createsPool: Bool { self == .rainCreate || self == .stockCreate }
+
+    /// Builds the request. The caller checks `refusal` of a draft.
+    ///
+    /// - Parameter given: with every required argument of the declaration.
+    /// - Parameter actor: the name that the journal keeps with an operator's change.
+    /// - Precondition: the command is not a grab or a reserve, which `RESPRequests` builds.
+    public func request(
+        _ given: PoolArguments, ticket: Ticket, actor: Text64
+    ) -> RESPRequest {
+        switch self {
+        case .rainGrab, .stockReserve: preconditionFailure("\(self) has its own parser")
+        case .rainCreate: .create(given.ofPool(.poolCreate, .rain, ticket), given.rainDraft)
+        case .stockCreate: .create(given.ofPool(.poolCreate, .stock, ticket), given.stockDraft)
+        case .rainClaims: RESPRequest(given.ofPool(.claims, .rain, ticket), of: given.user)
+        case .stockOrders: RESPRequest(given.ofPool(.orders, .stock, ticket), of: given.user)
+        case .rainInfo: .request(given.ofPool(.poolInfo, .rain, ticket))
+        case .stockInfo: .request(given.ofPool(.poolInfo, .stock, ticket))
+        case .rainList: given.listing(.rain, ticket)
+        case .stockList: given.listing(.stock, ticket)
+        case .rainAlter: given.alteration(.rain, ticket, actor)
+        case .stockAlter: given.alteration(.stock, ticket, actor)
+        case .rainWarm: given.change(.poolWarm, .rain, ticket, actor)
+        case .stockWarm: given.change(.poolWarm, .stock, ticket, actor)
+        case .rainPause: given.change(.poolPause, .rain, ticket, actor)
+        case .stockPause: given.change(.poolPause, .stock, ticket, actor)
+        case .rainResume: given.change(.poolResume, .rain, ticket, actor)
+        case .stockResume: given.change(.poolResume, .stock, ticket, actor)
+        case .rainClose: given.change(.poolClose, .rain, ticket, actor)
+        case .stockClose: given.change(.poolClose, .stock, ticket, actor)
+        case .rainResolve: given.change(.poolResolve, .rain, ticket, actor, given.rawResolution)
+        case .stockResolve: given.change(.poolResolve, .stock, ticket, actor, given.rawResolution)
+        case .stockRefill: given.change(.poolRefill, .stock, ticket, actor, given[.count])
+        case .stockWithdraw: given.change(.poolWithdraw, .stock, ticket, actor, given[.count])
+        case .orderInfo: .request(given.ofOrder(.orderInfo, ticket))
+        case .orderCancel: .request(given.ofOrder(.orderCancel, ticket))
+        case .orderExtend: .request(given.ofOrder(.orderExtend, ticket, given[.holdMs]))
+        case .orderPay: given.pay(ticket)
+        case .orderRefund: given.refund(ticket)
+        }
+    }
+}
+
+extension PoolArguments {
+    fileprivate func ofPool(_ operation: Operation, _ family: PoolFamily, _ ticket: Ticket)
+        -> Request
+    {
+        Request(
+            ticket: ticket, operation: operation, family: family, pool: .of(family, pool),
+            region: region, requestHash: requestHash)
+    }
+
+    fileprivate func change(
+        _ operation: Operation, _ family: PoolFamily, _ ticket: Ticket, _ actor: Text64,
+        _ quantity: Int64? = nil
+    ) -> RESPRequest {
+        var request = ofPool(operation, family, ticket)
+        request.quantity = quantity ?? 0
+        return .payload(request, .actor(actor))
+    }
+
+    fileprivate var rawResolution: Int64? { resolution.map { Int64($0.rawValue) } }
+
+    fileprivate func alteration(_ family: PoolFamily, _ ticket: Ticket, _ actor: Text64)
+        -> RESPRequest
+    {
+        var request = ofPool(.poolAlter, family, ticket)
+        request.amountFen = self[.fen] ?? -1
+        request.quantity = self[.holdMs] ?? 0
+        let payload = Payload.alteration(
+            opensMs: self[.opensMs], closesMs: self[.closesMs],
+            limit: self[.limit].map { UInt32($0) }, actor: actor)
+        return .payload(request, payload)
+    }
+
+    fileprivate func listing(_ family: PoolFamily, _ ticket: Ticket) -> RESPRequest {
+        let request = Request(
+            ticket: ticket, operation: .poolList, family: family, quantity: self[.page] ?? 100)
+        // As in Redis' SCAN, 0 starts from the beginning.
+        return .payload(request, .listing(after: cursor == "0" ? Text64() : cursor, state: state))
+    }
+
+    fileprivate var rainDraft: PoolDraft {
+        var draft = PoolDraft(rain: pool, amountFen: self[.fen] ?? 0, packets: self[.count] ?? 0)
+        draft.kind = kind ?? draft.kind
+        draft.minFen = self[.minFen] ?? draft.minFen
+        draft.maxFen = self[.maxFen] ?? draft.maxFen
+        draft.seed = seed
+        draft.funder = wallet
+        return completed(draft)
+    }
+
+    fileprivate var stockDraft: PoolDraft {
+        var draft = PoolDraft(stock: pool, units: self[.count] ?? 0, priceFen: self[.fen] ?? 0)
+        draft.holdMs = self[.holdMs] ?? draft.holdMs
+        return completed(draft)
+    }
+
+    /// Adds the options that rains and SKUs share.
+    private func completed(_ draft: PoolDraft) -> PoolDraft {
+        var draft = draft
+        draft.terms = PoolTerms(
+            opensMs: self[.opensMs] ?? 0, closesMs: self[.closesMs] ?? 0,
+            limit: UInt32(self[.limit] ?? 1))
+        draft.slices = UInt32(self[.slices] ?? 0)
+        draft.durability = durability
+        draft.regions = regions
+        return draft
+    }
+
+    fileprivate func ofOrder(_ operation: Operation, _ ticket: Ticket, _ quantity: Int64? = nil)
+        -> Request
+    {
+        Request(
+            ticket: ticket, operation: operation, family: .stock, quantity: quantity ?? 0,
+            amountFen: self[.fen] ?? -1, order: order, requestHash: requestHash)
+    }
+
+    fileprivate func pay(_ ticket: Ticket) -> RESPRequest {
+        guard let payment else { preconditionFailure("a payment needs its id") }
+        var request = ofOrder(.orderPay, ticket)
+        request.requestHash = Hash64.text(payment)
+        guard let wallet else { return .payload(request, .text(payment)) }
+        return .payload(request, .walletPayment(payment, to: wallet))
+    }
+
+    fileprivate func refund(_ ticket: Ticket) -> RESPRequest {
+        var request = ofOrder(.orderRefund, ticket, self[.count])
+        request.requestHash = Hash64.text(refundID)
+        return .payload(request, .refund(refundID, payment: payment))
+    }
+}

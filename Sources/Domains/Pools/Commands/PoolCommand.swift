@@ -1,0 +1,238 @@
+import EdgeMachine
+import EdgeWire
+
+/// The commands of rains, SKUs and orders. Help texts and the manual list them in this order.
+///
+/// A case has no number on the bus: it becomes a `Request`, whose `Operation` has one.
+public enum PoolCommand: UInt8, CaseIterable, Sendable {
+    case rainCreate, rainGrab, rainClaims, rainWarm, rainInfo, rainList, rainAlter, rainPause
+    case rainResume, rainClose, rainResolve
+    case stockCreate, stockReserve, stockOrders, stockWarm, stockInfo, stockList, stockAlter
+    case stockPause, stockResume, stockClose, stockRefill, stockWithdraw, stockResolve
+    case orderInfo, orderPay, orderCancel, orderExtend, orderRefund
+
+    public var declaration: PoolDeclaration { Self.declarations[Int(rawValue)] }
+
+    private static let declarations = allCases.map { $0.declare() }
+
+    private func declare() -> PoolDeclaration {
+        switch self {
+        case .rainCreate: Family.rain.create(PoolArgument.rainCreation)
+        case .rainGrab:
+            PoolDeclaration(
+                "rain.grab", [.rain, .user, .request(.optional), .region], role: .app,
+                reply: .custom, route: .custom, effect: .take,
+                help: "Grabs a packet for a user. Where LIMIT is above 1, it needs a request id.",
+                replyHelp: "`[outcome, fen, packet, ms]`")
+        case .rainClaims:
+            PoolDeclaration(
+                "rain.claims", [.rain, .user, .region], role: .app, reply: .custom,
+                route: .get("/v1/rains/{id}/claims"), effect: .read,
+                help: "Lists a user's packets.", replyHelp: "An array of `[packet, fen, ms]`.")
+        case .rainWarm: Family.rain.warm
+        case .rainInfo: Family.rain.info
+        case .rainList: Family.rain.list
+        case .rainAlter:
+            Family.rain.alter(
+                PoolArgument.terms, help: "Changes the times or the limit; give at least one.",
+                summary: "Change times or limit.")
+        case .rainPause: Family.rain.pause
+        case .rainResume: Family.rain.resume
+        case .rainClose: Family.rain.close("The remaining packets count as returned.")
+        case .rainResolve: Family.rain.resolve
+
+        case .stockCreate: Family.stock.create(PoolArgument.stockCreation)
+        case .stockReserve:
+            PoolDeclaration(
+                "stock.reserve", [.sku, .user, .quantity, .request(), .region], role: .app,
+                reply: .custom, route: .custom, effect: .take,
+                help: "Reserves units for a user, as a new order.",
+                replyHelp: "`[outcome, order, expires-ms]`")
+        case .stockOrders:
+            PoolDeclaration(
+                "stock.orders", [.sku, .user, .region], role: .app, reply: .custom,
+                route: .get("/v1/stock/{id}/claims"), effect: .read,
+                help: "Lists a user's orders.",
+                replyHelp: "An array of `[order, state, qty, expires-ms]`.",
+                ifMissing: "a SKU's orders are listed by user; add ?user=ID")
+        case .stockWarm: Family.stock.warm
+        case .stockInfo: Family.stock.info
+        case .stockList: Family.stock.list
+        case .stockAlter:
+            Family.stock.alter(
+                PoolArgument.terms + PoolArgument.offer,
+                help: "Changes the times, the limit, or the price and hold of new orders; "
+                    + "give at least one.",
+                summary: "Change times, limit, price or hold.")
+        case .stockPause: Family.stock.pause
+        case .stockResume: Family.stock.resume
+        case .stockClose: Family.stock.close("Open orders can still be paid until they expire.")
+        case .stockRefill:
+            PoolDeclaration(
+                "stock.refill", [.sku, .addedUnits, .idempotencyKey], role: .operator, reply: .ok,
+                route: .post("/v1/stock/{id}/refill"), effect: .control, help: "Adds n units.",
+                replyHelp: "`OK`", subcommand: ("refill", "Add units to a SKU."),
+                ifMissing: "a refill needs units in the body and an Idempotency-Key header")
+        case .stockWithdraw:
+            PoolDeclaration(
+                "stock.withdraw", [.sku, .withdrawnUnits, .idempotencyKey], role: .operator,
+                reply: .value("withdrawn"), route: .post("/v1/stock/{id}/withdraw"),
+                effect: .control, help: "Takes up to n unsold units out.",
+                replyHelp: "The number of units taken out; see "
+                    + "[corrections](FlashSale.md#correct-a-sale).",
+                subcommand: ("withdraw", "Take unsold units out of a SKU."),
+                ifMissing: "a withdrawal needs units in the body and an Idempotency-Key header")
+        case .stockResolve: Family.stock.resolve
+
+        case .orderInfo:
+            PoolDeclaration(
+                "order.info", [.order], role: .app, reply: .custom, route: .get("/v1/orders/{id}"),
+                effect: .read, help: "Shows an order.",
+                replyHelp: "A map with the order's `state` (`reserved`, `paid`, `cancelled`, "
+                    + "`expired` or `refunded`), `sku`, `user`, `qty`, `price`, `expires`, "
+                    + "`payment`, `refunded` (fen), `restocked` (units) and `due`: "
+                    + "the payments to give back, as maps of `payment` and `fen`.",
+                subcommand: ("show", "Show an order."))
+        case .orderPay:
+            PoolDeclaration(
+                "order.pay", [.order, .payment, .paidFen, .payee], role: .pay,
+                reply: .array(["outcome"]), route: .post("/v1/orders/{id}/pay"), effect: .take,
+                help: "Reports a captured payment, or pays from the buyer's wallet into WALLET.",
+                replyHelp: "`[outcome]`: `paid`, `repeat`, `late` or `refund`; see "
+                    + "[payments](FlashSale.md#report-the-payment). With WALLET, `insufficient` or "
+                    + "`returned` take the place of `refund`. "
+                    + "`-MISMATCH` if `fen` is not quantity × price.",
+                subcommand: (
+                    "pay", "Report a captured payment, or pay an order from the buyer's wallet."
+                ), otherKeys: ["request", "restock"])
+        case .orderCancel:
+            PoolDeclaration(
+                "order.cancel", [.order], role: .app, reply: .array(["outcome"]),
+                route: .post("/v1/orders/{id}/cancel"), effect: .release,
+                help: "Cancels an unpaid order.",
+                replyHelp: "`[outcome]`: `cancelled`. "
+                    + "A paid order is not changed and replies `paid` or `refunded`.",
+                otherKeys: ["payment", "fen", "request", "restock", "wallet"])
+        case .orderExtend:
+            PoolDeclaration(
+                "order.extend", [.order, .addedSeconds, .request()], role: .pay,
+                reply: .array(["outcome", "expires"]), route: .post("/v1/orders/{id}/extend"),
+                effect: .take, help: "Lengthens the hold of an unpaid order.",
+                replyHelp: "`[outcome, expires-ms]`: `extended`, `repeat`, or the order's state if "
+                    + "it is not `reserved`.",
+                subcommand: ("extend", "Lengthen the hold of an unpaid order."))
+        case .orderRefund:
+            PoolDeclaration(
+                "order.refund", [.order, .refundID, .refundedFen, .restock, .duePayment],
+                role: .pay, reply: .array(["outcome"]), route: .post("/v1/orders/{id}/refund"),
+                effect: .release,
+                help: "Records a refund. RESTOCK puts n units back on sale. "
+                    + "PAYMENT names a payment that is due; by default it is the captured one.",
+                replyHelp: "`[outcome]`: `refunded` or `repeat`; `insufficient` if the order was "
+                    + "paid into a wallet that cannot cover the refund.",
+                subcommand: (
+                    "refund", "Record a refund of a paid order, or settle a refund that is due."
+                ), otherKeys: ["wallet"])
+        }
+    }
+}
+
+/// Declares the commands that rains and SKUs both have, in the words of one of them.
+private struct Family {
+    static let rain = Family(
+        group: "rain", path: "/v1/rains", id: .rain, noun: "rain", units: "packets",
+        requests: "Grabs", serve: "Grant", serving: "granting")
+    static let stock = Family(
+        group: "stock", path: "/v1/stock", id: .stockID, noun: "SKU", units: "units",
+        requests: "Reservations", serve: "Reserve", serving: "reserving")
+
+    let group: String
+    let path: String
+    let id: PoolArgument
+    let noun: String
+    let units: String
+    let requests: String
+    let serve: String
+    let serving: String
+
+    func create(_ arguments: [PoolArgument]) -> PoolDeclaration {
+        PoolDeclaration(
+            "\(group).create", arguments, role: .operator, reply: .ok, route: .post(path),
+            effect: .control, help: "Creates a \(noun).",
+            replyHelp: "`OK`, also if the same \(noun) exists. `-EXISTS` if its values differ.",
+            subcommand: ("create", "Create a \(noun)."), otherKeys: ["dryRun"])
+    }
+
+    var info: PoolDeclaration {
+        PoolDeclaration(
+            "\(group).info", [id], role: .app, reply: .custom, route: .get("\(path)/{id}"),
+            effect: .read, help: "Shows a \(noun).",
+            replyHelp: "A map: see [fields](#fields-of-info).",
+            subcommand: ("show", "Show a \(noun)."))
+    }
+
+    var list: PoolDeclaration {
+        PoolDeclaration(
+            "\(group).list", PoolArgument.listing, role: .app, reply: .custom, route: .get(path),
+            effect: .read, help: "Lists a page of \(noun)s.",
+            replyHelp: "`[cursor, ids]`. Cursor `0` starts and ends the listing. "
+                + "`COUNT` is 100 by default and 1,000 at most.",
+            subcommand: ("list", "List \(noun)s."))
+    }
+
+    func alter(_ options: [PoolArgument], help: String, summary: String) -> PoolDeclaration {
+        var declaration = PoolDeclaration(
+            "\(group).alter", [id, .idempotencyKey] + options, role: .operator, reply: .ok,
+            route: .patch("\(path)/{id}"), effect: .control, help: help, replyHelp: "`OK`",
+            subcommand: ("alter", summary),
+            ifMissing: "send an Idempotency-Key header, so that a retry is not applied twice")
+        // At least one option, with its value.
+        declaration.spec.arity -= 2
+        for place in declaration.spec.arguments.indices.suffix(options.count) {
+            declaration.spec.arguments[place].defaultValue = "unchanged"
+        }
+        return declaration
+    }
+
+    var resolve: PoolDeclaration {
+        PoolDeclaration(
+            "\(group).resolve", [id, .idempotencyKey, .resolution], role: .operator, reply: .ok,
+            route: .post("\(path)/{id}/resolve"), effect: .control,
+            help: "Releases or returns quarantined units.",
+            replyHelp: "`OK`. See [quarantined units](Durability.md#quarantined-units).",
+            ifMissing: "resolve needs \"resolution\": \"release\" or \"return\" in the body, "
+                + "and an Idempotency-Key header")
+    }
+
+    var warm: PoolDeclaration {
+        action(
+            "warm", help: "Allocates every slice.", summary: "Allocate every slice now.",
+            replyHelp: "`OK` once every slice holds its \(units).")
+    }
+
+    var pause: PoolDeclaration {
+        action(
+            "pause", help: "Pauses a \(noun).", summary: "Stop \(serving) for a while.",
+            replyHelp: "`OK`. \(requests) then get `paused`.")
+    }
+
+    var resume: PoolDeclaration {
+        action("resume", help: "Ends a pause.", summary: "\(serve) again.")
+    }
+
+    func close(_ consequence: String) -> PoolDeclaration {
+        action(
+            "close", help: "Closes a \(noun) for good. \(consequence)",
+            summary: "Stop \(serving) for good; what is left returns.")
+    }
+
+    /// An operator's command whose only argument is the pool.
+    private func action(
+        _ verb: String, help: String, summary: String, replyHelp: String = "`OK`"
+    ) -> PoolDeclaration {
+        PoolDeclaration(
+            "\(group).\(verb)", [id], role: .operator, reply: .ok,
+            route: .post("\(path)/{id}/\(verb)"), effect: .control, help: help,
+            replyHelp: replyHelp, subcommand: (verb, summary))
+    }
+}

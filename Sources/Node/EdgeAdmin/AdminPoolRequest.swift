@@ -1,0 +1,172 @@
+import EdgeMachine
+import EdgeMemory
+import EdgeServer
+import EdgeTypes
+import EdgeWire
+import Foundation
+import HTTPTypes
+import Hummingbird
+import Pools
+import Quantities
+
+/// Reads the arguments of a `PoolCommand` from a request's path, query, headers and body.
+struct AdminPoolRequest {
+    /// The body, or the query of a GET.
+    let fields: AdminBody
+    private let declaration: PoolDeclaration
+    private let request: Hummingbird.Request
+    private let context: BasicRequestContext
+
+    /// A command that takes nothing from the body ignores it.
+    init(
+        _ declaration: PoolDeclaration, _ request: Hummingbird.Request,
+        _ context: BasicRequestContext
+    ) async throws {
+        self.declaration = declaration
+        self.request = request
+        self.context = context
+        let keys = declaration.arguments(in: .body).map(\.key) + declaration.otherKeys
+        guard keys.isEmpty else {
+            fields = try await AdminBody(request, keys: Set(keys))
+            return
+        }
+        var texts: [String: String] = [:]
+        for argument in declaration.arguments(in: .query) {
+            guard let text = request.uri.queryParameters[argument.key[...]] else { continue }
+            // An empty value means none, except where it should be one of some words.
+            let isChoice = if case .choice = argument.type { true } else { false }
+            if isChoice || !text.isEmpty { texts[argument.key] = String(text) }
+        }
+        fields = AdminBody(texts: texts)
+    }
+
+    /// The name that the journal keeps with a change.
+    var actor: Text64 { header("X-Actor").flatMap { Text64($0.utf8) } ?? "admin" }
+
+    func arguments() throws -> PoolArguments {
+        var given = PoolArguments()
+        for argument in declaration.arguments where declaration.place(of: argument) != .path {
+            let isGiven = try read(argument, into: &given)
+            guard isGiven || !argument.spec.isRequired else {
+                throw AdminProblem.badRequest(declaration.missingArgumentText)
+            }
+        }
+        for argument in declaration.arguments(in: .path) {
+            if argument.type == .order {
+                given.order = try orderInPath()
+            } else {
+                given.pool = try Self.pool(inPathOf: context)
+            }
+        }
+        return given
+    }
+
+    static func pool(inPathOf context: BasicRequestContext) throws -> Text64 {
+        let raw = try context.parameters.require("id")
+        let id = raw.removingPercentEncoding ?? raw
+        guard let name = Text64(id.utf8), !name.isEmpty else {
+            throw invalid("the id", id, "1-64 of A-Z a-z 0-9 . _ : -")
+        }
+        return name
+    }
+
+    private func orderInPath() throws -> OrderID {
+        guard let order = OrderID(text: try context.parameters.require("id")) else {
+            throw AdminProblem(status: .notFound, code: "not-found", detail: "no such order")
+        }
+        return order
+    }
+
+    /// - Returns: false if the request lacks the argument.
+    private func read(_ argument: PoolArgument, into given: inout PoolArguments) throws -> Bool {
+        let key = argument.key
+        // Nil if there is no value to store.
+        let stored: Void? =
+            switch argument.type {
+            case .pool: try fields.text64(key).map { given.pool = $0 }
+            case .order: preconditionFailure("an order's id is in the path")
+            case .user: try AdminUser.inQuery(request).map { given.user = $0 }
+            case .region: try fields.text64(key).map { given.region = RegionKey.of($0) }
+            case .request(isHeader: true): try idempotencyKey().map { given.requestHash = $0 }
+            case .request(isHeader: false): try requestHash(key).map { given.requestHash = $0 }
+            case .refundID: try fields.requestID(key).map { given.refundID = $0 }
+            case .payment: try fields.text64(key).map { given.payment = $0 }
+            case .wallet: try fields.wallet(key).map { given.wallet = $0 }
+            case .count(let field, _, let range):
+                try fields.integer(key, in: range).map { given.set(field, to: $0) }
+            case .fen(let field, _): try fields.money(key).map { given.set(field, to: $0) }
+            case .seconds:
+                try fields.seconds(key, in: 1...(Limits.holdMs / 1_000))
+                    .map { given.set(.holdMs, to: $0 * 1_000) }
+            case .opens: try fields.time(key, as: .opening).map { given.set(.opensMs, to: $0) }
+            case .closes: try fields.time(key, as: .closing).map { given.set(.closesMs, to: $0) }
+            case .slices: try slices(key).map { given.set(.slices, to: $0) }
+            case .seed: try seed(key).map { given.seed = $0 }
+            case .regions: try fields.regions(key).map { given.regions = $0 }
+            case .cursor: try cursor(key).map { given.cursor = $0 }
+            case .choice(let choice):
+                try index(of: argument, in: choice.words).map { given.choose(choice, at: $0) }
+            }
+        return stored != nil
+    }
+
+    // MARK: Values
+
+    private func header(_ name: String) -> String? {
+        HTTPField.Name(name).flatMap { request.headers[$0] }
+    }
+
+    /// The hash of the header's value.
+    private func idempotencyKey() throws -> UInt64? {
+        guard let text = header("Idempotency-Key") else { return nil }
+        let key = Array(text.unquoted.utf8)
+        guard (1...EdgeWire.RequestID.maximumBytes).contains(key.count) else {
+            throw AdminProblem.badRequest(
+                "Idempotency-Key has \(key.count) bytes; it must have 1 to 255")
+        }
+        return key.withUnsafeBytes { Hash64.bytes($0) }
+    }
+
+    private func requestHash(_ key: String) throws -> UInt64? {
+        guard let id = try fields.text(key) else { return nil }
+        guard let hash = Array(id.utf8).withUnsafeBytes({ EdgeWire.RequestID.hash($0) }) else {
+            throw AdminProblem.badRequest("\(key) must be \(EdgeWire.RequestID.rule)")
+        }
+        return hash
+    }
+
+    private func slices(_ key: String) throws -> Int64? {
+        if (try? fields.text(key))?.lowercased() == "auto" { return nil }
+        return try fields.integer(key, in: 0...Int64(UInt32.max))
+    }
+
+    private func seed(_ key: String) throws -> Bits256? {
+        guard let text = try fields.text(key) else { return nil }
+        guard let seed = Bits256(hex: text) else {
+            throw AdminProblem.badRequest("\(key) must be 64 hexadecimal digits")
+        }
+        return seed
+    }
+
+    private func cursor(_ key: String) throws -> Text64? {
+        guard let text = try fields.text(key) else { return nil }
+        guard let cursor = Text64(text.utf8) else {
+            throw Self.invalid(key, text, "0 or the cursor of the previous page")
+        }
+        return cursor
+    }
+
+    /// An unknown word for a required choice counts as missing: that error lists the words too.
+    private func index(of argument: PoolArgument, in words: [String]) throws -> Int? {
+        guard let text = try fields.text(argument.key) else { return nil }
+        let index = words.firstIndex(of: text)
+        guard index != nil || argument.spec.isRequired else {
+            throw Self.invalid(argument.key, text, words.listed(with: "or"))
+        }
+        return index
+    }
+
+    private static func invalid(_ what: String, _ text: String, _ need: String) -> AdminProblem {
+        .badRequest("\(what) must be \(need), not \(QuantityError.quoted(text))")
+    }
+}

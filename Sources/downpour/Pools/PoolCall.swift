@@ -1,0 +1,90 @@
+import ArgumentParser
+import EdgeMachine
+import Foundation
+import Pools
+
+/// Calls the route of a `PoolCommand`, and prints the reply for people.
+struct PoolCall {
+    private let command: PoolCommand
+    private let options: AdminOptions
+    private var path: String
+    private var query: [String] = []
+    private var idempotencyKey: String?
+    private var values = PoolValues()
+
+    /// - Parameter texts: the values of the command's arguments, by their keys.
+    init(_ command: PoolCommand, _ texts: [String: String], _ options: AdminOptions) throws {
+        let declaration = command.declaration
+        self.command = command
+        self.options = options
+        path = declaration.spec.route.path
+        for argument in declaration.arguments {
+            guard let text = texts[argument.key] else { continue }
+            switch declaration.place(of: argument) {
+            case .path: path = path.replacing("{id}", with: AdminClient.escaped(text))
+            case .query: query.append("\(argument.key)=\(AdminClient.escaped(text))")
+            case .header: idempotencyKey = text
+            case .body where !command.setsTerms: values.setNormalized(argument, text)
+            case .body:
+                do {
+                    try values.set(argument, text)
+                } catch {
+                    throw ValidationError("--\(argument.key): \(error)")
+                }
+            }
+        }
+    }
+
+    func run() async throws {
+        if command == .rainList || command == .stockList { return try await listAllPages() }
+        if !options.json, !values.summary.isEmpty { Console.note(values.summary) }
+        let answer = try await options.client.checked(send())
+        if command.spec.reply == .ok { return options.done(answer) }
+        options.show(command == .orderInfo ? Self.withDueOnOneLine(answer) : answer)
+    }
+
+    /// The node's reply, whatever its status.
+    func send(adding more: [String] = []) async throws -> AdminClient.Answer {
+        let query = more + query
+        let hasBody = !command.declaration.arguments(in: .body).isEmpty
+        return try await options.client.send(
+            command.spec.route.method,
+            query.isEmpty ? path : "\(path)?\(query.joined(separator: "&"))",
+            hasBody ? values.body : nil, key: idempotencyKey)
+    }
+
+    private func listAllPages() async throws {
+        var cursor = "0"
+        var names: [String] = []
+        repeat {
+            let page = ["count=1000", "cursor=\(AdminClient.escaped(cursor))"]
+            let answer = try await options.client.checked(send(adding: page))
+            guard let pair = answer.body as? [Any], pair.count == 2, let next = pair[0] as? String
+            else { throw Exit.unreachable }
+            names += pair[1] as? [String] ?? []
+            cursor = next
+        } while cursor != "0"
+        if options.json {
+            let data = try JSONSerialization.data(withJSONObject: names)
+            Console.say(String(decoding: data, as: UTF8.self))
+        } else {
+            for name in names { Console.say(name) }
+        }
+    }
+
+    /// Puts an order's due payments on one line. `--json` prints `text`, which is unchanged.
+    private static func withDueOnOneLine(_ answer: AdminClient.Answer) -> AdminClient.Answer {
+        guard var fields = answer.body as? [String: Any],
+            let due = fields["due"] as? [[String: Any]]
+        else { return answer }
+        let parts = due.map { "\($0["payment"] ?? "?") (\($0["fen"] ?? "?") fen)" }
+        fields["due"] = parts.isEmpty ? "-" : parts.joined(separator: ", ")
+        return AdminClient.Answer(status: answer.status, body: fields, text: answer.text)
+    }
+}
+
+extension PoolCommand {
+    /// True for the commands that create or alter a pool. The command line shows how it has read
+    /// their values, since a wrong time or amount is costly.
+    var setsTerms: Bool { declaration.arguments.contains { $0.type == .opens } }
+}
