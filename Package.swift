@@ -67,6 +67,7 @@ let modulesByFolder: KeyValuePairs<String, [String]> = [
     "Log": ["EdgeMachine", "EdgeCluster", "EdgeJournal", "TopologyFiles"],
     "Base": [
         "EdgeWire", "EdgeMemory", "EdgeTypes", "JSON", "StrictYAML", "Quantities", "ChildNodes",
+        "MySQLErrors",
     ],
     "Base/C": [
         "CChecksum", "CCurl", "CHiredis", "CLoad", "CMariaDB", "COpenSSL", "CPrefetch",
@@ -309,12 +310,14 @@ if !coreOnly {
             name: "CHiredis", providers: [.apt(["libhiredis-dev"])]),
         .systemLibrary(
             name: "COpenSSL", pkgConfig: "openssl", providers: [.apt(["libssl-dev"])]),
+        // What the error numbers of MySQL and MariaDB mean, for the stores and the market.
+        .target(name: "MySQLErrors", swiftSettings: strict),
         .target(
             name: "EdgeStores",
             dependencies: [
                 "EdgeReconciler", "EdgeJournal", "EdgeLedger", "EdgeWire", "Pools",
                 "Wallets", "EdgeMachine", "EdgeMemory", "EdgeTypes", "CMariaDB", "CHiredis",
-                "COpenSSL",
+                "COpenSSL", "MySQLErrors",
                 .product(name: "GRDB", package: "GRDB.swift"),
                 .product(name: "GRDBSQLite", package: "GRDB.swift"),
             ],
@@ -374,7 +377,7 @@ if !coreOnly {
             name: "Market",
             dependencies: [
                 "DownpourClient", "WordFilter", "JSON", "ChildNodes", "CCurl", "CMariaDB",
-                "COpenSSL",
+                "COpenSSL", "MySQLErrors",
                 .product(name: "ArgumentParser", package: "swift-argument-parser"),
                 .product(name: "GRDB", package: "GRDB.swift"),
                 .product(name: "Hummingbird", package: "hummingbird"),

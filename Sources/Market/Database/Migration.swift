@@ -1,3 +1,5 @@
+import MySQLErrors
+
 /// A numbered change of the schema. Once released, a migration is never edited.
 ///
 /// MySQL cannot roll back a change of the schema, so each step must be safe to run again.
@@ -15,8 +17,6 @@ struct Migration: Sendable {
         self.number = number
         self.steps = steps
     }
-
-    private static let duplicateIndexOfMySQL = 1_061
 
     /// Applies the migrations that the database lacks. Copies that start together take turns.
     static func apply(_ migrations: [Migration], to database: any Database) async throws {
@@ -65,7 +65,7 @@ struct Migration: Sendable {
             do {
                 try db.execute(
                     "CREATE \(raw: kind) \(raw: name) ON \(raw: table) (\(raw: columns))")
-            } catch let error as SQLError where error.code == duplicateIndexOfMySQL {}
+            } catch let error as SQLError where MySQLFailure(code: error.code) == .duplicateIndex {}
         }
     }
 }

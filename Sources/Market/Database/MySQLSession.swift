@@ -1,5 +1,6 @@
 import CMariaDB
 import Foundation
+import MySQLErrors
 
 /// One blocking connection to MySQL or MariaDB.
 // SAFETY: a session is used by the one thread that took it from its pool.
@@ -112,21 +113,18 @@ final class MySQLSession: Connection, @unchecked Sendable {
     }
 
     private func failure() -> any Error {
-        let code = Int32(mysql_errno(handle))
+        let code = Int(mysql_errno(handle))
         let message = String(cString: mysql_error(handle))
-        switch code {
-        case ER_DUP_ENTRY: return DuplicateKey()
-        case ER_LOCK_DEADLOCK: return Deadlock()
-        case ER_LOCK_WAIT_TIMEOUT, ER_RECORD_FILE_FULL: return Unavailable("the database", message)
+        if MySQLFailure.clientCodes.contains(code) { return lost(message) }
+        switch MySQLFailure(code: code) {
+        case .duplicateKey: return DuplicateKey()
+        case .deadlock: return Deadlock()
+        case .lockWaitTimeout, .tableFull: return Unavailable("the database", message)
         // A primary that became read-only is left, so that the next connection finds its successor.
-        case 2_000..<3_000, ER_SERVER_SHUTDOWN, ER_CONNECTION_KILLED, ER_OPTION_PREVENTS_STATEMENT,
-            Self.idleTimeoutOfMySQL:
-            return lost(message)
-        default: return SQLError(code: Int(code), description: message)
+        case .closedByServer, .preventedByOption: return lost(message)
+        default: return SQLError(code: code, description: message)
         }
     }
-
-    private static let idleTimeoutOfMySQL: Int32 = 4_031
 
     private func lost(_ reason: String) -> Unavailable {
         isLost = true

@@ -61,7 +61,7 @@ extension StoreURL {
     /// A SQLite file that cannot be written is a mistake in the node's own setup.
     public func isTransient(_ error: StoreError) -> Bool {
         guard case .mysql = self else { return error.isOutage }
-        return MySQLErrors.isTransient(error)
+        return error.isTransientOnMySQL
     }
 
     /// The same database at each of its hosts.

@@ -2,6 +2,7 @@ import CMariaDB
 import EdgeMemory
 import EdgeReconciler
 import EdgeTypes
+import MySQLErrors
 
 /// Rows on their way into a prepared statement that takes many at once, in binary: MariaDB's
 /// `COM_STMT_BULK_EXECUTE` (https://mariadb.com/kb/en/com_stmt_bulk_execute/). The server parses nothing,
@@ -146,7 +147,9 @@ final class MySQLBulk: SQLSink {
         // (MDEV-24411).
         let taken = mysql_affected_rows(connection)
         guard taken >= row else {
-            throw Failure(code: Self.unsupported, message: "\(taken) of \(row) rows were taken")
+            throw Failure(
+                code: MySQLFailure.bulkUnsupportedCode,
+                message: "\(taken) of \(row) rows were taken")
         }
     }
 
@@ -184,11 +187,11 @@ final class MySQLBulk: SQLSink {
 
         /// Whether the same rows may be taken as text: there are too many prepared statements, or what
         /// stands before the server has none, or none of many rows.
-        var wantsText: Bool { [1047, 1295, 1461, MySQLBulk.unsupported].contains(code) }
+        var wantsText: Bool {
+            let failure = MySQLFailure(code: code)
+            return failure == .unknownCommand || failure == .unsupportedStatement
+        }
     }
-
-    /// "Only row based replication supported for bulk operations".
-    private static let unsupported: UInt32 = 4033
 }
 
 extension MySQLBulk.Failure {

@@ -2,6 +2,7 @@ import CMariaDB
 import EdgeReconciler
 import EdgeTypes
 import Glibc
+import MySQLErrors
 import Synchronization
 
 /// How a connection is used.
@@ -83,7 +84,7 @@ final class MySQLConnection {
                 reader = reader ?? made
             } catch {
                 last = error
-                if permanent == nil, !MySQLErrors.isTransient(error) { permanent = error }
+                if permanent == nil, !error.isTransientOnMySQL { permanent = error }
             }
         }
         guard let reader else { throw permanent ?? last }
@@ -150,8 +151,10 @@ final class MySQLConnection {
         guard made != nil else {
             let code = mysql_errno(handle)
             let message = String(cString: mysql_error(handle))
-            guard code != 2026 else { throw MySQLErrors.handshakeError(message, at: place) }
-            throw MySQLErrors.error(code, message, at: place)
+            guard MySQLFailure(code: code) != .tlsFailed else {
+                throw StoreError.mysqlHandshake(message, at: place)
+            }
+            throw StoreError.mysql(code, message, at: place)
         }
         guard !isSecure || mysql_get_ssl_cipher(handle) != nil else {
             throw .denied(
@@ -273,12 +276,12 @@ final class MySQLConnection {
         }
     }
 
-    /// Ends the transaction for good; see `MySQLErrors.commitError`.
+    /// Ends the transaction for good; see `StoreError.mysqlCommit`.
     func commit() throws(StoreError) {
         var sql = "COMMIT"
         guard sql.withUTF8({ send(UnsafeRawBufferPointer($0)) }) != 0 else { return }
         let code = mysql_errno(handle)
-        let error = MySQLErrors.commitError(
+        let error = StoreError.mysqlCommit(
             code, String(cString: mysql_error(handle)), at: place)
         throw noted(error, code)
     }
@@ -340,7 +343,7 @@ final class MySQLConnection {
         guard bytes < server.maxPacketBytes - 16 else {
             failures += 1
             throw .engine(
-                code: 1153,
+                code: MySQLFailure.packetTooLargeCode,
                 "\(place): a statement of \(bytes) bytes exceeds max_allowed_packet "
                     + "(\(server.maxPacketBytes)); raise it on the server")
         }
@@ -383,11 +386,11 @@ final class MySQLConnection {
 
     private func failure(_ code: UInt32, _ message: String) -> StoreError {
         failures += 1
-        return noted(MySQLErrors.error(code, message, at: place), code)
+        return noted(StoreError.mysql(code, message, at: place), code)
     }
 
     private func noted(_ error: StoreError, _ code: UInt32) -> StoreError {
-        if MySQLErrors.isLost(code) { isLost = true }
+        if MySQLFailure(code: code).endsConnection { isLost = true }
         // The server was demoted: the next connection looks for the new primary.
         if needsWriting, case .readOnly = error { isLost = true }
         return error
