@@ -15,7 +15,7 @@ select_domain() {
             domain_files=('conformance_*' 'archive*' quarantine retired text_users values)
             ;;
         rains)
-            domain_units=({Pools,EdgeCore}'Tests:Rain|RedPacket|Door|Treasury')
+            domain_units=({Pools,EdgeCore}'Tests:Rain|RedPacket|Door|Rejection|Treasury')
             domain_files=(conformance_rain quarantine retired)
             ;;
         stock)
@@ -46,7 +46,7 @@ select_domain() {
             domain_units=(EdgeStoresTests EdgeLedgerTests)
             domain_files=(
                 stores 'redis*' database_states 'archive*' remote_audit event_groups 'sinks_*'
-                'backup*'
+                'backup*' store_schema
             )
             ;;
         journal)

@@ -1,3 +1,4 @@
+import EdgeLedger
 import EdgeReconciler
 import EdgeTypes
 import Foundation
@@ -14,6 +15,9 @@ struct MySQLSchemaTests {
     }
 
     private let known = MySQLSchema.store.migrations.count
+    private let names =
+        StoreSchema.tables.filter { $0.dialects == .all }.map(\.name)
+        + StoreSchema.views.map(\.name)
 
     @Test("An empty database gets all tables and views; the second time nothing is done")
     func fresh() throws {
@@ -29,7 +33,7 @@ struct MySQLSchemaTests {
         let after = try maria(
             server, database, "SELECT group_concat(applied_at) FROM schema_migrations")
         #expect(before == after)
-        for name in MySQLTables.all.map(\.name) + MySQLViews.names {
+        for name in names {
             #expect(try maria(server, database, "SELECT count(*) FROM `\(name)`") == "0")
         }
     }
@@ -40,15 +44,13 @@ struct MySQLSchemaTests {
         try MySQLSchema.store.prepare(server.address(database))
         let scratch = try Scratch()
         try SQLStore(path: scratch.file()).close()
-        for name in MySQLTables.all.map(\.name) + MySQLViews.names {
+        for name in names {
             let there = try text(
                 scratch.file(),
                 """
                 SELECT group_concat(name) FROM
                     (SELECT name FROM pragma_table_xinfo('\(name)') ORDER BY name)
                 """)
-            // Where SQLite's next migration is not here yet.
-            guard let there, !there.contains("position") else { continue }
             let here = try maria(
                 server, database,
                 """

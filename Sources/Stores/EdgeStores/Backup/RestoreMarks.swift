@@ -1,3 +1,4 @@
+import EdgeLedger
 import EdgeReconciler
 
 /// Rows of a restored store that name its backup, one for each node. With them a starting node can
@@ -46,7 +47,7 @@ public struct RestoreMarks {
         try connection.execute("DELETE FROM cursors WHERE lane LIKE '\(Self.prefix)%'")
         for node in nodes {
             try connection.execute(
-                "INSERT INTO cursors (lane, segment, `offset`) "
+                "INSERT \(StoreTable.cursors.into) "
                     + "VALUES (\(Self.lane(node)), \(backup), 0)")
         }
         try connection.execute(

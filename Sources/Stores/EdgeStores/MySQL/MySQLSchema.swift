@@ -1,3 +1,4 @@
+import EdgeLedger
 import EdgeReconciler
 
 /// A step of a schema. The server commits each of its statements by itself, so that each must be
@@ -16,11 +17,9 @@ struct MySQLMigration: Sendable {
         var table: String
         var name: String
         var definition: String
-        /// The column is text that is compared byte by byte, trailing spaces included.
-        var isExact = false
     }
 
-    /// In a statement, this stands for the server's collation of such columns.
+    /// Stands for the server's collation that compares byte by byte, trailing spaces included.
     static let exactCollation = "{exact}"
 }
 
@@ -31,59 +30,11 @@ struct MySQLSchema: Sendable {
     let tables: [MySQLTable]
     var migrations: [MySQLMigration]
 
-    /// The store's.
-    ///
-    /// Amounts are fen, times Unix milliseconds.
+    /// The store's schema.
     static let store = MySQLSchema(
-        ledger: "schema_migrations", tables: MySQLTables.all,
-        migrations: [
-            MySQLMigration(number: 1, name: "tables", statements: MySQLTables.all.map(\.sql)),
-            MySQLMigration(number: 2, name: "views", statements: MySQLViews.statements),
-            // The keyed hash of the id that a claim's request bore; null where it bore none.
-            MySQLMigration(
-                number: 3, name: "request hashes", isAdditive: true,
-                columns: [
-                    .init(table: "claims", name: "request_hash", definition: "BIGINT NULL")
-                ]),
-            // The same of the request that made an order; null too where a release before this one
-            // has written the order.
-            MySQLMigration(
-                number: 4, name: "order requests", isAdditive: true,
-                columns: [
-                    .init(table: "orders", name: "request_hash", definition: "BIGINT NULL")
-                ]),
-            // The views of step 2 again: the totals of closed pools have changed.
-            MySQLMigration(
-                number: 5, name: "closed totals", isAdditive: true,
-                statements: MySQLViews.statements),
-            // And once more: what went back has columns of its own.
-            MySQLMigration(
-                number: 6, name: "returned totals", isAdditive: true,
-                statements: MySQLViews.statements),
-            // The id of a text user; null for a numeric user, which is all that earlier releases
-            // write.
-            MySQLMigration(
-                number: 7, name: "text users", isAdditive: true,
-                statements: MySQLViews.textUserStatements,
-                columns: ["claims", "orders"].map {
-                    .init(
-                        table: $0, name: "user_text",
-                        definition: "VARCHAR(128) CHARACTER SET utf8mb4", isExact: true)
-                }),
-            // Refunds of payments that bought nothing, and retired rains.
-            MySQLMigration(
-                number: 8, name: "settlements", isAdditive: true,
-                statements: MySQLViews.settlementStatements + [MySQLTables.retiredRains.sql],
-                columns: [
-                    .init(
-                        table: "payments", name: "settled_fen",
-                        definition: "BIGINT NOT NULL DEFAULT 0"),
-                    .init(table: "refunds", name: "payment", definition: "VARCHAR(64) NULL"),
-                ]),
-            MySQLMigration(
-                number: 9, name: "log entries", isAdditive: true,
-                statements: [MySQLTables.logEntries.sql]),
-        ] + ProjectedTables.mysqlMigrations)
+        ledger: "schema_migrations",
+        tables: StoreSchema.versions(.mysql)[0].newTables.map { MySQLTable($0) },
+        migrations: StoreSchema.versions(.mysql).map { MySQLMigration($0) })
 
     /// Longest wait for another node that brings the schema up, seconds.
     private static let lockWaitSeconds = 30
@@ -190,19 +141,18 @@ struct MySQLSchema: Sendable {
                 applied_at BIGINT NOT NULL
             ) ENGINE=InnoDB
             """)
-        for column in migration.columns {
-            let known = try columns(of: [column.table], connection)[column.table] ?? []
-            if known.contains(column.name) { continue }
-            let collation = column.isExact ? " COLLATE \(try exactCollation(connection))" : ""
-            try connection.run(
-                "ALTER TABLE `\(column.table)` ADD COLUMN `\(column.name)` \(column.definition)"
-                    + collation)
-        }
-        for statement in migration.statements {
+        func run(_ statement: String) throws {
             let parts = statement.split(separator: MySQLMigration.exactCollation)
             let collation = parts.count > 1 ? try exactCollation(connection) : ""
             try connection.run(parts.joined(separator: collation))
         }
+        for column in migration.columns {
+            let known = try columns(of: [column.table], connection)[column.table] ?? []
+            if known.contains(column.name) { continue }
+            try run(
+                "ALTER TABLE `\(column.table)` ADD COLUMN `\(column.name)` \(column.definition)")
+        }
+        for statement in migration.statements { try run(statement) }
         try connection.run(
             """
             INSERT INTO `\(ledger)` VALUES (\(migration.number), '\(migration.isAdditive ? "+" : "")\(migration.name)',

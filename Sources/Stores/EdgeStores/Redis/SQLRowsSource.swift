@@ -44,7 +44,7 @@ final class SQLRowsSource: RowsSource {
                     ELSE (SELECT s.slices FROM stock s WHERE s.sku = pools.name) END
                 FROM pools
                 """)
-    private static let factColumn = 20
+    private static let factColumn = StoreTable.pools.storedColumns.count
     private static let keysAtOnce = 32
 
     /// A pool of `selectPools`.

@@ -35,11 +35,9 @@ public final class EventGroups {
             "event_deliveries", schema: 13, keyColumns: 2,
             [("name", .id), ("entry_id", .integer), ("due_at", .integer)]),
     ]
-    private static let groups = SQLTable("event_groups", key: ["name"], ["created_at"], .refuse)
-    private static let positions = SQLTable(
-        "event_positions", key: ["name", "shard"], ["sequence"], .replace)
-    private static let deliveries = SQLTable(
-        "event_deliveries", key: ["name", "entry_id"], ["due_at"], .replace)
+    private static let groups = SQLTable(StoreTable(tables[0]), .refuse)
+    private static let positions = SQLTable(StoreTable(tables[1]), .replace)
+    private static let deliveries = SQLTable(StoreTable(tables[2]), .replace)
 
     private let engine: any SQLEngine
     private var reader: LedgerReader { LedgerReader(engine: engine) }

@@ -3,50 +3,36 @@ import EdgeMemory
 import EdgeReconciler
 import EdgeTypes
 
-/// The tables of a store, the same in every engine, and how rows become values.
+/// How the rows of `StoreTable.ledger` are written and read. Values are in the declared order.
 enum LedgerTables {
-    private static let poolColumns = [
-        "family", "name", "created", "control_version", "opens_at", "closes_at", "user_limit",
-        "highest_limit", "paused", "closing", "closed", "created_at", "closed_at", "created_by",
-        "funded", "leased", "taken_back", "leases", "take_backs",
-    ]
-    private static let sliceColumns = [
-        "shard", "credited", "credits", "returned", "returns", "granted", "granted_amount",
-        "pending", "sold", "quarantined", "sealed", "retired", "lost",
-    ]
-    private static let orderColumns = [
-        "sku", "slice", "user", "qty", "price", "state", "reserved_at", "expires_at", "paid_at",
-        "ended_at", "payment", "paid_fen", "refunded_fen", "restocked",
-    ]
-
-    // Rows that are new are refused where another writer was first; what was read and locked is
-    // replaced.
-    static let newPools = SQLTable("pools", key: ["key"], poolColumns, .refuse)
-    static let pools = SQLTable("pools", key: ["key"], poolColumns, .replace)
-    static let newSlices = SQLTable("slices", key: ["pool_key", "slice"], sliceColumns, .refuse)
-    static let slices = SQLTable("slices", key: ["pool_key", "slice"], sliceColumns, .replace)
+    // A new row is rejected if another writer was first. A row that was read and locked is replaced.
+    static let newPools = SQLTable(.pools, .refuse)
+    static let pools = SQLTable(.pools, .replace)
+    static let newSlices = SQLTable(.slices, .refuse)
+    static let slices = SQLTable(.slices, .replace)
+    static let newOrders = SQLTable(.orders, .refuse)
     // An order's request and its user's text never change.
-    static let newOrders = SQLTable(
-        "orders", key: ["order_id"], orderColumns + ["request_hash", "user_text"], .refuse)
-    static let orders = SQLTable("orders", key: ["order_id"], orderColumns, .replace)
-    static let newWatermarks = SQLTable(
-        "watermarks", key: ["shard"], ["epoch", "sequence", "time"], .refuse)
-    static let watermarks = SQLTable(
-        "watermarks", key: ["shard"], ["epoch", "sequence", "time"], .replace)
-    static let cursors = SQLTable("cursors", key: ["lane"], ["segment", "offset"], .replace)
-    static let secrets = SQLTable("pool_secrets", key: ["key"], ["seed"], .refuse)
-    static let rains = SQLTable(
-        "rains", key: ["pool"],
-        [
-            "kind", "count", "amount", "min_amount", "max_amount", "user_limit", "state",
-            "durability", "slices", "regions", "commitment",
-        ], .refuse)
-    static let stock = SQLTable(
-        "stock", key: ["sku"],
-        [
-            "units", "price", "hold_ms", "user_limit", "state", "durability", "slices",
-            "regions",
-        ], .refuse)
+    static let orders = SQLTable(.orders, .replace, omitting: ["request_hash", "user_text"])
+    static let newWatermarks = SQLTable(.watermarks, .refuse)
+    static let watermarks = SQLTable(.watermarks, .replace)
+    static let cursors = SQLTable(.cursors, .replace)
+    static let secrets = SQLTable(.poolSecrets, .refuse)
+    static let rains = SQLTable(.rains, .refuse, omitting: terms + ["seed"])
+    static let stock = SQLTable(.stock, .refuse, omitting: terms)
+    static let payments = SQLTable(.payments, .refuse, omitting: ["settled_fen"])
+    static let refunds = SQLTable(.refunds, .refuse)
+    static let movements = SQLTable(.stockMovements, .refuse)
+    static let outbox = SQLTable(.outbox, .refuse)
+
+    /// The optional columns that `LedgerWriter.writeTerms` sets after a pool's row is inserted.
+    private static let terms = ["opens_at", "closes_at", "created_at", "created_by", "closed_at"]
+
+    // Only SQLite has these tables.
+    static let insertArchivedSlice =
+        "INSERT OR IGNORE \(StoreTable.archivedSlices.into) VALUES (?, ?)"
+    /// To be followed by values or a query.
+    static let insertArchivedClaims = "INSERT OR IGNORE \(StoreTable.archivedClaims.into)"
+
     /// The claims table without the columns that a batch leaves null throughout: a column costs both
     /// sides as much when it is null.
     static func claims(hasRequests: Bool, hasTexts: Bool) -> SQLTable {
@@ -54,31 +40,14 @@ enum LedgerTables {
     }
 
     private static let claimTables = [
-        [], ["request_hash"], ["user_text"], ["request_hash", "user_text"],
-    ].map { (more: [String]) in
-        SQLTable(
-            "claims", key: ["grant_id"], ["pool", "user", "packet", "amount", "granted_at"] + more,
-            .refuse)
-    }
-    static let payments = SQLTable(
-        "payments", key: ["id"], ["order_id", "payment", "fen", "outcome", "at"], .refuse)
-    static let refunds = SQLTable(
-        "refunds", key: ["id"], ["order_id", "request", "fen", "restocked", "at", "payment"],
-        .refuse)
-    static let movements = SQLTable(
-        "stock_movements", key: ["id"], ["sku", "order_id", "movement", "units", "at"], .refuse)
-    static let outbox = SQLTable(
-        "outbox", key: ["entry_id"], ["id", "type", "subject", "time", "data"], .refuse)
+        ["request_hash", "user_text"], ["user_text"], ["request_hash"], [],
+    ].map { (omitted: [String]) in SQLTable(.claims, .refuse, omitting: omitted) }
 
     // MARK: Reading
 
-    static let selectPools =
-        "SELECT `key`, " + poolColumns.joined(separator: ", ") + " FROM pools"
-    static let selectSlices =
-        "SELECT pool_key, slice, " + sliceColumns.joined(separator: ", ") + " FROM slices"
-    static let selectOrders =
-        "SELECT order_id, " + orderColumns.joined(separator: ", ")
-        + ", request_hash, user_text FROM orders"
+    static let selectPools = StoreTable.pools.select
+    static let selectSlices = StoreTable.slices.select
+    static let selectOrders = StoreTable.orders.select
 
     /// The pool of a row of `selectPools`.
     static func pool(_ row: any SQLRow) throws -> PoolRow {

@@ -2,6 +2,7 @@ import EdgeLedger
 import EdgeMemory
 import EdgeReconciler
 import EdgeTypes
+import MySQLErrors
 
 /// Writes batches inside a transaction that its caller opens and ends, through any engine.
 ///
@@ -324,9 +325,6 @@ final class LedgerWriter {
         }
     }
 
-    /// MySQL's and MariaDB's error.
-    private static let duplicateKey: Int32 = 1062
-
     private func writeClaims(_ batch: EntryBatch, userBytes: UnsafeBufferPointer<CChar>) throws {
         let claims = batch.claims
         let order = Self.keyOrder(batch)
@@ -351,7 +349,9 @@ final class LedgerWriter {
                 guard let range = batch.userRange(of: claim) else { return sink.putNull() }
                 sink.put(stable: UnsafeBufferPointer(rebasing: userBytes[range]))
             }
-        } catch StoreError.engine(code: Self.duplicateKey, let text) {
+        } catch StoreError.engine(let code, let text)
+            where MySQLFailure(code: code) == .duplicateKey
+        {
             throw StoreError.badRow(
                 "table claims is ahead of the watermarks, as after a restore while nodes were writing; "
                     + "set read_only = 1 and restore the backup again (\(text))")
@@ -371,7 +371,7 @@ final class LedgerWriter {
             let last = EntryID.of(shard: other.header.shard, sequence: other.header.sequence)
             try engine.run(
                 """
-                INSERT OR IGNORE INTO archived_claims (first_id, user, grant_id)
+                \(LedgerTables.insertArchivedClaims)
                 SELECT ?, user, grant_id FROM claims
                 WHERE grant_id >= ? AND grant_id <= ? AND pool = ? ORDER BY user, grant_id
                 """,
@@ -379,9 +379,7 @@ final class LedgerWriter {
                     .integer(first), .integer(first), .integer(last),
                     .text(books.name(of: key).description),
                 ])
-            try engine.run(
-                "INSERT OR IGNORE INTO archived_slices (first_id, last_id) VALUES (?, ?)",
-                [.integer(first), .integer(last)])
+            try engine.run(LedgerTables.insertArchivedSlice, [.integer(first), .integer(last)])
         }
     }
 

@@ -1,3 +1,4 @@
+import EdgeLedger
 import EdgeMachine
 import EdgeReconciler
 import EdgeTypes
@@ -7,8 +8,7 @@ public enum MessageRetention {
     /// By table: the time before which rows may have been deleted. The audit does not miss those.
     static let horizons = Projection.Table(
         "retention_horizons", schema: 11, [("name", .id), ("deleted_before", .integer)])
-    private static let horizonRows = SQLTable(
-        horizons.name, key: ["name"], ["deleted_before"], .replace)
+    private static let horizonRows = SQLTable(StoreTable(horizons), .replace)
     /// About so many rows go in one transaction, so that the reconciler never waits for long.
     private static let rowsAtOnce: Int64 = 2_000
 

@@ -1,3 +1,4 @@
+import EdgeLedger
 import EdgeMachine
 import EdgeReconciler
 import EdgeTypes
@@ -8,95 +9,17 @@ enum ProjectedTables {
     /// Downpour's own tables of the same form. They have no view, and no records write to them.
     private static let bookkeeping =
         [MessageRetention.horizons] + EventGroups.tables + SinkTables.declared
-    private static let tables = declared.map { table in
-        let names = table.columns.map(\.name)
-        return SQLTable(
-            table.name, key: Array(names[..<table.keyColumns]), Array(names[table.keyColumns...]),
-            table.isAdditive ? .add : .replace)
+    private static let writers = declared.map {
+        SQLTable(StoreTable($0), $0.isAdditive ? .add : .replace)
     }
 
-    /// The schema versions that create tables. They continue the numbers of the other migrations.
-    private static var versions: [(number: Int, name: String, tables: [Projection.Table])] {
-        Set((declared + bookkeeping).map(\.schema)).sorted().map { number in
-            let tables = (declared + bookkeeping).filter { $0.schema == number }
-            return (number, String(tables.map(\.name).joined(separator: ", ").prefix(60)), tables)
-        }
-    }
-
-    static var sqliteMigrations: [SchemaMigration] {
-        versions.map {
-            SchemaMigration(
-                number: $0.number, name: $0.name, isAdditive: true,
-                sql: $0.tables.map(sqlite).joined())
-        }
-    }
-
-    static var mysqlMigrations: [MySQLMigration] {
-        versions.map {
-            MySQLMigration(
-                number: $0.number, name: $0.name, isAdditive: true,
-                statements: $0.tables.flatMap(mysql))
-        }
-    }
-
-    private static func sqlite(_ table: Projection.Table) -> String {
-        let columns = table.columns.map {
-            "`\($0.name)` \($0.kind == .integer ? "INTEGER" : "TEXT")"
-        }
-        let indexes = table.indexes.map {
-            "CREATE INDEX \(name(of: $0, in: table)) ON `\(table.name)` (\(list($0)));\n"
-        }
-        return """
-            CREATE TABLE `\(table.name)` (
-                \(columns.joined(separator: ", ")), PRIMARY KEY (\(key(of: table)))
-            ) STRICT, WITHOUT ROWID;
-
-            """ + indexes.joined() + (view(of: table).map { "CREATE VIEW \($0);\n" } ?? "")
-    }
-
-    private static func mysql(_ table: Projection.Table) -> [String] {
-        func type(_ kind: Projection.Table.Kind) -> String {
-            switch kind {
-            case .id: "VARCHAR(64) CHARACTER SET ascii COLLATE ascii_bin NOT NULL"
-            case .user:
-                "VARCHAR(128) CHARACTER SET utf8mb4 COLLATE \(MySQLMigration.exactCollation) NOT NULL"
-            case .wallet:
-                "VARCHAR(137) CHARACTER SET utf8mb4 COLLATE \(MySQLMigration.exactCollation) NOT NULL"
-            case .text: "TEXT NULL"
-            case .integer: "BIGINT NULL"
-            }
-        }
-        let columns = table.columns.enumerated().map { place, column in
-            let isKey = place < table.keyColumns && column.kind == .integer
-            return (column.name, isKey ? "BIGINT NOT NULL" : type(column.kind))
-        }
-        let made = MySQLTable(
-            table.name, columns,
-            keys: ["PRIMARY KEY (\(key(of: table)))"]
-                + table.indexes.map { "KEY \(name(of: $0, in: table)) (\(list($0)))" })
-        return [made.sql]
-            + (view(of: table).map { ["CREATE OR REPLACE SQL SECURITY INVOKER VIEW \($0)"] } ?? [])
-    }
-
-    private static func view(of table: Projection.Table) -> String? {
-        guard !bookkeeping.contains(where: { $0.name == table.name }) else { return nil }
-        return "`v1_\(table.name)` AS \(select(table))"
+    static let tables = (declared + bookkeeping).map { StoreTable($0) }
+    static let views: [StoreView] = declared.map { table in
+        StoreView("v1_\(table.name)", schemas: [table.schema]) { _, _ in select(table) }
     }
 
     static func select(_ table: Projection.Table) -> String {
-        "SELECT \(list(table.columns.map(\.name))) FROM `\(table.name)`"
-    }
-
-    private static func key(of table: Projection.Table) -> String {
-        list(table.columns.prefix(table.keyColumns).map(\.name))
-    }
-
-    private static func name(of index: [String], in table: Projection.Table) -> String {
-        "`\(table.name)_by_\(index.joined(separator: "_"))`"
-    }
-
-    private static func list(_ columns: [String]) -> String {
-        columns.map { "`\($0)`" }.joined(separator: ", ")
+        "SELECT \(quotedList(table.columns.map(\.name))) FROM `\(table.name)`"
     }
 
     // MARK: Rows
@@ -106,7 +29,7 @@ enum ProjectedTables {
         let changes = books.projected
         var places: [String: [Int]] = [:]
         for index in changes.indices { places[changes[index].table, default: []].append(index) }
-        for table in tables {
+        for table in writers {
             // The sort is stable, so the changes of a row stay in order.
             let sorted = (places[table.name] ?? [])
                 .sorted { changes[$0].key.lexicographicallyPrecedes(changes[$1].key) }
@@ -151,6 +74,29 @@ enum ProjectedTables {
             if row.isNull(place) { return .null }
             return column.kind == .integer ? .integer(row.integer(place)) : .text(row.text(place))
         }
+    }
+}
+
+extension StoreTable {
+    /// The declaration of a projection's table. In SQLite, only its key rejects nulls.
+    init(_ table: Projection.Table) {
+        let columns = table.columns.enumerated().map { place, column -> Column in
+            let kind: Kind =
+                switch column.kind {
+                case .id: .id
+                case .user: .userText
+                case .wallet: .wallet
+                case .text: .text
+                case .integer: .integer
+                }
+            let isOptional = place >= table.keyColumns && (kind == .text || kind == .integer)
+            return Column(column.name, kind, requiredIn: isOptional ? [] : .mysql)
+        }
+        self.init(
+            table.name, schema: table.schema, keyColumns: table.keyColumns, columns,
+            indexes: table.indexes.map {
+                Index("\(table.name)_by_\($0.joined(separator: "_"))", $0)
+            })
     }
 }
 

@@ -7,8 +7,7 @@ import EdgeWire
 ///
 /// `record` is the journal entry as text. A rain may have several rows, of which the last counts.
 enum RetiredRains {
-    private static let table = SQLTable(
-        "retired_rains", key: ["entry_id"], ["pool_key", "record"], .replace)
+    private static let table = SQLTable(.retiredRains, .replace)
     /// How many rains one scan of a shard's claims looks for.
     private static let rainsPerScan = 512
 
@@ -49,9 +48,7 @@ enum RetiredRains {
             let last = EntryID.of(shard: shard, sequence: rain.sealedAt)
             firstIDs[rain.definition.name] = first
             (from, through) = (min(from, first), max(through, last))
-            try engine.run(
-                "INSERT OR IGNORE INTO archived_slices (first_id, last_id) VALUES (?, ?)",
-                [.integer(first), .integer(last)])
+            try engine.run(LedgerTables.insertArchivedSlice, [.integer(first), .integer(last)])
         }
         // The number of parameters is a power of two, so that few statements are prepared.
         var names = rains.map { SQLValue.text($0.definition.name.description) }
@@ -66,10 +63,9 @@ enum RetiredRains {
             else { throw StoreError.badRow("claim \(row.integer(2))") }
             rows.append([.integer(first), .user(user), .integer(row.integer(2))])
         }
+        let insert = LedgerTables.insertArchivedClaims + " VALUES (?, ?, ?)"
         for row in rows {
-            try engine.run(
-                "INSERT OR IGNORE INTO archived_claims (first_id, user, grant_id) VALUES (?, ?, ?)",
-                row)
+            try engine.run(insert, row)
         }
     }
 }

@@ -1,3 +1,4 @@
+import EdgeLedger
 import EdgeReconciler
 import EdgeTypes
 
@@ -83,6 +84,15 @@ final class SQLTable: Sendable {
         columns = key + others
         keyColumns = key.count
         self.conflict = conflict
+    }
+
+    /// Writes the stored columns of a declared table, in their order.
+    ///
+    /// - Parameter omitted: columns that keep their values, or their defaults in a new row.
+    convenience init(_ table: StoreTable, _ conflict: Conflict, omitting omitted: [String] = []) {
+        let others = table.storedColumns.dropFirst(table.keyColumns)
+        precondition(omitted.allSatisfy { others.contains($0) })
+        self.init(table.name, key: table.key, others.filter { !omitted.contains($0) }, conflict)
     }
 }
 

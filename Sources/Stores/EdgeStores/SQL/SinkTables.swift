@@ -25,15 +25,8 @@ enum SinkTables {
                 ("type", .text), ("subject", .text), ("happened_at", .integer), ("body", .text),
             ], indexes: [["name", "due_at"]]),
     ]
-    static let positions = table(declared[1], .replace)
-    static let retries = table(declared[2], .replace)
-
-    private static func table(_ table: Projection.Table, _ rule: SQLTable.Conflict) -> SQLTable {
-        let names = table.columns.map(\.name)
-        return SQLTable(
-            table.name, key: Array(names[..<table.keyColumns]), Array(names[table.keyColumns...]),
-            rule)
-    }
+    static let positions = SQLTable(StoreTable(declared[1]), .replace)
+    static let retries = SQLTable(StoreTable(declared[2]), .replace)
 
     /// The last entry of a shard that every sink has passed; nil if there is no sink.
     static func passedEntry(of shard: ShardID, _ engine: any SQLEngine) throws -> Int64? {

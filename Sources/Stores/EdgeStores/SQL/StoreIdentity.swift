@@ -1,3 +1,4 @@
+import EdgeLedger
 import EdgeReconciler
 
 /// What tells a store from all others, for good: a Redis is fed by the one store that it names.
@@ -29,7 +30,7 @@ enum StoreIdentity {
 
     private static func draw(_ engine: any SQLEngine) throws(StoreError) {
         try engine.run(
-            "INSERT INTO cursors (lane, segment, `offset`) VALUES (?, ?, ?)",
+            "INSERT \(StoreTable.cursors.into) VALUES (?, ?, ?)",
             [
                 .text(lane), .integer(.random(in: 0...Int64.max)),
                 .integer(.random(in: 0...Int64.max)),

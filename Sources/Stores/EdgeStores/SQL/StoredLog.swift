@@ -14,7 +14,7 @@ import Foundation
 ///
 /// Used from one thread at a time.
 public final class StoredLog {
-    static let table = SQLTable("log_entries", key: ["last_id"], ["entries"], .replace)
+    static let table = SQLTable(.logEntries, .replace)
     /// A row is ended once it holds this many bytes.
     private static let rowBytes = 16 << 10
 

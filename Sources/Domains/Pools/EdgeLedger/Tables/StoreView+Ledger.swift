@@ -1,0 +1,183 @@
+/// The views of `StoreTable.ledger`. They have the same columns in both databases.
+extension StoreView {
+    public static let ledger = [
+        StoreView("v1_rains", schemas: [2]) { _, _ in "SELECT * FROM rains" },
+        StoreView("v1_rain_totals", schemas: [2, 5, 6]) { dialect, _ in
+            dialect == .mysql ? mysqlRainTotals : sqliteRainTotals
+        },
+        StoreView("v1_claims", schemas: [2, 7]) { _, schema in
+            """
+            SELECT pool, `user`, packet, amount, granted_at, grant_id, shard,
+                sequence\(userText(schema))
+            FROM claims
+            """
+        },
+        StoreView("v1_orders", schemas: [2, 7]) { _, schema in
+            """
+            SELECT order_id, sku, `user`, qty, price, qty * price AS amount, state, reserved_at,
+                expires_at, paid_at, ended_at, payment, paid_fen, refunded_fen,
+                restocked\(userText(schema))
+            FROM orders
+            """
+        },
+        StoreView("v1_stock_totals", schemas: [2, 5, 6]) { dialect, _ in
+            dialect == .mysql ? mysqlStockTotals : sqliteStockTotals
+        },
+        StoreView("v1_users", schemas: [2, 7]) { dialect, schema in
+            """
+            SELECT `user`, sum(claims) AS claims, sum(claimed) AS claimed_amount,
+                sum(orders) AS orders, sum(paid) AS paid_fen,
+                sum(refunded) AS refunded_fen\(userText(schema))
+            FROM (
+                SELECT `user`, 1 AS claims, amount AS claimed, 0 AS orders, 0 AS paid,
+                    0 AS refunded\(userText(schema))
+                FROM claims
+                UNION ALL
+                SELECT `user`, 0, 0, 1, paid_fen, refunded_fen\(userText(schema)) FROM orders
+            )\(dialect == .mysql ? " a" : "")
+            GROUP BY `user`\(userText(schema))
+            """
+        },
+        StoreView("v1_payments", schemas: [2, 8]) { _, schema in
+            let more = schema >= 8 ? ", settled_fen" : ""
+            return "SELECT order_id, payment, fen, outcome, at\(more) FROM payments"
+        },
+        StoreView("v1_refunds", schemas: [2, 8]) { _, schema in
+            let more = schema >= 8 ? ", payment" : ""
+            return "SELECT order_id, request, fen, restocked, at\(more) FROM refunds"
+        },
+        StoreView("v1_stock_movements", schemas: [2]) { _, _ in
+            """
+            SELECT id, sku, order_id, movement, units,
+                CASE movement WHEN 'reserved' THEN -units WHEN 'paid_late' THEN -units
+                    WHEN 'paid' THEN 0 ELSE units END AS available_change,
+                at
+            FROM stock_movements
+            """
+        },
+        StoreView("v1_events", schemas: [2]) { dialect, _ in
+            """
+            SELECT entry_id, json_object(
+                'specversion', '1.0', 'id', id, 'source', '/downpour', 'type', type,
+                'subject', subject, 'time', \(dialect == .mysql ? mysqlTime : sqliteTime),
+                'datacontenttype', 'application/json',
+                'data', \(dialect == .mysql ? "json_extract(data, '$')" : "json(data)")) AS event
+            FROM outbox
+            """
+        },
+    ]
+
+    private static func userText(_ schema: Int) -> String { schema >= 7 ? ", user_text" : "" }
+
+    private static let sqliteTime = "strftime('%Y-%m-%dT%H:%M:%fZ', time / 1000.0, 'unixepoch')"
+
+    // This does not depend on the session's time zone.
+    private static let mysqlTime = """
+        concat(left(date_format(
+            timestampadd(MICROSECOND, `time` * 1000, '1970-01-01 00:00:00'),
+            '%Y-%m-%dT%H:%i:%s.%f'), 23), 'Z')
+        """
+
+    // MARK: Totals
+
+    // Nothing remains of a closed pool: what was left has been returned to its funder.
+
+    private static let sqliteRainTotals = """
+        SELECT r.pool, r.state, r.count, r.amount,
+            coalesce(sum(s.granted), 0) AS granted,
+            coalesce(sum(s.granted_amount), 0) AS granted_amount,
+            CASE r.state WHEN 'closed' THEN 0 ELSE
+                r.count - coalesce(sum(s.granted + s.quarantined + s.retired), 0)
+            END AS remaining,
+            CASE r.state WHEN 'closed' THEN 0 ELSE
+                r.amount - coalesce(sum(s.granted_amount), 0)
+            END AS remaining_amount,
+            coalesce(sum(s.quarantined), 0) AS quarantined,
+            coalesce(sum(s.retired), 0) AS retired,
+            CASE r.state WHEN 'closed' THEN
+                r.count - coalesce(sum(s.granted + s.quarantined), 0)
+            ELSE coalesce(sum(s.retired), 0) END AS returned,
+            CASE r.state WHEN 'closed' THEN
+                r.amount - coalesce(sum(s.granted_amount), 0)
+            ELSE 0 END AS returned_amount
+        FROM rains r
+        JOIN pools p ON p.family = 'rain' AND p.name = r.pool
+        LEFT JOIN slices s ON s.pool_key = p.key
+        GROUP BY r.pool
+        """
+
+    private static let sqliteStockTotals = """
+        SELECT k.sku, k.state, k.units, k.price,
+            coalesce(s.pending, 0) AS pending, coalesce(s.sold, 0) AS sold,
+            CASE k.state WHEN 'closed' THEN 0 ELSE k.units - coalesce(s.used, 0)
+            END AS available,
+            coalesce(o.paid_fen, 0) AS paid_fen,
+            coalesce(o.refunded_fen, 0) AS refunded_fen,
+            coalesce(s.quarantined, 0) AS quarantined,
+            coalesce(s.retired, 0) AS retired,
+            CASE k.state WHEN 'closed' THEN k.units - coalesce(s.used - s.retired, 0)
+            ELSE coalesce(s.retired, 0) END AS returned
+        FROM stock k
+        JOIN pools p ON p.family = 'stock' AND p.name = k.sku
+        LEFT JOIN (
+            SELECT pool_key, sum(pending) AS pending, sum(sold) AS sold,
+                sum(quarantined) AS quarantined, sum(retired) AS retired,
+                sum(pending + sold + quarantined + retired) AS used
+            FROM slices GROUP BY pool_key
+        ) s ON s.pool_key = p.key
+        LEFT JOIN (
+            SELECT sku, sum(paid_fen) AS paid_fen, sum(refunded_fen) AS refunded_fen
+            FROM orders GROUP BY sku
+        ) o ON o.sku = k.sku
+        """
+
+    // Slices are summed before the join, which every server's rules for GROUP BY accept.
+    private static let mysqlSums = """
+        SELECT pool_key, sum(granted) AS granted, sum(granted_amount) AS granted_amount,
+            sum(pending) AS pending, sum(sold) AS sold, sum(quarantined) AS quarantined,
+            sum(retired) AS retired
+        FROM slices GROUP BY pool_key
+        """
+
+    private static let mysqlRainTotals = """
+        SELECT r.pool, r.state, r.count, r.amount,
+            coalesce(s.granted, 0) AS granted,
+            coalesce(s.granted_amount, 0) AS granted_amount,
+            if(r.state = 'closed', 0,
+                r.count - coalesce(s.granted + s.quarantined + s.retired, 0)) AS remaining,
+            if(r.state = 'closed', 0,
+                r.amount - coalesce(s.granted_amount, 0)) AS remaining_amount,
+            coalesce(s.quarantined, 0) AS quarantined,
+            coalesce(s.retired, 0) AS retired,
+            if(r.state = 'closed',
+                r.count - coalesce(s.granted + s.quarantined, 0),
+                coalesce(s.retired, 0)) AS returned,
+            if(r.state = 'closed',
+                r.amount - coalesce(s.granted_amount, 0), 0) AS returned_amount
+        FROM rains r
+        JOIN pools p ON p.family = 'rain' AND p.name = r.pool
+        LEFT JOIN (\(mysqlSums)) s ON s.pool_key = p.`key`
+        """
+
+    private static let mysqlStockTotals = """
+        SELECT k.sku, k.state, k.units, k.price,
+            coalesce(s.pending, 0) AS pending, coalesce(s.sold, 0) AS sold,
+            if(k.state = 'closed', 0,
+                k.units - coalesce(s.pending + s.sold + s.quarantined + s.retired, 0)
+            ) AS available,
+            coalesce(o.paid_fen, 0) AS paid_fen,
+            coalesce(o.refunded_fen, 0) AS refunded_fen,
+            coalesce(s.quarantined, 0) AS quarantined,
+            coalesce(s.retired, 0) AS retired,
+            if(k.state = 'closed',
+                k.units - coalesce(s.pending + s.sold + s.quarantined, 0),
+                coalesce(s.retired, 0)) AS returned
+        FROM stock k
+        JOIN pools p ON p.family = 'stock' AND p.name = k.sku
+        LEFT JOIN (\(mysqlSums)) s ON s.pool_key = p.`key`
+        LEFT JOIN (
+            SELECT sku, sum(paid_fen) AS paid_fen, sum(refunded_fen) AS refunded_fen
+            FROM orders GROUP BY sku
+        ) o ON o.sku = k.sku
+        """
+}

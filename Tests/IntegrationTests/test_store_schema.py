@@ -1,0 +1,103 @@
+"""New and migrated stores have the schema that the released executables create.
+
+`released_schemas/ENGINE-VERSION.sql` is the dump of an empty store: version 6 is the schema of
+22ddd9a, and 14 that of 79132b5. The tests load a dump, and compare what the database says of it.
+"""
+
+import re
+import sqlite3
+from contextlib import closing
+from pathlib import Path
+
+import pytest
+
+from cluster import free_ports
+from node import eventually
+from servers import ORACLE, MariaDB
+
+RELEASED = Path(__file__).with_name("released_schemas")
+MARIADB_FACTS = (
+    "SELECT table_name, table_type, engine, row_format, table_collation, create_options"
+    " FROM information_schema.tables",
+    "SELECT table_name, ordinal_position, column_name, column_type, is_nullable, column_default,"
+    " collation_name, extra, generation_expression FROM information_schema.columns",
+    "SELECT table_name, index_name, seq_in_index, column_name, non_unique, sub_part"
+    " FROM information_schema.statistics",
+    "SELECT table_name, constraint_name, constraint_type FROM information_schema.table_constraints",
+    "SELECT table_name, security_type, replace(view_definition, concat('`', database(), '`.'), '')"
+    " FROM information_schema.views",
+)
+
+
+def tokens(sql):
+    return " ".join(re.findall(r"'[^']*'|\w+|[^\s`]", sql))
+
+
+def load_sqlite(path, version):
+    with closing(sqlite3.connect(path)) as store:
+        store.executescript((RELEASED / f"sqlite-{version}.sql").read_text())
+    return path
+
+
+def describe_sqlite(path):
+    with closing(sqlite3.connect(path)) as store:
+        def rows(sql, *values):
+            return store.execute(sql, values).fetchall()
+
+        facts = {
+            "version": rows("PRAGMA user_version") + rows("PRAGMA application_id"),
+            "migrations": rows("SELECT number, name FROM schema_migrations"),
+        }
+        for kind, name, sql in rows("SELECT type, name, sql FROM sqlite_master"):
+            if kind == "index":
+                facts[name] = rows("SELECT * FROM pragma_index_xinfo(?)", name)
+                continue
+            facts[name] = (
+                rows("SELECT * FROM pragma_table_xinfo(?)", name),
+                rows("SELECT type, wr, strict FROM pragma_table_list(?)", name),
+                rows('SELECT name, "unique", origin FROM pragma_index_list(?) ORDER BY 1', name),
+                # No pragma shows a view's query, a CHECK or a generated column's expression.
+                tokens(sql) if kind == "view"
+                else re.findall(r"(?:CHECK|ALWAYS AS) \([^)]*\)", tokens(sql)),
+            )
+        return facts
+
+
+def describe_mariadb(server, database):
+    own = " WHERE table_schema = database() AND table_name NOT LIKE 'arbiter%'"
+    queries = [*(sql + own for sql in MARIADB_FACTS), "SELECT number, name FROM schema_migrations"]
+    return sorted(row for sql in queries for row in server.sql(sql, database))
+
+
+def load_mariadb(server, database, version):
+    server.sql(f"DROP DATABASE IF EXISTS {database}; CREATE DATABASE {database}")
+    if version:
+        server.sql((RELEASED / f"mariadb-{version}.sql").read_text(), database)
+
+
+@pytest.mark.parametrize("version", [None, 6, 14])
+def test_sqlite_store_has_the_released_schema(directory, make_node, version):
+    path = directory / "store.sqlite"
+    if version:
+        load_sqlite(path, version)
+    node = make_node(env={"DOWNPOUR_STORE_URL": f"sqlite:{path}"}).start()
+    eventually(lambda: path.exists() and len(describe_sqlite(path)["migrations"]) >= 14)
+    node.stop()
+    assert describe_sqlite(path) == describe_sqlite(load_sqlite(directory / "released", 14))
+
+
+@pytest.mark.skipif(bool(ORACLE), reason="the dumps name MariaDB's collations")
+def test_mariadb_store_has_the_released_schema(directory, make_node):
+    server = MariaDB(directory / "maria", free_ports(1)[0]).start()
+    try:
+        load_mariadb(server, "released", 14)
+        released = describe_mariadb(server, "released")
+        for version in (None, 6, 14):
+            load_mariadb(server, "dp", version)
+            node = make_node(env={"DOWNPOUR_STORE_URL": server.url}, name=f"node-{version}")
+            node.start()
+            eventually(lambda: server.number_of("SELECT count(*) FROM schema_migrations") >= 14)
+            node.stop()
+            assert describe_mariadb(server, "dp") == released, f"from version {version}"
+    finally:
+        server.kill()
