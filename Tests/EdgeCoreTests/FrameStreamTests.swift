@@ -75,7 +75,7 @@ import Testing
     @Test("operators are answered when all replicas and the disk have it")
     func operators() {
         let node = made()
-        #expect(CommitStream.isAll(node.pools.operatorStream))
-        #expect(CommitStream.needsDisk(node.pools.operatorStream))
+        #expect(CommitStream.isAll(node.pools.commands.stream))
+        #expect(CommitStream.needsDisk(node.pools.commands.stream))
     }
 }

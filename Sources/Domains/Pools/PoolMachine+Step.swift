@@ -7,7 +7,7 @@ import EdgeTypes
 extension PoolMachine {
     /// Starts a step. The caller must call this before any other entry point.
     package mutating func beginStep(_ log: borrowing ShardLog) {
-        if told.startedNs == 0 { told.startedNs = max(1, log.now.monotonicNs) }
+        if winners.startedNs == 0 { winners.startedNs = max(1, log.now.monotonicNs) }
     }
 
     /// Executes the batch's requests in order from `start` on. Consecutive grabs run as a group.
@@ -75,13 +75,19 @@ extension PoolMachine {
     package mutating func tick(_ log: inout ShardLog, into effects: inout EffectBuffer) {
         if log.now.wallMs >= deadlineMs { expire(&log, into: &effects) }
         effects.nextDeadlineMs = .max
-        if tailDueNs != .max { passTails(&log, into: &effects) }
-        if told.isMaking { makeFilters(&log, into: &effects) }
+        if waitsDueNs != .max { tendWaits(&log, into: &effects) }
+        if winners.isBuilding {
+            let ready = winners.buildSome(pools, slices, books, log)
+            sendWinners(ready, &log, into: &effects)
+            if winners.isBuilding {
+                effects.nextDeadlineMs = min(effects.nextDeadlineMs, log.now.wallMs)
+            }
+        }
         // Requests from the wait queues may have made reservations.
         if holdsChanged { deadlineMs = earliestDeadlineMs(log) }
         effects.nextDeadlineMs = min(effects.nextDeadlineMs, deadlineMs)
         if archive.dueNs != .max { tendArchive(isFull: log.isStorageFull, &log, into: &effects) }
-        if isUnconfirmed { resend(&log, into: &effects) }
+        if messenger.unconfirmed.isPending { resend(&log, into: &effects) }
         if small.excess > 0 { packIdle(atMost: Self.packsPerStep) }
         if log.now.monotonicNs >= small.sweepNs { sweepSome() }
     }

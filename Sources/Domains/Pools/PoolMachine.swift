@@ -10,7 +10,8 @@ import EdgeTypes
 /// applies it and replies.
 ///
 /// A grab is in `Rains/PoolMachine+Grab.swift`, a reservation in `Stock/PoolMachine+Orders.swift`,
-/// and operators' commands are in `Operators/`.
+/// and operators' commands are in `Operators/`. Treasuries, wait queues, local rejection and the
+/// archive are structs of their own, which never call the machine; it coordinates them.
 public struct PoolMachine: ~Copyable {
     // The fields that every grab reads come first.
     let placement: Placement
@@ -27,57 +28,27 @@ public struct PoolMachine: ~Copyable {
     var holdsChanged = false
     /// Set after a restore from a backup: see `skipOrdersAfterRestore`.
     package var orderSkip: ClosedRange<UInt64> = 0...0
-    /// True while a message is unconfirmed, or a request waits for slices.
-    var isUnconfirmed = false
     let configuration: PoolSettings
 
     /// The SKU slices and orders of each local shard.
     package var books = SlotArray<StockBook>(capacity: 64)
-    /// The treasuries of pools whose home is here, and those of regions (branches).
-    var treasuries: [Treasury] = []
-    /// Operators' commands that wait for every slice: to confirm, to report, or to carry out a
-    /// decision about quarantined units.
-    var settling: [SettlingReply] = []
-    var inquiries: [Inquiry] = []
-    var decisions: [PendingDecision] = []
-    /// At most one for each SKU. See `PoolMachine+Withdrawals.swift`.
-    var withdrawals: [PendingWithdrawal] = []
-    var nextInquiry: UInt64 = 1
     /// The pools that close by themselves, soonest first.
     var closings: [(timeMs: UnixMs, pool: PoolKey)] = []
-    /// Messages for shards of this core. They are received before the step ends.
-    var localFrames: [ShardMessage] = []
-    var unconfirmed = Unconfirmed()
-    /// Unused places in `slices` and `treasuries`.
+    /// Unused places in `slices`.
     var freeSlices: [Int] = []
-    var freeTreasuries: [Int] = []
-
-    // The wait queues of slices that have run out of units: see `PoolMachine+WaitQueues.swift`.
-    var tails: [Tail] = []
-    var tailIndex: [SliceName: Int] = [:]
-    var freeTails: [Int] = []
-    /// The wait queues that hold a request, or whose slice contradicts a sold-out certificate.
-    var activeTails: [Int] = []
-    var waiterCount = 0
-    var dryParts: [DryPart] = []
-    var roundCount: UInt64 = 0
-    /// The wait queues' next deadline, by the monotonic clock.
-    var tailDueNs: UInt64 = .max
-    /// When the request being retried was first queued.
-    var waitingSinceNs: UInt64?
-    /// True while queued requests are being retried.
-    var isServing = false
-
-    /// Filters for local rejection, built from the winners of remote slices. See
-    /// `PoolMachine+LocalRejection.swift`.
-    var doors = Doors()
-    /// Filters of the winners of local slices. See `PoolMachine+Winners.swift`.
-    var told = ToldWinners()
     /// Set while a request runs that the wallets have passed back. See `PoolMachine+Money.swift`.
     var resumed: (ticket: Ticket, verdict: Clearance.Verdict, outcome: Outcome?)?
+
+    // Each of these owns its state, and gets the tables that it needs as arguments.
+    var messenger: PoolMessenger
+    var treasuries: Treasuries
+    var queues = WaitQueues()
+    var commands: PendingCommands
+    var rejections: RejectionFilters
+    var winners: WinnersFilters
     var archive: Archive
+    var retired: RetiredRains
     var small: SmallRains
-    var retired: Retired
 
     /// The number of grabs that are prefetched together before they are applied.
     static let prefetchWindow = 32
@@ -88,17 +59,19 @@ public struct PoolMachine: ~Copyable {
         let count = log.shards.count
         configuration = settings
         placement = log.placement
-        archive = Archive(shards: count, isOn: settings.isArchiving)
+        messenger = PoolMessenger(settings, log.placement)
+        treasuries = Treasuries(settings, log.placement)
+        commands = PendingCommands(settings)
+        rejections = RejectionFilters(settings, log.placement)
+        winners = WinnersFilters(settings, log.placement)
+        archive = Archive(settings, shards: count)
+        retired = RetiredRains(shards: count)
         small = SmallRains(settings.smallRains, shards: count)
-        retired = Retired(shards: Array(repeating: RetiredNames(), count: count))
         for local in 0..<count {
             books.append(StockBook(shard: log.shards[local].id, touchLimit: settings.touchedOrders))
         }
     }
 
     /// The accepted requests that have no reply yet. Allocates.
-    package var waiting: [Ticket] {
-        settling.map(\.ticket) + inquiries.map(\.ticket) + decisions.map(\.ticket)
-            + withdrawals.map(\.ticket) + tails.flatMap(\.tickets)
-    }
+    package var waiting: [Ticket] { commands.tickets + queues.tickets }
 }

@@ -15,9 +15,17 @@ package struct PoolSettings: Sendable {
     package var orderSalt: UInt64?
     package var compactedRecords = Limits.compactedRecords
 
-    var isArchiving: Bool { archiveAfterMs != .max || archiveOrdersAfterMs != .max }
+    var archivesOrders: Bool { archiveOrdersAfterMs != .max }
+    var isArchiving: Bool { archiveAfterMs != .max || archivesOrders }
 
     package init() {}
+
+    /// True if a simulator has turned this deliberate bug on.
+    @inline(__always)
+    func has(_ mutant: Mutant) -> Bool { self.mutant == mutant }
+
+    /// A number that differs between all cores of the cluster.
+    var coreID: UInt64 { UInt64(node) << 32 | UInt64(core) }
 }
 
 /// How a core treats small rains, and rains that leave memory.

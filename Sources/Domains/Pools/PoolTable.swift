@@ -39,7 +39,7 @@ struct KnownPool: ~Copyable {
     var soldOutNs: [UInt64]
     /// When the home was last asked to resend each certificate, by the monotonic clock.
     var renewedNs: [UInt64]
-    /// The index of each slice's filter for local rejection (`PoolMachine+LocalRejection.swift`).
+    /// The index of each slice's filter for local rejection (`RejectionFilters`).
     /// Empty until a request for a remote slice arrives while there is a certificate.
     var doors: [Int32] = []
     /// The slices that this core has opened.
@@ -212,6 +212,11 @@ struct PoolTable: ~Copyable {
         return nil
     }
 
+    /// The number of the pool that a SKU's slice belongs to.
+    func find(stock slot: Int, _ local: Int, _ books: borrowing SlotArray<StockBook>) -> Int? {
+        find(books[local].poolKey(slot: slot), slice: books[local].sliceNumber(slot: slot))?.pool
+    }
+
     /// True if this core knows that a pool with this name was created.
     func isMade(_ key: PoolKey) -> Bool {
         var pool = find(key) ?? -1
@@ -228,6 +233,12 @@ struct PoolTable: ~Copyable {
         var pool = pools[first].next
         while pool >= 0, !pools[pool].isAnnounced { pool = pools[pool].next }
         return pool >= 0 ? pool : nil
+    }
+
+    /// The seat of the treasury that allots units to a holder (a slice or a branch); 0 if this core
+    /// does not know the pool. A seat is the slice whose shard holds the treasury.
+    func seat(_ key: PoolKey, for holder: UInt32) -> UInt32 {
+        find(key).map { pools[$0].seat(for: holder) } ?? 0
     }
 
     /// The definition whose treasury is here.

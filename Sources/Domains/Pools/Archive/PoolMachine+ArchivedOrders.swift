@@ -4,112 +4,12 @@ import EdgeMachine
 import EdgeMemory
 import EdgeTypes
 
-/// Archiving closed SKUs, which works like that of rains (`PoolMachine+Archive.swift`).
+/// Requests about the orders of archived SKUs.
 ///
-/// A SKU's slice is archived once it is sealed, the home has acknowledged its last return, it has
-/// no quarantined units, the store has the shard up to its last entry, and `archiveOrdersAfterMs`
-/// have passed since that entry. For a request about its orders, the shell at the client's node
-/// queries the store. A payment or refund then returns to the shard with the store's record
-/// (`RecalledOrder`), and is decided there if the order has not changed since. See
-/// `StockBook+Archive.swift`.
+/// The shell at the client's node queries the store. A payment or refund then returns to the shard
+/// with the store's record (`RecalledOrder`), and is decided there if the order has not changed
+/// since. See `StockBook+Archive.swift`.
 extension PoolMachine {
-    var archivesOrders: Bool { configuration.archiveOrdersAfterMs != .max }
-
-    // MARK: Archiving slices
-
-    /// Archives the SKU slices that are due, within the same limits as `archiveSome`.
-    ///
-    /// - Returns: true if the scan of all slices is complete.
-    mutating func archiveSomeOrders(_ log: inout ShardLog, into effects: inout EffectBuffer) -> Bool
-    {
-        guard archivesOrders else { return true }
-        var looked = 0
-        var archived = 0
-        while archive.book < books.count {
-            let local = archive.book
-            while archive.bookSlot < books[local].sliceCount {
-                guard looked < Archive.looksPerStep, archived < Archive.slicesPerStep else {
-                    return false
-                }
-                let slot = archive.bookSlot
-                archive.bookSlot += 1
-                looked += 1
-                guard isReady(local, slot, log) else { continue }
-                archived += 1
-                archiveOrders(local, slot, &log, into: &effects)
-            }
-            archive.book += 1
-            archive.bookSlot = 0
-        }
-        archive.book = 0
-        return true
-    }
-
-    private func isReady(_ local: Int, _ slot: Int, _ log: borrowing ShardLog) -> Bool {
-        guard log.shards[local].isServing, log.isLeased(log.shards[local].id),
-            let pool = pool(ofStock: slot, local)
-        else { return false }
-        if has(.archivedOrderOpen) {
-            return !books[local].isArchived(slot: slot) && books[local].openOrders(slot: slot) > 0
-        }
-        guard books[local].canArchive(slot: slot),
-            books[local].isReturnTaken(slot: slot) || pools[pool].isClosed,
-            archive.stored[local] >= books[local].touchedAt(slot: slot)
-                || has(.archivedOrdersUnstored)
-        else { return false }
-        let nowMs = max(log.shards[local].timeMs, log.now.wallMs)
-        return nowMs - books[local].touchedMs(slot: slot) >= configuration.archiveOrdersAfterMs
-    }
-
-    private mutating func archiveOrders(
-        _ local: Int, _ slot: Int, _ log: inout ShardLog, into effects: inout EffectBuffer
-    ) {
-        let entry = Entry.sliceArchived(
-            books[local].poolKey(slot: slot), slice: books[local].sliceNumber(slot: slot), first: 0)
-        let held = books[local].orders(slot: slot)
-        let header = log.append(entry, to: log.shards[local].id, into: &effects)
-        if has(.archivedOrderOpen) {
-            books[local].archiveAnyway(slot: slot)
-        } else {
-            let applied = books[local].apply(entry, header)
-            precondition(applied, "a slice that can be archived is not")
-        }
-        archivedOrders(local, slot, held, &log)
-    }
-
-    /// Counts a slice's archived orders, and schedules a compaction if the book needs one.
-    mutating func archivedOrders(_ local: Int, _ slot: Int, _ held: Int, _ log: inout ShardLog) {
-        log.counters.archivedSlices &+= 1
-        log.counters.archivedOrders &+= UInt64(held)
-        // The home has acknowledged the slice's returns, even if this replica did not see that.
-        unconfirmed.returnTaken(
-            books[local].poolKey(slot: slot), books[local].sliceNumber(slot: slot),
-            books[local].returnNumber(slot: slot))
-        unconfirmed.isStale = true
-        guard books[local].needsCompaction, !archive.sparse.contains(local) else { return }
-        archive.sparse.append(local)
-        archive.isDue(log.now)
-    }
-
-    /// Runs one step of the first queued compaction.
-    mutating func compactSome(_ log: inout ShardLog) {
-        guard let local = archive.sparse.first else { return }
-        guard books[local].needsCompaction else {
-            archive.sparse.removeFirst()
-            return
-        }
-        if has(.compactionForgets) { books[local].forgetChanges() }
-        guard let former = books[local].compact(records: configuration.compactedRecords) else {
-            return
-        }
-        if has(.numbersReused) { books[local].reuseNumbers() }
-        giveBack(former, log)
-        // Winner filters are built by order position, and the compaction has changed the positions.
-        told.drop { $0.isStock && $0.local == local }
-        holdsChanged = true
-        log.counters.compactions &+= 1
-    }
-
     // MARK: Querying the store
 
     /// Handles a reservation, or a request for a user's orders, on an archived slice.
@@ -175,11 +75,7 @@ extension PoolMachine {
         into effects: inout EffectBuffer
     ) {
         log.counters.archivedQuestions &+= 1
-        effects.replies.append(
-            Reply(
-                ticket: ticket, shape: .archived, outcome: .closed, waitsForJournal: false,
-                body: Int32(effects.bodies.count)))
-        effects.bodies.append(question.value)
+        effects.passToShell(ticket, question.value)
     }
 
     // MARK: Deciding
@@ -253,7 +149,7 @@ extension PoolMachine {
         let local = placement.localIndex(of: shard)
         return (
             books[local].loggedOrders, books[local].counts.allocatedBytes,
-            archive.sparse.contains(local)
+            archive.isCompacting(local)
         )
     }
 }

@@ -4,50 +4,6 @@ import EdgeMachine
 import EdgeMemory
 import EdgeTypes
 
-/// A filter of the keys of a shard's retired rains. The shard keeps nothing else about them.
-struct RetiredNames: Sendable {
-    private var filter = CuckooFilter()
-    /// The sequence that the store must reach to have every retired rain's record; 0 if none has
-    /// retired.
-    private(set) var recordedAt: UInt64 = 0
-
-    init() {}
-
-    func mayContain(_ key: PoolKey) -> Bool { filter.contains(Self.hash(key)) }
-
-    mutating func insert(_ key: PoolKey, recordedAt sequence: UInt64) {
-        filter.insert(Self.hash(key))
-        recordedAt = max(recordedAt, sequence)
-    }
-
-    /// The salt differs from those of `Placement`, since the keys of a shard agree in that hash.
-    private static func hash(_ key: PoolKey) -> UInt64 { Hash64.keyed(key.rawValue, salt: 4) }
-
-    func write(into sink: inout ByteSink) {
-        sink.append(integer: recordedAt)
-        filter.write(into: &sink)
-    }
-
-    init(reading reader: inout SnapshotReader, sequence: UInt64) throws(SnapshotReader.Truncated) {
-        recordedAt = try reader.integer()
-        filter = try CuckooFilter(reading: &reader)
-        guard recordedAt <= sequence, filter.isEmpty == (recordedAt == 0) else {
-            throw SnapshotReader.Truncated()
-        }
-    }
-}
-
-/// A core's retired rains, and the progress of the scan for more.
-struct Retired: Sendable {
-    /// The retired rains of each local shard.
-    var shards: [RetiredNames]
-    /// The next slice to look at; past the slices come the packed rains.
-    var cursor = 0
-
-    /// The most entries that one step writes.
-    static let entriesPerStep = 64
-}
-
 /// Retirement removes a closed rain of one slice from memory and snapshots, and keeps only its key
 /// in a filter.
 ///
@@ -65,18 +21,20 @@ extension PoolMachine {
     mutating func retireSome(_ log: inout ShardLog, into effects: inout EffectBuffer) -> Bool {
         guard small.isOn, configuration.archiveAfterMs != .max else { return true }
         let end = slices.count + (small.packed.closedCount > 0 ? small.packed.items.count : 0)
-        let lastLook = retired.cursor + Archive.looksPerStep
-        let lastEntry = log.counters.entries &+ UInt64(Retired.entriesPerStep)
-        while retired.cursor < end {
-            guard retired.cursor < lastLook, log.counters.entries < lastEntry else { return false }
-            if retired.cursor < slices.count {
-                retire(slot: retired.cursor, &log, into: &effects)
-            } else {
-                retire(packed: retired.cursor - slices.count, &log, into: &effects)
+        let lastEntry = log.counters.entries &+ UInt64(RetiredRains.entriesPerStep)
+        var looked = 0
+        while retired.continuesScan(below: end) {
+            guard looked < Archive.looksPerStep, log.counters.entries < lastEntry else {
+                return false
             }
-            retired.cursor += 1
+            looked += 1
+            let place = retired.advanceScan()
+            if place < slices.count {
+                retire(slot: place, &log, into: &effects)
+            } else {
+                retire(packed: place - slices.count, &log, into: &effects)
+            }
         }
-        retired.cursor = 0
         return true
     }
 
@@ -90,13 +48,14 @@ extension PoolMachine {
         guard pools[pool].definition.canRetire, treasury >= 0, treasuries[treasury].isClosed,
             slices[slot].isArchived
                 || (pools[pool].definition.isSmallRain && slices[slot].canArchive),
-            isDue(local, slices[slot].sealedAt, slices[slot].sealedMs, log), !isAwaited(treasury)
+            archive.mayRetire(local, slices[slot].sealedAt, slices[slot].sealedMs, log),
+            !commands.isWaiting(for: treasury)
         else { return }
         guard pools[pool].recordedAt == 0 else {
             return drop(pools[pool].key, pools[pool].recordedAt, local, &log, into: &effects)
         }
-        let rain = Self.summary(treasuries[treasury], &slices[slot])
-        let sequence = record(rain, local, &log, into: &effects)
+        let sequence = RetiredRains.record(
+            treasuries[treasury], &slices[slot], local, &log, into: &effects)
         pools[pool].recordedAt = sequence
     }
 
@@ -106,7 +65,8 @@ extension PoolMachine {
         guard small.packed.items[index].isClosed else { return }
         let rain = small.packed.items[index]
         let local = placement.localIndex(of: placement.home(of: rain.key))
-        guard !rain.isFree, !rain.hasQuarantined, isDue(local, rain.sealedAt, rain.sealedMs, log)
+        guard !rain.isFree, !rain.hasQuarantined,
+            archive.mayRetire(local, rain.sealedAt, rain.sealedMs, log)
         else {
             return
         }
@@ -118,48 +78,15 @@ extension PoolMachine {
             definition: treasury.definition, pool: rain.key, slice: 0, shard: log.shards[local].id,
             poolIndex: -1, localShard: -1, control: rain.control, openedAt: 0)
         rain.restore(&slice, units: treasury.definition.units)
-        let sequence = record(Self.summary(treasury, &slice), local, &log, into: &effects)
+        let sequence = RetiredRains.record(treasury, &slice, local, &log, into: &effects)
         small.packed.noteRecorded(index, at: sequence)
-    }
-
-    private func isDue(
-        _ local: Int, _ sealedAt: UInt64, _ sealedMs: UnixMs, _ log: borrowing ShardLog
-    ) -> Bool {
-        log.shards[local].isServing && log.isLeased(log.shards[local].id)
-            && archive.stored[local] >= sealedAt
-            && max(log.shards[local].timeMs, log.now.wallMs) - sealedMs
-                >= configuration.archiveAfterMs
-    }
-
-    private static func summary(_ treasury: Treasury, _ slice: inout RainSlice) -> RetiredRain {
-        var rain = RetiredRain(treasury.definition, terms: treasury.control.terms)
-        rain.definition.userSecret = nil
-        rain.createdMs = treasury.createdMs
-        rain.granted = slice.books.granted
-        rain.grantedFen = slice.books.grantedFen
-        rain.returned = treasury.returned + treasury.unallotted + slice.books.retired
-        rain.isLost = slice.isQuarantined
-        rain.openedAt = slice.openedAt
-        rain.sealedAt = slice.sealedAt
-        rain.requests = treasury.operatorRequests.suffix(RetiredRain.mostRequests).map {
-            RetiredRain.OperatorRequest(hash: $0.hash, value: $0.value)
-        }
-        return rain
-    }
-
-    /// - Returns: the sequence of the entry.
-    private mutating func record(
-        _ rain: RetiredRain, _ local: Int, _ log: inout ShardLog, into effects: inout EffectBuffer
-    ) -> UInt64 {
-        let entry = Entry.retirement(.of(.rain, rain.definition.name), .recorded(rain))
-        return log.append(entry, to: log.shards[local].id, into: &effects).sequence
     }
 
     private mutating func drop(
         _ key: PoolKey, _ recordedAt: UInt64, _ local: Int, _ log: inout ShardLog,
         into effects: inout EffectBuffer
     ) {
-        guard archive.stored[local] >= recordedAt else { return }
+        guard archive.isStored(local, upTo: recordedAt) else { return }
         let entry = Entry.retirement(key, .dropped(recordedAt: recordedAt))
         log.append(entry, to: log.shards[local].id, into: &effects)
         let isDropped = applyDrop(key, recordedAt, local, &log)
@@ -185,7 +112,7 @@ extension PoolMachine {
             (claims, wasArchived) = (slices[slot].claimCount, slices[slot].isArchived)
             removeRain(pool)
         }
-        retired.shards[local].insert(key, recordedAt: recordedAt)
+        retired.insert(key, local, recordedAt: recordedAt)
         log.counters.retiredRains &+= 1
         log.counters.archivedClaims &+= UInt64(claims)
         if !wasArchived { log.counters.archivedSlices &+= 1 }
@@ -200,39 +127,6 @@ extension PoolMachine {
             recordedAt < header.sequence,
             applyDrop(key, recordedAt, placement.localIndex(of: header.shard), &log)
         else { throw ReplayError(header: header, reason: "a rain is retired that is not closed") }
-    }
-
-    // MARK: Requests
-
-    /// Passes a request to the store if its rain, which is not in memory, may have retired.
-    ///
-    /// - Returns: false if the rain has certainly not retired; the caller replies then.
-    @inline(never)
-    mutating func askIfRetired(
-        _ request: Request, _ payload: Payload?, _ log: inout ShardLog,
-        into effects: inout EffectBuffer
-    ) -> Bool {
-        let home = placement.home(of: request.pool)
-        guard request.family == .rain, log.isLocal(home) else { return false }
-        let local = placement.localIndex(of: home)
-        let recordedAt = retired.shards[local].recordedAt
-        guard retired.shards[local].mayContain(request.pool) else { return false }
-        // A retried creation carries the sequence up to which the store had no such rain.
-        if request.operation == .poolCreate, request.quantity >= Int64(recordedAt) { return false }
-        log.counters.archivedQuestions &+= 1
-        let question = RetiredQuestion(
-            request, payload, last: EntryID.of(shard: home, sequence: recordedAt))
-        passToShell(request.ticket, question.value, into: &effects)
-        return true
-    }
-
-    /// Replies with a query that the shell at the client's node completes.
-    func passToShell(_ ticket: Ticket, _ query: Value, into effects: inout EffectBuffer) {
-        effects.replies.append(
-            Reply(
-                ticket: ticket, shape: .archived, outcome: .closed, waitsForJournal: false,
-                body: Int32(effects.bodies.count)))
-        effects.bodies.append(query)
     }
 
     // MARK: The limit

@@ -46,10 +46,8 @@ extension PoolMachine {
                 .poolCreated(definition, actor: "recovery"), to: shard, into: &effects)
             let treasury = addTreasury(definition, key: key, createdMs: header.timeMs, log)
             notifyCreated(definition, key, &log)
-            for allotment in treasuries[treasury].firstAllotments() {
-                log.append(.poolLeased(allotment), to: shard, into: &effects)
-                treasuries[treasury].applyAllotment(allotment)
-            }
+            let allotments = treasuries[treasury].firstAllotments()
+            treasuries.record(allotments, treasury, &log, into: &effects)
             remade.append(definition)
         }
         return remade

@@ -71,7 +71,9 @@ extension PoolMachine {
         case .poolControlled, .poolFunded, .stockWithdrawn, .poolLeased, .poolTookBack,
             .poolSoldOut, .poolClosed,
             .poolResolved, .poolMoved:
-            try replayHome(entry, header, log)
+            if let treasury = try treasuries.replay(entry, header, &pools) {
+                watchClosing(treasury, log)
+            }
         case .branch(let key, let branch, let entry): try replay(entry, key, branch, header, log)
         case .sliceOpened(let definition, let slice, let control):
             let key = PoolKey.of(definition.kind.family, definition.name)
@@ -90,87 +92,27 @@ extension PoolMachine {
         log.advance(local, header)
     }
 
-    private mutating func replayHome(
-        _ entry: Entry, _ header: EntryHeader, _ log: borrowing ShardLog
+    private mutating func replay(
+        _ entry: BranchEntry, _ key: PoolKey, _ branch: UInt32, _ header: EntryHeader,
+        _ log: borrowing ShardLog
     ) throws(ReplayError) {
-        let key: PoolKey
-        switch entry {
-        case .poolControlled(let pool, _, _, _, _): key = pool
-        case .poolFunded(let pool, _, _, _): key = pool
-        case .poolLeased(let transfer), .poolTookBack(let transfer): key = transfer.pool
-        case .poolSoldOut(let pool, _), .poolClosed(let pool), .poolResolved(let pool, _, _, _, _):
-            key = pool
-        case .poolMoved(let move): key = move.pool
-        case .stockWithdrawn(let withdrawal): key = withdrawal.pool
-        default: preconditionFailure("not a home's entry")
-        }
-        guard let pool = pools.home(key), placement.home(of: key) == header.shard
-        else { throw ReplayError(header: header, reason: "an unknown pool") }
-        let treasury = pools[pool].treasury
-        if case .poolResolved(_, let resolution, let isDone, let requestHash, let actor) = entry {
-            let decision = Decision(
-                resolution: resolution, requestHash: requestHash, actor: actor)
-            treasuries[treasury].applyDecision(
-                requestHash, value: decision.value(isDone: isDone))
-            return
-        }
-        guard !treasuries[treasury].isClosed else {
-            throw ReplayError(header: header, reason: "a pool that was closed")
-        }
-        switch entry {
-        case .poolControlled(_, let control, let requestHash, let value, _):
-            guard control.version == treasuries[treasury].control.version + 1 else {
-                throw ReplayError(header: header, reason: "a version is missing")
-            }
-            if let problem = EntryRules.problem(control, treasuries[treasury].definition.kind) {
+        guard Holder.isBranch(branch), placement.shard(of: key, slice: branch) == header.shard
+        else { throw ReplayError(header: header, reason: "no branch of this shard") }
+        if case .opened(let definition) = entry, key == .of(definition.kind.family, definition.name)
+        {
+            let control = PoolControl(version: 1, terms: definition.initial)
+            if let problem = treasuryProblem(definition, key, control, seat: branch, header.shard) {
                 throw ReplayError(header: header, reason: problem)
             }
-            let closesMs = treasuries[treasury].control.terms.closesMs
-            treasuries[treasury].apply(control, requestHash: requestHash, value: value)
-            if control.terms.closesMs != closesMs { watchClosing(treasury, log) }
-            pools[pool].control = control
-        case .poolFunded(_, let units, let requestHash, _):
-            guard treasuries[treasury].canApplyFunding(units) else {
-                throw ReplayError(header: header, reason: "funds that the pool cannot take")
-            }
-            treasuries[treasury].applyFunding(units, requestHash: requestHash)
-        case .stockWithdrawn(let withdrawal):
-            guard treasuries[treasury].canApply(withdrawal) else {
-                throw ReplayError(header: header, reason: "a withdrawal does not follow")
-            }
-            treasuries[treasury].apply(withdrawal)
-        case .poolLeased(let transfer):
-            guard treasuries[treasury].canApplyAllotment(transfer) else {
-                throw ReplayError(header: header, reason: "a lease does not follow")
-            }
-            treasuries[treasury].applyAllotment(transfer)
-        case .poolTookBack(let transfer):
-            guard treasuries[treasury].canApplyReturn(transfer),
-                EntryRules.isSound(transfer.ranges, treasuries[treasury].definition)
-            else {
-                throw ReplayError(header: header, reason: "a return does not follow")
-            }
-            treasuries[treasury].applyReturn(transfer)
-        case .poolSoldOut(_, let soldOut):
-            guard treasuries[treasury].canApply(soldOut) else {
-                throw ReplayError(header: header, reason: "a certificate does not follow")
-            }
-            treasuries[treasury].apply(soldOut)
-            pools[pool].soldOut[Int(soldOut.part)] = soldOut
-        case .poolMoved(let move):
-            guard treasuries[treasury].canApply(move),
-                EntryRules.isSound(move.ranges, treasuries[treasury].definition)
-            else {
-                throw ReplayError(header: header, reason: "a move between regions does not follow")
-            }
-            treasuries[treasury].apply(move)
-        default:
-            guard treasuries[treasury].canClose else {
-                throw ReplayError(header: header, reason: "a pool closed before its slices")
-            }
-            treasuries[treasury].applyClosed()
-            pools.setClosed(pool, true)
+            _ = addTreasury(definition, key: key, seat: branch, createdMs: header.timeMs, log)
+            return
         }
+        guard let (_, treasury) = pools.treasury(key, seat: branch),
+            treasuries.follows(entry, treasury)
+        else {
+            throw ReplayError(header: header, reason: "a branch's entry does not follow")
+        }
+        treasuries[treasury].apply(entry)
     }
 
     /// Applies another primary's entry to a stock book, and records the time if it gives units to
@@ -181,7 +123,9 @@ extension PoolMachine {
         let slot = slot(givenUnitsBy: entry, local)
         let wasEmpty = slot.map { books[local].holdings(slot: $0) == 0 } ?? false
         guard books[local].apply(entry, header) else { return false }
-        if let slot, wasEmpty, books[local].holdings(slot: slot) > 0 { noteWoken(local, slot, log) }
+        if let slot, wasEmpty, books[local].holdings(slot: slot) > 0 {
+            winners.noteWoken(local, slot, log)
+        }
         return true
     }
 
@@ -208,7 +152,9 @@ extension PoolMachine {
             guard apply(entry, header, ofBook: local, log) else {
                 throw ReplayError(header: header, reason: "a slice's entry does not follow")
             }
-            if case .sliceArchived = entry { archivedOrders(local, slot, held, &log) }
+            if case .sliceArchived = entry {
+                archive.noteArchivedOrders(local, slot, held, books, &messenger.unconfirmed, &log)
+            }
             return
         }
         switch entry {
@@ -243,7 +189,9 @@ extension PoolMachine {
             else {
                 throw ReplayError(header: header, reason: "a slice is archived that is not closed")
             }
-            if !has(.archivedReplicaKeeps) { archiveSlice(slot, &log) }
+            if !has(.archivedReplicaKeeps) {
+                archive.dropClaims(slot, &slices, &messenger.unconfirmed, &log)
+            }
         default:
             guard !slices[slot].isSealed else {
                 throw ReplayError(header: header, reason: "a sealed slice holds nothing")

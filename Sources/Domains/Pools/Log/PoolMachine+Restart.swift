@@ -8,7 +8,7 @@ extension PoolMachine {
     /// The announcements that this node's other cores need of the pools whose home is on this core.
     package func announcements(_ log: borrowing ShardLog) -> [ShardMessage] {
         treasuries.indices.filter {
-            isServedHere($0, log) && !treasuries[$0].isBranch && isShared($0)
+            treasuries.isServedHere($0, pools, log) && !treasuries[$0].isBranch && isShared($0)
         }
         .map {
             let treasury = treasuries[$0]
@@ -32,8 +32,10 @@ extension PoolMachine {
     package mutating func finishRecovery(
         cleanStop: Bool, _ log: inout ShardLog, into effects: inout EffectBuffer
     ) {
-        told.startedNs = max(1, log.now.monotonicNs)
-        for local in 0..<log.shards.count { awaitEarlierDoors(local, log) }
+        winners.startedNs = max(1, log.now.monotonicNs)
+        for local in 0..<log.shards.count {
+            winners.awaitEarlierFilters(local, &queues, pools, books, log)
+        }
         if !cleanStop && !has(.quarantineSkipped) {
             for local in 0..<log.shards.count { unpackOpen(local, [.memory], log) }
             for slot in 0..<slices.count
@@ -41,18 +43,19 @@ extension PoolMachine {
                 quarantineRain(slot, &log, into: &effects)
             }
         }
-        for treasury in treasuries.indices where isServedHere(treasury, log) {
+        for treasury in treasuries.indices where treasuries.isServedHere(treasury, pools, log) {
             if treasuries[treasury].isBranch {
-                resumeBranch(treasury, &log, into: &effects)
+                treasuries.resumeBranch(treasury, pools, &messenger, &log, into: &effects)
                 continue
             }
-            allotWhatIsLeft(treasury, &log, into: &effects)
+            treasuries.allotWhatIsLeft(treasury, &log, into: &effects)
             announce(treasury, log, into: &effects)
             certifyAnew(treasury, &log, into: &effects)
-            if !treasuries[treasury].isClosed { sendUnconfirmed(treasury, log, into: &effects) }
+            if !treasuries[treasury].isClosed {
+                treasuries.sendUnconfirmed(treasury, pools, &messenger, log, into: &effects)
+            }
         }
-        // Replies to an earlier process's queries must not match the ids that this process uses.
-        nextInquiry = UInt64(clamping: log.now.wallMs) << 20 | 1
+        commands.skipInquiryIDs(nowMs: log.now.wallMs)
         for local in 0..<log.shards.count where !log.shards[local].isFenced {
             if log.isLocal(log.shards[local].id) {
                 skipOrdersAfterRestore(local, &log, into: &effects)
@@ -60,7 +63,7 @@ extension PoolMachine {
             sealWhatCloses(local, &log, into: &effects)
         }
         settle(&log, into: &effects)
-        if isUnconfirmed { resend(&log, into: &effects) }
+        if messenger.unconfirmed.isPending { resend(&log, into: &effects) }
         // Set the timer now, because no request may arrive before the first deadline.
         deadlineMs = earliestDeadlineMs(log)
         effects.nextDeadlineMs = has(.restartSleeps) ? .max : deadlineMs
@@ -79,13 +82,13 @@ extension PoolMachine {
             if slices[slot].control.closing {
                 sealRain(slot, &log, into: &effects)
             } else if let transfer = slices[slot].unacknowledgedReturn {
-                unconfirmed.returned(transfer)
-                isUnconfirmed = true
-                tellTreasury(.returned(transfer), log, into: &effects)
+                messenger.sendReturn(transfer, pools, log, into: &effects)
             }
         }
         for slot in 0..<books[local].sliceCount {
-            guard let pool = pool(ofStock: slot, local), !pools[pool].isClosed else { continue }
+            guard let pool = pools.find(stock: slot, local, books), !pools[pool].isClosed else {
+                continue
+            }
             sealStock(local, slot, &log, into: &effects)
         }
     }
@@ -101,18 +104,5 @@ extension PoolMachine {
             .sliceQuarantined(slices[slot].pool, slice: slices[slot].slice),
             to: slices[slot].shard, into: &effects)
         quarantine(slot)
-    }
-
-    /// Allots the units that a crash between a funding and its allotments left in a treasury.
-    mutating func allotWhatIsLeft(
-        _ treasury: Int, _ log: inout ShardLog, into effects: inout EffectBuffer
-    ) {
-        if has(.unleasedForgotten) { return }
-        let key = treasuries[treasury].pool
-        for allotment in treasuries[treasury].dueAllotments() {
-            log.append(.poolLeased(allotment), to: placement.home(of: key), into: &effects)
-            treasuries[treasury].applyAllotment(allotment)
-        }
-        treasuries[treasury].awaitAllotments()
     }
 }

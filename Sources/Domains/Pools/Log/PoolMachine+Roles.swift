@@ -13,7 +13,7 @@ extension PoolMachine {
         _ local: Int, _ lost: LostEntries, _ log: inout ShardLog, into effects: inout EffectBuffer
     ) {
         reveal(local, log)
-        awaitEarlierDoors(local, log)
+        winners.awaitEarlierFilters(local, &queues, pools, books, log)
         takeUp(local, lost, &log, into: &effects)
         skipOrdersAfterRestore(local, &log, into: &effects)
     }
@@ -23,21 +23,20 @@ extension PoolMachine {
         _ local: Int, _ log: inout ShardLog, into effects: inout EffectBuffer
     ) {
         let shard = log.shards[local].id
-        told.forget(local)
+        winners.forget(local)
         hide(local)
-        var dropped: [Int] = []
-        for treasury in treasuries.indices where lies(treasury, on: shard) {
-            dropWaiting(treasury, into: &effects)
+        let resting = treasuries.indices.filter { treasuries.lies($0, on: shard, pools) }
+        for treasury in resting {
+            commands.failAll(of: treasury, &treasuries, into: &effects)
             treasuries[treasury].rest()
-            dropped.append(treasury)
         }
         let placement = placement
         closings.removeAll { placement.home(of: $0.pool) == shard }
-        unconfirmed.forget { placement.shard(of: $0.pool, slice: $0.slice) == shard }
-        unconfirmed.isStale = true
+        messenger.unconfirmed.forget { placement.shard(of: $0.pool, slice: $0.slice) == shard }
+        messenger.unconfirmed.isStale = true
         holdsChanged = true
         releaseAll(local, &log, into: &effects)
-        dryParts.removeAll { dropped.contains($0.treasury) }
+        for treasury in resting { treasuries.cancelRounds(of: treasury) }
     }
 
     /// Drops all pool state of a shard. This core must not be serving the shard.
@@ -50,22 +49,22 @@ extension PoolMachine {
         where slices[slot].localShard == local {
             let isLarge = slices[slot].heldBytes > Archive.bytesPerStep
             let tables = slices[slot].free()
-            if isLarge { giveBack(tables, log) }
+            if isLarge { archive.giveBack(tables, log) }
             freeSlices.append(slot)
         }
-        forgetTails(local)
+        queues.removeAll(local)
         discardSmallRains(local, log)
         var book = StockBook(shard: shard, touchLimit: configuration.touchedOrders)
         swap(&books[local], &book)
-        if book.counts.allocatedBytes > Archive.bytesPerStep { giveBack(book, log) }
-        for treasury in treasuries.indices where lies(treasury, on: shard) {
-            dropWaiting(treasury, into: &effects)
+        if book.counts.allocatedBytes > Archive.bytesPerStep { archive.giveBack(book, log) }
+        for treasury in treasuries.indices where treasuries.lies(treasury, on: shard, pools) {
+            commands.failAll(of: treasury, &treasuries, into: &effects)
             let (key, seat) = (treasuries[treasury].pool, treasuries[treasury].seat)
             if let (pool, _) = pools.treasury(key, seat: seat) { pools[pool][seat: seat] = -1 }
             if let pool = pools.unseen(key) { show(pool, log) }
-            freeTreasuries.append(treasury)
+            treasuries.remove(treasury)
         }
-        unconfirmed.isStale = true
+        messenger.unconfirmed.isStale = true
         holdsChanged = true
     }
 
@@ -87,19 +86,21 @@ extension PoolMachine {
         let remade = missing == .everything ? remakeLostParts(local, &log, into: &effects) : []
         // Credits at the end of the log have been applied here but may not be committed yet.
         if log.shards[local].sequence > 0 { awaitDurability(local, &log, into: &effects) }
-        for treasury in treasuries.indices where lies(treasury, on: shard) {
+        for treasury in treasuries.indices where treasuries.lies(treasury, on: shard, pools) {
             if treasuries[treasury].isBranch {
-                resumeBranch(treasury, &log, into: &effects)
+                treasuries.resumeBranch(treasury, pools, &messenger, &log, into: &effects)
                 continue
             }
-            allotWhatIsLeft(treasury, &log, into: &effects)
+            treasuries.allotWhatIsLeft(treasury, &log, into: &effects)
             announce(treasury, log, into: &effects)
             if missing == .nothing {
                 repeatCertificates(treasury, &log, into: &effects)
             } else {
                 certifyAnew(treasury, &log, into: &effects)
             }
-            if !treasuries[treasury].isClosed { sendUnconfirmed(treasury, log, into: &effects) }
+            if !treasuries[treasury].isClosed {
+                treasuries.sendUnconfirmed(treasury, pools, &messenger, log, into: &effects)
+            }
             watchClosing(treasury, log)
         }
         watchPackedClosings(local)
@@ -108,7 +109,7 @@ extension PoolMachine {
             closeByItself(key, at: pool.initial.closesMs, &log, into: &effects)
         }
         denyWhatStands(local, log, into: &effects)
-        nextInquiry = max(nextInquiry, UInt64(clamping: log.now.wallMs) << 20 | 1)
+        commands.skipInquiryIDs(nowMs: log.now.wallMs)
         sealWhatCloses(local, &log, into: &effects)
         settle(&log, into: &effects)
         holdsChanged = true
@@ -172,30 +173,6 @@ extension PoolMachine {
             log.shards[local].sequence = next - 1
         }
         apply(entry, local, &log, into: &effects)
-    }
-
-    /// True if the treasury is still in use and belongs to the shard.
-    func lies(_ treasury: Int, on shard: ShardID) -> Bool {
-        let (key, seat) = (treasuries[treasury].pool, treasuries[treasury].seat)
-        return self.shard(ofTreasury: treasury) == shard
-            && pools.treasury(key, seat: seat)?.treasury == treasury
-    }
-
-    /// Fails the operators' commands that wait for a treasury that this core no longer serves.
-    private mutating func dropWaiting(_ treasury: Int, into effects: inout EffectBuffer) {
-        for reply in settling where reply.treasury == treasury {
-            effects.fail(reply.ticket, .unknown, "the pool's home is on the move", waits: false)
-        }
-        settling.removeAll { $0.treasury == treasury }
-        for inquiry in inquiries where inquiry.treasury == treasury {
-            effects.fail(inquiry.ticket, .tryAgain, "the pool's home is on the move", waits: false)
-        }
-        inquiries.removeAll { $0.treasury == treasury }
-        for pending in decisions where pending.treasury == treasury {
-            effects.fail(pending.ticket, .unknown, "the pool's home is on the move", waits: false)
-        }
-        decisions.removeAll { $0.treasury == treasury }
-        abandonWithdrawals("the SKU's home is moving", into: &effects) { $0.treasury == treasury }
     }
 
     mutating func reveal(_ local: Int, _ log: borrowing ShardLog) {

@@ -38,7 +38,7 @@ extension PoolMachine {
             names.append(String(decoding: small.packed.items[Int(place)].name, as: UTF8.self))
         }
         for slot in 0..<books[local].sliceCount {
-            guard let pool = pool(ofStock: slot, local) else { continue }
+            guard let pool = pools.find(stock: slot, local, books) else { continue }
             names.append(pools[pool].definition.name.description)
         }
         return Set(names).sorted()

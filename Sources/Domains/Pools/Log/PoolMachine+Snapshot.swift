@@ -14,7 +14,7 @@ extension PoolMachine {
     private func isPlain(_ local: Int, _ log: borrowing ShardLog) -> Bool {
         !books[local].hasArchived && !books[local].hasTextUsers && !books[local].hasSettlements
             && !books[local].hasCorrections
-            && (!archivesOrders || log.spoken < ProtocolVersion.archiveOrders)
+            && (!configuration.archivesOrders || log.spoken < ProtocolVersion.archiveOrders)
     }
 
     /// The oldest snapshot format that can represent the shard. O(pools and slices of the core).
@@ -68,7 +68,9 @@ extension PoolMachine {
         var parts: [PoolSnapshot.Part] = []
         let isPlain = isPlain(local, log)
         var homes: [Int] = []
-        for index in treasuries.indices where lies(index, on: shard) { homes.append(index) }
+        for index in treasuries.indices where treasuries.lies(index, on: shard, pools) {
+            homes.append(index)
+        }
         let version = max(oldest, version(of: shard, homes: homes, isPlain: isPlain))
         if version >= SnapshotVersion.retiredRains { retired.shards[local].write(into: &sink) }
         let packed = small.packed.sorted[local].map(Int.init)
@@ -160,7 +162,7 @@ extension PoolMachine {
     ) throws(SnapshotError) {
         let shard = header.shard
         let local = placement.localIndex(of: shard)
-        retired.shards[local] = image.retired
+        retired.replace(local, with: image.retired)
         for treasury in image.treasuries {
             unpack(treasury.pool, log)
             if let problem = treasuryProblem(
@@ -213,7 +215,7 @@ extension PoolMachine {
                 definition, key: key, control: books[local].control(slot: slot))
             place(slot, pool, books[local].sliceNumber(slot: slot), local, log)
             // A snapshot does not record when the slice was last empty, so assume it was just now.
-            noteWoken(local, slot, log)
+            winners.noteWoken(local, slot, log)
         }
     }
 

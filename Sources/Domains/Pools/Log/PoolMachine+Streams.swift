@@ -5,15 +5,6 @@ import EdgeTypes
 
 /// Selects the commit stream that a reply waits on.
 extension PoolMachine {
-    /// The stream for replies to operators. They wait for all streams, because they are rare and
-    /// report on many shards. They also wait for the disk, whatever the pool promises its users, so
-    /// that a created pool survives a power loss on all members.
-    var operatorStream: UInt8 {
-        guard configuration.isReplicated else { return CommitStream.disk }
-        return has(.operatorsBeforeDisk)
-            ? CommitStream.all : CommitStream.all | CommitStream.andDisk
-    }
-
     /// Sets the commit stream of a request's replies, from index `first` on. Replies to other
     /// requests that it has released from a wait queue keep their own streams.
     mutating func mark(
@@ -60,7 +51,7 @@ extension PoolMachine {
                 | (isJournaled ? CommitStream.andDisk : 0)
         case .poolCreate, .poolInfo, .poolWarm, .poolAlter, .poolPause, .poolResume, .poolClose,
             .poolRefill, .poolWithdraw, .poolResolve, .poolList, .domain:
-            return operatorStream
+            return commands.stream
         }
     }
 }

@@ -21,9 +21,9 @@ extension PoolMachine {
                 return rejectCreation(
                     request, of: definition, pools[known].definition, &log, into: &effects)
             }
-            return awaitSettled(request, pools[known].treasury, log)
+            return commands.awaitSettled(request, pools[known].treasury, &messenger, log)
         }
-        if askIfRetired(request, .definition(wanted, actor: actor), &log, into: &effects) { return }
+        if retired.ask(request, .definition(wanted, actor: actor), &log, into: &effects) { return }
         guard !pools.isMade(request.pool) else {
             return effects.fail(
                 request.ticket, .exists,
@@ -49,14 +49,12 @@ extension PoolMachine {
             .poolCreated(definition, actor: actor), to: home, into: &effects)
         let treasury = addTreasury(definition, key: request.pool, createdMs: header.timeMs, log)
         notifyCreated(definition, request.pool, &log)
-        for allotment in treasuries[treasury].firstAllotments() {
-            log.append(.poolLeased(allotment), to: home, into: &effects)
-            treasuries[treasury].applyAllotment(allotment)
-        }
+        let allotments = treasuries[treasury].firstAllotments()
+        treasuries.record(allotments, treasury, &log, into: &effects)
         treasuries[treasury].awaitAllotments()
         announce(treasury, log, into: &effects)
-        sendUnconfirmed(treasury, log, into: &effects)
-        awaitSettled(request, treasury, log)
+        treasuries.sendUnconfirmed(treasury, pools, &messenger, log, into: &effects)
+        commands.awaitSettled(request, treasury, &messenger, log)
     }
 
     /// The reason why a definition is invalid; nil if it is valid.
@@ -103,7 +101,7 @@ extension PoolMachine {
             return false
         }
         return !pools[first].localSlices.isEmpty
-            || pools[first].treasuries.contains { isServedHere($0, log) }
+            || pools[first].treasuries.contains { treasuries.isServedHere($0, pools, log) }
     }
 
     /// Stores a treasury and links it to its pool.
@@ -112,20 +110,15 @@ extension PoolMachine {
     ) {
         // A record in a log that was discarded may never reach the store.
         pools[pool].recordedAt = 0
-        if let free = freeTreasuries.popLast() {
-            treasuries[free] = treasury
-            pools[pool][seat: treasury.seat] = free
-        } else {
-            treasuries.append(treasury)
-            pools[pool][seat: treasury.seat] = treasuries.count - 1
-        }
+        pools[pool][seat: treasury.seat] = treasuries.add(treasury)
         if watchesClosing, !treasury.isBranch { watchClosing(pools[pool].treasury, log) }
     }
 
     mutating func watchClosing(_ treasury: Int, _ log: borrowing ShardLog) {
         let closesMs = treasuries[treasury].control.terms.closesMs
         // Only the shard's primary watches closing times.
-        guard closesMs != 0, !treasuries[treasury].control.closing, isServedHere(treasury, log)
+        guard closesMs != 0, !treasuries[treasury].control.closing,
+            treasuries.isServedHere(treasury, pools, log)
         else {
             return
         }

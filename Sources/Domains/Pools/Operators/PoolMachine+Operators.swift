@@ -4,14 +4,6 @@ import EdgeMemory
 import EdgeTypes
 import EdgeWire
 
-/// A reply that waits until every slice has confirmed a pool's latest control and allotments, or,
-/// for CLOSE, until the pool stops granting everywhere.
-struct SettlingReply: Sendable {
-    var ticket: Ticket
-    var treasury: Int
-    var sinceNs: UInt64
-}
-
 /// Operators' commands, which run on a pool's home shard.
 extension PoolMachine {
     /// The most replies that may wait for slices at once.
@@ -27,10 +19,7 @@ extension PoolMachine {
             return log.forward(request, payload, to: home, into: &effects)
         }
         guard log.isLeased(home) else { return log.refuseUnleased(request.ticket, into: &effects) }
-        guard
-            settling.count + inquiries.count + decisions.count + withdrawals.count
-                < Self.settlingLimit
-        else {
+        guard commands.count < Self.settlingLimit else {
             return effects.fail(
                 request.ticket, .tryAgain,
                 "\(Self.settlingLimit) commands are waiting for slices, which is the limit; try again"
@@ -44,13 +33,15 @@ extension PoolMachine {
                 request, definition, actor, isFull: batch.storageIsFull, &log, into: &effects)
         }
         guard let index = pools.home(request.pool) else {
-            if askIfRetired(request, payload, &log, into: &effects) { return }
+            if retired.ask(request, payload, &log, into: &effects) { return }
             return fail(request, request.family == .rain ? .noRain : .noStock, &log, into: &effects)
         }
         let treasury = pools[index].treasury
         switch request.operation {
-        case .poolInfo: inquire(request.ticket, treasury, &log, into: &effects)
-        case .poolWarm: awaitSettled(request, treasury, log)
+        case .poolInfo:
+            commands.inquire(
+                request.ticket, treasury, treasuries, pools, &messenger, log, into: &effects)
+        case .poolWarm: commands.awaitSettled(request, treasury, &messenger, log)
         case .poolRefill:
             refill(request, payload, treasury, &log, into: &effects)
         case .poolWithdraw: beginWithdrawal(request, payload, treasury, &log, into: &effects)
@@ -61,30 +52,12 @@ extension PoolMachine {
 
     // MARK: Waiting for slices
 
-    mutating func awaitSettled(
-        _ request: Request, _ treasury: Int, _ log: borrowing ShardLog
-    ) {
-        isUnconfirmed = true
-        settling.append(
-            SettlingReply(
-                ticket: request.ticket, treasury: treasury, sinceNs: log.now.monotonicNs))
-    }
-
     /// Delivers the messages that this core sent to itself until none are left, then replies to the
     /// commands whose pools have settled.
     package mutating func settle(_ log: inout ShardLog, into effects: inout EffectBuffer) {
-        while !localFrames.isEmpty {
-            let frames = localFrames
-            localFrames.removeAll(keepingCapacity: true)
-            for frame in frames { receive(frame, &log, into: &effects) }
+        while messenger.hasLocalFrames {
+            for frame in messenger.takeLocalFrames() { receive(frame, &log, into: &effects) }
         }
-        guard !settling.isEmpty else { return }
-        let stream = operatorStream
-        settling.removeAll { reply in
-            guard treasuries[reply.treasury].isSettled else { return false }
-            effects.replies.append(
-                Reply(ticket: reply.ticket, shape: .ok, stream: stream))
-            return true
-        }
+        commands.replySettled(treasuries, into: &effects)
     }
 }

@@ -4,113 +4,8 @@ import EdgeMemory
 import EdgeTypes
 import EdgeWire
 
-/// A query for the totals of every slice of a pool.
-struct Inquiry: Sendable {
-    var id: UInt64
-    var ticket: Ticket
-    var treasury: Int
-    var sinceNs: UInt64
-    /// True if this query repeats one whose results were not final.
-    var isAgain = false
-    private(set) var missing: Int
-    private var hasTold: [Bool]
-    private(set) var totals = SliceTotals()
-    /// The branches that have not reported yet, and the totals of those that have.
-    private(set) var branches: [UInt32]
-    private var ofBranches: [(branch: UInt32, totals: SliceTotals)] = []
-    /// The quarantined slices.
-    private(set) var lost: [QuarantinedSlice] = []
-    /// Slices whose claims or orders have left memory.
-    private(set) var archived = 0
-    /// The slices that hold quarantined units.
-    private var holding: [QuarantinedSlice] = []
-    /// The operator's decision that needs this query; nil for INFO.
-    var decision: Decision?
-
-    init(
-        id: UInt64, ticket: Ticket, treasury: Int, slices: Int, branches: [UInt32], isAgain: Bool,
-        sinceNs: UInt64
-    ) {
-        self.id = id
-        self.ticket = ticket
-        self.treasury = treasury
-        self.sinceNs = sinceNs
-        self.isAgain = isAgain
-        self.branches = branches
-        missing = slices + branches.count
-        hasTold = Array(repeating: false, count: slices)
-    }
-
-    func has(_ slice: UInt32) -> Bool { hasTold[Int(slice)] }
-
-    /// Records the report of a slice or branch. A duplicate report counts once.
-    mutating func note(
-        _ slice: UInt32, _ told: SliceTotals, _ standing: SliceStanding, countsTwice: Bool
-    ) {
-        if let place = branches.firstIndex(of: slice) {
-            branches.remove(at: place)
-            ofBranches.append((slice, told))
-            missing -= 1
-        }
-        guard Int(slice) < hasTold.count else { return }
-        let isNew = !hasTold[Int(slice)]
-        guard isNew || countsTwice else { return }
-        totals.add(told)
-        guard isNew else { return }
-        hasTold[Int(slice)] = true
-        missing -= 1
-        let named = QuarantinedSlice(slice: slice, quarantines: standing.quarantines)
-        if standing.isLost { lost.append(named) }
-        if standing.isArchived { archived += 1 }
-        if told.quarantined > 0 { holding.append(named) }
-    }
-
-    /// The units that branches can still allot (`held`) and those returned to them permanently
-    /// (`returned`). Branches that have made their final return to the home are left out.
-    func inBranches(of home: Treasury) -> SliceTotals {
-        ofBranches.filter { !home[$0.branch].isFinal }.reduce(into: SliceTotals()) {
-            $0.add($1.totals)
-        }
-    }
-
-    /// The slices that a decision is about.
-    func quarantined(_ resolution: Resolution) -> [QuarantinedSlice] {
-        switch resolution {
-        case .release: lost
-        case .retire: holding
-        }
-    }
-}
-
 /// `INFO` and `LIST`.
 extension PoolMachine {
-    mutating func inquire(
-        _ ticket: Ticket, _ treasury: Int, isAgain: Bool = false, for decision: Decision? = nil,
-        _ log: inout ShardLog, into effects: inout EffectBuffer
-    ) {
-        isUnconfirmed = true
-        var inquiry = Inquiry(
-            id: nextInquiry, ticket: ticket, treasury: treasury,
-            slices: Int(treasuries[treasury].definition.slices),
-            branches: treasuries[treasury].parts.compactMap(\.branch), isAgain: isAgain,
-            sinceNs: log.now.monotonicNs)
-        inquiry.decision = decision
-        inquiries.append(inquiry)
-        nextInquiry += 1
-        ask(inquiries[inquiries.count - 1], &log, into: &effects)
-    }
-
-    /// Queries the slices and branches that have not reported yet.
-    mutating func ask(_ inquiry: Inquiry, _ log: inout ShardLog, into effects: inout EffectBuffer) {
-        let key = treasuries[inquiry.treasury].pool
-        let slices = 0..<treasuries[inquiry.treasury].definition.slices
-        for slice in slices.filter({ !inquiry.has($0) }) + inquiry.branches {
-            send(
-                .inquire(key, slice: slice, inquiry: inquiry.id),
-                to: placement.shard(of: key, slice: slice), log, into: &effects)
-        }
-    }
-
     mutating func answer(
         _ inquiry: Inquiry, _ log: inout ShardLog, into effects: inout EffectBuffer
     ) {
@@ -127,8 +22,9 @@ extension PoolMachine {
             inquiry.totals.held == 0 && inquiry.totals.pending == 0
             && ended + treasury.returned + treasury.unallotted == treasury.funded
         if treasury.isClosed, !inquiry.isAgain, !isWhole {
-            return inquire(
-                inquiry.ticket, inquiry.treasury, isAgain: true, &log, into: &effects)
+            return commands.inquire(
+                inquiry.ticket, inquiry.treasury, isAgain: true, treasuries, pools, &messenger, log,
+                into: &effects)
         }
         var totals = inquiry.totals
         if has(.infoFenShort) { totals.grantedFen -= 1 }
@@ -139,7 +35,7 @@ extension PoolMachine {
                     PoolInfo.Home(treasury, nowMs: log.now.wallMs), totals,
                     inBranches: inquiry.inBranches(of: treasury), lost: inquiry.lost.count,
                     archived: inquiry.archived)),
-            stream: operatorStream)
+            stream: commands.stream)
     }
 
     /// Replies with the pool names after a cursor, in byte order.
@@ -155,7 +51,7 @@ extension PoolMachine {
             let listing = RainListing(after: after, state: state, count: most)
             if request.user != 0 { return listShard(request, listing, &log, into: &effects) }
             if listsByShard(log) {
-                return passToShell(request.ticket, listing.value, into: &effects)
+                return effects.passToShell(request.ticket, listing.value)
             }
         }
         let order = pools.sorted[Int(request.family.rawValue)]

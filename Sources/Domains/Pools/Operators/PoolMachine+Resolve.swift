@@ -23,16 +23,6 @@ struct QuarantinedSlice: Sendable {
     var quarantines: UInt32
 }
 
-/// A decision in progress, with the slices that have not applied it yet.
-struct PendingDecision: Sendable {
-    var id: UInt64
-    var ticket: Ticket
-    var treasury: Int
-    var sinceNs: UInt64
-    var decision: Decision
-    var slices: [QuarantinedSlice]
-}
-
 /// Resolves quarantined units, which a crashed node may have granted without a surviving record.
 /// The home queries the slices first, so that a decision covers only the quarantines that exist by
 /// then. A delayed message cannot resolve a later quarantine.
@@ -60,21 +50,14 @@ extension PoolMachine {
         if case .actor(let name) = payload { actor = name }
         let decision = Decision(
             resolution: resolution, requestHash: request.requestHash, actor: actor)
-        let isPending =
-            inquiries.contains {
-                $0.treasury == treasury && $0.decision?.requestHash == request.requestHash
-            }
-            || decisions.contains {
-                $0.treasury == treasury && $0.decision.requestHash == request.requestHash
-            }
-        if isPending {
+        if commands.isResolving(treasury, requestHash: request.requestHash) {
             return effects.fail(
                 request.ticket, .tryAgain, "a RESOLVE with this request id is under way; try again")
         }
         if let seen = treasuries[treasury].request(request.requestHash) {
             if seen.value == decision.value(isDone: true) {
                 return effects.replies.append(
-                    Reply(ticket: request.ticket, shape: .ok, stream: operatorStream))
+                    Reply(ticket: request.ticket, shape: .ok, stream: commands.stream))
             }
             // The home failed before every slice had applied this decision. It is decided again,
             // for the units that are quarantined now.
@@ -88,22 +71,23 @@ extension PoolMachine {
             guard treasuries[treasury].operatorRequests.count < Limits.operatorRequestsPerPool
             else {
                 return effects.fail(
-                    request.ticket, .full, PoolTexts.tooManyChanges(name(of: treasury)))
+                    request.ticket, .full, PoolTexts.tooManyChanges(treasuries.name(of: treasury)))
             }
         }
-        inquire(request.ticket, treasury, for: decision, &log, into: &effects)
+        commands.inquire(
+            request.ticket, treasury, for: decision, treasuries, pools, &messenger, log,
+            into: &effects)
     }
 
     private func problem(_ decision: Decision, _ treasury: Int) -> String? {
-        if decision.resolution == .release, treasuries[treasury].definition.funder != nil {
-            return "rain '\(name(of: treasury))' pays into wallets, so its quarantined packets can "
+        guard decision.resolution == .release else { return nil }
+        let name = treasuries.name(of: treasury)
+        if treasuries[treasury].definition.funder != nil {
+            return "rain '\(name)' pays into wallets, so its quarantined packets can "
                 + "only be returned; use RETURN"
         }
-        guard decision.resolution == .release, treasuries[treasury].control.closing else {
-            return nil
-        }
-        return
-            "the pool is closed, so quarantined units of '\(name(of: treasury))' can only be "
+        guard treasuries[treasury].control.closing else { return nil }
+        return "the pool is closed, so quarantined units of '\(name)' can only be "
             + "returned; use RETURN"
     }
 
@@ -122,16 +106,14 @@ extension PoolMachine {
             }
             return effects.fail(
                 inquiry.ticket, .badArgument,
-                PoolTexts.nothingQuarantined(name(of: inquiry.treasury)))
+                PoolTexts.nothingQuarantined(treasuries.name(of: inquiry.treasury)))
         }
         // The pool may have begun to close during the query.
         if let problem = problem(decision, inquiry.treasury) {
             return effects.fail(inquiry.ticket, .badArgument, problem)
         }
         note(decision, inquiry.treasury, isDone: false, &log, into: &effects)
-        isUnconfirmed = true
-        decisions.append(pending)
-        tell(pending, log, into: &effects)
+        commands.begin(pending, treasuries, pools, &messenger, log, into: &effects)
     }
 
     private mutating func note(
@@ -147,32 +129,13 @@ extension PoolMachine {
             decision.requestHash, value: decision.value(isDone: isDone))
     }
 
-    /// Sends a decision to the slices that have not applied it yet.
-    mutating func tell(
-        _ pending: PendingDecision, _ log: borrowing ShardLog, into effects: inout EffectBuffer
-    ) {
-        let key = treasuries[pending.treasury].pool
-        for target in pending.slices {
-            let told = Resolve(
-                inquiry: pending.id, quarantines: target.quarantines,
-                resolution: pending.decision.resolution, actor: pending.decision.actor)
-            send(
-                .resolve(key, slice: target.slice, told),
-                to: placement.shard(of: key, slice: target.slice), log, into: &effects)
-        }
-    }
-
     /// Records that a slice has applied a decision.
     mutating func resolved(
         _ key: PoolKey, _ slice: UInt32, _ id: UInt64, _ log: inout ShardLog,
         into effects: inout EffectBuffer
     ) {
-        guard let index = decisions.firstIndex(where: { $0.id == id }),
-            treasuries[decisions[index].treasury].pool == key
-        else { return }
-        decisions[index].slices.removeAll { $0.slice == slice }
-        guard decisions[index].slices.isEmpty else { return }
-        finish(decisions.remove(at: index), &log, into: &effects)
+        guard let pending = commands.noteResolved(key, slice, id, treasuries) else { return }
+        finish(pending, &log, into: &effects)
     }
 
     private mutating func finish(
@@ -180,7 +143,7 @@ extension PoolMachine {
     ) {
         note(pending.decision, pending.treasury, isDone: true, &log, into: &effects)
         effects.replies.append(
-            Reply(ticket: pending.ticket, shape: .ok, stream: operatorStream))
+            Reply(ticket: pending.ticket, shape: .ok, stream: commands.stream))
     }
 
     // MARK: At a slice
@@ -211,22 +174,19 @@ extension PoolMachine {
             // Otherwise a crash could lose the release, and a packet could be granted twice.
             awaitDurability(place.local, &log, into: &effects)
             if has(.resolvedTwice), told.resolution == .release { conjure(place) }
-            cameBack(
-                SlicePlace(
-                    pool: place.pool, local: place.local, slot: place.slot,
-                    isStock: place.isStock), slice, &log, into: &effects)
+            cameBack(place, slice, &log, into: &effects)
             if place.isStock {
                 sealStock(place.local, place.slot, &log, into: &effects)
             } else if slices[place.slot].control.closing {
                 sealRain(place.slot, &log, into: &effects)
             }
         }
-        send(
-            .resolved(key, slice: slice, inquiry: told.inquiry), to: placement.home(of: key),
+        messenger.send(
+            .resolved(key, slice: slice, inquiry: told.inquiry), to: placement.home(of: key), pools,
             log, into: &effects)
     }
 
-    private func canResolve(_ place: Place, _ told: Resolve) -> Bool {
+    private func canResolve(_ place: SlicePlace, _ told: Resolve) -> Bool {
         let standing =
             place.isStock
             ? books[place.local].standing(slot: place.slot) : slices[place.slot].standing
@@ -239,7 +199,7 @@ extension PoolMachine {
     }
 
     /// Doubles a slice's held units. Only a deliberate bug calls this (see `Mutant`).
-    private mutating func conjure(_ place: Place) {
+    private mutating func conjure(_ place: SlicePlace) {
         if place.isStock {
             let held = books[place.local].holdings(slot: place.slot)
             books[place.local].conjure(held, slot: place.slot)

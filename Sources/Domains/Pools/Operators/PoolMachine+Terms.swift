@@ -26,7 +26,7 @@ extension PoolMachine {
                 guard seen.value == fingerprint else {
                     return fail(request, .mismatch, &log, into: &effects)
                 }
-                return awaitSettled(request, treasury, log)
+                return commands.awaitSettled(request, treasury, &messenger, log)
             }
             control.terms.opensMs = opens ?? control.terms.opensMs
             control.terms.closesMs = closes ?? control.terms.closesMs
@@ -51,9 +51,11 @@ extension PoolMachine {
         default: control.closing = true
         }
         if treasuries[treasury].control.closing {
-            if request.operation == .poolClose { return awaitSettled(request, treasury, log) }
+            if request.operation == .poolClose {
+                return commands.awaitSettled(request, treasury, &messenger, log)
+            }
             return effects.fail(
-                request.ticket, .badArgument, PoolTexts.closed(name(of: treasury)))
+                request.ticket, .badArgument, PoolTexts.closed(treasuries.name(of: treasury)))
         }
         // A command without a request id stores nothing, so a pool can always be closed.
         guard
@@ -61,17 +63,15 @@ extension PoolMachine {
                 || treasuries[treasury].operatorRequests.count < Limits.operatorRequestsPerPool
         else {
             return effects.fail(
-                request.ticket, .full, PoolTexts.tooManyChanges(name(of: treasury)))
+                request.ticket, .full, PoolTexts.tooManyChanges(treasuries.name(of: treasury)))
         }
         if control != treasuries[treasury].control || request.operation == .poolAlter {
             change(
                 treasury, to: control, requestHash: request.requestHash, value: fingerprint,
                 actor: actor, &log, into: &effects)
         }
-        awaitSettled(request, treasury, log)
+        commands.awaitSettled(request, treasury, &messenger, log)
     }
-
-    func name(of treasury: Int) -> Text64 { treasuries[treasury].definition.name }
 
     static func fingerprint(_ opens: UnixMs?, _ closes: UnixMs?, _ limit: UInt32?) -> Int64 {
         var hash = Hash64.mix(UInt64(bitPattern: opens ?? -1), UInt64(bitPattern: closes ?? -1))
@@ -111,9 +111,12 @@ extension PoolMachine {
         let closesMs = treasuries[treasury].control.terms.closesMs
         treasuries[treasury].apply(control, requestHash: requestHash, value: value)
         if control.terms.closesMs != closesMs { watchClosing(treasury, log) }
-        if control.closing { advanceWithdrawal(treasury, &log, into: &effects) }
+        if control.closing {
+            commands.advanceWithdrawal(
+                treasury, &treasuries, pools, &messenger, &log, into: &effects)
+        }
         announce(treasury, log, into: &effects)
-        sendUnconfirmed(treasury, log, into: &effects)
+        treasuries.sendUnconfirmed(treasury, pools, &messenger, log, into: &effects)
     }
 
     /// Closes a pool whose closing time has come.
@@ -145,11 +148,11 @@ extension PoolMachine {
             guard seen.value == request.quantity else {
                 return fail(request, .mismatch, &log, into: &effects)
             }
-            return awaitSettled(request, treasury, log)
+            return commands.awaitSettled(request, treasury, &messenger, log)
         }
         guard !treasuries[treasury].control.closing else {
             return effects.fail(
-                request.ticket, .badArgument, PoolTexts.closed(name(of: treasury)))
+                request.ticket, .badArgument, PoolTexts.closed(treasuries.name(of: treasury)))
         }
         guard request.quantity >= 1,
             request.quantity <= Limits.unitsPerPool - treasuries[treasury].funded
@@ -161,7 +164,7 @@ extension PoolMachine {
         }
         guard treasuries[treasury].operatorRequests.count < Limits.operatorRequestsPerPool else {
             return effects.fail(
-                request.ticket, .full, PoolTexts.tooManyChanges(name(of: treasury)))
+                request.ticket, .full, PoolTexts.tooManyChanges(treasuries.name(of: treasury)))
         }
         var actor = Text64()
         if case .actor(let name) = payload { actor = name }
@@ -171,15 +174,13 @@ extension PoolMachine {
                 request.pool, units: request.quantity, requestHash: request.requestHash,
                 actor: actor), to: home, into: &effects)
         treasuries[treasury].applyFunding(request.quantity, requestHash: request.requestHash)
-        for allotment in treasuries[treasury].dueAllotments() {
-            log.append(.poolLeased(allotment), to: home, into: &effects)
-            treasuries[treasury].applyAllotment(allotment)
-        }
+        let allotments = treasuries[treasury].dueAllotments()
+        treasuries.record(allotments, treasury, &log, into: &effects)
         treasuries[treasury].awaitAllotments()
         serveAll(treasury, &log, into: &effects)
-        sendUnconfirmed(treasury, log, into: &effects)
-        allotToBranches(treasury, &log, into: &effects)
-        awaitSettled(request, treasury, log)
+        treasuries.sendUnconfirmed(treasury, pools, &messenger, log, into: &effects)
+        treasuries.allotToBranches(treasury, pools, &messenger, &log, into: &effects)
+        commands.awaitSettled(request, treasury, &messenger, log)
     }
 }
 

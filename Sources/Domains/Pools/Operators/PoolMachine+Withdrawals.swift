@@ -3,16 +3,6 @@ import EdgeMachine
 import EdgeMemory
 import EdgeTypes
 
-/// A `STOCK.WITHDRAW` that waits for slices to return units.
-struct PendingWithdrawal: Sendable {
-    var ticket: Ticket
-    var treasury: Int
-    var sinceNs: UInt64
-    var requestHash: UInt64
-    var actor: Text64
-    var progress: WithdrawalProgress
-}
-
 /// Takes unsold units out of a SKU.
 ///
 /// Only units that lie in the home's treasury are withdrawn, so no slice can still sell them. If
@@ -59,14 +49,14 @@ extension PoolMachine {
         else { return fail(request, .mismatch, &log, into: &effects) }
         let isKnown = treasuries[treasury].request(request.requestHash) != nil
         if progress.isDone || (isKnown && treasuries[treasury].control.closing) {
-            return effects.answer(request.ticket, .integer(progress.taken), stream: operatorStream)
+            return effects.answer(request.ticket, .integer(progress.taken), stream: commands.stream)
         }
         if let (code, detail) = withdrawalProblem(treasury, isKnown: isKnown) {
             return effects.fail(request.ticket, code, detail)
         }
         var actor = Text64()
         if case .actor(let name) = payload { actor = name }
-        withdrawals.append(
+        commands.add(
             PendingWithdrawal(
                 ticket: request.ticket, treasury: treasury, sinceNs: log.now.monotonicNs,
                 requestHash: request.requestHash, actor: actor, progress: progress))
@@ -76,13 +66,13 @@ extension PoolMachine {
             recallFromOnlySlice(
                 progress.wanted - progress.taken, request.pool, &log, into: &effects)
         }
-        advanceWithdrawal(treasury, &log, into: &effects)
+        commands.advanceWithdrawal(treasury, &treasuries, pools, &messenger, &log, into: &effects)
     }
 
     private func withdrawalProblem(_ treasury: Int, isKnown: Bool) -> (ErrorCode, String)? {
-        let name = name(of: treasury)
+        let name = treasuries.name(of: treasury)
         if treasuries[treasury].control.closing { return (.badArgument, PoolTexts.closed(name)) }
-        if withdrawals.contains(where: { $0.treasury == treasury }) {
+        if commands.isWithdrawing(from: treasury) {
             return (.tryAgain, "a WITHDRAW from SKU '\(name)' is under way; try again")
         }
         let isFull = treasuries[treasury].operatorRequests.count >= Limits.operatorRequestsPerPool
@@ -98,63 +88,5 @@ extension PoolMachine {
         else { return }
         apply(.sliceReturned(transfer), place.local, &log, into: &effects)
         receive(.returned(transfer), &log, into: &effects)
-    }
-
-    /// Withdraws what the treasury holds, if a request is waiting. Then replies, or recalls more.
-    mutating func advanceWithdrawal(
-        _ treasury: Int, _ log: inout ShardLog, into effects: inout EffectBuffer
-    ) {
-        guard let index = withdrawals.firstIndex(where: { $0.treasury == treasury }) else { return }
-        if !treasuries[treasury].control.closing {
-            takeUnallotted(index, &log, into: &effects)
-        }
-        let progress = withdrawals[index].progress
-        if progress.isDone || treasuries[treasury].control.closing {
-            treasuries[treasury].unitsToWithdraw = 0
-            let ticket = withdrawals.remove(at: index).ticket
-            return effects.answer(ticket, .integer(progress.taken), stream: operatorStream)
-        }
-        treasuries[treasury].unitsToWithdraw = progress.wanted - progress.taken
-        isUnconfirmed = true
-        for part in treasuries[treasury].holding {
-            seekRound(DryPart(treasury: treasury, part: part), &log, into: &effects)
-        }
-    }
-
-    private mutating func takeUnallotted(
-        _ index: Int, _ log: inout ShardLog, into effects: inout EffectBuffer
-    ) {
-        let pending = withdrawals[index]
-        let treasury = pending.treasury
-        let lacking = pending.progress.wanted - pending.progress.taken
-        let units = min(lacking, treasuries[treasury].unallotted)
-        let isDone =
-            units == lacking || treasuries[treasury].definition.slices == 1
-            || treasuries[treasury].areSlicesEmpty
-        // The first step is journaled even without units, so that it claims the request id.
-        guard units > 0 || isDone || treasuries[treasury].request(pending.requestHash) == nil
-        else { return }
-        let step = StockWithdrawal(
-            pool: treasuries[treasury].pool, units: units, wanted: pending.progress.wanted,
-            isDone: isDone, requestHash: pending.requestHash, actor: pending.actor)
-        log.append(.stockWithdrawn(step), to: placement.home(of: step.pool), into: &effects)
-        treasuries[treasury].apply(step)
-        withdrawals[index].progress.taken += units
-        withdrawals[index].progress.isDone = isDone
-    }
-
-    /// Fails the waiting withdrawals that match. The units that they have taken stay out.
-    mutating func abandonWithdrawals(
-        _ reason: String, into effects: inout EffectBuffer,
-        where matches: (PendingWithdrawal) -> Bool
-    ) {
-        for pending in withdrawals where matches(pending) {
-            treasuries[pending.treasury].unitsToWithdraw = 0
-            effects.fail(
-                pending.ticket, .unknown,
-                "\(reason), and some units may be withdrawn; retry with the same request id",
-                waits: false)
-        }
-        withdrawals.removeAll(where: matches)
     }
 }

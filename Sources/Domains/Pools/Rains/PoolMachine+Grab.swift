@@ -260,7 +260,7 @@ extension PoolMachine {
             guard log.isLeased(placement.home(of: request.pool)) else {
                 return log.refuseUnleased(request.ticket, into: &effects)
             }
-            if askIfRetired(request, payload, &log, into: &effects) { return }
+            if retired.ask(request, payload, &log, into: &effects) { return }
             log.counters.errors &+= 1
             effects.fail(request.ticket, .noRain, "no such rain", waits: false)
         case GrabPlan.Miss.unknownRegion:
@@ -270,14 +270,14 @@ extension PoolMachine {
             // This core may have missed the retirement of a rain whose shard it has since taken
             // over.
             if let pool = pools.find(request.pool), isOnlyKnown(pool),
-                askIfRetired(request, payload, &log, into: &effects)
+                retired.ask(request, payload, &log, into: &effects)
             {
                 return
             }
             log.counters.errors &+= 1
             effects.fail(request.ticket, .tryAgain, "the rain is being set up", waits: false)
         default:
-            if isRefusedAtDoor(request, &log, into: &effects) { return }
+            if isRejectedLocally(request, &log, into: &effects) { return }
             log.forward(request, payload, to: ShardID(plan.hash), into: &effects)
         }
     }

@@ -139,17 +139,10 @@ extension PoolMachine {
             treasury[0].returnNumber == slices[slot].returnedNumber,
             treasury.isClosed || (!treasury.control.closing && treasury.unallotted == 0)
         else { return false }
-        if let tail = tailIndex[SliceName(pool: treasury.pool, slice: 0)], tails[tail].isActive {
+        if let tail = queues.find(SliceName(pool: treasury.pool, slice: 0)), queues[tail].isActive {
             return false
         }
-        return !isAwaited(index) && !dryParts.contains { $0.treasury == index }
-    }
-
-    /// True while an operator's command waits for the treasury.
-    func isAwaited(_ treasury: Int) -> Bool {
-        settling.contains { $0.treasury == treasury }
-            || inquiries.contains { $0.treasury == treasury }
-            || decisions.contains { $0.treasury == treasury }
+        return !commands.isWaiting(for: index) && !treasuries.isRecalling(for: index)
     }
 
     /// Removes a rain of one slice from all tables, and frees its indices for other pools.
@@ -161,25 +154,17 @@ extension PoolMachine {
         if let slot = pools[pool].held(0) {
             _ = slices[slot].free()
             freeSlices.append(slot)
-            unconfirmed.returnTaken(key, 0, .max)
-            if let tail = tailIndex.removeValue(forKey: SliceName(pool: key, slice: 0)) {
-                precondition(tails[tail].count == 0)
-                activeTails.removeAll { $0 == tail }
-                freeTails.append(tail)
-            }
+            messenger.unconfirmed.returnTaken(key, 0, .max)
+            queues.remove(SliceName(pool: key, slice: 0))
         }
         let treasury = pools[pool].treasury
         if treasury >= 0 {
-            dryParts.removeAll { $0.treasury == treasury }
-            freeTreasuries.append(treasury)
-            unconfirmed.isStale = true
+            treasuries.cancelRounds(of: treasury)
+            treasuries.remove(treasury)
+            messenger.unconfirmed.isStale = true
         }
-        if pools[pool].soldOut[0].generation > 0 { told.drop { $0.pool == pool } }
-        for door in pools[pool].doors where door >= 0 {
-            doors.sizeBytes -= doors.list[Int(door)]?.filter?.sizeBytes ?? 0
-            doors.list[Int(door)] = nil
-            doors.free.append(Int(door))
-        }
+        if pools[pool].soldOut[0].generation > 0 { winners.forget(pool: pool) }
+        rejections.remove(pools[pool].doors)
         pools.remove(pool)
         lastPoolIndex = -1
     }
@@ -216,7 +201,7 @@ extension PoolMachine {
     /// Drops the packed and retired rains of a shard that this core no longer holds.
     mutating func discardSmallRains(_ local: Int, _ log: borrowing ShardLog) {
         small.packed.removeAll(local)
-        retired.shards[local] = RetiredNames()
+        retired.replace(local, with: RetiredNames())
         scheduleSweep(log)
     }
 }

@@ -32,7 +32,9 @@ extension PoolMachine {
             unpack(at: index, log)
         }
         for treasury in treasuries.indices
-        where isServedHere(treasury, log) && treasuries[treasury].definition.canRetire {
+        where treasuries.isServedHere(treasury, pools, log)
+            && treasuries[treasury].definition.canRetire
+        {
             announce(treasury, log, into: &effects)
         }
     }

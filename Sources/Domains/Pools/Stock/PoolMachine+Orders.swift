@@ -20,7 +20,8 @@ extension PoolMachine {
             slot: slot, user: request.user, quantity: request.quantity,
             requestHash: storedKey(of: request, stock: slot, local, log), nowMs: nowMs)
         switch decision {
-        case .reserve where awaitsDoors(local, slot, log):
+        case .reserve
+        where queues.isHeld(stock: slot, local, pools, books, nowNs: log.now.monotonicNs):
             queue(
                 request, payload, units: request.quantity, stock: slot, local, &log, into: &effects)
         case .reserve(var entry):
@@ -30,7 +31,7 @@ extension PoolMachine {
             }
             entry.trace = payload?.trace
             entry.userText = payload?.userText
-            told.forget(local, slot)
+            winners.forget(local, slot)
             apply(.orderReserved(entry), local, &log, into: &effects)
             log.counters.orders[Int(Outcome.reserved.rawValue)] &+= 1
             effects.replies.append(
@@ -86,7 +87,7 @@ extension PoolMachine {
         }
         let shard = placement.shard(of: request.pool, slice: slice)
         guard log.isLocal(shard) else {
-            if isRefusedAtDoor(request, &log, into: &effects) { return nil }
+            if isRejectedLocally(request, &log, into: &effects) { return nil }
             log.forward(request, payload, to: shard, into: &effects)
             return nil
         }

@@ -3,26 +3,21 @@ import EdgeMachine
 import EdgeMemory
 import EdgeTypes
 
-/// A part of a treasury that needs a recall round, because more units are wanted than it has.
-struct DryPart: Hashable, Sendable {
-    var treasury: Int
-    var part: Int
-}
-
-/// The treasury's side of the protocol: allotments to holders that ask, and rounds that recall
-/// units. The home's treasury also issues sold-out certificates.
+/// The steps of a treasury that can issue or withdraw a sold-out certificate. This core applies a
+/// certificate at once, which retries its waiting requests, so these steps coordinate `Treasuries`
+/// with the wait queues and the slices.
 extension PoolMachine {
     mutating func asked(
         _ asked: UnitsAsked, _ treasury: Int, _ log: inout ShardLog,
         into effects: inout EffectBuffer
     ) {
         if let ahead = treasuries[treasury].note(asked) {
-            allotment(ahead, treasury, &log, into: &effects)
+            treasuries.allotment(ahead, treasury, pools, &messenger, &log, into: &effects)
         }
         let part = treasuries[treasury].part(of: asked.slice)
         if asked.wanted > 0, Holder.isBranch(asked.slice) {
             // A branch asks only when its region is empty, so no round is needed to establish that.
-            serveAllotments(treasury, part, &log, into: &effects)
+            treasuries.serveAllotments(treasury, part, pools, &messenger, &log, into: &effects)
             refuseHopeless(treasury, part, &log, into: &effects)
             if treasuries[treasury].isAsked(part) {
                 relieve(treasury, part, &log, into: &effects)
@@ -30,20 +25,7 @@ extension PoolMachine {
         }
         if asked.wanted > 0 { serveAsks(treasury, part, &log, into: &effects) }
         if treasuries[treasury].noteRunningLow(asked) {
-            seekSpare(treasury, for: part, &log, into: &effects)
-        }
-    }
-
-    /// Asks the other regions for spare units on behalf of a region that is running low.
-    private mutating func seekSpare(
-        _ treasury: Int, for part: Int, _ log: inout ShardLog, into effects: inout EffectBuffer
-    ) {
-        guard !treasuries[treasury].isBranch else {
-            log.counters.asks &+= 1
-            return tellHome(.ask(treasuries[treasury].askAhead), &effects, log)
-        }
-        for giver in treasuries[treasury].seekSpare(for: part) {
-            seekRound(DryPart(treasury: treasury, part: giver), &log, into: &effects)
+            treasuries.seekSpare(treasury, for: part, pools, &messenger, &log, into: &effects)
         }
     }
 
@@ -53,43 +35,8 @@ extension PoolMachine {
         into effects: inout EffectBuffer
     ) {
         for move in treasuries[treasury].spare(units, of: part) {
-            record(move, treasury, &log, into: &effects)
+            treasuries.record(move, treasury, &log, into: &effects)
             serveAsks(treasury, Int(move.to), &log, into: &effects)
-        }
-    }
-
-    /// Journals and applies a move between two parts.
-    private mutating func record(
-        _ move: UnitMove, _ treasury: Int, _ log: inout ShardLog, into effects: inout EffectBuffer
-    ) {
-        log.append(.poolMoved(move), to: placement.home(of: move.pool), into: &effects)
-        treasuries[treasury].apply(move)
-    }
-
-    /// Journals an allotment, applies it and sends it to its holder.
-    mutating func allotment(
-        _ transfer: UnitTransfer, _ treasury: Int, _ log: inout ShardLog,
-        into effects: inout EffectBuffer
-    ) {
-        if treasuries[treasury].isBranch {
-            record(.leased(transfer), treasury, &log, into: &effects)
-        } else {
-            log.append(
-                .poolLeased(transfer), to: placement.home(of: transfer.pool), into: &effects)
-            treasuries[treasury].applyAllotment(transfer)
-        }
-        log.counters.leases &+= 1
-        watch(treasury)
-        tellHolder(.allotment(transfer), treasury, log, into: &effects)
-    }
-
-    /// Sends each branch the units that the home holds for it: a region's units belong in that
-    /// region.
-    mutating func allotToBranches(
-        _ treasury: Int, _ log: inout ShardLog, into effects: inout EffectBuffer
-    ) {
-        for share in treasuries[treasury].branchAllotments() {
-            allotment(share, treasury, &log, into: &effects)
         }
     }
 
@@ -98,38 +45,19 @@ extension PoolMachine {
     mutating func serveAsks(
         _ treasury: Int, _ part: Int, _ log: inout ShardLog, into effects: inout EffectBuffer
     ) {
-        serveAllotments(treasury, part, &log, into: &effects)
+        treasuries.serveAllotments(treasury, part, pools, &messenger, &log, into: &effects)
         refuseHopeless(treasury, part, &log, into: &effects)
-        seekRound(DryPart(treasury: treasury, part: part), &log, into: &effects)
+        treasuries.seekRound(
+            DryPart(treasury: treasury, part: part), pools, &messenger, &log, into: &effects)
     }
 
     /// Sends the certificate to the holders that need more units than it says are left.
     private mutating func refuseHopeless(
         _ treasury: Int, _ part: Int, _ log: inout ShardLog, into effects: inout EffectBuffer
     ) {
-        let soldOut = treasuries[treasury].parts[part].soldOut
-        let pool = treasuries[treasury].pool
-        for holder in treasuries[treasury].dropHopeless(soldOut) {
-            if Holder.isBranch(holder) {
-                // Broadcast it, so that the branch's slices receive it directly. A relayed
-                // certificate would be older than they assume.
-                repeatSoldOut(pool, part, &log, into: &effects)
-            } else {
-                send(
-                    .soldOut(pool, soldOut), to: placement.shard(of: pool, slice: holder),
-                    log, into: &effects)
-            }
-        }
-    }
-
-    private mutating func serveAllotments(
-        _ treasury: Int, _ part: Int, _ log: inout ShardLog, into effects: inout EffectBuffer
-    ) {
-        while !has(.lastUnitKept) || treasuries[treasury].parts[part].unallotted.count != 1,
-            let transfer = treasuries[treasury].nextAllotment(part)
-        {
-            allotment(transfer, treasury, &log, into: &effects)
-        }
+        guard treasuries.rejectHopeless(treasury, part, pools, &messenger, log, into: &effects)
+        else { return }
+        repeatSoldOut(treasuries[treasury].pool, part, &log, into: &effects)
     }
 
     /// Serves the asks of all parts after units have arrived other than by a slice's return.
@@ -147,65 +75,6 @@ extension PoolMachine {
 
     // MARK: Rounds
 
-    /// Begins a recall round if the part needs one, or schedules it if it is not due yet.
-    mutating func seekRound(
-        _ dry: DryPart, _ log: inout ShardLog, into effects: inout EffectBuffer
-    ) {
-        guard let dueNs = treasuries[dry.treasury].roundDueNs(dry.part) else { return }
-        if !dryParts.contains(dry) { dryParts.append(dry) }
-        isUnconfirmed = true
-        guard log.now.monotonicNs >= dueNs else {
-            tailDueNs = min(tailDueNs, dueNs)
-            return
-        }
-        roundCount &+= 1
-        let place = UInt64(configuration.node) << 32 | UInt64(configuration.core)
-        let id = Hash64.mix(
-            Hash64.mix(UInt64(bitPattern: log.now.wallMs), log.now.monotonicNs),
-            Hash64.mix(roundCount, place))
-        let recall = treasuries[dry.treasury].beginRound(
-            dry.part, id: id | 1, nowNs: log.now.monotonicNs)
-        log.counters.rounds &+= 1
-        tailDueNs = min(tailDueNs, log.now.monotonicNs &+ Self.resendNs)
-        send(recall, dry.treasury, log, into: &effects)
-    }
-
-    /// Sends a recall to the part's branch if it has one. Otherwise sends one message to each other
-    /// node, and to each core of this node, that has slices of the part.
-    private mutating func send(
-        _ recall: Recall, _ treasury: Int, _ log: borrowing ShardLog,
-        into effects: inout EffectBuffer
-    ) {
-        let part = treasuries[treasury].parts[Int(recall.part)]
-        if let branch = part.branch {
-            let frame = ShardMessage.recallBranch(
-                recall, branch, wanted: treasuries[treasury].wanted)
-            return tellHolder(frame, treasury, log, into: &effects)
-        }
-        let home = shard(ofTreasury: treasury)
-        var hasNode = Array(repeating: false, count: Limits.nodes)
-        var hasCore = Array(repeating: false, count: configuration.cores)
-        for slice in part.holders {
-            let shard = placement.shard(of: recall.pool, slice: slice)
-            guard let route = log.route(to: shard) else { continue }
-            if route.isCore {
-                if hasCore[route.core] { continue }
-                hasCore[route.core] = true
-            } else {
-                if hasNode[route.node] { continue }
-                hasNode[route.node] = true
-            }
-            if log.isLocal(shard) {
-                localFrames.append(.recall(recall))
-            } else {
-                effects.frames.append(
-                    OutboundFrame(
-                        to: route, shard: home, frame: .recall(recall),
-                        stream: log.shards[placement.localIndex(of: home)].stream))
-            }
-        }
-    }
-
     mutating func swept(
         _ sweep: Sweep, _ treasury: Int, _ log: inout ShardLog, into effects: inout EffectBuffer
     ) {
@@ -222,7 +91,7 @@ extension PoolMachine {
             }
         case .soldOut: break
         }
-        advanceWithdrawal(treasury, &log, into: &effects)
+        commands.advanceWithdrawal(treasury, &treasuries, pools, &messenger, &log, into: &effects)
         // A branch's spare units arrive before its reply, so they have already been passed on.
         let isOwn = part == treasuries[treasury].ownPart
         spare(
@@ -258,40 +127,16 @@ extension PoolMachine {
                 }
                 return
             case .move(let move):
-                record(move, treasury, &log, into: &effects)
-                serveAllotments(treasury, part, &log, into: &effects)
+                treasuries.record(move, treasury, &log, into: &effects)
+                treasuries.serveAllotments(treasury, part, pools, &messenger, &log, into: &effects)
                 guard treasuries[treasury].isAsked(part) else { return }
             case .seek:
                 for sought in treasuries[treasury].parts.indices where sought != part {
-                    seekRound(
-                        DryPart(treasury: treasury, part: sought), &log, into: &effects)
+                    treasuries.seekRound(
+                        DryPart(treasury: treasury, part: sought), pools, &messenger, &log,
+                        into: &effects)
                 }
                 return
-            }
-        }
-    }
-
-    /// Starts the rounds that are due, and resends the recalls that still lack replies.
-    mutating func passRounds(_ log: inout ShardLog, into effects: inout EffectBuffer) {
-        let parts = dryParts
-        dryParts.removeAll { dry in
-            let treasury = treasuries[dry.treasury]
-            return treasury.isClosed || treasury.control.closing
-                || (treasury.roundSentNs(dry.part) == nil && !treasury.isWanted(dry.part))
-        }
-        for dry in parts where dryParts.contains(dry) {
-            if let sentNs = treasuries[dry.treasury].roundSentNs(dry.part) {
-                if log.now.monotonicNs >= sentNs &+ Self.resendNs,
-                    let recall = treasuries[dry.treasury].roundAgain(
-                        dry.part, nowNs: log.now.monotonicNs)
-                {
-                    send(recall, dry.treasury, log, into: &effects)
-                }
-                let againNs =
-                    (treasuries[dry.treasury].roundSentNs(dry.part) ?? sentNs) &+ Self.resendNs
-                tailDueNs = min(tailDueNs, againNs)
-            } else {
-                seekRound(dry, &log, into: &effects)
             }
         }
     }
@@ -303,7 +148,7 @@ extension PoolMachine {
         into effects: inout EffectBuffer
     ) {
         let soldOut = treasuries[treasury].nextSoldOut(
-            part, epoch: epoch(ofHome: treasury, log), left: left,
+            part, epoch: treasuries.epoch(ofHome: treasury, log), left: left,
             mayBeFinal: log.spoken >= ProtocolVersion.finalSoldOut)
         issue(soldOut, treasury, &log, into: &effects)
     }
@@ -334,15 +179,11 @@ extension PoolMachine {
         guard parts.allSatisfy(\.soldOut.stands), treasuries[treasury].unallotted <= left else {
             return withdraw(treasury, &log, into: &effects)
         }
-        let epoch = epoch(ofHome: treasury, log)
+        let epoch = treasuries.epoch(ofHome: treasury, log)
         for part in parts.indices {
             let soldOut = treasuries[treasury].soldOutAnew(part, epoch: epoch)
             issue(soldOut, treasury, &log, into: &effects)
         }
-    }
-
-    private func epoch(ofHome treasury: Int, _ log: borrowing ShardLog) -> UInt32 {
-        log.shards[placement.localIndex(of: placement.home(of: treasuries[treasury].pool))].epoch
     }
 
     private mutating func issue(
@@ -364,7 +205,8 @@ extension PoolMachine {
         let pool = treasuries[treasury].pool
         let soldOut = treasuries[treasury].parts[part].soldOut
         treasuries[treasury].tell(part, nowNs: log.now.monotonicNs)
-        tellEveryone(.soldOut(pool, soldOut), from: placement.home(of: pool), log, into: &effects)
+        messenger.tellEveryone(
+            .soldOut(pool, soldOut), from: placement.home(of: pool), pools, log, into: &effects)
         learn(pool, soldOut, &log, into: &effects)
     }
 
@@ -390,16 +232,16 @@ extension PoolMachine {
         let soldOut = treasuries[treasury].parts[part].soldOut
         if soldOut.stands, soldOut.generation == generation {
             withdraw(treasury, &log, into: &effects)
-        } else if !soldOut.stands, soldOut.epoch < epoch(ofHome: treasury, log) {
+        } else if !soldOut.stands, soldOut.epoch < treasuries.epoch(ofHome: treasury, log) {
             // All replicas of the home may have lost the denied certificate. Cores that received it
             // ignore anything older, so the withdrawal needs the current epoch.
             certify(treasury, part, left: -1, &log, into: &effects)
         } else {
             // The slice has missed the current certificate or withdrawal.
             let pool = treasuries[treasury].pool
-            send(
-                .soldOut(pool, soldOut), to: placement.shard(of: pool, slice: slice),
-                log, into: &effects)
+            messenger.send(
+                .soldOut(pool, soldOut), to: placement.shard(of: pool, slice: slice), pools, log,
+                into: &effects)
         }
     }
 
@@ -415,21 +257,5 @@ extension PoolMachine {
         let treasury = pools[pool].treasury
         guard treasuries[treasury].mayTell(part, nowNs: log.now.monotonicNs) else { return }
         tellSoldOut(treasury, part, &log, into: &effects)
-    }
-
-    /// Sends a message to every other core of this node and to every other node.
-    mutating func tellEveryone(
-        _ frame: ShardMessage, from home: ShardID, _ log: borrowing ShardLog,
-        into effects: inout EffectBuffer
-    ) {
-        let stream = stream(of: home, frame, log)
-        for core in 0..<configuration.cores where core != configuration.core {
-            effects.frames.append(
-                OutboundFrame(to: .core(core), shard: home, frame: frame, stream: stream))
-        }
-        if log.nodes > 1 {
-            effects.frames.append(
-                OutboundFrame(to: .everyNode, shard: home, frame: frame, stream: stream))
-        }
     }
 }

@@ -5,81 +5,27 @@ import EdgeTypes
 
 /// The messages between a pool's treasuries and its slices. Any message may arrive twice.
 extension PoolMachine {
-    /// Sends a message from a slice to the treasury that allots units to it.
-    mutating func tellTreasury(
-        _ frame: ShardMessage, _ log: borrowing ShardLog, into effects: inout EffectBuffer
-    ) {
-        guard let shard = shard(of: frame) else { preconditionFailure("a frame for everyone") }
-        send(frame, to: shard, log, into: &effects)
-    }
-
-    /// Sends a message from a treasury to one of its holders.
-    mutating func tellHolder(
-        _ frame: ShardMessage, _ treasury: Int, _ log: borrowing ShardLog,
-        into effects: inout EffectBuffer
-    ) {
-        guard let holder = shard(of: frame) else { preconditionFailure("a frame for everyone") }
-        send(frame, from: shard(ofTreasury: treasury), to: holder, log, into: &effects)
-    }
-
-    mutating func send(
-        _ frame: ShardMessage, to shard: ShardID, _ log: borrowing ShardLog,
-        into effects: inout EffectBuffer
-    ) {
-        send(frame, from: source(of: frame), to: shard, log, into: &effects)
-    }
-
-    private mutating func send(
-        _ frame: ShardMessage, from source: ShardID?, to shard: ShardID, _ log: borrowing ShardLog,
-        into effects: inout EffectBuffer
-    ) {
-        guard configuration.isReplicated else {
-            if log.isLocal(shard) {
-                localFrames.append(frame)
-            } else if let route = log.route(to: shard) {
-                effects.frames.append(OutboundFrame(to: route, shard: shard, frame: frame))
-            }
-            return
-        }
-        if source == shard || (has(.framesOfOneCoreEarly) && log.isLocal(shard)) {
-            localFrames.append(frame)
-        } else if let route = log.route(to: shard) {
-            // Shards on the same core have different backups, so even a message between them must
-            // wait until the sender's backups have its entries.
-            effects.frames.append(
-                OutboundFrame(
-                    to: route, shard: shard, frame: frame,
-                    stream: stream(of: source, frame, log)))
-        }
-    }
-
     /// The commit stream that a message waits on before it is sent.
-    ///
-    /// Messages about a pool that promises durability on disk also wait for the disk. A message
-    /// that moves units or confirms their arrival waits for the disk whatever the pool promises: if
-    /// all members of a shard restart, the shard loses what was only in memory, and no other shard
-    /// may have learned of that.
     package func stream(of source: ShardID?, _ frame: ShardMessage, _ log: borrowing ShardLog)
         -> UInt8
     {
-        guard let source else {
-            // A final sweep promises that its slices never get units back. That must hold even if
-            // state that was only in memory is lost.
-            return frame.isFinal ? CommitStream.all | CommitStream.andDisk : CommitStream.all
-        }
-        var flags = pools.find(pool(of: frame)).map { pools[$0].streamFlags } ?? 0
-        if frame.isCounted { flags = CommitStream.andDisk }
-        return log.shards[placement.localIndex(of: source)].stream | flags
+        messenger.stream(of: source, frame, pools, log)
     }
 
     package mutating func receive(
         _ frame: ShardMessage, _ log: inout ShardLog, into effects: inout EffectBuffer
     ) {
         // This core does not serve the message's shard. The sender will resend the message.
-        if let shard = shard(of: frame), !log.isLocal(shard) { return }
-        if small.packed.count > 0 { unpack(pool(of: frame), log) }
+        if let shard = messenger.shard(of: frame, pools), !log.isLocal(shard) { return }
+        if small.packed.count > 0 { unpack(frame.poolKey, log) }
         if let branch = frame.branch {
-            return receive(frame, atBranch: branch, &log, into: &effects)
+            if case .open(let definition, _, _) = frame,
+                !openBranch(definition, frame.poolKey, branch, &log, into: &effects)
+            {
+                return log.rejectFrame()
+            }
+            return treasuries.receive(
+                frame, atBranch: branch, pools, &messenger, &log, into: &effects)
         }
         switch frame {
         case .open(let definition, let slice, let control):
@@ -89,7 +35,7 @@ extension PoolMachine {
         case .allotment(let transfer): credited(transfer, &log, into: &effects)
         case .returnTaken(let key, let slice, let number):
             guard let place = place(key, slice, log) else { return }
-            unconfirmed.returnTaken(key, slice, number)
+            messenger.unconfirmed.returnTaken(key, slice, number)
             if place.isStock {
                 books[place.local].acknowledgeReturn(slot: place.slot, number: number)
                 sealStock(place.local, place.slot, &log, into: &effects)
@@ -104,14 +50,16 @@ extension PoolMachine {
         case .resolve(let key, let slice, let told):
             resolve(key, slice, told, &log, into: &effects)
         case .recall(let recall): sweep(recall, &log, into: &effects)
-        case .recallBranch, .outbox: refuseFrame(&log)
+        case .recallBranch, .outbox: log.rejectFrame()
         case .soldOut(let key, let soldOut): learn(key, soldOut, &log, into: &effects)
-        case .askWinners(let asked): tellWinners(asked, &log, into: &effects)
-        case .winners(let winners): learn(winners, &log)
+        case .askWinners(let asked):
+            let ready = winners.receive(asked, pools, slices, books, log)
+            sendWinners(ready, &log, into: &effects)
+        case .winners(let reply): rejections.learn(reply, &pools, &log)
         case .renew(let key, let part): repeatSoldOut(key, Int(part), &log, into: &effects)
         case .announce(let definition, let control, let closed):
             let key = PoolKey.of(definition.kind.family, definition.name)
-            guard EntryRules.problem(definition, control) == nil else { return refuseFrame(&log) }
+            guard EntryRules.problem(definition, control) == nil else { return log.rejectFrame() }
             let index = pools.add(definition, key: key, control: control)
             pools[index].isAnnounced = true
             show(index, log)
@@ -129,32 +77,16 @@ extension PoolMachine {
         }
     }
 
-    /// Counts and drops a message that no correct node would send. It must not reach the journal.
-    mutating func refuseFrame(_ log: inout ShardLog) { log.counters.errors &+= 1 }
-
     // MARK: At a slice
 
-    struct Place {
-        let pool: Int
-        let local: Int
-        let slot: Int
-        let isStock: Bool
-    }
-
-    func place(_ key: PoolKey, _ slice: UInt32, _ log: borrowing ShardLog) -> Place? {
+    func place(_ key: PoolKey, _ slice: UInt32, _ log: borrowing ShardLog) -> SlicePlace? {
         guard let pool = pools.find(key), Int(slice) < pools[pool].slots.count else { return nil }
         let slot = Int(pools[pool].slots[Int(slice)])
         guard slot >= 0 else { return nil }
         let local = placement.localIndex(of: placement.shard(of: key, slice: slice))
-        return Place(
+        return SlicePlace(
             pool: pool, local: local, slot: slot,
             isStock: pools[pool].definition.kind == .stock)
-    }
-
-    /// The index of the pool that a SKU's slice belongs to.
-    func pool(ofStock slot: Int, _ local: Int) -> Int? {
-        pools.find(
-            books[local].poolKey(slot: slot), slice: books[local].sliceNumber(slot: slot))?.pool
     }
 
     private mutating func opened(
@@ -163,20 +95,20 @@ extension PoolMachine {
     ) {
         let key = PoolKey.of(definition.kind.family, definition.name)
         // A home that has forgotten a pool may have created another of the same name. Reject it.
-        guard !isTaken(key, from: definition, log) else { return refuseFrame(&log) }
+        guard !isTaken(key, from: definition, log) else { return log.rejectFrame() }
         if let held = pools.find(key, slice: slice) {
-            guard pools[held.pool].definition == definition else { return refuseFrame(&log) }
+            guard pools[held.pool].definition == definition else { return log.rejectFrame() }
             show(held.pool, log)
         } else {
             let shard = placement.shard(of: key, slice: slice)
             guard openingProblem(definition, key, slice, control, shard) == nil else {
-                return refuseFrame(&log)
+                return log.rejectFrame()
             }
             let entry = Entry.sliceOpened(definition, slice: slice, control)
             let header = log.append(entry, to: shard, into: &effects)
             openSlice(definition, key, slice, control, header, log)
         }
-        tellTreasury(.opened(key, slice: slice), log, into: &effects)
+        messenger.tellTreasury(.opened(key, slice: slice), pools, log, into: &effects)
         controlled(key, slice, control, &log, into: &effects)
     }
 
@@ -248,7 +180,8 @@ extension PoolMachine {
             release(SliceName(pool: key, slice: slice), &log, into: &effects)
         }
         let version = max(control.version, known.version)
-        tellTreasury(.controlled(key, slice: slice, version: version), log, into: &effects)
+        messenger.tellTreasury(
+            .controlled(key, slice: slice, version: version), pools, log, into: &effects)
         guard control.closing || known.closing else { return }
         if place.isStock {
             sealStock(place.local, place.slot, &log, into: &effects)
@@ -281,7 +214,7 @@ extension PoolMachine {
                 slices[place.slot].isSealed
                     || !EntryRules.isSound(transfer.ranges, pools[place.pool].definition)
             {
-                return refuseFrame(&log)
+                return log.rejectFrame()
             }
             if transfer.number == next {
                 log.append(.sliceCredited(transfer), to: shard, into: &effects)
@@ -291,8 +224,8 @@ extension PoolMachine {
                 slices[place.slot].creditAgain(transfer)
             }
         }
-        tellTreasury(
-            .allotmentTaken(transfer.pool, slice: transfer.slice, number: transfer.number),
+        messenger.tellTreasury(
+            .allotmentTaken(transfer.pool, slice: transfer.slice, number: transfer.number), pools,
             log, into: &effects)
         serve(SliceName(pool: transfer.pool, slice: transfer.slice), &log, into: &effects)
         deny(place.pool, transfer.slice, log, into: &effects)
@@ -320,9 +253,7 @@ extension PoolMachine {
             notifyIfSealed(slot, &log)
         }
         guard let transfer = slices[slot].unacknowledgedReturn else { return }
-        unconfirmed.returned(transfer)
-        isUnconfirmed = true
-        tellTreasury(.returned(transfer), log, into: &effects)
+        messenger.sendReturn(transfer, pools, log, into: &effects)
     }
 
     mutating func sealStock(
@@ -335,9 +266,7 @@ extension PoolMachine {
             precondition(applied)
         }
         if let transfer = books[local].unacknowledgedReturn(slot: slot) {
-            unconfirmed.returned(transfer)
-            isUnconfirmed = true
-            tellTreasury(.returned(transfer), log, into: &effects)
+            messenger.sendReturn(transfer, pools, log, into: &effects)
         }
     }
 
@@ -351,7 +280,7 @@ extension PoolMachine {
             ? books[place.local].unacknowledgedReturn(slot: place.slot)
             : slices[place.slot].unacknowledgedReturn
         guard let transfer else { return }
-        tellTreasury(.returned(transfer), log, into: &effects)
+        messenger.tellTreasury(.returned(transfer), pools, log, into: &effects)
     }
 
     private mutating func report(
@@ -368,33 +297,50 @@ extension PoolMachine {
             place.isStock
             ? books[place.local].standing(slot: place.slot) : slices[place.slot].standing
         if log.spoken < ProtocolVersion.archiveOrders { standing.isArchived = false }
-        send(
+        messenger.send(
             .report(key, slice: slice, inquiry: inquiry, totals, standing),
-            to: placement.home(of: key), log, into: &effects)
+            to: placement.home(of: key), pools, log, into: &effects)
     }
 
     // MARK: At a treasury
+
+    /// - Returns: true if the branch exists on this core afterwards, with the same definition.
+    private mutating func openBranch(
+        _ definition: PoolDefinition, _ key: PoolKey, _ branch: UInt32, _ log: inout ShardLog,
+        into effects: inout EffectBuffer
+    ) -> Bool {
+        guard !isTaken(key, from: definition, log) else { return false }
+        if let (pool, _) = pools.treasury(key, seat: branch) {
+            return pools[pool].definition == definition
+        }
+        let shard = placement.shard(of: key, slice: branch)
+        let control = PoolControl(version: 1, terms: definition.initial)
+        guard treasuryProblem(definition, key, control, seat: branch, shard) == nil else {
+            return false
+        }
+        let header = log.append(
+            .branch(key, branch, .opened(definition)), to: shard, into: &effects)
+        let treasury = addTreasury(
+            definition, key: key, seat: branch, createdMs: header.timeMs, log)
+        treasuries.sendUnconfirmed(treasury, pools, &messenger, log, into: &effects)
+        return true
+    }
 
     private mutating func receive(
         _ frame: ShardMessage, from holder: UInt32, _ log: inout ShardLog,
         into effects: inout EffectBuffer
     ) {
-        unconfirmed.isStale = true
-        let key = pool(of: frame)
-        guard let (_, treasury) = pools.treasury(key, seat: seat(key, for: holder)),
+        messenger.unconfirmed.isStale = true
+        let key = frame.poolKey
+        guard let (_, treasury) = pools.treasury(key, seat: pools.seat(key, for: holder)),
             treasuries[treasury].has(holder)
         else { return }
         switch frame {
         case .opened: treasuries[treasury].confirmOpened(holder)
         case .controlled(_, _, let version): treasuries[treasury].confirm(holder, version: version)
         case .allotmentTaken(_, _, let number):
-            let wasOwed = treasuries[treasury].owesControl(to: holder)
-            treasuries[treasury].confirm(holder, allotment: number)
-            guard !wasOwed, treasuries[treasury].owesControl(to: holder) else { break }
-            tellHolder(
-                .control(key, slice: holder, treasuries[treasury].control), treasury, log,
-                into: &effects
-            )
+            treasuries.confirm(
+                allotment: number, from: holder, treasury, pools, &messenger, log, into: &effects)
         case .returned(let transfer): takeBack(transfer, treasury, &log, into: &effects)
         case .ask(let wish): asked(wish, treasury, &log, into: &effects)
         case .swept(let sweep): swept(sweep, treasury, &log, into: &effects)
@@ -403,35 +349,29 @@ extension PoolMachine {
             preconditionFailure("not a frame for a treasury")
         }
         if treasuries[treasury].isBranch {
-            tendBranch(treasury, &log, into: &effects)
+            treasuries.tendBranch(treasury, pools, &messenger, &log, into: &effects)
         } else {
-            allotToBranches(treasury, &log, into: &effects)
+            treasuries.allotToBranches(treasury, pools, &messenger, &log, into: &effects)
         }
     }
 
     private mutating func receiveAtHome(
         _ frame: ShardMessage, _ log: inout ShardLog, into effects: inout EffectBuffer
     ) {
-        unconfirmed.isStale = true
+        messenger.unconfirmed.isStale = true
         switch frame {
         case .freed(let key, let holder, let generation):
             guard let pool = pools.home(key), Holder.slice(holder) < pools[pool].definition.slices
             else { return }
             denied(holder, generation, pools[pool].treasury, &log, into: &effects)
-            allotToBranches(pools[pool].treasury, &log, into: &effects)
+            treasuries.allotToBranches(
+                pools[pool].treasury, pools, &messenger, &log, into: &effects)
         case .resolved(let key, let slice, let id):
             resolved(key, slice, id, &log, into: &effects)
         case .report(let key, let slice, let id, let totals, let standing):
-            guard let index = inquiries.firstIndex(where: { $0.id == id }),
-                treasuries[inquiries[index].treasury].pool == key
+            guard let inquiry = commands.noteReport(key, slice, id, totals, standing, treasuries)
             else { return }
-            inquiries[index].note(
-                slice, totals, standing, countsTwice: has(.reportCountedTwice))
-            if inquiries[index].missing == 0 {
-                let inquiry = inquiries[index]
-                if !has(.inquiryKept) { inquiries.remove(at: index) }
-                answer(inquiry, &log, into: &effects)
-            }
+            answer(inquiry, &log, into: &effects)
         case .open, .control, .allotment, .returnTaken, .recall, .recallBranch, .inquire, .resolve,
             .askWinners, .winners, .renew, .opened, .controlled, .allotmentTaken, .returned, .ask,
             .swept, .announce, .soldOut, .outbox:
@@ -443,32 +383,14 @@ extension PoolMachine {
         _ transfer: UnitTransfer, _ treasury: Int, _ log: inout ShardLog,
         into effects: inout EffectBuffer
     ) {
-        let home = placement.home(of: transfer.pool)
-        let isBranch = treasuries[treasury].isBranch
-        let link = treasuries[treasury][transfer.slice]
-        guard transfer.number <= link.returnNumber + 1 else { return }
-        let isNew = transfer.number == link.returnNumber + 1
-        if isNew {
-            guard treasuries[treasury].canApplyReturn(transfer),
-                EntryRules.isSound(transfer.ranges, treasuries[treasury].definition)
-            else { return refuseFrame(&log) }
-            if isBranch {
-                record(.tookBack(transfer), treasury, &log, into: &effects)
-            } else {
-                log.append(.poolTookBack(transfer), to: home, into: &effects)
-                treasuries[treasury].applyReturn(transfer)
-            }
-        } else if has(.returnTwice) {
-            treasuries[treasury].takeAgain(transfer)
-        }
-        tellHolder(
-            .returnTaken(transfer.pool, slice: transfer.slice, number: transfer.number),
-            treasury, log, into: &effects)
+        let isNew = treasuries.takeBack(transfer, treasury, pools, &messenger, &log, into: &effects)
+        guard let isNew else { return }
         if !transfer.final, !treasuries[treasury].control.closing {
             serveReturned(transfer, isNew: isNew, treasury, &log, into: &effects)
         }
-        guard !isBranch, treasuries[treasury].canClose else { return }
-        log.append(.poolClosed(transfer.pool), to: home, into: &effects)
+        guard !treasuries[treasury].isBranch, treasuries[treasury].canClose else { return }
+        log.append(
+            .poolClosed(transfer.pool), to: placement.home(of: transfer.pool), into: &effects)
         treasuries[treasury].applyClosed()
         announce(treasury, log, into: &effects)
     }
@@ -479,10 +401,10 @@ extension PoolMachine {
     ) {
         let part = treasuries[treasury].part(of: transfer.slice)
         withdraw(treasury, &log, into: &effects)
-        advanceWithdrawal(treasury, &log, into: &effects)
+        commands.advanceWithdrawal(treasury, &treasuries, pools, &messenger, &log, into: &effects)
         // A crash may have separated the return of a pool's only slice from its withdrawal.
         for rest in treasuries[treasury].dueAllotments() {
-            allotment(rest, treasury, &log, into: &effects)
+            treasuries.allotment(rest, treasury, pools, &messenger, &log, into: &effects)
         }
         if isNew, Holder.isBranch(transfer.slice) {
             let units = min(transfer.units, treasuries[treasury].parts[part].unallotted.count)
@@ -499,36 +421,13 @@ extension PoolMachine {
         let told = treasuries[treasury]
         let frame = ShardMessage.announce(told.definition, told.control, closed: told.isClosed)
         if isShared(treasury) {
-            tellEveryone(frame, from: placement.home(of: told.pool), log, into: &effects)
+            messenger.tellEveryone(
+                frame, from: placement.home(of: told.pool), pools, log, into: &effects)
         }
         guard let pool = pools.home(told.pool) else { return }
         show(pool, log)
         pools[pool].control = told.control
         pools.setClosed(pool, told.isClosed)
-    }
-
-    /// Sends each holder the messages that it has not confirmed.
-    mutating func sendUnconfirmed(
-        _ treasury: Int, _ log: borrowing ShardLog, into effects: inout EffectBuffer
-    ) {
-        watch(treasury)
-        let home = treasuries[treasury]
-        if home.isBranch { remindHome(treasury, log, into: &effects) }
-        for slice in home.holders where !home.isClosed {
-            let link = home[slice]
-            if !link.hasOpened {
-                let first = PoolControl(version: 1, terms: home.definition.initial)
-                tellHolder(
-                    .open(home.definition, slice: slice, first), treasury, log, into: &effects)
-            }
-            for allotment in link.inFlight {
-                tellHolder(.allotment(allotment), treasury, log, into: &effects)
-            }
-            if home.owesControl(to: slice) {
-                tellHolder(
-                    .control(home.pool, slice: slice, home.control), treasury, log, into: &effects)
-            }
-        }
     }
 }
 

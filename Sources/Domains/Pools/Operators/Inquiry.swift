@@ -1,0 +1,82 @@
+import EdgeCluster
+import EdgeMachine
+import EdgeMemory
+import EdgeTypes
+
+/// A query for the totals of every slice of a pool.
+struct Inquiry: Sendable {
+    var id: UInt64
+    var ticket: Ticket
+    var treasury: Int
+    var sinceNs: UInt64
+    /// True if this query repeats one whose results were not final.
+    var isAgain = false
+    private(set) var missing: Int
+    private var hasTold: [Bool]
+    private(set) var totals = SliceTotals()
+    /// The branches that have not reported yet, and the totals of those that have.
+    private(set) var branches: [UInt32]
+    private var ofBranches: [(branch: UInt32, totals: SliceTotals)] = []
+    /// The quarantined slices.
+    private(set) var lost: [QuarantinedSlice] = []
+    /// Slices whose claims or orders have left memory.
+    private(set) var archived = 0
+    /// The slices that hold quarantined units.
+    private var holding: [QuarantinedSlice] = []
+    /// The operator's decision that needs this query; nil for INFO.
+    var decision: Decision?
+
+    init(
+        id: UInt64, ticket: Ticket, treasury: Int, slices: Int, branches: [UInt32], isAgain: Bool,
+        sinceNs: UInt64
+    ) {
+        self.id = id
+        self.ticket = ticket
+        self.treasury = treasury
+        self.sinceNs = sinceNs
+        self.isAgain = isAgain
+        self.branches = branches
+        missing = slices + branches.count
+        hasTold = Array(repeating: false, count: slices)
+    }
+
+    func has(_ slice: UInt32) -> Bool { hasTold[Int(slice)] }
+
+    /// Records the report of a slice or branch. A duplicate report counts once.
+    mutating func note(
+        _ slice: UInt32, _ told: SliceTotals, _ standing: SliceStanding, countsTwice: Bool
+    ) {
+        if let place = branches.firstIndex(of: slice) {
+            branches.remove(at: place)
+            ofBranches.append((slice, told))
+            missing -= 1
+        }
+        guard Int(slice) < hasTold.count else { return }
+        let isNew = !hasTold[Int(slice)]
+        guard isNew || countsTwice else { return }
+        totals.add(told)
+        guard isNew else { return }
+        hasTold[Int(slice)] = true
+        missing -= 1
+        let named = QuarantinedSlice(slice: slice, quarantines: standing.quarantines)
+        if standing.isLost { lost.append(named) }
+        if standing.isArchived { archived += 1 }
+        if told.quarantined > 0 { holding.append(named) }
+    }
+
+    /// The units that branches can still allot (`held`) and those returned to them permanently
+    /// (`returned`). Branches that have made their final return to the home are left out.
+    func inBranches(of home: Treasury) -> SliceTotals {
+        ofBranches.filter { !home[$0.branch].isFinal }.reduce(into: SliceTotals()) {
+            $0.add($1.totals)
+        }
+    }
+
+    /// The slices that a decision is about.
+    func quarantined(_ resolution: Resolution) -> [QuarantinedSlice] {
+        switch resolution {
+        case .release: lost
+        case .retire: holding
+        }
+    }
+}

@@ -1,0 +1,340 @@
+import EdgeCluster
+import EdgeMachine
+import EdgeMemory
+import EdgeTypes
+
+/// A reply that waits until every slice has confirmed a pool's latest control and allotments, or,
+/// for CLOSE, until the pool stops granting everywhere.
+struct SettlingReply: Sendable {
+    var ticket: Ticket
+    var treasury: Int
+    var sinceNs: UInt64
+}
+
+/// A decision in progress, with the slices that have not applied it yet.
+struct PendingDecision: Sendable {
+    var id: UInt64
+    var ticket: Ticket
+    var treasury: Int
+    var sinceNs: UInt64
+    var decision: Decision
+    var slices: [QuarantinedSlice]
+}
+
+/// A `STOCK.WITHDRAW` that waits for slices to return units.
+struct PendingWithdrawal: Sendable {
+    var ticket: Ticket
+    var treasury: Int
+    var sinceNs: UInt64
+    var requestHash: UInt64
+    var actor: Text64
+    var progress: WithdrawalProgress
+}
+
+/// One core's operator commands that wait for slices: to confirm a change, to report their totals,
+/// to apply a decision about quarantined units, or to return units for a withdrawal.
+struct PendingCommands: ~Copyable {
+    private var settling: [SettlingReply] = []
+    private var inquiries: [Inquiry] = []
+    private var decisions: [PendingDecision] = []
+    /// At most one for each SKU.
+    private var withdrawals: [PendingWithdrawal] = []
+    private var nextInquiry: UInt64 = 1
+    private let settings: PoolSettings
+
+    /// How long a command waits for slices that do not reply.
+    private static let patienceNs: UInt64 = 10_000_000_000
+
+    init(_ settings: PoolSettings) { self.settings = settings }
+
+    /// The stream for replies to operators. They wait for all streams, because they are rare and
+    /// report on many shards. They also wait for the disk, whatever the pool promises its users, so
+    /// that a created pool survives a power loss on all members.
+    var stream: UInt8 {
+        guard settings.isReplicated else { return CommitStream.disk }
+        return settings.has(.operatorsBeforeDisk)
+            ? CommitStream.all : CommitStream.all | CommitStream.andDisk
+    }
+
+    var count: Int { settling.count + inquiries.count + decisions.count + withdrawals.count }
+
+    var tickets: [Ticket] {
+        settling.map(\.ticket) + inquiries.map(\.ticket) + decisions.map(\.ticket)
+            + withdrawals.map(\.ticket)
+    }
+
+    /// True while a command other than a withdrawal waits for the treasury.
+    func isWaiting(for treasury: Int) -> Bool {
+        settling.contains { $0.treasury == treasury }
+            || inquiries.contains { $0.treasury == treasury }
+            || decisions.contains { $0.treasury == treasury }
+    }
+
+    // MARK: Confirmations
+
+    /// Makes a request's reply wait until the treasury's slices have confirmed its changes.
+    mutating func awaitSettled(
+        _ request: Request, _ treasury: Int, _ messenger: inout PoolMessenger,
+        _ log: borrowing ShardLog
+    ) {
+        messenger.unconfirmed.isPending = true
+        settling.append(
+            SettlingReply(ticket: request.ticket, treasury: treasury, sinceNs: log.now.monotonicNs))
+    }
+
+    /// Replies to the commands whose pools have settled.
+    mutating func replySettled(_ treasuries: borrowing Treasuries, into effects: inout EffectBuffer)
+    {
+        guard !settling.isEmpty else { return }
+        let stream = self.stream
+        settling.removeAll { reply in
+            guard treasuries[reply.treasury].isSettled else { return false }
+            effects.replies.append(Reply(ticket: reply.ticket, shape: .ok, stream: stream))
+            return true
+        }
+    }
+
+    // MARK: Queries
+
+    /// Numbers queries from the time on, so that no reply to an earlier process or primary matches.
+    mutating func skipInquiryIDs(nowMs: UnixMs) {
+        nextInquiry = max(nextInquiry, UInt64(clamping: nowMs) << 20 | 1)
+    }
+
+    /// Begins a query for the totals of all slices of a pool.
+    mutating func inquire(
+        _ ticket: Ticket, _ treasury: Int, isAgain: Bool = false, for decision: Decision? = nil,
+        _ treasuries: borrowing Treasuries, _ pools: borrowing PoolTable,
+        _ messenger: inout PoolMessenger, _ log: borrowing ShardLog,
+        into effects: inout EffectBuffer
+    ) {
+        messenger.unconfirmed.isPending = true
+        var inquiry = Inquiry(
+            id: nextInquiry, ticket: ticket, treasury: treasury,
+            slices: Int(treasuries[treasury].definition.slices),
+            branches: treasuries[treasury].parts.compactMap(\.branch), isAgain: isAgain,
+            sinceNs: log.now.monotonicNs)
+        inquiry.decision = decision
+        inquiries.append(inquiry)
+        nextInquiry += 1
+        ask(inquiry, treasuries, pools, &messenger, log, into: &effects)
+    }
+
+    /// Queries the slices and branches that have not reported yet.
+    private func ask(
+        _ inquiry: Inquiry, _ treasuries: borrowing Treasuries, _ pools: borrowing PoolTable,
+        _ messenger: inout PoolMessenger, _ log: borrowing ShardLog,
+        into effects: inout EffectBuffer
+    ) {
+        let key = treasuries[inquiry.treasury].pool
+        let slices = 0..<treasuries[inquiry.treasury].definition.slices
+        for slice in slices.filter({ !inquiry.has($0) }) + inquiry.branches {
+            messenger.send(
+                .inquire(key, slice: slice, inquiry: inquiry.id),
+                to: log.placement.shard(of: key, slice: slice), pools, log, into: &effects)
+        }
+    }
+
+    /// Records a slice's report.
+    ///
+    /// - Returns: the query if all of its reports have arrived.
+    mutating func noteReport(
+        _ key: PoolKey, _ slice: UInt32, _ id: UInt64, _ totals: SliceTotals,
+        _ standing: SliceStanding, _ treasuries: borrowing Treasuries
+    ) -> Inquiry? {
+        guard let index = inquiries.firstIndex(where: { $0.id == id }),
+            treasuries[inquiries[index].treasury].pool == key
+        else { return nil }
+        let countsTwice = settings.has(.reportCountedTwice)
+        inquiries[index].note(slice, totals, standing, countsTwice: countsTwice)
+        guard inquiries[index].missing == 0 else { return nil }
+        return settings.has(.inquiryKept) ? inquiries[index] : inquiries.remove(at: index)
+    }
+
+    // MARK: Decisions
+
+    /// True while a RESOLVE with this request id is under way.
+    func isResolving(_ treasury: Int, requestHash: UInt64) -> Bool {
+        inquiries.contains { $0.treasury == treasury && $0.decision?.requestHash == requestHash }
+            || decisions.contains {
+                $0.treasury == treasury && $0.decision.requestHash == requestHash
+            }
+    }
+
+    /// Sends a journaled decision to its slices, and waits for them.
+    mutating func begin(
+        _ pending: PendingDecision, _ treasuries: borrowing Treasuries,
+        _ pools: borrowing PoolTable, _ messenger: inout PoolMessenger, _ log: borrowing ShardLog,
+        into effects: inout EffectBuffer
+    ) {
+        messenger.unconfirmed.isPending = true
+        decisions.append(pending)
+        tell(pending, treasuries, pools, &messenger, log, into: &effects)
+    }
+
+    /// Sends a decision to the slices that have not applied it yet.
+    private func tell(
+        _ pending: PendingDecision, _ treasuries: borrowing Treasuries,
+        _ pools: borrowing PoolTable, _ messenger: inout PoolMessenger, _ log: borrowing ShardLog,
+        into effects: inout EffectBuffer
+    ) {
+        let key = treasuries[pending.treasury].pool
+        for target in pending.slices {
+            let told = Resolve(
+                inquiry: pending.id, quarantines: target.quarantines,
+                resolution: pending.decision.resolution, actor: pending.decision.actor)
+            messenger.send(
+                .resolve(key, slice: target.slice, told),
+                to: log.placement.shard(of: key, slice: target.slice), pools, log, into: &effects)
+        }
+    }
+
+    /// Records that a slice has applied a decision.
+    ///
+    /// - Returns: the decision if all of its slices have applied it.
+    mutating func noteResolved(
+        _ key: PoolKey, _ slice: UInt32, _ id: UInt64, _ treasuries: borrowing Treasuries
+    ) -> PendingDecision? {
+        guard let index = decisions.firstIndex(where: { $0.id == id }),
+            treasuries[decisions[index].treasury].pool == key
+        else { return nil }
+        decisions[index].slices.removeAll { $0.slice == slice }
+        return decisions[index].slices.isEmpty ? decisions.remove(at: index) : nil
+    }
+
+    // MARK: Withdrawals
+
+    func isWithdrawing(from treasury: Int) -> Bool {
+        withdrawals.contains { $0.treasury == treasury }
+    }
+
+    mutating func add(_ withdrawal: PendingWithdrawal) {
+        precondition(!isWithdrawing(from: withdrawal.treasury))
+        withdrawals.append(withdrawal)
+    }
+
+    /// Withdraws what the treasury holds, if a request is waiting. Then replies, or recalls more.
+    mutating func advanceWithdrawal(
+        _ treasury: Int, _ treasuries: inout Treasuries, _ pools: borrowing PoolTable,
+        _ messenger: inout PoolMessenger, _ log: inout ShardLog, into effects: inout EffectBuffer
+    ) {
+        guard let index = withdrawals.firstIndex(where: { $0.treasury == treasury }) else { return }
+        if !treasuries[treasury].control.closing {
+            takeUnallotted(index, &treasuries, &log, into: &effects)
+        }
+        let progress = withdrawals[index].progress
+        if progress.isDone || treasuries[treasury].control.closing {
+            treasuries[treasury].unitsToWithdraw = 0
+            let ticket = withdrawals.remove(at: index).ticket
+            return effects.answer(ticket, .integer(progress.taken), stream: stream)
+        }
+        treasuries[treasury].unitsToWithdraw = progress.wanted - progress.taken
+        messenger.unconfirmed.isPending = true
+        for part in treasuries[treasury].holding {
+            treasuries.seekRound(
+                DryPart(treasury: treasury, part: part), pools, &messenger, &log, into: &effects)
+        }
+    }
+
+    private mutating func takeUnallotted(
+        _ index: Int, _ treasuries: inout Treasuries, _ log: inout ShardLog,
+        into effects: inout EffectBuffer
+    ) {
+        let pending = withdrawals[index]
+        let treasury = pending.treasury
+        let lacking = pending.progress.wanted - pending.progress.taken
+        let units = min(lacking, treasuries[treasury].unallotted)
+        let isDone =
+            units == lacking || treasuries[treasury].definition.slices == 1
+            || treasuries[treasury].areSlicesEmpty
+        // The first step is journaled even without units, so that it claims the request id.
+        guard units > 0 || isDone || treasuries[treasury].request(pending.requestHash) == nil
+        else { return }
+        let step = StockWithdrawal(
+            pool: treasuries[treasury].pool, units: units, wanted: pending.progress.wanted,
+            isDone: isDone, requestHash: pending.requestHash, actor: pending.actor)
+        log.append(.stockWithdrawn(step), to: log.placement.home(of: step.pool), into: &effects)
+        treasuries[treasury].apply(step)
+        withdrawals[index].progress.taken += units
+        withdrawals[index].progress.isDone = isDone
+    }
+
+    /// Fails the waiting withdrawals that match. The units that they have taken stay out.
+    private mutating func abandonWithdrawals(
+        _ reason: String, _ treasuries: inout Treasuries, into effects: inout EffectBuffer,
+        where matches: (PendingWithdrawal) -> Bool
+    ) {
+        for pending in withdrawals where matches(pending) {
+            treasuries[pending.treasury].unitsToWithdraw = 0
+            effects.fail(
+                pending.ticket, .unknown,
+                "\(reason), and some units may be withdrawn; retry with the same request id",
+                waits: false)
+        }
+        withdrawals.removeAll(where: matches)
+    }
+
+    // MARK: Resends and failures
+
+    /// Resends queries and decisions to the slices that have not replied.
+    func resend(
+        _ treasuries: borrowing Treasuries, _ pools: borrowing PoolTable,
+        _ messenger: inout PoolMessenger, _ log: borrowing ShardLog,
+        into effects: inout EffectBuffer
+    ) {
+        for inquiry in inquiries {
+            ask(inquiry, treasuries, pools, &messenger, log, into: &effects)
+        }
+        for pending in decisions {
+            tell(pending, treasuries, pools, &messenger, log, into: &effects)
+        }
+    }
+
+    /// Fails the commands that have waited `patienceNs` for slices to reply.
+    mutating func failOverdue(
+        _ treasuries: inout Treasuries, _ log: inout ShardLog, into effects: inout EffectBuffer
+    ) {
+        let nowNs = log.now.monotonicNs
+        func isOver(_ sinceNs: UInt64) -> Bool { nowNs &- sinceNs >= Self.patienceNs }
+        for reply in settling where isOver(reply.sinceNs) {
+            log.counters.errors &+= 1
+            effects.fail(reply.ticket, .unknown, "taken; not every slice has confirmed it")
+        }
+        settling.removeAll { isOver($0.sinceNs) }
+        for inquiry in inquiries where isOver(inquiry.sinceNs) {
+            log.counters.errors &+= 1
+            effects.fail(inquiry.ticket, .tryAgain, "\(inquiry.missing) slices do not answer")
+        }
+        inquiries.removeAll { isOver($0.sinceNs) }
+        for pending in decisions where isOver(pending.sinceNs) {
+            log.counters.errors &+= 1
+            effects.fail(pending.ticket, .unknown, "taken; not every slice has done it")
+        }
+        decisions.removeAll { isOver($0.sinceNs) }
+        abandonWithdrawals("not every slice has replied", &treasuries, into: &effects) {
+            isOver($0.sinceNs)
+        }
+    }
+
+    /// Fails the commands that wait for a treasury that this core no longer serves.
+    mutating func failAll(
+        of treasury: Int, _ treasuries: inout Treasuries, into effects: inout EffectBuffer
+    ) {
+        let detail = "the pool's home is on the move"
+        for reply in settling where reply.treasury == treasury {
+            effects.fail(reply.ticket, .unknown, detail, waits: false)
+        }
+        settling.removeAll { $0.treasury == treasury }
+        for inquiry in inquiries where inquiry.treasury == treasury {
+            effects.fail(inquiry.ticket, .tryAgain, detail, waits: false)
+        }
+        inquiries.removeAll { $0.treasury == treasury }
+        for pending in decisions where pending.treasury == treasury {
+            effects.fail(pending.ticket, .unknown, detail, waits: false)
+        }
+        decisions.removeAll { $0.treasury == treasury }
+        abandonWithdrawals("the SKU's home is moving", &treasuries, into: &effects) {
+            $0.treasury == treasury
+        }
+    }
+}
