@@ -291,6 +291,8 @@ struct RejectionFilters: ~Copyable {
             door.filter = nil
             list[index] = door
             if sizeBytes + filter.sizeBytes > Limits.winnersBytesPerCore { evictIdle(&pools, log) }
+            // A late reply can evict its own entry, whose index is then free for another slice.
+            guard list[index] != nil else { return }
             guard sizeBytes + filter.sizeBytes <= Limits.winnersBytesPerCore else { return }
             sizeBytes += filter.sizeBytes
             door.filter = filter
