@@ -27,6 +27,7 @@ public import StrictYAML
 ///     upgrade: 11       # nodes begin with this protocol (true: the oldest); a restart upgrades
 ///     rooms: {count: 3, viewers: 24} # live rooms beside the pools; needs a cluster
 ///     domains: [locks, timers, rates] # their clients run beside the pools; needs a cluster
+///     extras: [corrections, text-users] # what clients send besides their usual requests
 ///     faults: {from: 500ms, until: 20s, most: 3, only: [crash], without: [bitRot]}
 ///     links: {users: mobile, back-ends: crossZone, mobile: {log-normal: {median: 30ms, sigma: 1}}}
 ///
@@ -197,6 +198,9 @@ public enum FaultScenarioFile {
         if let domains = map.optional("domains") {
             scenario.domains = try domains.words()
             if let problem = DomainWorkloads.problem(scenario) { throw domains.error(problem) }
+        }
+        if let extras = map.optional("extras") {
+            scenario.extras = try extras.list { item throws(StrictYAMLError) in try item.choice() }
         }
         if let links = map.optional("links") { scenario.links = try Self.links(links) }
         return scenario

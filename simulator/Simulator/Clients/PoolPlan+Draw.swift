@@ -47,6 +47,8 @@ extension PoolPlan {
                 closesAfterNs += 1_000_000
             }
             plan.closesAfterNs = closesAfterNs
+        } else if scenario.has(.relativeTimes), plan.opensAfterNs == nil, below(3, 25) == 0 {
+            plan.lifeSeconds = Int64(5 + below(120, 26))
         }
         return plan
     }
@@ -105,6 +107,7 @@ extension PoolPlan {
         for (keyword, after) in [("OPENS", opensAfterNs), ("CLOSES", closesAfterNs)] {
             if let after { words += [keyword, "\(openingMs + Int64(after / 1_000_000))"] }
         }
+        if let lifeSeconds, closesAfterNs == nil { words += ["CLOSES", "+\(lifeSeconds)s"] }
         return words
     }
 

@@ -22,6 +22,8 @@ public struct PoolPlan: Sendable {
     /// Offsets to the scenario's opening; nil: open from the beginning, no end.
     public var opensAfterNs: UInt64?
     public var closesAfterNs: UInt64?
+    /// Without `closesAfterNs`: the pool closes so many seconds after its creation.
+    var lifeSeconds: Int64?
     /// nil: the node draws it.
     public var seed: Bits256?
 

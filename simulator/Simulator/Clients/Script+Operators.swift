@@ -11,7 +11,7 @@ extension Script {
         world.random.happens(probability, .operators, UInt64(pool.index), what)
     }
 
-    private func command(
+    func command(
         _ kind: OperationKind, _ pool: PoolPlan, _ words: [String], _ request: String = ""
     ) -> Operation {
         var operation = Operation(

@@ -6,6 +6,8 @@ final class Script {
     unowned let world: World
     /// Payments of each user so far.
     private var payments: [Int: Int] = [:]
+    /// The price of a unit that each order was made at, by pool and order.
+    private var prices: [Int: [String: Fen]] = [:]
 
     init(world: World) { self.world = world }
 
@@ -48,7 +50,7 @@ final class Script {
             : grab(pool, user, "v\(visit)")
     }
 
-    private func operation(_ kind: OperationKind, _ pool: PoolPlan, _ actor: Int) -> Operation {
+    func operation(_ kind: OperationKind, _ pool: PoolPlan, _ actor: Int) -> Operation {
         var operation = Operation(
             id: -1, kind: kind, pool: pool.index, node: pool.node, actor: actor)
         operation.user = UserID(max(0, actor)) + 1
@@ -57,7 +59,7 @@ final class Script {
 
     func grab(_ pool: PoolPlan, _ user: Int, _ request: String) -> Operation {
         var grab = operation(.grab, pool, user)
-        grab.words = ["RAIN.GRAB", pool.name, "\(grab.user)"]
+        grab.words = ["RAIN.GRAB", pool.name, id(of: grab)]
         if pool.usesRequests {
             grab.request = request
             grab.words.append(request)
@@ -70,9 +72,17 @@ final class Script {
         var reserve = operation(.reserve, pool, user)
         reserve.request = request
         reserve.quantity = quantity
-        reserve.words = ["STOCK.RESERVE", pool.name, "\(reserve.user)", "\(quantity)", request]
+        reserve.words = ["STOCK.RESERVE", pool.name, id(of: reserve), "\(quantity)", request]
         reserve.words += region(pool, user)
         return reserve
+    }
+
+    private func id(of operation: Operation) -> String {
+        UserSpelling.id(of: operation.user, world.scenario)
+    }
+
+    private func totalFen(_ order: String, _ of: Operation) -> Fen {
+        (prices[of.pool]?[order] ?? world.pools[of.pool].amountFen) * of.quantity
     }
 
     private func region(_ pool: PoolPlan, _ user: Int) -> [String] {
@@ -87,13 +97,18 @@ final class Script {
         pay.request = "p\(of.actor)-\(number)"
         pay.fen = fen
         pay.quantity = of.quantity
-        pay.words = ["ORDER.PAY", order, pay.request, "\(fen)"]
+        pay.isWrongAmount = fen != totalFen(order, of)
+        pay.words = ["ORDER.PAY", order, pay.request]
+        // Without an amount, a payment is of the order's own price.
+        if !world.scenario.has(.corrections) || pay.isWrongAmount || number % 3 != 0 {
+            pay.words.append("\(fen)")
+        }
         return pay
     }
 
     /// What comes for an order after its SKU is closed: a payment, the same again, refunds.
     func late(_ order: String, _ of: Operation, phase: World.Phase) -> [Operation] {
-        let total = world.pools[of.pool].amountFen * of.quantity
+        let total = totalFen(order, of)
         let what = 100 + UInt64(phase.rawValue)
         var wanted = [pay(order, of, total), pay(order, of, total)]
         if happens(0.5, of.key, what) { wanted.append(wanted[0]) }
@@ -111,6 +126,11 @@ final class Script {
                 "ORDER.REFUND", refund.order, refund.request, "\(refund.fen)", "RESTOCK",
                 "\(refund.quantity)",
             ]
+            if number == 1, world.scenario.has(.namedRefunds),
+                let bought = world.histories[of.node].order(order)?.payment, !bought.isEmpty
+            {
+                refund.name(bought.description)
+            }
             wanted.append(refund)
         }
         return wanted
@@ -137,8 +157,11 @@ final class Script {
         case .info: informed(operation, answer, clients)
         case .create: created(operation, clients)
         case .resolve: resolved(operation, answer, clients)
-        case .claims, .orders, .createOther, .warm, .pause, .resume, .alter, .close: break
+        case .claims, .orders, .createOther, .warm, .pause, .resume, .alter, .close, .withdraw,
+            .extend, .orderInfo:
+            break
         }
+        followWithExtras(operation, answer, clients)
     }
 
     /// The same again, some time later.
@@ -199,7 +222,12 @@ final class Script {
             return clients.later(again, at: world.nowNs + draw(4_000_000_000, id, 2))
         }
         if happens(0.3, id, 3) { repeats(operation, 4, clients) }
-        let total = pool.amountFen * operation.quantity
+        if world.scenario.has(.corrections) {
+            // The shop knows what it has charged. `TermsOracle` judges that price.
+            prices[pool.index, default: [:]][order] =
+                world.histories[operation.node].order(order)?.priceFen
+        }
+        let total = totalFen(order, operation)
         let holdNs = UInt64(pool.holdMs) * 1_000_000
         switch draw(100, id, 5) {
         case 0..<45:
@@ -250,12 +278,15 @@ final class Script {
             "ORDER.REFUND", refund.order, refund.request, "\(refund.fen)", "RESTOCK",
             "\(refund.quantity)",
         ]
+        if world.scenario.has(.namedRefunds), happens(0.5, id, 11) {
+            refund.name(operation.request)
+        }
         clients.later(refund, at: world.nowNs + draw(3_000_000_000, id, 10))
     }
 
     private func cancelled(_ operation: Operation, _ clients: Clients) {
         guard happens(0.3, operation.key, 1) else { return }
-        let total = world.pools[operation.pool].amountFen * operation.quantity
+        let total = totalFen(operation.order, operation)
         clients.later(
             pay(operation.order, operation, total),
             at: world.nowNs + draw(2_000_000_000, operation.key, 2))
@@ -265,7 +296,7 @@ final class Script {
     func read(_ operation: Operation) -> Operation {
         let pool = world.pools[operation.pool]
         var read = self.operation(pool.isStock ? .orders : .claims, pool, operation.actor)
-        read.words = [pool.isStock ? "STOCK.ORDERS" : "RAIN.CLAIMS", pool.name, "\(read.user)"]
+        read.words = [pool.isStock ? "STOCK.ORDERS" : "RAIN.CLAIMS", pool.name, id(of: read)]
         read.words += region(pool, read.actor)
         return read
     }
@@ -276,11 +307,12 @@ final class Script {
         switch operation.kind {
         case .grab: return outcome == "granted" || outcome == "repeat"
         case .reserve: return outcome == "reserved" || outcome == "repeat"
-        case .pay: return answer.errorCode == nil
+        case .pay, .withdraw, .extend, .orderInfo: return answer.errorCode == nil
         case .refund: return outcome == "refunded"
         case .refill, .create: return answer.text == "OK"
+        case .alter: return answer.text == "OK" && world.scenario.extras != nil
         case .claims, .orders, .cancel, .createOther, .warm, .info, .pause, .resume,
-            .alter, .close, .resolve:
+            .close, .resolve:
             return false
         }
     }

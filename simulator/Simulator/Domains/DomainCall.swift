@@ -18,17 +18,20 @@ struct DomainCall {
 
     /// For traces and failures.
     let text: String
+    let name: DeclaredName
     let work: Work
 
-    /// A viewer's call or a provider's callback.
+    /// A viewer's call or a provider's callback. `text` begins with the name of the viewer's method.
     init(_ text: String, procedure: @escaping () throws -> any Procedure) {
         self.text = text
+        name = .method(String(text.prefix { $0 != " " }))
         work = .procedure(procedure)
     }
 
     /// A command of a domain or of the pools.
     init(_ words: [String], _ world: World) {
         text = words.joined(separator: " ")
+        name = .command(words[0].lowercased())
         guard let command = Self.commands.first(where: { $0.spec.name == words[0] }) else {
             let (request, payload) = Self.parsePoolCommand(words, world)
             work = .request(request, payload)

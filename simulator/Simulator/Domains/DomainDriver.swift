@@ -83,6 +83,7 @@ final class DomainDriver {
         guard node.isRunning, node.acceptsConnections else { return }
         let core = Int(below(UInt64(node.cores.count)))
         guard !node.cores[core].isHeldBack else { return }
+        world.received.insert(call.name)
         calls[number].watcher?.delivered()
         switch call.work {
         case .request(let request, let payload):

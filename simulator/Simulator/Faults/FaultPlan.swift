@@ -50,10 +50,12 @@ public struct FaultPlan: Sendable, Hashable, Codable {
         }
     }
 
-    /// The domains serve only once every node is upgraded. So in a run with domains an operator restarts
-    /// the nodes in turn, during the first half of the faults.
+    /// Domains and extras are served only once every node is upgraded. So in a run with either an
+    /// operator restarts the nodes in turn, during the first half of the faults.
     private static func rollingUpgrade(_ window: Range<UInt64>, _ scenario: Scenario) -> [Fault] {
-        guard scenario.isUpgraded, scenario.domains != nil else { return [] }
+        guard scenario.isUpgraded, scenario.domains != nil || scenario.extras != nil else {
+            return []
+        }
         let turnNs = (window.upperBound - window.lowerBound) / 2 / UInt64(scenario.nodes)
         return (0..<scenario.nodes).map { node in
             let startNs = window.lowerBound + turnNs * UInt64(node) + turnNs / 2

@@ -58,6 +58,7 @@ extension SimulatedNode {
         guard case .command(let end, false) = decoded, end == bytes.count,
             let command = PoolCommand.named(bytes.span.bytes, arguments)
         else { preconditionFailure("a client wrote what is no command") }
+        world.received.insert(.command(command.declaration.spec.name))
         let request = command.parse(bytes.span.bytes, arguments, ticket: ticket, actor: "operator")
         switch request {
         case .request(let request): cores[core].batch.requests.append(request)

@@ -208,6 +208,7 @@ final class SimulatedNode {
             mutant: world.mutant,
             configure: {
                 $0.poolWrapper = FaultyPools(world.mutant)
+                if let defect = world.poolDefect { $0.poolWrapper = DefectivePools(defect: defect) }
                 $0.domains = DomainWorkloads.domains(
                     faulty: world.faultyDomain, walletDefect: world.walletDefect,
                     wallets: world.scenario.walletSettings)

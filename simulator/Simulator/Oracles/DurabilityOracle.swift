@@ -75,7 +75,8 @@ final class DurabilityOracle: Oracle {
             let history = world.histories[plan.node]
             let mayBeLost = world.mayHaveLost(plan)
             if history.isGone || mayBeLost { continue }
-            let found = history.fold.user(key.user, of: plan.key)?.packets ?? 0
+            let user = UserSpelling.name(of: key.user, world.scenario).storedNumber
+            let found = history.fold.user(user, of: plan.key)?.packets ?? 0
             let told = Int64(packets[key]?.count ?? 0)
             if found < told {
                 return world.fail(

@@ -18,6 +18,9 @@ final class HoldsOracle: Oracle {
 
     /// When a reservation was first asked for.
     private var askedNs: [Request: UInt64] = [:]
+    private let operators: OperatorLog
+
+    init(_ operators: OperatorLog) { self.operators = operators }
 
     func asked(_ world: World, _ operation: Operation) {
         guard operation.kind == .reserve else { return }
@@ -38,12 +41,15 @@ final class HoldsOracle: Oracle {
         let request = Request(
             pool: operation.pool, user: operation.user, request: operation.request)
         let sinceNs = outcome == "reserved" ? sentNs : askedNs[request] ?? 0
-        let times = world.histories[operation.node].timeMs(order.shard, since: sinceNs)
-        if !times.contains(expiresMs - plan.holdMs) {
+        let history = world.histories[operation.node]
+        let times = history.timeMs(order.shard, since: sinceNs)
+        let firstMs = history.firstExpiresMs(id, shown: expiresMs, since: sentNs)
+        let holds = operators.values(.hold, operation.pool, since: sinceNs)
+        if !holds.contains(where: { times.contains(firstMs - $0 * 1_000) }) {
             world.fail(
                 name,
                 "\(plan.name), user \(operation.user), order \(id): held until \(expiresMs), "
-                    + "\(plan.holdMs) ms from \(times)")
+                    + "\(holds) s from \(times)")
         }
     }
 

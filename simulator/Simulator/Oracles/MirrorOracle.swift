@@ -206,10 +206,11 @@ final class MirrorOracle: Oracle {
         let control = pool.standing.control
         // Of a rain, fen are not units.
         let taken = sums[0] + (family == .stock ? sums[1] : 0) + sums[2] + sums[3]
-        let left = pool.treasury.funded - taken
+        let left = pool.treasury.units - taken
+        let amountFen = control.offer?.priceFen ?? pool.definition.amountFen
         var expected: [(String, String)] = [
-            (family == .rain ? "count" : "units", "\(pool.treasury.funded)"),
-            (family == .rain ? "amount" : "price", "\(pool.definition.amountFen)"),
+            (family == .rain ? "count" : "units", "\(pool.treasury.units)"),
+            (family == .rain ? "amount" : "price", "\(amountFen)"),
             (family == .rain ? "remaining" : "available", "\(left)"),
             ("state", pool.standing.word), ("slices", "\(pool.definition.slices)"),
             ("opens", "\(control.terms.opensMs)"), ("closes", "\(control.terms.closesMs)"),

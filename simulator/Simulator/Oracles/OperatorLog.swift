@@ -1,3 +1,4 @@
+import EdgeMemory
 import EdgeTypes
 
 /// What operators asked of pools and were told, and so which terms can have been in force when.
@@ -10,6 +11,11 @@ final class OperatorLog: Oracle {
         case opens = "OPENS"
         case closes = "CLOSES"
         case limit = "LIMIT"
+        case price = "PRICE"
+        /// In seconds.
+        case hold = "HOLD"
+
+        fileprivate var place: Int { Self.allCases.firstIndex(of: self) ?? 0 }
     }
 
     /// One value: asked for at some time, and surely in force everywhere once that was heard.
@@ -24,6 +30,8 @@ final class OperatorLog: Oracle {
         var changes: [[Change]]
         var firstNs: [OperationKind: UInt64] = [:]
         var createdNs = UInt64.max
+        /// Alterations with a relative time, whose value is known once they take effect.
+        var relatives: [Operation] = []
     }
 
     private var pools: [Pool] = []
@@ -31,11 +39,11 @@ final class OperatorLog: Oracle {
     private func prepare(_ world: World) {
         guard pools.isEmpty else { return }
         pools = world.pools.map { plan in
-            let terms = plan.terms(world.scenario)
-            let initial = [terms.opensMs, terms.closesMs, Int64(terms.limit)]
+            let control = PoolControl(version: 1, terms: plan.terms(world.scenario))
             return Pool(
-                changes: initial.map {
-                    [Change(request: "", value: $0, askedNs: 0, heardNs: 0)]
+                changes: Term.allCases.map { term in
+                    if term == .closes, plan.lifeSeconds != nil { return [] }
+                    return [Change(request: "", value: control[term, plan], askedNs: 0, heardNs: 0)]
                 })
         }
     }
@@ -46,7 +54,12 @@ final class OperatorLog: Oracle {
         if pools[index].firstNs[operation.kind] == nil {
             pools[index].firstNs[operation.kind] = world.nowNs
         }
-        guard operation.kind == .alter else { return }
+        guard operation.kind == .alter, !operation.reusesRequest else { return }
+        if operation.retryOf == nil,
+            Term.allCases.contains(where: { operation.delayMs(of: $0) != nil })
+        {
+            pools[index].relatives.append(operation)
+        }
         for (number, term) in Term.allCases.enumerated() {
             guard let value = operation.value(of: term) else { continue }
             let isKnown = pools[index].changes[number].contains {
@@ -55,6 +68,32 @@ final class OperatorLog: Oracle {
             guard !isKnown else { continue }
             pools[index].changes[number].append(
                 Change(request: operation.request, value: value, askedNs: world.nowNs))
+        }
+    }
+
+    /// A relative time counts from the moment at which its command takes effect.
+    func wrote(_ world: World, _ node: Int, _ header: EntryHeader, _ entry: Entry) {
+        prepare(world)
+        let history = world.histories[node]
+        switch entry {
+        case .poolCreated(let definition, _):
+            guard let pool = history.number(of: .of(definition.kind.family, definition.name)),
+                let seconds = world.pools[pool].lifeSeconds
+            else { return }
+            let value = header.timeMs + seconds * 1_000
+            pools[pool].changes[Term.closes.place].append(
+                Change(request: "", value: value, askedNs: 0, heardNs: 0))
+        case .poolControlled(let key, _, let requestHash, _, _):
+            guard let pool = history.number(of: key),
+                let asked = pools[pool].relatives.first(where: { $0.requestHash == requestHash })
+            else { return }
+            for term in Term.allCases {
+                guard let delayMs = asked.delayMs(of: term) else { continue }
+                let value = world.nodes[node].now.wallMs + delayMs
+                pools[pool].changes[term.place].append(
+                    Change(request: asked.request, value: value, askedNs: asked.startedNs))
+            }
+        default: break
         }
     }
 
@@ -85,7 +124,7 @@ final class OperatorLog: Oracle {
     /// The values of a term that some slice can have gone by at some moment after `ns`, up to now:
     /// all that were asked for, but those that another one had replaced everywhere by then.
     func values(_ term: Term, _ pool: Int, since ns: UInt64) -> [Int64] {
-        let changes = pools[pool].changes[Term.allCases.firstIndex(of: term) ?? 0]
+        let changes = pools[pool].changes[term.place]
         return changes.filter { change in
             !changes.contains { $0.askedNs > change.heardNs && $0.heardNs <= ns }
         }.map(\.value)
@@ -93,7 +132,7 @@ final class OperatorLog: Oracle {
 
     /// All values that anybody ever asked for.
     func allValues(_ term: Term, _ pool: Int) -> [Int64] {
-        pools[pool].changes[Term.allCases.firstIndex(of: term) ?? 0].map(\.value)
+        pools[pool].changes[term.place].map(\.value)
     }
 
     /// Whether anybody ever asked for it.
@@ -104,10 +143,17 @@ final class OperatorLog: Oracle {
 }
 
 extension Operation {
-    /// What an ALTER gives a term; nil where it does not.
+    /// What an ALTER gives a term; nil where it does not, or gives a relative time.
     func value(of term: OperatorLog.Term) -> Int64? {
         guard let place = words.firstIndex(of: term.rawValue) else { return nil }
         return Int64(words[place + 1])
+    }
+
+    /// The relative time, such as `+5s`, that an ALTER gives a term; nil where it does not.
+    func delayMs(of term: OperatorLog.Term) -> Int64? {
+        guard let place = words.firstIndex(of: term.rawValue), words[place + 1].hasSuffix("s")
+        else { return nil }
+        return Int64(words[place + 1].dropLast()).map { $0 * 1_000 }
     }
 
     /// The region that a user's request names.
@@ -116,6 +162,18 @@ extension Operation {
             return nil
         }
         return words[place + 1]
+    }
+}
+
+extension PoolControl {
+    subscript(_ term: OperatorLog.Term, _ plan: PoolPlan) -> Int64 {
+        switch term {
+        case .opens: terms.opensMs
+        case .closes: terms.closesMs
+        case .limit: Int64(terms.limit)
+        case .price: offer?.priceFen ?? plan.amountFen
+        case .hold: (offer?.holdMs ?? plan.holdMs) / 1_000
+        }
     }
 }
 

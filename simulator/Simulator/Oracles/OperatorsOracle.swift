@@ -1,6 +1,7 @@
 import EdgeTypes
 
-/// What operators were told is so: a pool is as it was created, and every refill is in it once.
+/// What operators were told is so: a pool is as it was created or altered, and every refill and
+/// withdrawal is in it once. A request id is not accepted with other values.
 final class OperatorsOracle: Oracle {
     let name = "operators"
 
@@ -9,14 +10,27 @@ final class OperatorsOracle: Oracle {
         var request: String
     }
 
+    /// Units put in less units taken out, by pool.
     private var refilled: [Int: Int64] = [:]
     private var refills: Set<Refill> = []
+    private let operators: OperatorLog
+
+    init(_ operators: OperatorLog) { self.operators = operators }
 
     func answered(
         _ world: World, _ operation: Operation, _ answer: RESPAnswer, sentNs: UInt64
     ) {
-        let plan = world.pools[operation.pool]
+        var plan = world.pools[operation.pool]
         switch operation.kind {
+        case .alter where operation.reusesRequest, .withdraw where operation.reusesRequest:
+            if answer.errorCode == nil || answer.errorCode == "BADARG" {
+                world.fail(name, "\(operation.words.joined(separator: " ")) is no mismatch")
+            }
+        case .withdraw:
+            let withdrawal = Refill(pool: operation.pool, request: operation.request)
+            if let units = answer.integer, refills.insert(withdrawal).inserted {
+                refilled[operation.pool, default: 0] -= units
+            }
         case .createOther:
             if answer.text == "OK" { world.fail(name, "\(plan.name) was created anew") }
         case .create:
@@ -31,6 +45,14 @@ final class OperatorsOracle: Oracle {
             }
         case .info:
             guard answer.errorCode == nil else { return }
+            func altered(_ term: OperatorLog.Term) -> Int64? {
+                let values = operators.values(term, operation.pool, since: sentNs)
+                return values.first { answer[term.rawValue.lowercased()]?.integer == $0 }
+                    ?? values.last
+            }
+            if plan.isStock, let priceFen = altered(.price), let seconds = altered(.hold) {
+                (plan.amountFen, plan.holdMs) = (priceFen, seconds * 1_000)
+            }
             if let difference = plan.difference(
                 from: answer, seed: world.seed(of: plan), slices: world.slicesMade(plan))
             {

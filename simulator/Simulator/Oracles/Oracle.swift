@@ -61,11 +61,11 @@ enum Oracles {
         let operators = OperatorLog()
         return [
             operators, WinnersOracle(operators), SameAnswerOracle(operators),
-            TermsOracle(operators), OrdersOracle(), HoldsOracle(), PaymentsOracle(),
+            TermsOracle(operators), OrdersOracle(), HoldsOracle(operators), PaymentsOracle(),
             DurabilityOracle(), SingleHistoryOracle(), ConvergenceOracle(), ConservationOracle(),
-            BooksOracle(), OperatorsOracle(), ReadsOracle(), RefusalsOracle(operators),
+            BooksOracle(), OperatorsOracle(operators), ReadsOracle(), RefusalsOracle(operators),
             DoorsOracle(), BoundsOracle(), StrandedOracle(), ArchiveOracle(), MirrorOracle(),
-            EventsOracle(), UpgradeOracle(),
+            EventsOracle(), WithdrawalsOracle(), OrderChangesOracle(), UpgradeOracle(),
         ]
     }
 }

@@ -22,6 +22,7 @@ final class OrdersOracle: Oracle {
         var funded: Int64
         var sold: Int64 = 0
         var refills: Set<String> = []
+        var withdrawals: Set<String> = []
         var restocks: Set<String> = []
     }
 
@@ -65,9 +66,15 @@ final class OrdersOracle: Oracle {
         // It tells nothing: they ask again.
         if answer.errorCode == "UNKNOWN" || answer.errorCode == "TRYAGAIN" { return }
         switch operation.kind {
-        case .reserve: reserved(world, operation, answer)
+        case .reserve: reserved(world, operation, answer, sentNs)
         case .pay: paid(world, operation, answer)
         case .cancel: cancelled(world, operation, answer, sentNs)
+        case .withdraw:
+            guard let units = answer.integer,
+                pools[operation.pool].withdrawals.insert(operation.request).inserted
+            else { return }
+            pools[operation.pool].funded -= units
+            checkSold(world, operation)
         default: break
         }
     }
@@ -85,7 +92,9 @@ final class OrdersOracle: Oracle {
         return world.mayHaveLost(plan) && world.histories[operation.node].isReleased(plan.key)
     }
 
-    private func reserved(_ world: World, _ operation: Operation, _ answer: RESPAnswer) {
+    private func reserved(
+        _ world: World, _ operation: Operation, _ answer: RESPAnswer, _ sentNs: UInt64
+    ) {
         let outcome = answer.items.first?.text
         guard outcome == "reserved" || outcome == "repeat", answer.items.count == 3,
             let id = answer.items[1].text, let expiresMs = answer.items[2].integer
@@ -98,11 +107,12 @@ final class OrdersOracle: Oracle {
         }
         pools[operation.pool].orders[id] = Order(
             user: operation.user, quantity: operation.quantity)
-        guard let made = world.histories[operation.node].order(id) else {
+        let history = world.histories[operation.node]
+        guard let made = history.order(id) else {
             return fail(world, operation, "order \(id) is in no entry")
         }
         if made.user != operation.user || made.quantity != operation.quantity
-            || made.expiresMs != expiresMs
+            || made.firstExpiresMs != history.firstExpiresMs(id, shown: expiresMs, since: sentNs)
         {
             fail(world, operation, "order \(id) is \(made), told was \(answer)")
         }
@@ -153,7 +163,7 @@ final class OrdersOracle: Oracle {
         let plan = world.pools[index]
         guard let order = pools[index].orders[operation.order] else { return }
         let outcome = answer.items.first?.text
-        if operation.fen != plan.amountFen * operation.quantity {
+        if operation.isWrongAmount {
             // Whoever was too busy to look says so.
             let isGone =
                 answer.errorCode == "NOORDER"
@@ -175,6 +185,11 @@ final class OrdersOracle: Oracle {
         pools[index].orders[operation.order]?.isBought = true
         pools[index].orders[operation.order]?.boughtNs = world.nowNs
         pools[index].sold += order.quantity
+        checkSold(world, operation)
+    }
+
+    private func checkSold(_ world: World, _ operation: Operation) {
+        let index = operation.pool
         if pools[index].sold > pools[index].funded, !isSoldAgain(world, operation) {
             fail(world, operation, "\(pools[index].sold) sold of \(pools[index].funded)")
         }

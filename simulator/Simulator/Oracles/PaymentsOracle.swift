@@ -48,6 +48,9 @@ final class PaymentsOracle: Oracle {
                 isBought: outcome != "refund", pool: operation.pool, askedNs: sentNs)
             check(world, operation, outcome)
         } else if operation.kind == .refund, outcome == "refunded" || outcome == "repeat" {
+            // A settlement leaves the order as it is; `OrderChangesOracle` judges it.
+            let bought = world.histories[operation.node].order(operation.order)?.payment
+            if let payment = operation.payment, Text64(payment) != bought { return }
             guard known.insert(key).inserted else { return }
             if refunds[order] == nil { refundedOrders.append(order) }
             refunds[order, default: Refund()].fen += operation.fen

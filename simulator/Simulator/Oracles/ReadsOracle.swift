@@ -35,7 +35,7 @@ final class ReadsOracle: Oracle {
         case .claims: check(world, operation, answer, sentNs)
         case .orders: check(world, operation, answer, sentNs)
         case .pay, .cancel, .refund, .create, .createOther, .warm, .info, .pause, .resume,
-            .alter, .refill, .close, .resolve:
+            .alter, .refill, .close, .resolve, .withdraw, .extend, .orderInfo:
             break
         }
     }

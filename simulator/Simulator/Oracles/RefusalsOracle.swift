@@ -122,25 +122,37 @@ final class RefusalsOracle: Oracle {
         let plan = world.pools[operation.pool]
         switch code {
         case "TRYAGAIN", "UNKNOWN": return true
-        case "FULL": return hasFullDisk(world, operation.node, sentNs)
+        case "FULL":
+            let states = world.histories[operation.node].order(operation.order, since: sentNs)
+            if operation.kind == .extend,
+                states.contains(where: { $0.extensions.count == Limits.extensionsPerOrder })
+            {
+                world.probe(.extendedTooOften)
+                return true
+            }
+            return hasFullDisk(world, operation.node, sentNs)
         // All that could tell of it may be gone.
         case "NOORDER": return world.mayHaveLost(plan, order: operation.order)
         case "NORAIN", "NOSTOCK": return sentNs <= operators.createdNs(operation.pool)
         case "MISMATCH":
-            return operation.kind == .pay && operation.fen != plan.amountFen * operation.quantity
+            // `OrderChangesOracle` judges these.
+            if world.scenario.followsOrders, [.refund, .extend].contains(operation.kind) {
+                return true
+            }
+            return operation.isWrongAmount || operation.reusesRequest
         case "EXISTS": return operation.kind == .createOther
         case "BADARG":
             switch operation.kind {
-            case .pause, .resume, .refill: return canBeClosed(world, operation, sentNs)
+            case .pause, .resume, .refill, .withdraw: return canBeClosed(world, operation, sentNs)
             case .alter:
                 return canBeClosed(world, operation, sentNs)
-                    || contradicts(operation, sentNs)
+                    || contradicts(world, operation, sentNs)
             // Together more than was paid or sold; and what cannot be a pool at all.
             case .refund, .createOther: return true
             case .grab, .claims, .reserve, .orders:
                 return plan.isForeign(operation.actor, world.random)
             case .resolve: return isResolvedInVain(world, operation, sentNs)
-            case .pay, .cancel, .create, .warm, .info, .close: return false
+            case .pay, .cancel, .create, .warm, .info, .close, .extend, .orderInfo: return false
             }
         default: return false
         }
@@ -171,9 +183,13 @@ final class RefusalsOracle: Oracle {
     }
 
     /// Whether the pool would close before it opens.
-    private func contradicts(_ operation: Operation, _ sentNs: UInt64) -> Bool {
+    private func contradicts(_ world: World, _ operation: Operation, _ sentNs: UInt64) -> Bool {
         func values(_ term: OperatorLog.Term) -> [Int64] {
-            operation.value(of: term).map { [$0] }
+            if let delayMs = operation.delayMs(of: term) {
+                return world.nodes.map { $0.clock.wallMs(from: sentNs, to: world.nowNs) }
+                    .flatMap { [$0.lowerBound + delayMs, $0.upperBound + delayMs] }
+            }
+            return operation.value(of: term).map { [$0] }
                 ?? operators.values(term, operation.pool, since: sentNs)
         }
         let opens = values(.opens).max() ?? 0

@@ -37,7 +37,7 @@ final class SameAnswerOracle: Oracle {
         case .pay: pay(world, operation, answer, sentNs)
         case .refund: refund(world, operation, answer)
         case .claims, .orders, .cancel, .create, .createOther, .warm, .info, .pause,
-            .resume, .alter, .refill, .close, .resolve:
+            .resume, .alter, .refill, .close, .resolve, .withdraw, .extend, .orderInfo:
             break
         }
     }
@@ -155,7 +155,11 @@ final class SameAnswerOracle: Oracle {
         let key = Key(pool: operation.pool, user: operation.user, request: operation.request)
         let outcome = answer.items.first?.text
         if outcome == "reserved" || outcome == "repeat" {
-            let told = Array(answer.items[1...])
+            var told = Array(answer.items[1...])
+            if let order = told.first?.text, let shownMs = told.last?.integer {
+                let history = world.histories[operation.node]
+                told[1] = .integer(history.firstExpiresMs(order, shown: shownMs, since: sentNs))
+            }
             // Also where the order was lost since: a payment names nothing but the number.
             // Nodes on their own give the same ones.
             let node = world.scenario.isCluster ? 0 : operation.node

@@ -68,16 +68,18 @@ final class TermsOracle: Oracle {
         let plan = world.pools[operation.pool]
         let history = world.histories[operation.node]
         // A repeated ALTER was taken at some time since it was first asked for.
-        let sinceNs = operation.kind == .alter ? operation.startedNs : sentNs
+        let first = operation.retryOf.map { world.clients.operations[$0] } ?? operation
+        let sinceNs = operation.kind == .alter ? first.startedNs : sentNs
         let isSo = history.home(plan.key, since: sinceNs).contains { home in
             switch operation.kind {
             case .close: home.control.closing
             case .pause: home.control.paused
             case .resume: !home.control.paused
             default:
-                OperatorLog.Term.allCases.allSatisfy { term in
-                    operation.value(of: term).map { $0 == home.control.terms[term] } ?? true
-                }
+                home.alterations.contains(operation.requestHash)
+                    && OperatorLog.Term.allCases.allSatisfy { term in
+                        operation.value(of: term).map { $0 == home.control[term, plan] } ?? true
+                    }
             }
         }
         if !isSo { return fail(world, operation.pool, "\(operation.kind) is OK and was not made") }
@@ -125,12 +127,16 @@ final class TermsOracle: Oracle {
             guard let pool = world.histories[node].number(of: claim.pool) else { return }
             granted(
                 world, pool, header, NodeBooks.SliceKey(pool: claim.pool, slice: claim.slice),
-                claim.user, 1)
+                claim.simulatedUser, 1)
         case .orderReserved(let order):
             guard let pool = world.histories[node].number(of: order.pool) else { return }
             granted(
                 world, pool, header, NodeBooks.SliceKey(pool: order.pool, slice: order.slice),
-                order.user, Int64(order.quantity))
+                order.simulatedUser, Int64(order.quantity))
+            let control = world.histories[node].live.slice(order.pool, order.slice)?.control
+            if let priceFen = control?[.price, world.pools[pool]], priceFen != order.priceFen {
+                fail(world, pool, "an order costs \(order.priceFen) fen, the price is \(priceFen)")
+            }
         case .sliceOpened(let definition, let slice, let control):
             let key = PoolKey.of(definition.kind.family, definition.name)
             taken(world, node, key, slice, control)
@@ -141,8 +147,11 @@ final class TermsOracle: Oracle {
             if !operators.hasAsked(.resolve, pool) { fail(world, pool, "resolved by nobody") }
         case .sliceResolved(let key, let slice, let resolution, _):
             resolves(world, node, key, slice, resolution)
-        case .poolControlled(let key, let control, _, _, _):
+        case .poolControlled(let key, let control, let requestHash, _, _):
             guard let pool = world.histories[node].number(of: key) else { return }
+            if world.histories[node].live.homes[key]?.alterations.contains(requestHash) == true {
+                fail(world, pool, "altered twice by one request")
+            }
             controlled(world, pool, header, key, control)
         default: break
         }
@@ -207,8 +216,9 @@ final class TermsOracle: Oracle {
         }
         for term in OperatorLog.Term.allCases {
             let values = operators.values(term, pool, since: world.nowNs)
-            if !values.contains(terms[term]) {
-                return fail("by \(term.rawValue) \(terms[term]), which can only be \(values)")
+            let value = control[term, world.pools[pool]]
+            if !values.contains(value) {
+                return fail("by \(term.rawValue) \(value), which can only be \(values)")
             }
         }
     }
@@ -234,20 +244,11 @@ final class TermsOracle: Oracle {
             }
         }
         if before.closing { fail(world, pool, "changed after it was closed") }
-        for term in OperatorLog.Term.allCases where next.terms[term] != before.terms[term] {
-            if !operators.allValues(term, pool).contains(next.terms[term]) {
-                fail(world, pool, "\(term.rawValue) \(next.terms[term]) was asked for by nobody")
+        let plan = world.pools[pool]
+        for term in OperatorLog.Term.allCases where next[term, plan] != before[term, plan] {
+            if !operators.allValues(term, pool).contains(next[term, plan]) {
+                fail(world, pool, "\(term.rawValue) \(next[term, plan]) was asked for by nobody")
             }
-        }
-    }
-}
-
-extension PoolTerms {
-    subscript(_ term: OperatorLog.Term) -> Int64 {
-        switch term {
-        case .opens: opensMs
-        case .closes: closesMs
-        case .limit: Int64(limit)
         }
     }
 }

@@ -1,13 +1,30 @@
 import EdgeTypes
 
-/// No domain writes a record while a node runs a release that could not read it.
+/// No node writes a domain's record, a correction, a settlement or a text user while another runs a
+/// release that could not read it.
 final class UpgradeOracle: Oracle {
     let name = "upgrade"
 
     func wrote(_ world: World, _ node: Int, _ header: EntryHeader, _ entry: Entry) {
-        guard case .record = entry,
-            let old = world.nodes.first(where: { $0.newestVersion < ProtocolVersion.envelopes })
+        guard world.scenario.isUpgraded, world.scenario.isCluster,
+            let version = Self.version(of: entry),
+            let old = world.nodes.first(where: { $0.newestVersion < version })
         else { return }
-        world.fail(name, "node \(node) writes a record that node \(old.index) cannot read")
+        world.fail(name, "node \(old.index) lacks protocol \(version), which \(entry) needs")
+    }
+
+    private static func version(of entry: Entry) -> UInt16? {
+        switch entry {
+        case .record: ProtocolVersion.envelopes
+        case .stockWithdrawn, .orderExtended: ProtocolVersion.wallets
+        case .poolControlled(_, let control, _, _, _) where control.offer != nil:
+            ProtocolVersion.wallets
+        case .orderRefunded(let refund) where refund.settles != nil: ProtocolVersion.namedRefunds
+        case .claim(let claim) where claim.userText != nil: ProtocolVersion.textUsers
+        case .orderReserved(let order) where order.userText != nil: ProtocolVersion.textUsers
+        case .poolCreated(let definition, _) where definition.userSecret != nil:
+            ProtocolVersion.textUsers
+        default: nil
+        }
     }
 }

@@ -125,21 +125,31 @@ public final class StoreModel: LedgerStore {
             guard let record = fold.order(question.order),
                 let sku = Text64(fold.name(record.pool).utf8)
             else { return [] }
-            var order = StoredOrder(record: record, sku: sku, known: known(question))
-            guard question.operation == .orderInfo else { return [order] }
-            // Simulated clients settle no refund that is due.
-            let paidFen = Fen(record.quantity) * record.priceFen
-            for one in payments where one.order == record.order && !one.bought && paidFen > 0 {
-                order.due.append(DuePayment(payment: one.payment, dueFen: paidFen))
+            let named = question.payment == record.payment ? nil : question.payment
+            var order = StoredOrder(record: record, sku: sku, known: known(question, named))
+            order.due = refusedPayments(of: record).filter {
+                question.operation == .orderInfo ? $0.dueFen > 0 : $0.payment == named
             }
             return [order]
         }
     }
 
-    private func known(_ question: ArchivedOrders) -> RecalledOrder.Known {
+    /// The payments that bought nothing, each with what its last settlement left due.
+    private func refusedPayments(of record: OrderRecord) -> [DuePayment] {
+        let settled = (refunds[record.order] ?? []).compactMap(\.settles)
+        return payments.filter { $0.order == record.order && !$0.bought }.map { one in
+            settled.last { $0.payment == one.payment }
+                ?? DuePayment(payment: one.payment, dueFen: Fen(record.quantity) * record.priceFen)
+        }
+    }
+
+    private func known(_ question: ArchivedOrders, _ settled: Text64?) -> RecalledOrder.Known {
         if question.operation == .orderRefund {
-            let refund = refunds[question.order]?.first { $0.request == question.text }
-            return refund.map { .refund(amountFen: $0.amountFen, restocked: $0.restock) } ?? .new
+            guard
+                let refund = refunds[question.order]?.first(where: { $0.request == question.text })
+            else { return .new }
+            guard refund.settles?.payment == settled else { return .refundOfAnotherPayment }
+            return .refund(amountFen: refund.amountFen, restocked: refund.restock)
         }
         let payment = payments.first {
             $0.order == question.order && $0.payment == question.text

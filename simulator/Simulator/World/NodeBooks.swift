@@ -27,6 +27,9 @@ struct NodeBooks {
         var isClosed = false
         /// The treasuries of other regions.
         var branches: [UInt32: Branch] = [:]
+        var withdrawals: [StockWithdrawal] = []
+        /// The request ids of the alterations, as hashes.
+        var alterations: [UInt64] = []
     }
 
     struct Branch {
@@ -76,22 +79,6 @@ struct NodeBooks {
         }
     }
 
-    enum OrderState {
-        case reserved, paid, cancelled, expired
-    }
-
-    struct Order {
-        var key: SliceKey
-        var user: UserID
-        var quantity: Int64
-        var expiresMs: UnixMs
-        /// Virtual time of its entry.
-        var reservedNs: UInt64
-        var state = OrderState.reserved
-        var payment = Text64()
-        var refused: [Text64] = []
-    }
-
     /// A packet that a user was granted.
     struct Grant {
         var ns: UInt64
@@ -106,6 +93,7 @@ struct NodeBooks {
         var home: PoolKey?
         var slice: SliceKey?
         var user: UserKey?
+        var order: OrderID?
     }
 
     private final class Amounts {
@@ -140,7 +128,7 @@ struct NodeBooks {
         timesMs[Int(header.shard)] = header.timeMs
         switch entry {
         case .claim(let claim):
-            let key = UserKey(pool: claim.pool, user: claim.user)
+            let key = UserKey(pool: claim.pool, user: claim.simulatedUser)
             change(SliceKey(pool: claim.pool, slice: claim.slice)) {
                 $0.totals.held -= 1
                 $0.totals.granted += 1
@@ -209,8 +197,11 @@ struct NodeBooks {
                 funded: definition.units, unleased: definition.units, branches: branches[key] ?? [:]
             )
             touched.home = key
-        case .poolControlled(let key, let control, _, _, _):
-            change(key) { $0.control = control }
+        case .poolControlled(let key, let control, let requestHash, _, _):
+            change(key) {
+                $0.control = control
+                if requestHash != 0 { $0.alterations.append(requestHash) }
+            }
         case .poolFunded(let key, let units, _, _):
             change(key) {
                 $0.funded += units
@@ -220,6 +211,7 @@ struct NodeBooks {
             change(step.pool) {
                 $0.funded -= step.units
                 $0.unleased -= step.units
+                $0.withdrawals.append(step)
             }
         case .poolLeased(let transfer): change(transfer.pool) { $0.unleased -= transfer.units }
         case .poolTookBack(let transfer):
@@ -328,38 +320,48 @@ struct NodeBooks {
         case .orderReserved(let reserved):
             let key = SliceKey(pool: reserved.pool, slice: reserved.slice)
             let quantity = Int64(reserved.quantity)
+            let user = reserved.simulatedUser
             orders[reserved.order] = Order(
-                key: key, user: reserved.user, quantity: quantity,
-                expiresMs: reserved.expiresMs, reservedNs: ns)
+                key: key, user: user, quantity: quantity, priceFen: reserved.priceFen,
+                firstExpiresMs: reserved.expiresMs, reservedNs: ns)
+            touched.order = reserved.order
             change(key) {
                 $0.totals.held -= quantity
                 $0.totals.pending += quantity
                 $0.orders += 1
             }
-            count(quantity, UserKey(pool: reserved.pool, user: reserved.user))
+            count(quantity, UserKey(pool: reserved.pool, user: user))
         case .orderPaid(let paid): pay(paid)
-        case .orderExtended(let extended): orders[extended.order]?.expiresMs = extended.expiresMs
+        case .orderExtended(let extended): change(extended.order) { $0.extensions.append(extended) }
         case .orderCancelled(let order): end(order, .cancelled)
         case .orderExpired(let order): end(order, .expired)
         case .orderWithdrawn(let order):
-            if orders[order]?.state == .expired { orders[order]?.state = .cancelled }
+            if orders[order]?.state == .expired { change(order) { $0.state = .cancelled } }
         case .orderRefunded(let refund):
             guard let order = orders[refund.order] else { return }
+            change(refund.order) { $0.refunds.append(Refund(refund)) }
             let units = Int64(refund.restock)
             change(order.key) {
                 $0.totals.granted -= units
                 $0.release(units)
             }
             count(-units, UserKey(pool: order.key.pool, user: order.user))
-        case .paymentRefused(let refused): orders[refused.order]?.refused.append(refused.payment)
+        case .paymentRefused(let refused):
+            change(refused.order) { $0.refused.append(refused.payment) }
         default: preconditionFailure("not an entry of an order")
         }
     }
 
+    private mutating func change(_ id: OrderID, _ change: (inout Order) -> Void) {
+        guard var order = orders[id] else { return }
+        change(&order)
+        orders[id] = order
+        touched.order = id
+    }
+
     private mutating func pay(_ paid: OrderPaid) {
         guard let order = orders[paid.order] else { return }
-        orders[paid.order]?.state = .paid
-        orders[paid.order]?.payment = paid.payment
+        change(paid.order) { ($0.state, $0.payment) = (.paid, paid.payment) }
         change(order.key) {
             if paid.late {
                 $0.totals.held -= order.quantity
@@ -373,7 +375,7 @@ struct NodeBooks {
 
     private mutating func end(_ id: OrderID, _ state: OrderState) {
         guard let order = orders[id], order.state == .reserved else { return }
-        orders[id]?.state = state
+        change(id) { $0.state = state }
         change(order.key) {
             $0.totals.pending -= order.quantity
             $0.release(order.quantity)

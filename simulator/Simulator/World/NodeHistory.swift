@@ -4,6 +4,7 @@ import EdgeMemory
 import EdgeReconciler
 import EdgeTypes
 import EdgeWire
+import Pools
 
 /// What a node's journal has committed, as seen from outside: every frame once, by shard. And what
 /// the running process has in memory beyond that, at every time of the run.
@@ -51,6 +52,8 @@ final class NodeHistory {
     private var homes: [PoolKey: Timeline<NodeBooks.Home>] = [:]
     private var slices: [NodeBooks.SliceKey: Timeline<NodeBooks.Slice>] = [:]
     private var units: [NodeBooks.UserKey: Timeline<Int64>] = [:]
+    /// Empty unless the scenario follows orders.
+    private var orders: [OrderID: Timeline<NodeBooks.Order>] = [:]
     private var timesMs: [Timeline<UnixMs>]
     /// When operators' decisions about a pool were journaled, and slices put out of play and back
     /// in it.
@@ -63,6 +66,7 @@ final class NodeHistory {
     private var homeKeys: [PoolKey] = []
     private var sliceKeys: [NodeBooks.SliceKey] = []
     private var userKeys: [NodeBooks.UserKey] = []
+    private var orderKeys: [OrderID] = []
     private var maps: [PoolKey: SliceMap] = [:]
     private var numbers: [PoolKey: Int] = [:]
 
@@ -150,6 +154,7 @@ final class NodeHistory {
         for key in homeKeys { markHome(key) }
         for key in sliceKeys { markSlice(key) }
         for key in userKeys { markUser(key) }
+        for key in orderKeys { markOrder(key) }
         for shard in timesMs.indices { timesMs[shard].set(live.timesMs[shard], at: world.nowNs) }
     }
 
@@ -178,9 +183,10 @@ final class NodeHistory {
         if let key = live.touched.home { markHome(key) }
         if let key = live.touched.slice { markSlice(key) }
         if let key = live.touched.user { markUser(key) }
+        if let key = live.touched.order, world.scenario.followsOrders { markOrder(key) }
         noteDecisions(entry)
         guard case .claim(let claim) = entry else { return }
-        let key = NodeBooks.UserKey(pool: claim.pool, user: claim.user)
+        let key = NodeBooks.UserKey(pool: claim.pool, user: claim.simulatedUser)
         if let grant = live.grants[key]?.last { allGrants[key, default: []].append(grant) }
     }
 
@@ -214,6 +220,12 @@ final class NodeHistory {
     private func markUser(_ key: NodeBooks.UserKey) {
         if units[key] == nil { userKeys.append(key) }
         units[key, default: Timeline()].set(live.units[key] ?? 0, at: world.nowNs)
+    }
+
+    private func markOrder(_ id: OrderID) {
+        guard let order = live.orders[id] else { return }
+        if orders[id] == nil { orderKeys.append(id) }
+        orders[id, default: Timeline()].set(order, at: world.nowNs)
     }
 
     func commit(_ node: Int, _ core: Int, upTo position: UInt64) {
@@ -279,6 +291,16 @@ final class NodeHistory {
 
     func slice(_ pool: PoolKey, _ slice: UInt32, since ns: UInt64) -> [NodeBooks.Slice] {
         slices[NodeBooks.SliceKey(pool: pool, slice: slice)]?.since(ns).map(\.value) ?? []
+    }
+
+    func order(_ text: String, since ns: UInt64) -> [NodeBooks.Order] {
+        OrderID(text: text).flatMap { orders[$0] }?.since(ns).map(\.value) ?? []
+    }
+
+    /// The end of the hold that an order was made with, given the end that a reply shows: a repeated
+    /// reservation shows the extensions since.
+    func firstExpiresMs(_ text: String, shown: UnixMs, since ns: UInt64) -> UnixMs {
+        order(text, since: ns).first { $0.expiresMs == shown }?.firstExpiresMs ?? shown
     }
 
     /// Packets, or units that count against the limit.
@@ -363,7 +385,8 @@ final class NodeHistory {
         let map = maps[pool] ?? SliceMap(definition, pool: pool)
         maps[pool] = map
         let key = region.map { RegionKey.of(Text64($0)) } ?? 0
-        return map.slice(of: user, region: key)
+        let text = UserSpelling.name(of: user, world.scenario).text
+        return map.slice(of: text.map { UserKey(definition).number(of: $0) } ?? user, region: key)
     }
 
     /// Every slice of a rain that was ever there, in order of appearance.

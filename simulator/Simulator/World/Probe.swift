@@ -91,6 +91,16 @@ public enum Probe: String, Sendable, CaseIterable {
     case walletWaited
     case domainAwaitedUpgrade
     case allSettled
+    case withdrawnInSteps
+    case withdrawalFellShort
+    case extended
+    case extendedTooOften
+    case settled
+    case archivedOrderSettled
+
+    private static let ofCorrections: [Probe] = [
+        .withdrawnInSteps, .withdrawalFellShort, .extended, .extendedTooOften,
+    ]
 
     private static let ofWrongDisks: [Probe] = [
         .shardWaited, .shardFenced, .diskReturned, .lossReported, .lossAccepted, .logDropped,
@@ -140,6 +150,11 @@ public enum Probe: String, Sendable, CaseIterable {
             }
             if probe == .domainAwaitedUpgrade {
                 return scenario.domains != nil && scenario.firstProtocol < ProtocolVersion.envelopes
+            }
+            if ofCorrections.contains(probe) { return scenario.has(.corrections) }
+            if probe == .settled { return scenario.has(.namedRefunds) }
+            if probe == .archivedOrderSettled {
+                return scenario.has(.namedRefunds) && scenario.archiveOrdersAfterNs > 0
             }
             // Once in some thousand seeds.
             if probe == .grantedAgain { return false }

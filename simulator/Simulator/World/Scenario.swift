@@ -66,6 +66,8 @@ public struct Scenario: Sendable, Hashable, Codable {
     public var links: ScenarioLinks?
     /// Where the nodes of a cluster stand and who should hold which shard; nil: all is alike.
     public var topology: ScenarioTopology?
+    /// What clients send besides their usual requests.
+    public var extras: [Extra]?
     /// Nil if the run has no rooms.
     public var rooms: RoomWorkload?
     /// The domains whose workloads run beside the pools: see `DomainWorkloads`.

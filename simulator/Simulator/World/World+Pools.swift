@@ -20,6 +20,9 @@ extension World {
             seedWasGiven: draft.seed != nil, commitment: PoolPlan.commitment(to: seed),
             durability: draft.durability ?? .journal, initial: draft.terms)
         definition.funder = draft.funder
+        if scenario.has(.textUsers), draft.kind != .stock {
+            definition.userSecret = PoolPlan.commitment(to: definition.commitment)
+        }
         return definition
     }
 

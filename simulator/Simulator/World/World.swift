@@ -26,6 +26,8 @@ public final class World {
     public var faultyDomain: String?
     /// A bug for the oracle of wallets to find. Set it before `run`.
     public var walletDefect: WalletDefect?
+    /// A bug to wrap around every core's pools. Set it before `run`.
+    public var poolDefect: PoolDefect?
     /// A bug to wrap around every room core. Set it before `run`.
     public var roomDefect: RoomDefect?
     /// Nil if the scenario has no rooms.
@@ -76,6 +78,8 @@ public final class World {
     public private(set) var trail: [UInt64] = []
     public static let trailStep: UInt64 = 256
     public private(set) var probes: Set<Probe> = []
+    /// The commands and viewers' methods that have reached a node.
+    public internal(set) var received: Set<DeclaredName> = []
     /// Is given a line for each event where somebody watches.
     public var trace: ((UInt64, UInt64, String) -> Void)?
     /// The event at which a replay stops.

@@ -21,6 +21,10 @@ final class LockWorkload: DomainWorkload {
         for _ in 0..<Self.clients {
             driver.after(ms: driver.below(500)) { [unowned self] in begin() }
         }
+        if driver.world.scenario.has(.interventions) {
+            active += 1
+            driver.after(ms: driver.below(500)) { [unowned self] in holdAndBreak(1) }
+        }
     }
 
     var isFinished: Bool { active == 0 }
@@ -81,6 +85,36 @@ final class LockWorkload: DomainWorkload {
             hold.extend(fromNs: sentNs, ttlMs: oldTtlMs)
             check(oracle.renewed(hold, nowNs: driver.nowNs))
             work(hold, ttlMs: oldTtlMs)
+        }
+    }
+
+    /// An operator breaks a lock that one client holds for an hour. That client has then lost it, and
+    /// the next owner gets a greater token. Each round has its own lock, which late copies of earlier
+    /// commands cannot reach.
+    private func holdAndBreak(_ round: Int) {
+        guard driver.isBusy else { return active -= 1 }
+        let lock = "broken-\(round)"
+        driver.insist(["lock.acquire", lock, "first", "3600000"]) { [unowned self] reply in
+            guard let token = reply[1].number else { return check("\(lock) is new, and busy") }
+            driver.insist(["lock.break", lock]) { [unowned self] _ in
+                driver.after(ms: driver.below(1_500)) { [unowned self] in
+                    expectBroken(lock, token: token, round)
+                }
+            }
+        }
+    }
+
+    private func expectBroken(_ lock: String, token: Int64, _ round: Int) {
+        driver.insist(["lock.renew", lock, "first", "\(token)", "3600000"]) {
+            [unowned self] reply in
+            if reply[0] != .text("lost") { check("\(lock) was broken, and its owner renews it") }
+            // A late copy of the first owner's request may have taken it anew.
+            driver.insist(["lock.acquire", lock, "second", "1000"]) { [unowned self] reply in
+                if let next = reply[1].number, next <= token {
+                    check("\(lock) was broken at token \(token), and gives \(next)")
+                }
+                holdAndBreak(round + 1)
+            }
         }
     }
 

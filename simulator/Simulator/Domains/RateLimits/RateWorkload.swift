@@ -38,11 +38,13 @@ final class RateWorkload: DomainWorkload {
     private func take() {
         guard driver.isBusy || allowed == 0 else { return active -= 1 }
         let (askedNs, askedPeriod) = (driver.nowNs, period)
-        let words = ["rate.take", "gateway", "\(Self.perSecond)", "1000", "burst", "\(Self.burst)"]
+        var words = ["rate.take", "gateway", "\(Self.perSecond)", "1000", "burst", "\(Self.burst)"]
+        let cost = driver.world.scenario.has(.interventions) ? 1 + driver.below(2) : 1
+        if cost > 1 { words += ["cost", "\(cost)"] }
         driver.call(words) { [unowned self] reply in
             if reply?[0] == .text("allowed") {
                 allowed += 1
-                if askedPeriod == period { check(askedNs) }
+                if askedPeriod == period { for _ in 0..<cost { check(askedNs) } }
             }
             driver.after(ms: 50 + driver.below(300)) { [unowned self] in take() }
         }

@@ -11,6 +11,7 @@ final class TimerWorkload: DomainWorkload {
     private static let cron = "2-28/2 0 0 1 1 ? 2026"
     private static let lastFiringMs = World.startMs + 28_000
     private static let count = 12
+    private static let cancelCount = 4
 
     static func faulty(_ domain: Domain) -> Domain {
         domain.with {
@@ -30,12 +31,18 @@ final class TimerWorkload: DomainWorkload {
 
     private unowned let driver: DomainDriver
     private var finished: [Watched] = []
+    /// The timers whose cancellation replied 1.
+    private var cancelled: [String] = []
     private var open = TimerWorkload.count
 
     init(_ driver: DomainDriver) {
         self.driver = driver
         for number in 0..<Self.count {
             driver.after(ms: driver.below(10_000)) { [unowned self] in set(number) }
+        }
+        for number in 0..<(driver.world.scenario.has(.interventions) ? Self.cancelCount : 0) {
+            open += 1
+            driver.after(ms: driver.below(10_000)) { [unowned self] in setAndCancel(number) }
         }
     }
 
@@ -84,8 +91,36 @@ final class TimerWorkload: DomainWorkload {
         }
     }
 
+    /// Cancels a timer some time before or after it is due.
+    private func setAndCancel(_ number: Int) {
+        let name = "cancelled-\(number)"
+        let atMs = World.startMs + Int64(driver.nowNs / 1_000_000 + 1_000 + driver.below(4_000))
+        let copies = CopyCounter()
+        let set = DomainCall(["timer.set", name, "at", "\(atMs)"], driver.world)
+        driver.send(set, watcher: copies) { [unowned self] _ in
+            driver.after(ms: 500 + driver.below(3_000)) { [unowned self] in
+                // A copy that is still on its way could set the timer again.
+                let isSettled = copies.unanswered == 0
+                driver.insist(["timer.cancel", name]) { [unowned self] reply in
+                    if isSettled, reply == .integer(1) { cancelled.append(name) }
+                    open -= 1
+                }
+            }
+        }
+    }
+
+    private final class CopyCounter: CallWatcher {
+        private(set) var unanswered = 0
+
+        func delivered() { unanswered += 1 }
+        func replied(_ result: CallResult) { if result.value != nil { unanswered -= 1 } }
+    }
+
     func ended() {
         let events = driver.world.nodes[0].store.domainEvents
+        for name in cancelled where events.contains(where: { $0.subject.description == name }) {
+            driver.world.fail(Self.name, "\(name) was cancelled in time, and has fired")
+        }
         for timer in finished {
             let own = events.filter { $0.subject.description == timer.name }
             if let problem = Self.problem(timer, own) {

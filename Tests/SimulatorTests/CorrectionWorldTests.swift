@@ -1,0 +1,59 @@
+import Simulator
+import Testing
+
+@Suite("Corrections, named refunds, text users and relative times in simulated worlds")
+struct CorrectionWorldTests {
+    private static var sale: Scenario {
+        var scenario = Scenario()
+        scenario.shards = 8
+        scenario.users = 12
+        scenario.poolsPerNode = 2
+        scenario.crowdEndNs = 6_000_000_000
+        scenario.faultsEndNs = 6_000_000_000
+        scenario.mostFaultsPerKind = 1
+        scenario.faults = [.crash, .powerLoss]
+        scenario.extras = [.corrections, .namedRefunds, .textUsers, .relativeTimes]
+        return scenario
+    }
+
+    /// The first failure among a few seeds.
+    private func failure(_ scenario: Scenario, _ defect: PoolDefect?, seeds: UInt64) -> Failure? {
+        for seed in 1...seeds {
+            let world = World(scenario, seed: seed)
+            world.poolDefect = defect
+            world.run()
+            if let failure = world.failure { return failure }
+        }
+        return nil
+    }
+
+    @Test("every oracle holds, also once the orders are archived")
+    func holds() {
+        var scenario = Self.sale
+        scenario.archiveAfterNs = 400_000_000
+        scenario.archiveOrdersAfterNs = 300_000_000
+        #expect(failure(scenario, nil, seeds: 3) == nil)
+    }
+
+    @Test(
+        "an oracle finds each bug",
+        arguments: [
+            (PoolDefect.withdrawsMore, "withdrawals"), (.withdrawalMiscounted, "withdrawals"),
+            (.priceIgnored, "terms"), (.holdIgnored, "terms"), (.relativeTimeLate, "terms"),
+            (.extendsMore, "order changes"), (.settlesLess, "order changes"),
+            (.dueHidden, "order changes"), (.mismatchAccepted, "operators"),
+            (.textUserFolded, "winners"),
+        ])
+    func finds(defect: PoolDefect, oracle: String) {
+        #expect(failure(Self.sale, defect, seeds: 20)?.oracle == oracle)
+    }
+
+    @Test("an oracle finds a node that does not wait for the end of an upgrade")
+    func findsEarlyUse() {
+        var scenario = Self.sale
+        scenario.isCluster = true
+        scenario.nodes = 2
+        scenario.isUpgraded = true
+        #expect(failure(scenario, .upgradeNotAwaited, seeds: 5)?.oracle == "upgrade")
+    }
+}

@@ -1,0 +1,21 @@
+/// Requests that clients send only if their scenario lists them under `extras`, so that the seeds of
+/// all other scenarios keep their meaning.
+public enum Extra: String, Sendable, Codable, CaseIterable {
+    /// `STOCK.WITHDRAW`, `STOCK.ALTER` with a price or a hold, and `ORDER.EXTEND`.
+    case corrections
+    /// Refunds that name their payment, and so settle the refunds that are due.
+    case namedRefunds = "named-refunds"
+    /// Two thirds of the users have text ids.
+    case textUsers = "text-users"
+    /// Times such as `+5s` in `CREATE` and `ALTER`.
+    case relativeTimes = "relative-times"
+    /// `LOCK.BREAK`, `TIMER.CANCEL`, and `RATE.TAKE` with a cost.
+    case interventions
+}
+
+extension Scenario {
+    func has(_ extra: Extra) -> Bool { extras?.contains(extra) ?? false }
+
+    /// True if back ends read orders, and each reply about an order is compared with the model.
+    var followsOrders: Bool { has(.corrections) || has(.namedRefunds) }
+}

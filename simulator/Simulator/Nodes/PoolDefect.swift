@@ -1,0 +1,88 @@
+import EdgeMachine
+import EdgeMemory
+import EdgeTypes
+import Pools
+
+/// Bugs in corrections, named refunds, text users and relative times, to prove that the oracles notice
+/// them. Each changes a request before the real machine executes it, or the reply afterwards.
+public enum PoolDefect: Sendable, CaseIterable {
+    case withdrawsMore
+    case withdrawalMiscounted
+    case priceIgnored
+    case holdIgnored
+    case extendsMore
+    /// `STOCK.WITHDRAW` succeeds although its request id came with another number before.
+    case mismatchAccepted
+    case settlesLess
+    /// `ORDER.INFO` lists no payment as due.
+    case dueHidden
+    case textUserFolded
+    case relativeTimeLate
+    /// The pools use the newest protocol although a node has not been upgraded.
+    case upgradeNotAwaited
+}
+
+struct DefectivePools: PoolWrapper {
+    let defect: PoolDefect
+
+    func execute(
+        _ batch: borrowing RequestBatch, from start: Int, on pools: inout PoolMachine,
+        _ log: inout ShardLog, into effects: inout EffectBuffer
+    ) -> Int {
+        var request = batch.requests[start]
+        var payload = batch.payload(of: request)
+        distort(&request, &payload)
+        var single = RequestBatch(capacity: 1)
+        single.storageIsFull = batch.storageIsFull
+        if let payload {
+            single.append(request, payload: payload)
+        } else {
+            single.requests.append(request)
+        }
+        let (first, spoken) = (effects.replies.count, log.spoken)
+        if defect == .upgradeNotAwaited { log.spoken = ProtocolVersion.newest }
+        _ = pools.execute(single, from: 0, &log, into: &effects)
+        log.spoken = spoken
+        for index in first..<effects.replies.count
+        where effects.replies[index].ticket == request.ticket && effects.replies[index].body >= 0 {
+            let body = Int(effects.replies[index].body)
+            var reply = effects.replies[index]
+            effects.bodies[body] = falsified(effects.bodies[body], &reply, of: request)
+            effects.replies[index] = reply
+        }
+        return start + 1
+    }
+
+    private func distort(_ request: inout Request, _ payload: inout Payload?) {
+        switch (defect, request.operation, payload) {
+        case (.withdrawsMore, .poolWithdraw, _): request.quantity += 1
+        case (.priceIgnored, .poolAlter, _): request.amountFen = -1
+        case (.holdIgnored, .poolAlter, _): request.quantity = 0
+        case (.extendsMore, .orderExtend, _): request.quantity += 1_000
+        case (.settlesLess, .orderRefund, .namedRefund) where request.amountFen > 1:
+            request.amountFen -= 1
+        case (.textUserFolded, _, .user(let text, let trace)):
+            payload = .user(UserText(text.description.lowercased()) ?? text, trace)
+        case (
+            .relativeTimeLate, _, .alteration(let opensMs, let closesMs?, let limit, let actor)
+        )
+        where closesMs < 0:
+            payload = .alteration(
+                opensMs: opensMs, closesMs: closesMs + 1_000, limit: limit, actor: actor)
+        default: break
+        }
+    }
+
+    private func falsified(_ body: Value, _ reply: inout Reply, of request: Request) -> Value {
+        switch (defect, request.operation, body) {
+        case (.withdrawalMiscounted, .poolWithdraw, .integer(let units)): return .integer(units + 1)
+        case (.dueHidden, .orderInfo, .map(let fields)):
+            return .map(fields.map { $0.key == "due" ? .init("due", .array([])) : $0 })
+        case (.mismatchAccepted, .poolWithdraw, _)
+        where reply.shape == .error && reply.error == .mismatch:
+            reply.shape = .body
+            return .integer(0)
+        default: return body
+        }
+    }
+}

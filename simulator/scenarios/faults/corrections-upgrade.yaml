@@ -1,0 +1,19 @@
+# The clients of corrections.yaml during a rolling upgrade, with replicas and archiving. They get
+# TRYAGAIN until every node has restarted with the new release.
+kind: faults
+name: corrections-upgrade
+nodes: 3
+cluster: true
+replicas: 2
+cores: 2
+shards: 8
+users: 24
+pools: 1
+opens: 1s
+crowd: 12s
+snapshots: 700ms
+archive: 400ms
+archive-orders: 300ms
+upgrade: 11
+extras: [corrections, named-refunds, text-users, relative-times]
+faults: {from: 1ms, until: 10s, most: 2}
