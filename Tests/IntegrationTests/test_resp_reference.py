@@ -24,6 +24,15 @@ def test_the_manual_has_the_tables_that_the_program_generates(directory):
     assert set(printed) <= set(PAGE.read_text().splitlines())
 
 
+def test_the_manual_has_the_table_of_methods_that_the_program_generates(directory):
+    page = PAGE.with_name("WebSocket.md")
+    copy = shutil.copy(page, directory)
+    assert downpour("manual-commands", "--methods", "--update", copy).returncode == 0
+    advice = f"edit the MethodSpec, then run: downpour manual-commands --methods --update {page}"
+    assert page.read_text() == (directory / page.name).read_text(), advice
+    assert "| `room.mute` | `room`, `user`, `seconds`" in page.read_text()
+
+
 @pytest.mark.parametrize("options", [[], ["-3"]], ids=["resp2", "resp3"])
 def test_redis_cli_hints_at_the_arguments(shared, directory, options):
     ours, theirs = pty.openpty()

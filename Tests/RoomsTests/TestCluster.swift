@@ -29,6 +29,11 @@ final class TestCluster {
     var leader = ShardLeader(node: 0, epoch: 1, isLeased: true)
     /// Messages to and from this node are lost.
     var cutOff: UInt16?
+    /// The calls that the cores have passed to their shells.
+    private(set) var poolCalls: [RoomEffects.PoolCall] = []
+
+    /// The number of records in the log.
+    var records: UInt64 { log.counters.reduce(0) { $0 + $1.records } }
 
     init(nodes count: UInt16, _ settings: RoomSettings = RoomSettings()) {
         nodes = (0..<count).map { Node($0, settings) }
@@ -87,6 +92,13 @@ final class TestCluster {
         nodes[number].core.run(now: now, on: log) { _ in leader }
         nodes[number].core.takeEffects(into: &effects)
         results += effects.results.map(\.result)
+        poolCalls += effects.poolCalls
+        for pool in effects.poolQueries {
+            nodes[number].core.poolReported(pool, .found(.open, opensAtMs: 0), now: now)
+        }
+        for (id, _) in effects.storeQueries {
+            nodes[number].core.storeReplied(id, .rows([]), now: now)
+        }
         for outbound in effects.outbound where cutOff != outbound.node && cutOff != UInt16(number) {
             var sink = ByteSink()
             outbound.message.encode(into: &sink)

@@ -156,6 +156,10 @@ public enum RoomCommand: CaseIterable, Sendable {
         _ arguments: CommandArguments, settings: RoomSettings
     ) throws(ArgumentError) -> RoomCall {
         let request = arguments["request"]?.withUnsafeBytes { Hash64.bytes($0) } ?? 0
+        func number(_ name: String) -> UInt32? { arguments.number(name).map { UInt32($0) } }
+        func edit(_ edit: RoomEdit) throws(ArgumentError) -> RoomCall {
+            try .edit(arguments.room, edit, by: nil)
+        }
         switch self {
         case .publish:
             return try .publish(arguments.room, request: request, data: arguments.data(settings))
@@ -164,14 +168,32 @@ public enum RoomCommand: CaseIterable, Sendable {
             return try .attach(arguments.room, PoolName(family, arguments.text("id") ?? ""))
         case .info: return try .info(arguments.room)
         case .members:
-            let count = UInt32(arguments.number("count") ?? 100)
+            let count = number("count") ?? 100
             return try .visit(
                 arguments.room, .members(cursor: arguments.number("cursor") ?? 0, count: count))
         case .kick: return try .visit(arguments.room, .kick(arguments.user))
-        case .open, .close, .set, .mute, .ban, .unban, .delete:
-            return try .edit(arguments.room, edit(arguments), by: nil)
+        case .open:
+            return try edit(
+                .open(
+                    host: arguments.user(named: "host"),
+                    title: arguments.line("title", limit: RoomLimits.titleBytes),
+                    cover: arguments.line("cover", limit: RoomLimits.coverBytes)))
+        case .close: return try edit(.close)
+        case .set:
+            guard number("slow") != nil || number("rate") != nil else {
+                throw ArgumentError("give SLOW, RATE or both")
+            }
+            return try edit(.set(slowMs: number("slow"), rate: number("rate")))
+        case .mute: return try edit(.mute(arguments.user, seconds: number("seconds") ?? 0))
+        case .ban: return try edit(.ban(arguments.user, seconds: number("seconds") ?? 0))
+        case .unban: return try edit(.unban(arguments.user))
+        case .delete:
+            guard let id = messageID(arguments["id"] ?? [], digits: ChatRecord.idDigits) else {
+                throw ArgumentError("id must be the id of a chat message")
+            }
+            return try edit(.delete(id: id))
         case .list:
-            let count = UInt32(arguments.number("count") ?? 100)
+            let count = number("count") ?? 100
             return .list(cursor: arguments.number("cursor") ?? 0, count: count, knownVersion: 0)
         case .userFollow, .userUnfollow:
             return try .inbox(
@@ -182,32 +204,6 @@ public enum RoomCommand: CaseIterable, Sendable {
                 from: nil, to: arguments.user, request: request, body: arguments.data(settings))
         case .userInfo: return try .userInfo(arguments.user)
         case .userDisconnect: return try .disconnect(arguments.user)
-        }
-    }
-
-    private func edit(_ arguments: CommandArguments) throws(ArgumentError) -> RoomEdit {
-        func number(_ name: String) -> UInt32? { arguments.number(name).map { UInt32($0) } }
-        switch self {
-        case .open:
-            return try .open(
-                host: arguments.user(named: "host"),
-                title: arguments.line("title", limit: RoomLimits.titleBytes),
-                cover: arguments.line("cover", limit: RoomLimits.coverBytes))
-        case .set:
-            guard number("slow") != nil || number("rate") != nil else {
-                throw ArgumentError("give SLOW, RATE or both")
-            }
-            return .set(slowMs: number("slow"), rate: number("rate"))
-        case .mute: return try .mute(arguments.user, seconds: number("seconds") ?? 0)
-        case .ban: return try .ban(arguments.user, seconds: number("seconds") ?? 0)
-        case .unban: return try .unban(arguments.user)
-        case .delete:
-            guard let id = RoomHub.messageID(arguments["id"] ?? [], digits: ChatRecord.idDigits)
-            else {
-                throw ArgumentError("id must be the id of a chat message")
-            }
-            return .delete(id: id)
-        default: return .close
         }
     }
 }

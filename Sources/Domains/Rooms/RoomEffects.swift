@@ -27,6 +27,7 @@ public struct RoomEffects: ~Copyable {
 
         public var slot: UInt32
         public var commandID: UInt32
+        public var method: ViewerMethod
         public var task: Task
         public var user: RoomUser
     }

@@ -39,6 +39,12 @@ extension UInt64 {
     var hexText: String { String(self, radix: 16) }
 }
 
+/// The text of a message's id; nil if the bytes cannot be one.
+func messageID(_ bytes: [UInt8], digits: Int) -> String? {
+    let isHex = bytes.allSatisfy { (0x30...0x39).contains($0) || (0x61...0x66).contains($0) }
+    return isHex && bytes.count == digits ? String(decoding: bytes, as: UTF8.self) : nil
+}
+
 extension JSONSlice {
     /// The text of an id, which clients write as a string or as a whole number.
     var idBytes: [UInt8]? { text?.bytes ?? (unsigned == nil ? nil : Array(bytes)) }

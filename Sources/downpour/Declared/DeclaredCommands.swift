@@ -10,8 +10,16 @@ import Wallets
 
 /// The subcommands that are derived from `CommandSpec`s: `room`, `user`, and one for each domain.
 enum DeclaredCommands {
-    static let specs =
-        RoomCommand.allCases.map(\.spec) + DomainCommands.all.map(\.spec)
+    fileprivate struct Entry {
+        let spec: CommandSpec
+        /// A command of rooms has checks beyond those of its spec.
+        let room: RoomCommand?
+    }
+
+    fileprivate static let commands: [Entry] =
+        RoomCommand.allCases.map { Entry(spec: $0.spec, room: $0) }
+        + DomainCommands.all.map { Entry(spec: $0.spec, room: nil) }
+    static let specs: [CommandSpec] = commands.map { $0.spec }
 
     fileprivate static let groups: [(name: String, help: String)] =
         [
@@ -68,7 +76,7 @@ private struct Declared<Index: TypeNumber>: AsyncParsableCommand {
             arguments = try CommandArguments(spec, words: plain)
             var generous = RoomSettings()
             generous.eventBytes = RoomLimits.eventBytes
-            let room = RoomCommand.allCases.first { $0.spec.name == spec.name }
+            let room = DeclaredCommands.commands[Index.value].room
             _ = try room?.call(arguments, settings: generous)
         } catch {
             throw ValidationError(error.description)

@@ -3,8 +3,10 @@ import EdgeMachine
 import EdgeWire
 import Foundation
 import Pools
+import Rooms
 
-/// Writes the tables of Commands.md from the `CommandSpec` table.
+/// Writes the tables of Commands.md from the `CommandSpec`s, or that of WebSocket.md from the
+/// `MethodSpec`s.
 struct ManualCommands: ParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "manual-commands", abstract: "Print the manual's tables of RESP commands.",
@@ -12,6 +14,8 @@ struct ManualCommands: ParsableCommand {
 
     @Option(help: "Replace the tables in this page instead of printing them.")
     var update: String?
+    @Flag(help: "Take the table of viewers' methods instead.")
+    var methods = false
 
     private static let end = "<!-- end of generated table -->"
     /// The page's tables, each with the groups of commands that it lists.
@@ -23,18 +27,18 @@ struct ManualCommands: ParsableCommand {
     ]
 
     func run() throws {
-        guard let update else {
-            return Console.say(Self.tables.map(Self.block).joined(separator: "\n\n"))
-        }
+        let blocks = methods ? [Self.methodBlock] : Self.tables.map(Self.block)
+        guard let update else { return Console.say(blocks.joined(separator: "\n\n")) }
         var page = try String(contentsOfFile: update, encoding: .utf8)
-        for groups in Self.tables {
-            guard let first = page.range(of: Self.start(groups)),
+        for block in blocks {
+            let start = block.prefix { $0 != "\n" }
+            guard let first = page.range(of: start),
                 let last = page.range(of: Self.end, range: first.upperBound..<page.endIndex)
             else {
-                Console.note("\(update) lacks the lines \(Self.start(groups)) and \(Self.end)")
+                Console.note("\(update) lacks the lines \(start) and \(Self.end)")
                 throw Exit.badInput
             }
-            page.replaceSubrange(first.lowerBound..<last.upperBound, with: Self.block(groups))
+            page.replaceSubrange(first.lowerBound..<last.upperBound, with: block)
         }
         try page.write(toFile: update, atomically: true, encoding: .utf8)
     }
@@ -65,6 +69,15 @@ struct ManualCommands: ParsableCommand {
             lines.append(row(["`\(spec.usage)\(suffix)`", role, spec.help, spec.replyHelp]))
         }
         return (lines + options + ["", end]).joined(separator: "\n")
+    }
+
+    private static var methodBlock: String {
+        let columns = MethodSpec.manualColumns
+        let head = [
+            start(["methods"]), "", row(columns), "|" + columns.map { _ in "---|" }.joined(),
+        ]
+        let rows = ViewerMethod.allCases.map { row($0.spec.manualCells) }
+        return (head + rows + ["", end]).joined(separator: "\n")
     }
 
     private static func optionTable(of spec: CommandSpec) -> [String] {

@@ -1,41 +1,39 @@
 import EdgeMemory
 import EdgeTypes
-import EdgeWire
 import JSON
 import RoomTypes
 import ViewerProtocol
 
-/// The methods of `rpc`. An error's code is an HTTP status.
+/// What each `ViewerMethod` does. An error's code is an HTTP status.
 extension RoomHub {
     mutating func rpc(
         _ command: ClientCommand, _ slot: Int, _ context: inout RoomContext
     ) throws(ReplyError) {
-        let (method, data) = (command.method, JSONSlice(validating: command.data))
-        if !acknowledgesDelivery(method, slot), let text = throttle(slot, context) {
+        let entry = methods[command.method]
+        if !acknowledgesDelivery(entry?.method, slot), let text = throttle(slot, context) {
             throw .http(429, text)
         }
         guard let user = self[slot].identity?.user else {
             throw .http(401, "guests cannot call methods; connect with a token")
         }
-        guard let data, data.isObject else { throw .http(400, "data must be a JSON object") }
-        if var request = try Self.poolRequest(method, data) {
-            request.region = self[slot].identity?.region ?? 0
+        guard let data = JSONSlice(validating: command.data), data.isObject else {
+            throw .http(400, "data must be a JSON object")
+        }
+        guard let entry else { throw MethodTable.unknown }
+        let given = try MethodArguments(methods.fields[entry.fields], data) {
+            (room) throws(ReplyError) in try admit(slot, to: room, entry.access)
+        }
+        switch try action(of: entry.method, given, by: user, slot, &context) {
+        case .shell(let task):
             context.effects.poolCalls.append(
                 .init(
-                    slot: UInt32(slot), commandID: command.id, task: .request(request), user: user))
-        } else if let call = try moneyCall(method, data, slot) {
-            context.effects.poolCalls.append(
-                .init(slot: UInt32(slot), commandID: command.id, task: .money(call), user: user))
-        } else if method.equals("room.like") {
-            let room = try room(in: data, slot)
-            guard subscription(room, of: slot) != nil else {
-                throw .http(403, "subscribe to room \(room.name) before you like it")
-            }
-            let count = try Self.number(data, "count", 1...100) ?? 1
-            context.send(.like(room, count: UInt32(count)), to: context.roster(of: room))
+                    slot: UInt32(slot), commandID: command.id, method: entry.method, task: task,
+                    user: user))
+        case .like:
+            context.send(
+                .like(given.room, count: UInt32(given.count)), to: context.roster(of: given.room))
             self[slot].write(&context) { $0.rpcResult(id: command.id, JSONObject.make { _ in }) }
-        } else {
-            let request = try roomCall(method, data, user, slot, &context)
+        case .call(let request):
             call(
                 request,
                 .viewer(self[slot].ref, commandID: command.id, .rpc, sinceNs: context.nowNs),
@@ -43,204 +41,106 @@ extension RoomHub {
         }
     }
 
-    /// Each message that a connection is sent allows one `inbox.ack` beyond its rate of calls.
-    private mutating func acknowledgesDelivery(_ method: WireText, _ slot: Int) -> Bool {
-        guard self[slot].owedAcknowledgements > 0, method.equals("inbox.ack") else { return false }
+    /// Each message that a connection is sent allows one acknowledgement beyond its rate of calls.
+    private mutating func acknowledgesDelivery(_ method: ViewerMethod?, _ slot: Int) -> Bool {
+        guard method == .acknowledge, self[slot].owedAcknowledgements > 0 else { return false }
         self[slot].owedAcknowledgements -= 1
         return true
     }
 
-    private func roomCall(
-        _ method: WireText, _ data: JSONSlice, _ user: RoomUser, _ slot: Int,
-        _ context: inout RoomContext
-    ) throws(ReplyError) -> RoomCall {
-        if method.equals("dm.send") {
-            let recipient = try Self.user(data, "to")
-            guard let text = Self.chatText(data) else { throw .http(400, Self.textRule) }
-            return .direct(
-                from: user, to: recipient, request: try Self.requestHash(data),
-                text: try Self.filtered(text, &context))
-        }
-        if let task = try Self.inboxTask(method, data) { return .inbox(user, task) }
-        if method.equals("room.members") || method.equals("room.list") {
-            let cursor = data["cursor"]?.text?.isEmpty == true ? 0 : try Self.number(data, "cursor")
-            let count = try Self.number(data, "count", 1...UInt64(RoomLimits.pageEntries)) ?? 100
-            if method.equals("room.list") {
-                return .list(cursor: cursor ?? 0, count: UInt32(count), knownVersion: 0)
-            }
-            let task = RosterTask.members(cursor: cursor ?? 0, count: UInt32(count))
-            return .asViewer(user, .visit(try room(in: data, slot), task))
-        }
-        if method.equals("room.messages") {
-            let range = try Self.range(data, digits: ChatRecord.idDigits)
-            return .asViewer(user, .messages(try room(in: data, slot), range))
-        }
-        guard let edit = try Self.edit(method, data), let identity = self[slot].identity else {
-            throw .http(
-                404,
-                "no such method; there are rain.grab, stock.reserve, order.cancel, room.like, "
-                    + "room.members, room.list, room.messages, room.mute, room.ban, room.unban, "
-                    + "room.delete, room.slow, dm.send, dm.history, dm.block, dm.unblock, "
-                    + "inbox.ack, follow, unfollow, wallet.info, gift.list, gift.send, gift.top and "
-                    + "rain.send")
-        }
-        let room = try room(in: data, slot)
-        return .edit(room, edit, by: identity.participant(in: room))
-    }
-
-    private static func inboxTask(
-        _ method: WireText, _ data: JSONSlice
-    ) throws(ReplyError) -> InboxTask? {
-        if method.equals("inbox.ack") {
-            return .acknowledge(seq: Int64(try required(data, "seq", 0...UInt64(Int64.max))))
-        }
-        if method.equals("follow") || method.equals("unfollow") {
-            return .follow(host: try user(data, "host"), isOn: method.equals("follow"))
-        }
-        if method.equals("dm.block") || method.equals("dm.unblock") {
-            return .block(try user(data, "user"), isOn: method.equals("dm.block"))
-        }
-        guard method.equals("dm.history") else { return nil }
-        return .history(
-            with: try user(data, "with"), try range(data, digits: InboxMessage.idDigits), found: nil
-        )
-    }
-
-    private static func edit(_ method: WireText, _ data: JSONSlice) throws(ReplyError) -> RoomEdit?
+    private func admit(_ slot: Int, to room: RoomID, _ access: MethodSpec.Access) throws(ReplyError)
     {
-        let seconds = 0...RoomLimits.sanctionSeconds
-        if method.equals("room.mute") {
-            return .mute(
-                try user(data, "user"), seconds: UInt32(try required(data, "seconds", seconds)))
-        }
-        if method.equals("room.ban") {
-            return .ban(
-                try user(data, "user"), seconds: UInt32(try number(data, "seconds", seconds) ?? 0))
-        }
-        if method.equals("room.unban") { return .unban(try user(data, "user")) }
-        if method.equals("room.slow") {
-            return .set(slowMs: UInt32(try required(data, "ms", 0...RoomLimits.slowMs)), rate: nil)
-        }
-        guard method.equals("room.delete") else { return nil }
-        guard
-            let id = data["id"]?.text?.bytes.flatMap({ messageID($0, digits: ChatRecord.idDigits) })
-        else { throw .http(400, "id must be the id of a chat message") }
-        return .delete(id: id)
-    }
-
-    /// The text of a message's id; nil if it cannot be one.
-    static func messageID(_ bytes: [UInt8], digits: Int) -> String? {
-        let isHex = bytes.allSatisfy { (0x30...0x39).contains($0) || (0x61...0x66).contains($0) }
-        return isHex && bytes.count == digits ? String(decoding: bytes, as: UTF8.self) : nil
-    }
-
-    private static func range(_ data: JSONSlice, digits: Int) throws(ReplyError) -> HistoryRange {
-        let count = UInt32(try number(data, "count", 1...UInt64(RoomLimits.historyPage)) ?? 50)
-        guard let before = data["before"], before.text?.isEmpty != true else {
-            return HistoryRange(count: count)
-        }
-        guard let id = before.text?.bytes.flatMap({ messageID($0, digits: digits) }) else {
-            throw .http(400, "before must be the id of a message of this history")
-        }
-        return HistoryRange(before: id, count: count)
-    }
-
-    private static func user(_ data: JSONSlice, _ field: StaticString) throws(ReplyError)
-        -> RoomUser
-    {
-        guard let user = data[field]?.idBytes.flatMap(RoomUser.init) else {
-            throw .http(400, "\(field) must name a user: \(UserName.rule)")
-        }
-        return user
-    }
-
-    static func required(
-        _ data: JSONSlice, _ field: StaticString, _ range: ClosedRange<UInt64>
-    ) throws(ReplyError) -> UInt64 {
-        guard let number = try number(data, field, range) else {
-            throw .http(400, "\(field) is required")
-        }
-        return number
-    }
-
-    func room(in data: JSONSlice, _ slot: Int) throws(ReplyError) -> RoomID {
-        guard let room = data["room"]?.idBytes.flatMap({ RoomID($0) }) else {
-            throw .http(400, "room must be 1 to 64 of A-Z a-z 0-9 . _ : -")
-        }
         guard self[slot].identity?.mayEnter(room) ?? false else {
             throw .http(403, "the token's rooms claim does not list \(room.name)")
         }
-        return room
+        switch access {
+        case .user, .moderator: break
+        case .subscriber(let verb):
+            guard subscription(room, of: slot) != nil else {
+                throw .http(403, "subscribe to room \(room.name) before you \(verb) it")
+            }
+        }
     }
 
-    // MARK: Rains and sales
+    private enum Action {
+        /// The shell passes it to the pools or the wallets.
+        case shell(RoomEffects.PoolCall.Task)
+        /// The node's relay counts it, and the reply does not wait.
+        case like
+        case call(RoomCall)
+    }
 
-    /// The same request that the HTTP listener would make; nil for other methods.
-    private static func poolRequest(
-        _ method: WireText, _ data: JSONSlice
-    ) throws(ReplyError) -> Request? {
+    private func action(
+        of method: ViewerMethod, _ given: MethodArguments, by user: RoomUser, _ slot: Int,
+        _ context: inout RoomContext
+    ) throws(ReplyError) -> Action {
+        func edit(_ edit: RoomEdit) -> Action {
+            // A call without a participant would count as a back end's, which may do everything.
+            let participant =
+                self[slot].identity?.participant(in: given.room)
+                ?? Participant(user: user, isModerator: false)
+            return .call(.edit(given.room, edit, by: participant))
+        }
+        func inbox(_ task: InboxTask) -> Action { .call(.inbox(user, task)) }
+        func money(_ call: MoneyCall) -> Action { .shell(.money(call)) }
+        var range: HistoryRange { HistoryRange(before: given.before, count: UInt32(given.count)) }
+        var key: [UInt8] { given.requestID.bytes ?? [] }
+        switch method {
+        case .rainGrab:
+            var request = poolRequest(.grab, .rain, given, slot)
+            request.pool = given.pool
+            return .shell(.request(request))
+        case .stockReserve:
+            var request = poolRequest(.reserve, .stock, given, slot)
+            (request.pool, request.quantity) = (given.pool, Int64(given.count))
+            return .shell(.request(request))
+        case .orderCancel:
+            var request = poolRequest(.orderCancel, .stock, given, slot)
+            request.order = given.order
+            return .shell(.request(request))
+        case .like: return .like
+        case .members:
+            let task = RosterTask.members(cursor: given.number, count: UInt32(given.count))
+            return .call(.asViewer(user, .visit(given.room, task)))
+        case .list:
+            return .call(.list(cursor: given.number, count: UInt32(given.count), knownVersion: 0))
+        case .messages: return .call(.asViewer(user, .messages(given.room, range)))
+        case .mute: return edit(.mute(given.user, seconds: UInt32(given.number)))
+        case .ban: return edit(.ban(given.user, seconds: UInt32(given.number)))
+        case .unban: return edit(.unban(given.user))
+        case .delete: return edit(.delete(id: given.chatID))
+        case .slow: return edit(.set(slowMs: UInt32(given.number), rate: nil))
+        case .directSend:
+            let text = try Self.filtered(given.bytes, &context)
+            return .call(
+                .direct(from: user, to: given.user, request: given.requestHash, text: text))
+        case .directHistory: return inbox(.history(with: given.user, range, found: nil))
+        case .block: return inbox(.block(given.user, isOn: true))
+        case .unblock: return inbox(.block(given.user, isOn: false))
+        case .acknowledge: return inbox(.acknowledge(seq: Int64(given.number)))
+        case .follow: return inbox(.follow(host: given.user, isOn: true))
+        case .unfollow: return inbox(.follow(host: given.user, isOn: false))
+        case .walletInfo: return money(.wallet)
+        case .giftList: return money(.catalogue)
+        case .giftSend:
+            return money(.sendGift(given.room, gift: given.bytes, count: given.count, key: key))
+        case .giftTop: return money(.top(given.room, count: given.count))
+        case .rainSend:
+            return money(
+                .sendRain(given.room, Fen(given.number), count: Int64(given.count), key: key))
+        }
+    }
+
+    /// The same request that the HTTP listener would make, still without its pool or order.
+    private func poolRequest(
+        _ operation: Operation, _ family: PoolFamily, _ given: MethodArguments, _ slot: Int
+    ) -> Request {
         var request = Request(
-            ticket: Ticket(core: 0, generation: 0, connection: 0, position: 0), operation: .grab,
-            ownOnly: true)
-        if method.equals("rain.grab") {
-            request.pool = try pool(.rain, data, "id")
-            request.requestHash = try requestHash(data)
-        } else if method.equals("stock.reserve") {
-            request.operation = .reserve
-            request.family = .stock
-            request.pool = try pool(.stock, data, "sku")
-            request.requestHash = try requestHash(data)
-            guard request.requestHash != 0 else { throw .http(400, "key is required") }
-            guard let quantity = try number(data, "qty", 1...UInt64(Limits.unitsPerOrder)) else {
-                throw .http(400, "qty is required")
-            }
-            request.quantity = Int64(quantity)
-        } else if method.equals("order.cancel") {
-            request.operation = .orderCancel
-            request.family = .stock
-            guard let text = data["order"]?.text else { throw .http(400, "order is required") }
-            guard let order = text.withBytes({ OrderID(text: $0) }) else {
-                throw .http(404, "no such order: an order id has 13 letters and digits")
-            }
-            request.order = order
-        } else {
-            return nil
-        }
+            ticket: Ticket(core: 0, generation: 0, connection: 0, position: 0),
+            operation: operation, family: family, ownOnly: true)
+        request.requestHash = given.requestHash
+        request.region = self[slot].identity?.region ?? 0
         return request
-    }
-
-    private static func pool(
-        _ family: PoolFamily, _ data: JSONSlice, _ field: StaticString
-    ) throws(ReplyError) -> PoolKey {
-        let key = data[field]?.text?.withBytes { bytes -> PoolKey? in
-            guard let name = Text64(bytes), PoolDraft.isName(name) else { return nil }
-            return PoolKey.of(family, bytes: bytes)
-        }
-        guard let key else {
-            throw .http(400, "\(field) must be a string of 1 to 64 of A-Z a-z 0-9 . _ : -")
-        }
-        return key
-    }
-
-    /// The hash of `key`, as of an `Idempotency-Key`; 0 if there is none.
-    static func requestHash(_ data: JSONSlice) throws(ReplyError) -> UInt64 {
-        guard let key = data["key"] else { return 0 }
-        let hash = key.text?.withBytes { RequestID.hash($0) }
-        guard let hash else { throw .http(400, "key must be a string of \(RequestID.rule)") }
-        return hash
-    }
-
-    static func number(
-        _ data: JSONSlice, _ field: StaticString, _ range: ClosedRange<UInt64> = 0 ... .max
-    ) throws(ReplyError) -> UInt64? {
-        guard let value = data[field] else { return nil }
-        guard let number = value.unsigned, range.contains(number) else {
-            throw .http(
-                400,
-                "\(field) must be a whole number from \(range.lowerBound) to \(range.upperBound)"
-            )
-        }
-        return number
     }
 }
 

@@ -13,6 +13,7 @@ struct RoomHub {
     var rooms = SlotMap<RoomID, HubRoom>()
     var calls: PendingCalls
     var list = ListCache()
+    let methods = MethodTable()
     var callRates: UserBuckets
     /// Looser than the limit at a room's home. It keeps a flood of chat from getting that far.
     var chatRates: UserBuckets

@@ -139,7 +139,7 @@ final class ViewerConnection: ClientConnection, ChannelInboundHandler {
 
     /// Appends an rpc to the loop's batch.
     func send(_ call: RoomEffects.PoolCall) {
-        begin(CommandLabel(task: call.task))
+        begin(CommandLabel(method: call.method))
         guard loop.limits.httpUserRate.isOff || isWithinUserRate(call) else { return }
         switch call.task {
         case .request(var request):

@@ -37,10 +37,9 @@ package struct CommandLabel: Hashable, Sendable {
     private static let walletInfo = CommandLabel(named: "wallet.info")
     private static let walletHistory = CommandLabel(named: "wallet.history")
     private static let payment = CommandLabel(named: "payment.callback")
-    private static let giftList = CommandLabel(named: "gift.list")
-    private static let giftTop = CommandLabel(named: "gift.top")
-    private static let giftSend = CommandLabel(named: "gift.send")
-    private static let rainSend = CommandLabel(named: "rain.send")
+    private static let methods: [CommandLabel] = ViewerMethod.allCases.map {
+        CommandLabel(named: names.contains($0.spec.name) ? $0.spec.name : "ws.rpc")
+    }
     private static let hubCalls: [CommandLabel] = RoomEffects.ViewerCall.allCases.map {
         CommandLabel(named: "ws.\($0)")
     }
@@ -86,18 +85,7 @@ package struct CommandLabel: Hashable, Sendable {
 
     init(call: RoomEffects.ViewerCall) { self = Self.hubCalls[call.rawValue] }
 
-    init(task: RoomEffects.PoolCall.Task) {
-        switch task {
-        case .request(let request) where request.operation == .grab: self.init(.rainGrab)
-        case .request(let request) where request.operation == .reserve: self.init(.stockReserve)
-        case .request: self.init(.orderCancel)
-        case .money(.wallet): self = .walletInfo
-        case .money(.catalogue): self = .giftList
-        case .money(.top): self = .giftTop
-        case .money(.sendGift): self = .giftSend
-        case .money(.sendRain): self = .rainSend
-        }
-    }
+    init(method: ViewerMethod) { self = Self.methods[method.rawValue] }
 }
 
 extension CommandSpec {
