@@ -45,6 +45,7 @@ struct RoomWorldTests {
         #expect(report.isFinished && report.events > 0 && report.chat > 0)
         #expect(report.recoveries > 0 && report.lostPositions > 0 && report.repeats > 0)
         #expect(report.messages > 0 && report.liveNotices > 0 && report.storeReads > 0)
+        #expect(report.stories == 25)
     }
 
     @Test("each defect fails its oracle", arguments: RoomDefect.allCases)
@@ -64,6 +65,8 @@ struct RoomWorldTests {
             case .undercountsUsers: "room-users"
             case .ignoresRemoteUsers: "user-info"
             case .keepsDeadNodes: "room-dead-node"
+            case .ignoresBans: "room-effect"
+            case .dropsLikes: "room-likes"
             }
         let found = try Self.crash(defect).failure?.oracle
         #expect(found == oracle)

@@ -186,7 +186,8 @@ public final class World {
         }
         clients.start()
         if scenario.rooms != nil { rooms?.start() }
-        domains = scenario.domains.map { DomainDriver(self, $0) }
+        // Rooms reach the pools through a driver too.
+        domains = (scenario.domains ?? (rooms == nil ? nil : [])).map { DomainDriver(self, $0) }
         for consumer in consumers { consumer.start() }
         if let wanted = scenario.topology?.move { schedule(wanted.atNs, .decideMove) }
         schedule(scenario.crowdEndNs, .progress)

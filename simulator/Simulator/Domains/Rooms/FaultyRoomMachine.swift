@@ -28,6 +28,10 @@ public enum RoomDefect: Sendable, CaseIterable {
     case ignoresRemoteUsers
     /// A home renews the interest of a silent node.
     case keepsDeadNodes
+    /// A back end's ban gets `OK`, but changes nothing.
+    case ignoresBans
+    /// A home ignores the likes of other nodes.
+    case dropsLikes
 }
 
 final class FaultyRoomMachine: RoomMachine {
@@ -59,6 +63,9 @@ final class FaultyRoomMachine: RoomMachine {
         case (.undercountsUsers, .interest(var interest)):
             interest.users = 0
             core.receive(.interest(interest))
+        case (.dropsLikes, .interest(var interest)):
+            interest.likes = 0
+            core.receive(.interest(interest))
         case (.ignoresRemoteUsers, .userCount), (.ignoresRemoteUsers, .userDigest): break
         case (.keepsDeadNodes, .interest(let interest)):
             interests.removeAll {
@@ -77,6 +84,8 @@ final class FaultyRoomMachine: RoomMachine {
             call = .publish(room, request: 0, data: data)
         case (.repeatsNotices, .deliver(let sender, let recipient, _, let body)):
             call = .deliver(from: sender, to: recipient, request: 0, body: body)
+        case (.ignoresBans, .edit(let room, .ban(let user, _), let participant)):
+            call = .edit(room, .unban(user), by: participant)
         default: break
         }
         super.submit(call, token: token, now: now)
@@ -101,7 +110,9 @@ final class FaultyRoomMachine: RoomMachine {
             return writes % 40 == 0 ? [] : message
         case .mutesViewer where isPush && slot == 0 && text.contains("room:"): return []
         case .claimsRecovery where text.contains(#""recovered":true"#):
-            return Array(text.replacingOccurrences(of: #""offset":"#, with: #""offset":1"#).utf8)
+            // An offset of 0 is left out, so this adds one. The last field of a name counts.
+            let wrong = #""offset":1000000,"positioned""#
+            return Array(text.replacingOccurrences(of: #""positioned""#, with: wrong).utf8)
         case .forgetsEvents:
             return Array(text.replacingOccurrences(of: #""recovered""#, with: #""not""#).utf8)
         case .dropsNotices where text.contains(#""type":"notice""#):

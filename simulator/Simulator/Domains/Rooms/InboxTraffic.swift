@@ -3,7 +3,7 @@ import Rooms
 
 /// Back ends that send notices and direct messages to the viewers' users, and hosts who go live.
 final class InboxTraffic {
-    private static let host = user("host")
+    private static let host = "host"
 
     private unowned let rooms: RoomSimulation
     private var messageCount = 0
@@ -28,8 +28,7 @@ final class InboxTraffic {
     func start() {
         for name in Set(rooms.viewers.map(\.user)).sorted() {
             after(ms: rooms.below(6_000)) { [unowned self] in
-                rooms.insist(.inbox(Self.user(name), .follow(host: Self.host, isOn: true))) {
-                    [unowned self] _ in
+                rooms.insist(rooms.call(.userFollow, [name, Self.host])) { [unowned self] _ in
                     if !followers.contains(name) { followers.append(name) }
                 }
             }
@@ -51,9 +50,7 @@ final class InboxTraffic {
         let (number, recipient) = (messageCount, Self.user(name))
         let call: RoomCall =
             rooms.below(2) == 0
-            ? .deliver(
-                from: nil, to: recipient, request: UInt64(number),
-                body: ViewerReply.eventData(number))
+            ? rooms.call(.userSend, [name, "\(number)", ViewerReply.eventText(number)])
             : .direct(
                 from: Self.user("sender-\(number)"), to: recipient, request: UInt64(number),
                 text: Array("\(number)".utf8))
@@ -65,14 +62,14 @@ final class InboxTraffic {
     private func openNext() {
         guard rooms.isBusy else { return }
         showCount += 1
-        guard let room = RoomID("show-\(showCount)".utf8) else { preconditionFailure("a valid id") }
+        let room = "show-\(showCount)"
         let (owed, willClose) = (followers, showCount % 3 == 0)
-        if willClose { rooms.inboxes.closes(room: room.name) }
-        rooms.insist(.edit(room, .open(host: Self.host, title: "t", cover: ""), by: nil)) {
+        if willClose { rooms.inboxes.closes(room: room) }
+        rooms.insist(rooms.call(.open, [room, "HOST", Self.host, "TITLE", "t"])) {
             [unowned self] _ in
-            if willClose { return rooms.insist(.edit(room, .close, by: nil)) { _ in } }
-            live.insert(room.name)
-            for name in owed { rooms.inboxes.sent(room.name, to: name, id: nil) }
+            if willClose { return rooms.insist(rooms.call(.close, [room])) { _ in } }
+            live.insert(room)
+            for name in owed { rooms.inboxes.sent(room, to: name, id: nil) }
         }
         after(ms: rooms.below(3_000)) { [unowned self] in openNext() }
     }

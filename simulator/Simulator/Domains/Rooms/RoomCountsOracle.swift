@@ -22,6 +22,8 @@ final class RoomCountsOracle {
     private var stoppedNs: [UInt64]
     /// Exact queries without a reply.
     private(set) var unanswered = 0
+    /// By room: its likes once each viewer has added a last one.
+    private var likes: [Int: UInt64] = [:]
 
     init(_ world: World, rooms: Int) {
         self.world = world
@@ -78,6 +80,21 @@ final class RoomCountsOracle {
         }
     }
 
+    /// Reads each room's likes, and has each viewer add one.
+    ///
+    /// Likes are not in the log, so they are exact only while nothing fails.
+    func addLikes(_ rooms: RoomSimulation) {
+        likes = [:]
+        for (room, id) in rooms.ids.enumerated() {
+            rooms.send(.info(id)) { [unowned self, unowned rooms] result in
+                guard case .info(let info) = result else { return }
+                let members = rooms.viewers.filter { $0.room == room }
+                likes[room] = info.likes + UInt64(members.count)
+                for viewer in members { viewer.like() }
+            }
+        }
+    }
+
     /// Queries every room and user, and compares the replies with the viewers.
     ///
     /// - Precondition: all nodes run, and the viewers are at rest.
@@ -90,13 +107,17 @@ final class RoomCountsOracle {
             let members = rooms.viewers.filter { $0.room == room }
             // A room counts a user once on each node that has a connection of the user.
             let users = Set(members.map { "\($0.user)@\($0.socket?.host.node.index ?? -1)" }).count
-            ask(.info(id), rooms) { [unowned world] result in
+            ask(.info(id), rooms) { [unowned world, likes = likes[room]] result in
                 guard case .info(let info) = result, info.members == members.count else {
                     return world.fail(
                         "room-members", "\(id.name) has \(members.count) members, not \(result)")
                 }
                 if info.users != users {
                     world.fail("room-users", "\(id.name) has \(users) users, not \(info.users)")
+                }
+                if info.likes != likes {
+                    world.fail(
+                        "room-likes", "\(id.name) has \(likes ?? 0) likes, not \(info.likes)")
                 }
             }
         }

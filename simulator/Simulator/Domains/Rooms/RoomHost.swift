@@ -4,6 +4,7 @@ import EdgeMachine
 import EdgeMemory
 import EdgeTypes
 import EdgeWire
+import RoomTypes
 import Rooms
 import ViewerProtocol
 
@@ -79,7 +80,7 @@ final class RoomHost {
         if slot == sockets.count { sockets.append(nil) }
         sockets[slot] = socket
         socket.slot = UInt32(slot)
-        rooms.counts.opened(room: socket.viewer.room, node: node.index)
+        if let room = socket.room { rooms.counts.opened(room: room, node: node.index) }
         machine.core.open(slot: UInt32(slot), format: .json, mayNameUser: true, now: node.now)
         wake()
     }
@@ -97,7 +98,9 @@ final class RoomHost {
     func remove(_ socket: RoomSocket) {
         guard let slot = socket.slot.take() else { return }
         sockets[Int(slot)] = nil
-        rooms.counts.closed(room: socket.viewer.room, node: node.index, nowNs: world.nowNs)
+        if let room = socket.room {
+            rooms.counts.closed(room: room, node: node.index, nowNs: world.nowNs)
+        }
         machine.core.closed(slot: slot)
         wake()
     }
@@ -105,7 +108,7 @@ final class RoomHost {
     /// Both ends of every connection learn that it is gone.
     func breakConnections() {
         for case let socket? in sockets {
-            socket.closeFromServer()
+            socket.closeFromServer(nil)
             post("a viewer's socket breaks", atNs: world.nowNs) { [self] in remove(socket) }
         }
     }
@@ -145,12 +148,25 @@ final class RoomHost {
         }
     }
 
-    /// Only the clients of wallets attach pools to rooms.
+    // MARK: Pools
+
+    private func send(_ call: RoomEffects.PoolCall) {
+        guard case .request(var request) = call.task, let user = UserID(call.user.description)
+        else { preconditionFailure("these viewers call only the pools, and as numbered users") }
+        request.user = user
+        let socket = sockets[Int(call.slot)]
+        rooms.pools.ask(request, nil, at: node, core: core) { [self] answer in
+            post("the pools reply to a viewer", atNs: world.nowNs) {
+                socket?.sendToViewer(pools: CallResult(answer))
+            }
+        }
+    }
+
     private func query(_ pool: PoolName) {
         let request = Request(
             ticket: .unassigned, operation: .poolInfo, family: pool.family,
             pool: .of(pool.family, Text64(pool.id)))
-        world.domains?.ask(request, nil, at: node, core: core) { [self] answer in
+        rooms.pools.ask(request, nil, at: node, core: core) { [self] answer in
             post("a pool replies to rooms", atNs: world.nowNs) { [self] in
                 machine.core.poolReported(pool, PoolReport(answer), now: node.now)
                 wake()
@@ -188,6 +204,7 @@ final class RoomHost {
             node.cores[core].batch.localCalls += effects.logCalls
             node.scheduleTick(core)
         }
+        for call in effects.poolCalls { send(call) }
         for pool in effects.poolQueries { query(pool) }
         for (id, query) in effects.storeQueries { read(query, id: id) }
         for (token, result) in effects.results { waiters.removeValue(forKey: token)?(result) }
@@ -198,10 +215,10 @@ final class RoomHost {
                 for index in slots { write(payload, effects.recipients[index]) }
             case .close(let slot, let code):
                 guard let socket = sockets[Int(slot)] else { continue }
-                if code != .slow, code != .noPong, code != .stale {
-                    world.fail("room-protocol", "viewer \(socket.viewer.index) is closed: \(code)")
+                if ![.slow, .noPong, .stale, .disconnected].contains(code) {
+                    world.fail("room-protocol", "\(socket.name) is closed: \(code)")
                 }
-                socket.closeFromServer()
+                socket.closeFromServer(code)
                 remove(socket)
             case .verify: preconditionFailure("simulated viewers have no tokens")
             }

@@ -1,3 +1,4 @@
+import EdgeMachine
 import EdgeMemory
 import EdgeTypes
 import RoomTypes
@@ -19,6 +20,8 @@ public struct RoomReport: Sendable {
     public var liveNotices = 0
     /// Queries that the store has answered.
     public var storeReads = 0
+    /// Stories whose effect has been checked.
+    public var stories = 0
     /// True once the checks after healing have been made.
     public var isFinished = false
 }
@@ -30,7 +33,7 @@ final class RoomSimulation {
     private enum Stage {
         case healing
         /// Each room's last event has been published.
-        case published(first: Int)
+        case published(first: Int, atNs: UInt64)
         case queried
     }
 
@@ -44,6 +47,7 @@ final class RoomSimulation {
     let counts: RoomCountsOracle
     let inboxes: InboxOracle
     private(set) lazy var traffic = InboxTraffic(self)
+    private(set) lazy var stories = RoomStories(self)
     var report = RoomReport()
 
     private var draws = DrawCounter()
@@ -55,6 +59,8 @@ final class RoomSimulation {
     private static let second: UInt64 = 1_000_000_000
     /// Time for heartbeats to find broken connections, and for leases to end.
     private static let healingNs = 15 * second
+    /// When all stories must have made and checked their changes, counted from the same moment.
+    private static let storiesNs = 60 * second
 
     init(_ world: World, _ workload: RoomWorkload) {
         self.world = world
@@ -77,6 +83,12 @@ final class RoomSimulation {
     /// True while the replies to the last queries count.
     var isChecking: Bool { if case .queried = stage { true } else { false } }
 
+    /// Sends requests to the pools.
+    var pools: DomainDriver {
+        guard let driver = world.domains else { preconditionFailure("rooms have a driver") }
+        return driver
+    }
+
     func word() -> UInt64 { world.random.word(.rooms, 0, draws.next()) }
 
     func below(_ bound: UInt64) -> UInt64 { Hash64.reduce(word(), below: bound) }
@@ -95,6 +107,7 @@ final class RoomSimulation {
         schedule("a back end publishes", 0, atNs: opensNs, publishNext)
         schedule("rooms are checked", 0, atNs: opensNs, watch)
         traffic.start()
+        stories.start()
     }
 
     // MARK: Nodes
@@ -136,6 +149,29 @@ final class RoomSimulation {
         return leader.node == node.index && leader.isLeased ? host : nil
     }
 
+    // MARK: Commands
+
+    // Clients repeat these until a node has replied, so each counts as received when it is written.
+
+    /// Parses a back end's command, as a listener does.
+    func call(_ command: RoomCommand, _ words: [String]) -> RoomCall {
+        world.received.insert(.command(command.spec.name))
+        do {
+            let arguments = try CommandArguments(command.spec, words: words.map { Array($0.utf8) })
+            return try command.call(arguments, settings: RoomHost.settings)
+        } catch {
+            preconditionFailure("a back end wrote an invalid \(command.spec.name): \(error)")
+        }
+    }
+
+    /// The frame that calls a viewer's method. `fields` is its data without the braces.
+    func frame(_ method: ViewerMethod, _ fields: String, as kind: ViewerCommand = .call) -> [UInt8]
+    {
+        let name = method.spec.name
+        world.received.insert(.method(name))
+        return kind.rpc(name, fields)
+    }
+
     // MARK: Back ends
 
     private func publishNext() {
@@ -148,13 +184,18 @@ final class RoomSimulation {
     }
 
     private func publish(_ number: Int, to room: RoomID) {
-        let call = RoomCall.publish(
-            room, request: UInt64(number), data: ViewerReply.eventData(number))
-        insist(call) { [unowned self] result in
+        insist(call(.publish, [room.name, "\(number)", ViewerReply.eventText(number)])) {
+            [unowned self] result in
             guard case .published(let offset, let isRepeat) = result else { return }
             if isRepeat { report.repeats += 1 }
             order.acknowledged(event: UInt64(number), at: offset, in: room)
         }
+    }
+
+    /// Sends a call to a random node, once. A node that is down or dies does not reply.
+    func send(_ call: RoomCall, then reply: @escaping (RoomResult) -> Void) {
+        guard let host = anyHost() else { return }
+        host.perform("a back end's call arrives") { host.submit(call, then: reply) }
     }
 
     /// Sends a call to a random node, and again every second until it succeeds.
@@ -162,14 +203,10 @@ final class RoomSimulation {
     /// - Parameter succeeded: gets each successful reply. One in five counts as lost, and is retried.
     func insist(_ call: RoomCall, succeeded: @escaping (RoomResult) -> Void) {
         var isDone = false
-        if let host = anyHost() {
-            host.perform("a back end's call arrives") { [unowned self] in
-                host.submit(call) { [unowned self] result in
-                    if case .failure = result { return }
-                    succeeded(result)
-                    isDone = !isBusy || below(5) > 0
-                }
-            }
+        send(call) { [unowned self] result in
+            if case .failure = result { return }
+            succeeded(result)
+            isDone = !isBusy || below(5) > 0
         }
         schedule("a call times out", 0, atNs: world.nowNs + Self.second) { [self] in
             if !isDone { insist(call, succeeded: succeeded) }
@@ -210,20 +247,26 @@ final class RoomSimulation {
             return
         }
         let calmNs = world.nowNs - calmSinceNs
+        if calmNs >= Self.storiesNs, let story = stories.unfinished {
+            world.fail("room-effect", "\(story) does not finish", kind: .liveness)
+        }
         switch stage {
-        case .healing where calmNs >= Self.healingNs:
-            stage = .published(first: eventCount + 1)
+        case .healing where calmNs >= Self.healingNs && stories.unfinished == nil:
+            stage = .published(first: eventCount + 1, atNs: world.nowNs)
+            counts.addLikes(self)
             for room in ids {
                 eventCount += 1
                 publish(eventCount, to: room)
             }
-        case .published(let first) where calmNs >= Self.healingNs + 3 * Self.second:
+        case .published(let first, let atNs) where world.nowNs >= atNs + 3 * Self.second:
             order.check()
             for viewer in viewers { gaps.expect(viewer, toHaveRead: first + viewer.room) }
             stage = .queried
             traffic.checkList()
             counts.checkExactly(self)
-        case .queried where counts.unanswered == 0 && traffic.hasCheckedList:
+            stories.check()
+        case .queried
+        where counts.unanswered == 0 && traffic.hasCheckedList && stories.unfinished == nil:
             inboxes.check()
             report.isFinished = true
         case .healing, .published, .queried: break

@@ -1,9 +1,27 @@
+import ViewerProtocol
+
+/// The viewer's end of a `RoomSocket`.
+protocol RoomClient: AnyObject {
+    /// The connection that the client reads from.
+    var socket: RoomSocket? { get }
+
+    func receive(_ message: [UInt8])
+    /// The server encodes such a reply outside the room core, so it arrives here as a value.
+    func poolsReplied(_ result: CallResult)
+    /// - Parameter code: nil if the connection broke.
+    func closed(_ code: CloseCode?)
+}
+
 /// One WebSocket connection. Messages arrive in order in each direction.
 ///
 /// After a partition has dropped a message, nothing more passes, and each end has to notice the
 /// silence by its heartbeat.
 final class RoomSocket {
-    unowned let viewer: RoomViewer
+    private weak var client: (any RoomClient)?
+    /// For messages and traces.
+    let name: String
+    /// The place in `RoomSimulation.ids` of the room that the client watches, if it is one of them.
+    let room: Int?
     let host: RoomHost
     /// Set while the server has the connection.
     var slot: UInt32?
@@ -16,8 +34,10 @@ final class RoomSocket {
 
     private static let delays = LinkShapes().crossRegion
 
-    init(_ viewer: RoomViewer, _ host: RoomHost) {
-        self.viewer = viewer
+    init(_ client: any RoomClient, _ host: RoomHost, name: String, room: Int?) {
+        self.client = client
+        self.name = name
+        self.room = room
         self.host = host
         toServer("a viewer connects") { [self] in host.open(self) }
     }
@@ -44,10 +64,14 @@ final class RoomSocket {
                 host.setBlocked(false, self)
             }
         }
-        toViewer("a message for a viewer") { [self] in viewer.receive(message) }
+        toViewer("a message for a viewer") { $0.receive(message) }
     }
 
-    func closeFromServer() { toViewer("a viewer is closed") { [self] in viewer.disconnect() } }
+    func sendToViewer(pools result: CallResult) {
+        toViewer("a reply of the pools for a viewer") { $0.poolsReplied(result) }
+    }
+
+    func closeFromServer(_ code: CloseCode?) { toViewer("a viewer is closed") { $0.closed(code) } }
 
     func stall(forNs: UInt64) {
         if !isBlocked { stalledUntilNs = rooms.world.nowNs + forNs }
@@ -55,17 +79,17 @@ final class RoomSocket {
 
     private func toServer(_ name: StaticString, _ action: @escaping () -> Void) {
         lastUpNs = max(lastUpNs, arrivalNs())
-        rooms.schedule(name, viewer.index, atNs: lastUpNs) { [self] in
+        rooms.schedule(name, host.node.index, atNs: lastUpNs) { [self] in
             if link.cutsRequests > 0 { isBroken = true }
             if !isBroken { host.perform(name, action) }
         }
     }
 
-    private func toViewer(_ name: StaticString, _ action: @escaping () -> Void) {
+    private func toViewer(_ name: StaticString, _ action: @escaping (any RoomClient) -> Void) {
         lastDownNs = max(lastDownNs, stalledUntilNs, arrivalNs())
-        rooms.schedule(name, viewer.index, atNs: lastDownNs) { [self] in
+        rooms.schedule(name, host.node.index, atNs: lastDownNs) { [self] in
             if link.cutsReplies > 0 { isBroken = true }
-            if !isBroken, viewer.socket === self { action() }
+            if !isBroken, let client, client.socket === self { action(client) }
         }
     }
 }

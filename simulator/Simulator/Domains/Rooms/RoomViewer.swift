@@ -1,9 +1,10 @@
 import RoomTypes
 import Rooms
+import ViewerProtocol
 
 /// A viewer of one room that behaves like an SDK: it answers pings, reconnects to any node, and
 /// subscribes again with recovery.
-final class RoomViewer {
+final class RoomViewer: RoomClient {
     private enum State {
         case offline, connecting, connected, subscribing, subscribed, unsubscribing
     }
@@ -47,12 +48,12 @@ final class RoomViewer {
             !rooms.isBusy || index % 3 != 0 || rooms.below(15) == 0
         {
             owesAcknowledgement = false
-            socket?.sendToServer(ViewerCommand.acknowledge(seq))
+            socket?.sendToServer(rooms.frame(.acknowledge, #""seq":\#(seq)"#, as: .acknowledge))
         }
         switch state {
         case .offline:
             guard let host = rooms.anyHost() else { return }
-            socket = RoomSocket(self, host)
+            socket = RoomSocket(self, host, name: "viewer \(index)", room: room)
             send(ViewerCommand.connect(user: user), awaiting: .connecting)
         case .connected: subscribe()
         case .subscribed: if rooms.isBusy { act() }
@@ -66,8 +67,13 @@ final class RoomViewer {
         case 2..<4: send(ViewerCommand.unsubscribe(channel), awaiting: .unsubscribing)
         case 4..<30: socket?.sendToServer(ViewerCommand.chat(channel))
         case 30..<45 where index % 4 == 3: socket?.stall(forNs: rooms.below(5_000_000_000))
+        case 45..<50: like()
         default: break
         }
+    }
+
+    func like() {
+        socket?.sendToServer(rooms.frame(.like, #""room":"\#(rooms.ids[room].name)""#))
     }
 
     private func subscribe() {
@@ -82,7 +88,16 @@ final class RoomViewer {
         deadlineNs = world.nowNs + Self.commandNs
     }
 
-    func disconnect() {
+    func poolsReplied(_ result: CallResult) {
+        world.fail("room-protocol", "viewer \(index) has not called the pools, and gets \(result)")
+    }
+
+    func closed(_ code: CloseCode?) {
+        if code == .disconnected { world.fail("room-protocol", "viewer \(index) is disconnected") }
+        disconnect()
+    }
+
+    private func disconnect() {
         socket.take()?.closeFromViewer()
         (state, seen) = (.offline, [])
     }
@@ -103,6 +118,9 @@ final class RoomViewer {
         case (.failed(.subscribe, code: 100), .subscribing): state = .connected
         case (.done(.unsubscribe), .unsubscribing): state = .connected
         case (.done(.chat), _), (.failed(.chat, _), _), (.done(.acknowledge), _): break
+        // A like fails if the subscription has just ended, or the user calls too often.
+        case (.done(.call), _), (.failed(.call, code: 403), _), (.failed(.call, code: 429), _):
+            break
         case (.failed(.acknowledge, _), _): owesAcknowledgement = true
         case (.inbox(let name, let id, let seq), _) where state != .connecting:
             if rooms.inboxes.read(name, id: id, seq: seq, by: user, seen: seen) {

@@ -5,6 +5,8 @@ import ViewerProtocol
 enum ViewerCommand: UInt64 {
     case connect = 1
     case subscribe, chat, unsubscribe, acknowledge
+    /// Any other `rpc`.
+    case call
 
     static let pong = Array("{}".utf8)
 
@@ -27,8 +29,8 @@ enum ViewerCommand: UInt64 {
         Self.unsubscribe.frame(#""unsubscribe":{"channel":"\#(channel)"}"#)
     }
 
-    static func acknowledge(_ seq: UInt64) -> [UInt8] {
-        Self.acknowledge.frame(#""rpc":{"method":"inbox.ack","data":{"seq":\#(seq)}}"#)
+    func rpc(_ method: String, _ fields: String) -> [UInt8] {
+        frame(#""rpc":{"method":"\#(method)","data":{\#(fields)}}"#)
     }
 
     private func frame(_ body: String) -> [UInt8] { Array(#"{"id":\#(rawValue),\#(body)}"#.utf8) }
@@ -60,7 +62,8 @@ enum ViewerReply {
     case unreadable(String)
 
     /// The payload of the event with this number.
-    static func eventData(_ number: Int) -> [UInt8] { Array(#"{"n":\#(number)}"#.utf8) }
+    static func eventText(_ number: Int) -> String { #"{"n":\#(number)}"# }
+    static func eventData(_ number: Int) -> [UInt8] { Array(eventText(number).utf8) }
 
     static func parse(_ message: [UInt8]) -> [ViewerReply] {
         message.split(separator: UInt8(ascii: "\n")).map { line in
