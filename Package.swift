@@ -446,7 +446,7 @@ if !coreOnly {
             name: "CapacityTests",
             dependencies: [
                 "ScenarioFiles", "StrictYAML", "CapacitySimulator", "Simulator", "EdgeCluster",
-                "EdgeMemory", "EdgeTypes",
+                "EdgeMemory", "EdgeTypes", "EdgeMachine", "EdgeServer", "Rooms",
             ],
             swiftSettings: strict),
 

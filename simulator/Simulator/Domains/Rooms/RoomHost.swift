@@ -87,6 +87,7 @@ final class RoomHost {
 
     func receive(_ message: [UInt8], from socket: RoomSocket) {
         guard let slot = socket.slot else { return }
+        if let method = ViewerCommand.method(of: message) { world.received.insert(.method(method)) }
         message.withUnsafeBytes { machine.core.receive($0, slot: slot, now: node.now) }
         wake()
     }
@@ -119,6 +120,7 @@ final class RoomHost {
     func submit(_ call: RoomCall, then reply: @escaping (RoomResult) -> Void) {
         let token = tokens.next()
         waiters[token] = reply
+        if let name = rooms.commandNames[call] { world.received.insert(.command(name)) }
         machine.submit(call, token: token, now: node.now)
         wake()
     }

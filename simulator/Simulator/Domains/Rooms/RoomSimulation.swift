@@ -49,6 +49,8 @@ final class RoomSimulation {
     private(set) lazy var traffic = InboxTraffic(self)
     private(set) lazy var stories = RoomStories(self)
     var report = RoomReport()
+    /// The command that each back end's call was parsed from. It is never iterated.
+    private(set) var commandNames: [RoomCall: String] = [:]
 
     private var draws = DrawCounter()
     private var eventCount = 0
@@ -158,7 +160,9 @@ final class RoomSimulation {
         world.received.insert(.command(command.spec.name))
         do {
             let arguments = try CommandArguments(command.spec, words: words.map { Array($0.utf8) })
-            return try command.call(arguments, settings: RoomHost.settings)
+            let call = try command.call(arguments, settings: RoomHost.settings)
+            commandNames[call] = command.spec.name
+            return call
         } catch {
             preconditionFailure("a back end wrote an invalid \(command.spec.name): \(error)")
         }

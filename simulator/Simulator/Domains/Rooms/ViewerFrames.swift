@@ -33,6 +33,12 @@ enum ViewerCommand: UInt64 {
         frame(#""rpc":{"method":"\#(method)","data":{\#(fields)}}"#)
     }
 
+    /// The method that a frame calls; nil if the frame is no `rpc`.
+    static func method(of frame: [UInt8]) -> String? {
+        frame.withUnsafeBytes { JSONSlice(validating: $0)?["rpc"]?["method"]?.text?.bytes }
+            .map { String(decoding: $0, as: UTF8.self) }
+    }
+
     private func frame(_ body: String) -> [UInt8] { Array(#"{"id":\#(rawValue),\#(body)}"#.utf8) }
 }
 
