@@ -177,6 +177,23 @@ def test_bad_requests_are_problems(shared, resp, case):
         assert response.headers["Allow"]
 
 
+def test_a_body_has_distinct_keys_whole_characters_and_bounds(shared, stock):
+    def reserve(more):
+        body = '{"qty":1,' + more + "}"
+        return shared.as_user(7, "POST", f"/v1/stock/{stock}/reserve", {"Idempotency-Key": "q"}, body)
+
+    def nested(depth):
+        return '"x":' + "[" * depth + "]" * depth
+
+    def fields(count):
+        return ",".join(f'"k{number}":0' for number in range(count))
+
+    for more in (nested(15), fields(63), r'"x":"\ud83d\ude00"', '"x":{"a":1,"a":2}'):
+        assert reserve(more).status == 200, more
+    for more in (nested(16), fields(64), r'"x":["\ud83d"]', '"qty":1'):
+        problem(reserve(more), 400, "bad-json")
+
+
 def test_users_are_checked(shared, rain):
     path = f"/v1/rains/{rain}/grab"
     problem(shared.request("POST", path), 401)
