@@ -92,7 +92,9 @@ final class ArchiveOracle: Oracle {
                 guard let shard = history.shard(of: key.pool, slice: key.slice) else { continue }
                 let core = node.cores[Int(shard) % node.coreCount]
                 // One that follows may be behind.
-                guard core.node.isServing(shard) else { continue }
+                guard history.owner(of: shard) == node.index, core.node.isServing(shard) else {
+                    continue
+                }
                 let told = core.node.pools.claims(ofSlice: key.slice, key.pool)
                 if told == nil, slice.isArchived, world.scenario.retiresRains { continue }
                 let held = slice.isArchived ? 0 : Int(slice.totals.granted)
@@ -115,7 +117,9 @@ final class ArchiveOracle: Oracle {
             for (key, slice) in history.stockSlices {
                 guard let shard = history.shard(of: key.pool, slice: key.slice) else { continue }
                 let core = node.cores[Int(shard) % node.coreCount]
-                guard core.node.isServing(shard) else { continue }
+                guard history.owner(of: shard) == node.index, core.node.isServing(shard) else {
+                    continue
+                }
                 let told = core.node.pools.orders(ofSlice: key.slice, key.pool)
                 let held = slice.isArchived ? 0 : slice.orders
                 live[shard, default: 0] += held
