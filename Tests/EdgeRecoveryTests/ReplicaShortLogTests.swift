@@ -50,6 +50,22 @@ struct ReplicaShortLogTests {
         #expect(second.file.unconfirmed == nil)
     }
 
+    @Test("a cut journal is remembered across restarts while shards wait because of it")
+    func cutJournal() {
+        let sealed = facts(logs: [4], store: [4], role: .replica)
+        var cut = sealed
+        cut.poolsAtCut = [:]
+        let held = HeldAtStart([nil], records: [], unreadable: [:], acceptsLoss: false)
+        var state = ShortLogState(LossFile())
+        #expect(!state.evidence(sealed, DirectoryLives(), held).isCut)
+        for found in [cut, sealed] {
+            state.wait([(0, .otherDirectory)], found)
+            state = ShortLogState(state.file)
+            #expect(state.evidence(sealed, DirectoryLives(), held).isCut)
+        }
+        #expect(!ShortLogState(state.file).evidence(sealed, DirectoryLives(), held).isCut)
+    }
+
     @Test("a log that is shorter than the disk's record says is of no use")
     func shorterThanRecorded() {
         let log = ReplicaAgent.Held(logEpoch: 1, last: 4)

@@ -15,9 +15,15 @@ extension ShortLogState {
         for shard in diverged.keys { evidence.short[shard] = .storeAhead }
         evidence.storedEpochs = facts.ends.map { facts.stored($0.shard).epoch }
         evidence.accepted = Set(pending.map(\.shard))
-        evidence.isCut = facts.isCut
+        evidence.isCut = isCut(facts)
         evidence.acceptsLoss = facts.setup.acceptsLoss
         return evidence
+    }
+
+    /// Recovery seals a file that was cut off, so only one start sees the cut. Shards that wait are not
+    /// reported yet; their records in the loss file pass the cut on to the next start.
+    private func isCut(_ facts: LogFacts) -> Bool {
+        facts.isCut || atStart.waiting.contains { $0.reason == .journalCut }
     }
 
     /// Takes `AgentOutput.mayHaveLost`. The file must be saved before the shard serves.
@@ -58,7 +64,7 @@ extension ShortLogState {
         _ agent: ReplicaAgent, _ facts: LogFacts,
         committed: () -> [(shard: ShardID, sequence: UInt64)]
     ) -> [ShardID] {
-        setWaiting(agent.waitingShards.map { facts.describe($0.shard, $0.reason) })
+        wait(agent.waitingShards, facts)
         let pending = pending
         guard !pending.isEmpty else { return [] }
         let served = committed()
@@ -73,5 +79,14 @@ extension ShortLogState {
             if hasMoved == true || isDurable { quarantined([one.shard]) }
         }
         return durable
+    }
+
+    /// The agent says that these shards wait.
+    mutating func wait(_ shards: [(shard: ShardID, reason: ShortLogReason)], _ facts: LogFacts) {
+        let isCut = isCut(facts)
+        setWaiting(
+            shards.map { shard, reason in
+                facts.describe(shard, isCut && reason == .otherDirectory ? .journalCut : reason)
+            })
     }
 }
