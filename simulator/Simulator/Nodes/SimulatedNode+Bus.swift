@@ -186,7 +186,7 @@ extension SimulatedNode {
 
     /// What this node's executable knows.
     var newestVersion: UInt16 {
-        boot <= 1 ? world.scenario.firstProtocol : ProtocolVersion.newest
+        isUpgraded ? ProtocolVersion.newest : world.scenario.firstProtocol
     }
 
     /// Cores write what all nodes of the cluster know, from their next step on.

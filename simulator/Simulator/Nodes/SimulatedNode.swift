@@ -49,6 +49,8 @@ final class SimulatedNode {
     var state = State.down(nil)
     /// Counts the starts of the process.
     var boot = 0
+    /// True once it has been restarted with today's executable.
+    private(set) var isUpgraded = false
     /// What the nodes of the cluster know, as far as this process has heard.
     var versions = SpokenVersions(own: 0, newest: ProtocolVersion.newest, nodes: 1)
     /// Counts what asks for it to be down: it restarts when all of them have ended.
@@ -147,6 +149,8 @@ final class SimulatedNode {
         if let count = nextCoreCount.take() { coreCount = count }
         disk.now = now
         boot += 1
+        // A node that founds shards takes its cluster for a new one, so no upgrade begins before that.
+        if boot > 1, !world.arbiter.rows.contains(nil) { isUpgraded = true }
         isReconcileScheduled = false
         status = ReconcilerStatus()
         let opening: ShardOpening

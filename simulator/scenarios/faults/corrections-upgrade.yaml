@@ -16,4 +16,4 @@ archive: 400ms
 archive-orders: 300ms
 upgrade: 11
 extras: [corrections, named-refunds, text-users, relative-times]
-faults: {from: 1ms, until: 10s, most: 2}
+faults: {from: 500ms, until: 10s, most: 2}

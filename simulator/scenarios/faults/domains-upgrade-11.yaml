@@ -1,5 +1,5 @@
 # A rolling upgrade from the release with cluster protocol 11. Wallets, locks and timers reply TRYAGAIN
-# until the last node is upgraded.
+# until the last node is upgraded. The faults begin once the earlier release has founded the cluster.
 kind: faults
 name: domains-upgrade-11
 nodes: 3
@@ -15,4 +15,4 @@ patience: 120s
 snapshots: 2500ms
 upgrade: 11
 domains: [wallets, locks, timers]
-faults: {from: 1ms, until: 16s, most: 2, without: [clockForward, clockBack]}
+faults: {from: 500ms, until: 16s, most: 2, without: [clockForward, clockBack]}
