@@ -7,7 +7,7 @@ cluster: true
 redis: true
 cores: 2
 shards: 8
-users: 24
+users: 12
 pools: 2
 opens: 1s
 crowd: 10s

@@ -7,7 +7,7 @@ cluster: true
 replicas: 2
 cores: 2
 shards: 8
-users: 24
+users: 12
 pools: 1
 opens: 1s
 crowd: 12s
