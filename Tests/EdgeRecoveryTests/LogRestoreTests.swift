@@ -6,15 +6,16 @@ import Testing
 
 @Suite("Extending a log from the store")
 struct LogRestoreTests {
-    /// Has the entries 1 to 5 of shard 0, and gives back two at a time.
+    /// Has entries of shard 0, and gives back two at a time.
     private struct Store: StoredHistory {
-        let ends = watermarks([5])
+        var sequences: [UInt64] = [1, 2, 3, 4, 5]
+        var ends: WatermarkTable { watermarks(Array(sequences.suffix(1))) }
 
         func read(_ shard: ShardID, after sequence: UInt64, limit: Int) -> [StoredEntry] {
             let claim = Claim(
                 pool: PoolKey(rawValue: 1), slice: 0, user: 1, packet: 0, amountFen: 1,
                 requestHash: 0)
-            return (1...5).filter { $0 > sequence }.prefix(min(limit, 2)).map {
+            return sequences.filter { $0 > sequence }.prefix(min(limit, 2)).map {
                 StoredEntry(entry(shard, $0), .claim(claim))
             }
         }
@@ -37,6 +38,13 @@ struct LogRestoreTests {
         var restore = LogRestore(from: Store())
         #expect(try next(&restore, after: entry(0, 0)) == [1, 2])
         #expect(try next(&restore, after: entry(0, 1)) == nil)
+    }
+
+    @Test("a log that ends among the sequences that the store's history has skipped is of another")
+    func skippedSequences() throws {
+        let store = Store(sequences: [1, 2, 101, 102])
+        #expect(try !store.contradicts(entry(0, 2)))
+        #expect(try store.contradicts(entry(0, 3)))
     }
 
     @Test(

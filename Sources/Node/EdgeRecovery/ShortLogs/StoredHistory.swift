@@ -21,7 +21,8 @@ extension StoredHistory {
         if end.sequence == mark.sequence { return end.timeMs != mark.timeMs }
         guard let stored = try read(end.shard, after: end.sequence - 1, limit: 1).first?.header
         else { return false }
-        return stored.sequence == end.sequence && stored.timeMs != end.timeMs
+        // A later sequence: after a loss, the store's history has skipped the log's last entry.
+        return stored.sequence != end.sequence || stored.timeMs != end.timeMs
     }
 
     /// True if the store can give back a shard's first entry.
