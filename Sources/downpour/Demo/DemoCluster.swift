@@ -55,6 +55,7 @@ final class DemoCluster: Sendable {
         do {
             for node in cluster.nodes {
                 guard try await node.waitUntilReady() == nil else { continue }
+                await children.standStillIfOver()
                 Console.note(node.log)
                 Console.note("downpour demo: \(node.name) did not start")
                 throw Exit.unreachable
