@@ -386,6 +386,19 @@ def test_a_demo_that_is_asked_to_end_leaves_nothing_behind(number):
         process.kill()
 
 
+def test_a_demo_that_is_ended_while_it_starts_reports_no_failure():
+    process = subprocess.Popen(
+        [BINARY, "demo", "--nodes", "1"], stdin=subprocess.DEVNULL,
+        stdout=subprocess.DEVNULL, stderr=subprocess.PIPE, text=True, env=clean_environment())
+    try:
+        eventually(lambda: children(process.pid), what="the demo's node")
+        process.send_signal(signal.SIGINT)
+        assert "did not start" not in process.communicate(timeout=20)[1]
+        assert process.returncode == 128 + signal.SIGINT
+    finally:
+        process.kill()
+
+
 def children(pid):
     found = subprocess.run(["pgrep", "-P", str(pid)], capture_output=True, text=True, check=False)
     return [int(child) for child in found.stdout.split()]
