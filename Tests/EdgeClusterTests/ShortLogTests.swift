@@ -158,6 +158,17 @@ struct ShortLogTests {
         #expect(!backup.isQuarantined)
     }
 
+    @Test(
+        "an empty backup is reported only if it may have been the primary just before",
+        arguments: [(3, nil), (2, .primaryLost), (0, .primaryLost)] as [(UInt32, ShortLogReason?)])
+    func emptyBackup(soleEpoch: UInt32, report: ShortLogReason?) {
+        var primary = Node(0, pair, last: 15, soleEpoch: soleEpoch, disk(boots: [5]))
+        var backup = Node(1, pair, last: 0, disk(boots: []))
+        converse(&primary, &backup)
+        #expect(primary.reopenedAt == 15)
+        #expect(primary.report == report)
+    }
+
     @Test("a backup that lags behind the store is no cause for a report")
     func blackout() {
         var primary = Node(0, pair, last: 20, disk(boots: [5], stored: 18))

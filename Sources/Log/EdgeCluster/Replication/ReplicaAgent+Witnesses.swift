@@ -139,7 +139,7 @@ extension ReplicaAgent {
         }
         // A log without an entry of the row's epoch may end before a leadership transfer. Any member
         // may then have been the last to serve.
-        let mayBeTransfer = orphan.mine.logEpoch < row.epoch
+        let mayBeTransfer = orphan.mine.logEpoch < row.epoch && !wasLastToServe(row)
         let hasLostPrimary =
             !orphan.mine.isComplete
             && orphan.others.contains {
@@ -155,6 +155,17 @@ extension ReplicaAgent {
         } else {
             orphan.stage = stageAfterStore(row, orphan, nowNs)
         }
+    }
+
+    /// True if this disk's records show that no backup has served beyond this primary's log.
+    private func wasLastToServe(_ row: ShardConfiguration) -> Bool {
+        guard row.primary.node == me.node, row.members.count == 2,
+            let record = sole.first(where: { $0.shard == row.shard }), !record.hasLearned
+        else { return false }
+        // The primary was alone just before, and has only admitted the backup.
+        if record.boot == row.primary.boot { return record.epoch == row.epoch - 1 }
+        // A later process has checked this log already, and then the arbiter decided a late change.
+        return record.boot > row.primary.boot && record.epoch >= row.epoch
     }
 
     private func stageAfterStore(
