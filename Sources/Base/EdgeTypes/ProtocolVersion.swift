@@ -57,7 +57,13 @@ public enum ProtocolVersion {
     public static let rooms: UInt16 = 15
     /// Wallets, gifts, rains with a funder, payments from wallets, and corrections of sales.
     public static let wallets: UInt16 = 16
-    public static let newest: UInt16 = 16
+    /// Nodes report their wall clocks to each other, and a record sets a shard's time back.
+    public static let clocks: UInt16 = 17
+    /// Replicas report more about their progress and about the copies that they hold.
+    public static let progress: UInt16 = 17
+    /// Records that repair the wallets' books after a loss.
+    public static let repairs: UInt16 = 17
+    public static let newest: UInt16 = 17
 }
 
 /// The protocol versions that a member speaks, both ends included.

@@ -59,6 +59,7 @@ public struct EdgeNode: ~Copyable {
             pools.noteProtocol(&log, into: &effects)
         }
         if let regions = batch.regions { log.regions = regions }
+        if let time = batch.time { log.time = time }
         // Before anything is appended: what this step asks to be durable is not durable yet.
         if log.awaitsDurability && batch.isCaughtUp { log.didBecomeDurable() }
         if !batch.replicas.isEmpty { takeReplicaInputs(batch, now: now, into: &effects) }
