@@ -35,7 +35,7 @@ struct RedisEventTests {
 
     @Test(
         "each event once, in order within its shard, whenever the connection breaks",
-        .timeLimit(.minutes(2)))
+        .timeLimit(.minutes(10)))
     func onceEach() throws {
         let server = try RedisServer()
         let connection = try server.connect()

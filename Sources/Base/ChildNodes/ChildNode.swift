@@ -128,12 +128,15 @@ public final class ChildNode: Sendable {
     /// - Returns: nil if the node has ended, or is not ready after a minute.
     public func waitUntilReady() async throws -> Listeners? {
         let deadline = ContinuousClock.now + .seconds(60)
-        while isRunning, ContinuousClock.now < deadline {
+        while isRunning {
+            // Read before the file: this task may have been suspended for longer than the minute.
+            let isLate = ContinuousClock.now >= deadline
             if let data = try? Data(contentsOf: readyFile) {
                 let listeners = try JSONDecoder().decode(Listeners.self, from: data)
                 state.withLock { $0.listeners = listeners }
                 return listeners
             }
+            if isLate { break }
             try await Task.sleep(for: .milliseconds(10))
         }
         return nil
