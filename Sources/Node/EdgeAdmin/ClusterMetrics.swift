@@ -57,6 +57,9 @@ extension MetricsText {
         page.add(
             "downpour_gossip_datagrams_total", "counter", "Datagrams.", "direction=\"received\"",
             Double(gossip.datagramsReceived))
+        page.add(
+            "downpour_gossip_socket_losses_total", "counter",
+            "Times that a network error closed the gossip socket.", "", Double(gossip.socketLosses))
         for (reason, count) in [
             ("stranger", gossip.strangers), ("replay", gossip.replays),
             ("too_long", gossip.tooLong), ("malformed", gossip.malformed),

@@ -13,6 +13,8 @@ public protocol GossipOwner: AnyObject, Sendable {
     func gossip(_ rejection: MembershipRejection)
     /// This node takes part no more: it has left, or another process bears its name.
     func gossipStopped()
+    /// An error has closed the UDP socket, which is being opened again.
+    func gossipLostSocket()
 }
 
 /// A member as this node sees it.
@@ -34,7 +36,7 @@ public final class GossipSocket: @unchecked Sendable {
     let settings: GossipSettings
     private let node: BusNode
     private let owner: any GossipOwner
-    private let channel: any Channel
+    private let udp: DatagramSocket
     private let boot: BootID
 
     private var membership: Membership
@@ -66,15 +68,15 @@ public final class GossipSocket: @unchecked Sendable {
     private let stopPromise: EventLoopPromise<Void>
 
     private init(
-        _ channel: any Channel, _ address: SocketAddress, record: MemberRecord, node: BusNode,
-        settings: GossipSettings, owner: any GossipOwner
+        _ udp: DatagramSocket, record: MemberRecord, node: BusNode, settings: GossipSettings,
+        owner: any GossipOwner
     ) {
-        self.channel = channel
-        self.address = address
+        self.udp = udp
+        address = udp.address
         self.node = node
         self.settings = settings
         self.owner = owner
-        eventLoop = channel.eventLoop
+        eventLoop = udp.eventLoop
         boot = record.boot
         sealer = GossipSealer(node: node, boot: boot)
         stopPromise = eventLoop.makePromise()
@@ -96,20 +98,15 @@ public final class GossipSocket: @unchecked Sendable {
         on eventLoop: any EventLoop, host: String, port: Int, record: MemberRecord, node: BusNode,
         settings: GossipSettings, owner: any GossipOwner
     ) async throws -> GossipSocket {
-        // A longer datagram is cut, and its tag is wrong then.
-        let allocator = FixedSizeRecvByteBufferAllocator(capacity: 2_048)
-        let channel = try await DatagramBootstrap(group: eventLoop)
-            .channelOption(.recvAllocator, value: allocator)
-            // Thousands of members may speak while this process stands still for a moment.
-            .channelOption(.socketOption(.so_rcvbuf), value: 1 << 20)
-            .bind(host: host, port: port).naming(host, port).get()
-        guard let address = channel.localAddress else {
-            preconditionFailure("a socket without an address")
-        }
-        let socket = GossipSocket(
-            channel, address, record: record, node: node, settings: settings, owner: owner)
+        let udp = try await DatagramSocket(on: eventLoop, host: host, port: port)
+        let socket = GossipSocket(udp, record: record, node: node, settings: settings, owner: owner)
         try await eventLoop.submit {
-            try channel.pipeline.syncOperations.addHandler(GossipDatagrams(socket: socket))
+            udp.start(
+                onDatagram: { socket.received($0) },
+                onLoss: {
+                    socket.count { $0.socketLosses += 1 }
+                    owner.gossipLostSocket()
+                })
             socket.resolve(sinceMs: 0)
         }.get()
         return socket
@@ -257,7 +254,7 @@ public final class GossipSocket: @unchecked Sendable {
 
     private func carryOut() {
         for index in 0..<effects.datagrams.count { send(effects.datagrams[index]) }
-        if effects.datagrams.count > 0 { channel.flush() }
+        if effects.datagrams.count > 0 { udp.flush() }
         for index in 0..<effects.streams.count { carryOut(effects.streams[index]) }
         // An owner may call back: its events are handed over once everything else is done.
         var events: [(MemberEvent, MemberRecord?)] = []
@@ -296,7 +293,7 @@ public final class GossipSocket: @unchecked Sendable {
         count { $0.datagramsSent += 1 }
         let envelope = AddressedEnvelope(
             remoteAddress: address, data: ByteBuffer(bytes: sealed.bytes))
-        channel.write(envelope, promise: nil)
+        udp.write(envelope)
     }
 
     private func carryOut(_ out: OutboundStream) {
@@ -452,25 +449,10 @@ public final class GossipSocket: @unchecked Sendable {
         timer?.cancel()
         resolver?.cancel()
         for id in streams.keys.sorted() { streams[id]?.handler.end() }
-        channel.close(promise: nil)
+        udp.close()
         owner.gossipStopped()
         stopPromise.succeed()
     }
-}
-
-/// Hands datagrams to the socket.
-private final class GossipDatagrams: ChannelInboundHandler {
-    typealias InboundIn = AddressedEnvelope<ByteBuffer>
-    private let socket: GossipSocket
-
-    init(socket: GossipSocket) { self.socket = socket }
-
-    func channelRead(context: ChannelHandlerContext, data: NIOAny) {
-        socket.received(unwrapInboundIn(data))
-    }
-
-    /// One datagram could not be sent or read: the rest goes on.
-    func errorCaught(context: ChannelHandlerContext, error: any Error) {}
 }
 
 extension MemberAddress {

@@ -38,7 +38,7 @@ public final class ClusterService: Sendable {
     /// Listens, dials and gossips.
     ///
     /// - Parameter clients: the ports of the client and admin listeners, for others to know.
-    /// - Throws: where the port cannot be bound, or this node's host means nothing.
+    /// - Throws: where the port cannot be bound, or this node's host does not resolve.
     static func start(
         _ plan: ClusterPlan, keys: ClusterKeys, boot: BootID, bind: ClientListeners.Address,
         seeds: [GossipSeed], shards: Int, group: MultiThreadedEventLoopGroup, loops: [NodeLoop],
@@ -73,9 +73,7 @@ public final class ClusterService: Sendable {
         let places = try await BackgroundThread.run {
             GossipSeed(host: own.host, port: port).resolve()
         }
-        guard let place = places.first else {
-            throw ClusterError(description: "\(own.host): this node's own host means nothing")
-        }
+        guard let place = places.first else { throw UnresolvedHost(host: own.host) }
         let record = MemberRecord(
             name: Text64(own.name), region: Text64(own.region), zone: Text64(own.zone),
             boot: boot, address: place, httpPort: UInt16(own.http), respPort: UInt16(own.resp),

@@ -27,6 +27,7 @@ package final class ClusterView: GossipOwner {
     }
 
     private let log: Logger
+    private let socketWarnings = LogPacer()
     private let known: Mutex<Known>
     /// Who must know of those that go.
     let replicas = Mutex<ReplicaService?>(nil)
@@ -219,4 +220,10 @@ package final class ClusterView: GossipOwner {
     }
 
     package func gossipStopped() { log.info("gossip has stopped") }
+
+    package func gossipLostSocket() {
+        let nowMs = Int64(SystemClock.now().monotonicNs / 1_000_000)
+        guard socketWarnings.admits(nowMs: nowMs) else { return }
+        log.warning("a network error closed the gossip socket; opening it again")
+    }
 }

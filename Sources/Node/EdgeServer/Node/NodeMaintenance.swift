@@ -38,6 +38,8 @@ struct NodeMaintenance: Sendable {
         var isDue = runner.replayedEntries > Self.snapshotAfterEntries
         let pruner = MessagePruner(runner.options, log)
         while !Task.isCancelled {
+            // The journal's writers notice this only when they have something to commit.
+            do { try runner.directory.checkInPlace() } catch { JournalWriter.abortProcess(error) }
             do {
                 pruner.startIfDue()
                 runner.tellStored()

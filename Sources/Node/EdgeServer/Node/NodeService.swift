@@ -25,7 +25,10 @@ public enum NodeService {
         defer { handler.writer.flush() }
         let log = Logger(label: options.name) { _ in handler }
         for note in options.tokenNotes() { log.info("\(note)") }
-        for warning in options.secretWarnings() { log.warning("\(warning)") }
+        for warning in options.unknownVariables + options.secretWarnings() {
+            log.warning("\(warning)")
+        }
+        try await OwnHosts.waitUntilResolved(options, log)
         let runner = try await NodeRunner(options, log: log)
         defer { runner.removeReadyFile() }
         let issuerKeys = runner.shared.settings.tokens?.issuerKeys
