@@ -23,6 +23,7 @@ public import StrictYAML
 ///     archive: 500ms    # closed rains leave memory after so long; absent: they stay
 ///     absence: 40s      # one node is away for so long after the crowd; more than 20s
 ///     archive-orders: 500ms # likewise the orders of closed SKUs
+///     half-failures: 12s # two links fail by half, each for so long; needs replicas
 ///     retire: true      # small rains are packed, and retire when they are archived
 ///     upgrade: 11       # nodes begin with this protocol (true: the oldest); a restart upgrades
 ///     rooms: {count: 3, viewers: 24} # live rooms beside the pools; needs a cluster
@@ -148,6 +149,12 @@ public enum FaultScenarioFile {
             scenario.archiveAfterNs = try archive.durationNs()
             guard scenario.archiveAfterNs >= 1_000_000 else {
                 throw archive.unexpected("at least 1ms is needed")
+            }
+        }
+        if let length = map.optional("half-failures") {
+            scenario.halfFailureNs = try length.durationNs()
+            guard scenario.replicas > 1, scenario.nodes > 2 else {
+                throw length.error("needs at least 3 nodes, and replicas above 1")
             }
         }
         if let absence = map.optional("absence") {

@@ -13,7 +13,15 @@ extension MetricsText {
             page.add(
                 "downpour_member_linked_loops", "gauge", "Loops with a link to the node.", label,
                 Double(numbers.reach[number]))
+            page.add(
+                "downpour_member_link_broken", "gauge",
+                "1 while the node runs, but the link to it carries no data.", label,
+                numbers.brokenLinks.contains(number) ? 1 : 0)
         }
+        page.add(
+            "downpour_sidelined", "gauge",
+            "1 while this node gives its shards away because of broken links.", "",
+            numbers.isSidelined ? 1 : 0)
         let wanted = cluster.view.wantedCopies
         page.add(
             "downpour_short_shards", "gauge", "Shards with fewer copies than they should have.", "",
@@ -35,7 +43,7 @@ extension MetricsText {
             ("timeout", bus.timeouts), ("crowded", bus.crowded), ("silent", bus.silent),
             ("stalled", bus.stalled), ("overflow", bus.overflows), ("damaged", bus.damaged),
             ("key_removed", bus.keysRemoved), ("misplaced", loops.misplaced),
-            ("unknown_message", loops.unknown),
+            ("unknown_message", loops.unknown), ("stuck", bus.stuck),
         ]
         for (reason, count) in refusals {
             page.add(

@@ -19,7 +19,7 @@ struct ClusterStatus: AsyncParsableCommand {
             hands. store lag: the age of what a node has committed and the store lacks. Every node \
             is asked for its own, over its admin API; of one that does not answer, --json has no lagMs.
 
-            Exit code 0: every member is alive and linked, every shard has its copies, and none waits \
+            Exit code 0: every member is alive and linked to all others, every shard has its copies, and none waits \
             or may have lost entries; 1: otherwise. An open breaker does not change it. A single \
             node is no cluster, and gives 1.
             """)
@@ -53,7 +53,7 @@ struct ClusterStatus: AsyncParsableCommand {
                 for line in try await LossSurvey(options.client).shardLines { Console.say(line) }
             }
         }
-        let isWhole = answer.integer("short") ?? 0 == 0
+        let isWhole = answer.integer("short") ?? 0 == 0 && Self.brokenLinks(answer).isEmpty
         if !members.allSatisfy(Self.isWell) || !isWhole || hasShortLogs { throw Exit.failed }
     }
 
@@ -91,7 +91,16 @@ struct ClusterStatus: AsyncParsableCommand {
     }
 
     static func isWell(_ member: [String: Any]) -> Bool {
-        member["state"] as? String == "alive" && isLinked(member)
+        member["state"] as? String == "alive" && isLinked(member) && !isSidelined(member)
+    }
+
+    private static func isSidelined(_ member: [String: Any]) -> Bool {
+        (member["sidelined"] as? NSNumber)?.intValue == 1
+    }
+
+    /// The names of the two ends of each link.
+    private static func brokenLinks(_ answer: AdminClient.Answer) -> [[String]] {
+        answer["brokenLinks"] as? [[String]] ?? []
     }
 
     private static func isLinked(_ member: [String: Any]) -> Bool {
@@ -183,6 +192,15 @@ struct ClusterStatus: AsyncParsableCommand {
     private func explain(_ answer: AdminClient.Answer, _ members: [[String: Any]]) {
         func names(_ members: [[String: Any]]) -> String {
             members.compactMap { $0["name"] as? String }.joined(separator: ", ")
+        }
+        for ends in Self.brokenLinks(answer) {
+            Console.say(
+                "the link between \(ends.joined(separator: " and ")) is broken although both run: "
+                    + "check firewalls, routes and the MTU")
+        }
+        let sidelined = members.filter(Self.isSidelined)
+        if !sidelined.isEmpty {
+            Console.say("sidelined until their links have worked for a while: \(names(sidelined))")
         }
         let newest = members.compactMap { ($0["protocol"] as? NSNumber)?.intValue }.max()
         if let spoken = answer.integer("protocol"), let newest, newest > spoken {

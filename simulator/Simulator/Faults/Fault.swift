@@ -66,6 +66,10 @@ public enum FaultKind: String, Sendable, CaseIterable, Codable {
     case busBroken
     /// Messages between it and others take `magnitude` times as long.
     case busSlow
+    /// Long messages to and from the node are dropped. Only `Scenario.halfFailureNs` brings it.
+    case busSmallOnly
+    /// The node drops all packets from node `magnitude`. Likewise.
+    case busOneWay
     // The arbiter.
     /// It refuses everything.
     case arbiterDown
@@ -142,6 +146,8 @@ extension FaultKind {
     }
 
     var isBetweenNodes: Bool { self == .busCut || self == .busBroken || self == .busSlow }
+
+    var isHalfFailure: Bool { self == .busSmallOnly || self == .busOneWay }
 
     var isOfArbiter: Bool {
         switch self {

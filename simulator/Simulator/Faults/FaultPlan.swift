@@ -30,6 +30,7 @@ public struct FaultPlan: Sendable, Hashable, Codable {
             faults.removeLast(faults.count - most)
         }
         faults += rollingUpgrade(window, scenario)
+        faults += halfFailures(window, scenario, random)
         faults.sort { ($0.startNs, $0.id) < ($1.startNs, $1.id) }
         return FaultPlan(faults)
     }
@@ -63,6 +64,27 @@ public struct FaultPlan: Sendable, Hashable, Codable {
                 kind: scenario.replicas > 1 ? .leave : .drain, startNs: startNs,
                 endNs: startNs + turnNs / 4, node: node, magnitude: 1,
                 id: (Self.upgrade << 16) + UInt64(node))
+        }
+    }
+
+    /// One half-failure of each kind, each near the start of its half of the window.
+    private static func halfFailures(
+        _ window: Range<UInt64>, _ scenario: Scenario, _ random: RandomSource
+    ) -> [Fault] {
+        guard let lengthNs = scenario.halfFailureNs else { return [] }
+        var kinds: [FaultKind] = [.busSmallOnly, .busOneWay]
+        if random.happens(0.5, .plan, FaultKind.busOneWay.number) { kinds.reverse() }
+        let halfNs = (window.upperBound - window.lowerBound) / 2
+        let nodes = UInt64(scenario.nodes)
+        return kinds.enumerated().map { (turn: Int, kind: FaultKind) -> Fault in
+            let id = kind.number << 16
+            let delayNs = random.below(1_000_000_000, .faultTimes, id)
+            let startNs = window.lowerBound + halfNs * UInt64(turn) + delayNs
+            let node = random.below(nodes, .faultTargets, id)
+            let source = (node + 1 + random.below(nodes - 1, .faultTargets, id, 1)) % nodes
+            return Fault(
+                kind: kind, startNs: startNs, endNs: min(startNs + lengthNs, window.upperBound),
+                node: Int(node), magnitude: kind == .busOneWay ? Double(source) : 1, id: id)
         }
     }
 

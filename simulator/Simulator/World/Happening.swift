@@ -61,6 +61,8 @@ enum Happening {
     case rooms(RoomStep)
     /// A step of a domain's client.
     case domains(() -> Void)
+    /// A step of `LinkChecks` or of its oracle.
+    case links(node: Int, () -> Void)
 
     /// A core in one life of its process.
     struct Place {
@@ -115,6 +117,7 @@ enum Happening {
         case .leaves(let node, let boot): return pack(33, node, boot)
         case .rooms(let step): return pack(34, step.subject, step.name.utf8CodeUnitCount)
         case .domains: return pack(36, 0)
+        case .links(let node, _): return pack(45, node)
         case .wrongDisk(let fault, let step): return pack(35, fault, step.rawValue)
         case .resend(let place): return pack(20, place.node, place.boot, place.core)
         }
@@ -157,6 +160,7 @@ enum Happening {
         case .restart(let node, _): "restart of \(node)"
         case .rooms(let step): "\(step.name) (\(step.subject))"
         case .domains: "a step of a domain's client"
+        case .links(let node, _): "links of \(node)"
         case .progress: "progress?"
         case .decideMove: "another topology is applied"
         case .follow(let node, _): "follower of \(node)"

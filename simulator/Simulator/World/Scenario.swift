@@ -39,6 +39,8 @@ public struct Scenario: Sendable, Hashable, Codable {
     public var absenceNs: UInt64 = 0
     /// Likewise closed SKUs.
     public var archiveOrdersAfterNs: UInt64 = 0
+    /// How long each of two half-failures of links lasts; nil if there are none. Of replicas only.
+    public var halfFailureNs: UInt64?
     /// Most rains have one slice; they are packed after every step, and retire when archived.
     public var retiresRains = false
     var isArchiving: Bool { archiveAfterNs > 0 || archiveOrdersAfterNs > 0 }
@@ -78,6 +80,7 @@ public struct Scenario: Sendable, Hashable, Codable {
 
     /// Whether faults of a kind may come.
     public func allows(_ kind: FaultKind) -> Bool {
+        if kind.isHalfFailure { return false }
         if kind.isBetweenNodes || kind == .blackout, !isCluster { return false }
         if kind.isOfArbiter || kind == .shardPowerLoss, replicas == 1 { return false }
         if kind.isWrongDisk, replicas == 1 { return false }

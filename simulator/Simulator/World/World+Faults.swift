@@ -60,6 +60,8 @@ extension World {
             arbiter.stalledUntilNs = max(arbiter.stalledUntilNs, fault.endNs)
         case .arbiterRestored: arbiter.backUp(fault.id)
         case .busCut: bus.cut(node.index)
+        // `LinkChecks` looks at the active faults.
+        case .busSmallOnly, .busOneWay: break
         case .busBroken: breakLinks(of: node.index, afterNs: 0)
         case .busSlow: bus.slow(node.index, by: fault.magnitude)
         case .brokenConnections: node.breakConnections()
@@ -116,6 +118,7 @@ extension World {
         case .arbiterAnswerLost: arbiter.losesAnswers = isActive(.arbiterAnswerLost)
         case .arbiterRestored: restoreArbiter(fault)
         case .busCut: bus.mend(node.index)
+        case .busSmallOnly, .busOneWay: break
         case .busSlow: if !isActive(.busSlow, node) { bus.slow(node.index, by: 1) }
         case .clockDrift: node.clock.drift(driftPpm(node), at: nowNs)
         case .storeDown: node.store.faults.isDown = isActive(.storeDown, node.store)

@@ -40,6 +40,9 @@ public final class World {
     let oracles: [any Oracle]
     var network: Network
     var bus: Bus
+    /// Nil unless the scenario has half-failures.
+    var linkChecks: LinkChecks?
+    private var progressOracle: ProgressOracle?
     var arbiter: ArbiterModel
     /// To another topology, in mid-run.
     var move: TopologyMove?
@@ -156,6 +159,10 @@ public final class World {
         if let topology = scenario.topology, let wanted = topology.move {
             move = TopologyMove(from: topology.members, to: wanted.members)
         }
+        if scenario.halfFailureNs != nil {
+            linkChecks = LinkChecks(self)
+            progressOracle = ProgressOracle(self)
+        }
         clients = Clients(world: self, users: users ?? Array(0..<scenario.users))
         // Gifts need room cores that open their rooms, but no viewers.
         let roomWorkload =
@@ -185,6 +192,8 @@ public final class World {
             schedule(fault.endNs, .faultEnds(index))
         }
         clients.start()
+        linkChecks?.start()
+        progressOracle?.start()
         if scenario.rooms != nil { rooms?.start() }
         // Rooms reach the pools through a driver too.
         domains = (scenario.domains ?? (rooms == nil ? nil : [])).map { DomainDriver(self, $0) }
@@ -298,7 +307,7 @@ public final class World {
         case .redisCommand(let server, let number):
             nodes[server].redis?.executeLate(number)
         case .consume(let server): consumers(of: server)?.turn()
-        case .domains(let action): action()
+        case .domains(let action), .links(_, let action): action()
         case .rooms(let step): if rooms?.isFinished == false { step.action() }
         }
     }

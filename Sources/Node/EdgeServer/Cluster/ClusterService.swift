@@ -14,6 +14,7 @@ public final class ClusterService: Sendable {
     private let gossip: GossipSocket
     private let loops: [NodeLoop]
     package let view: ClusterView
+    private let links: LinkMonitor
     /// nil: a cluster without an arbiter.
     package let replicas: ReplicaService?
 
@@ -22,8 +23,10 @@ public final class ClusterService: Sendable {
 
     private init(
         _ node: BusNode, _ listener: BusListener, _ gossip: GossipSocket,
-        _ loops: [NodeLoop], _ view: ClusterView, _ replicas: ReplicaService?
+        _ loops: [NodeLoop], _ view: ClusterView, _ links: LinkMonitor,
+        _ replicas: ReplicaService?
     ) {
+        self.links = links
         self.replicas = replicas
         self.node = node
         self.listener = listener
@@ -49,7 +52,8 @@ public final class ClusterService: Sendable {
             name: Text64(own.name), boot: boot, cluster: Text64(plan.name),
             shards: UInt32(shards), versions: view.ownVersions, owners: plan.ownersKey)
         let node = BusNode(hello, keys: keys)
-        let buses = loops.map { LoopBus($0, plan, node, view, log) }
+        let links = LinkMonitor(view, loops: loops.count, log)
+        let buses = loops.map { LoopBus($0, plan, node, view, links, log) }
         // Before anybody can connect: what comes must find its way back.
         for (place, loop) in loops.enumerated() {
             try await loop.eventLoop.submit {
@@ -93,7 +97,7 @@ public final class ClusterService: Sendable {
             view.replicas.withLock { $0 = replicas }
             try await loops[0].eventLoop.submit { replicas.start(gossip) }.get()
         }
-        return ClusterService(node, listener, gossip, loops, view, replicas)
+        return ClusterService(node, listener, gossip, loops, view, links, replicas)
     }
 
     /// Says goodbye to the others; links stay.
@@ -125,6 +129,9 @@ public final class ClusterService: Sendable {
         package var isRebalancingFrozen = false
         /// 0 in good health.
         package var localHealth = 0
+        /// The nodes to which this one's link is broken.
+        package var brokenLinks: [Int] = []
+        package var isSidelined = false
     }
 
     package func numbers() async throws -> Numbers {
@@ -140,6 +147,9 @@ public final class ClusterService: Sendable {
         (numbers.isRebalancingFrozen, numbers.localHealth) = try await gossip.eventLoop.submit {
             [gossip] in (gossip.isRebalancingFrozen, gossip.localHealth)
         }.get()
+        let (verdict, own) = (links.verdict, plan.own)
+        numbers.brokenLinks = verdict.broken.compactMap { $0.peer(of: own) }
+        numbers.isSidelined = verdict.sidelined.contains(own)
         return numbers
     }
 
@@ -183,6 +193,7 @@ public final class ClusterService: Sendable {
         let told = plan.nodes.indices.filter { number in
             !view.isRetired(number) || copies[number] > 0 || view.state(number) == .alive
         }
+        let sidelined = links.verdict.sidelined
         let members = told.map { number in
             Value.map(
                 view.fields(number) + [
@@ -190,6 +201,7 @@ public final class ClusterService: Sendable {
                     .init("copies", .integer(Int64(copies[number]))),
                     .init("epoch", newest[number].map { .integer(Int64($0)) } ?? .null),
                     .init("linked", .boolean(isLinked[number])),
+                    .init("sidelined", .boolean(sidelined.contains(number))),
                 ])
         }
         return .map([
@@ -201,6 +213,7 @@ public final class ClusterService: Sendable {
             .init("unserved", .integer(Int64(unserved))),
             .init("protocol", .integer(Int64(view.spoken))),
             .init("nodes", .array(members)),
+            .init("brokenLinks", links.brokenLinks),
         ])
     }
 }

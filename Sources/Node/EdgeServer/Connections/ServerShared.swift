@@ -67,6 +67,8 @@ public final class ServerShared: Sendable {
     let isReady = Atomic<Bool>(true)
     /// This node serves no shard, and reaches nobody who does.
     let isCutOff = Atomic<Bool>(false)
+    /// True while broken links make another node the better choice for clients.
+    let isBadlyLinked = Atomic<Bool>(false)
     let isClosing = Atomic<Bool>(false)
     private let nextConnectionID = Atomic<UInt64>(1)
 
@@ -101,8 +103,11 @@ public final class ServerShared: Sendable {
 
     func setCutOff(_ isCutOff: Bool) { self.isCutOff.store(isCutOff, ordering: .relaxed) }
 
+    func setBadlyLinked(_ isBad: Bool) { isBadlyLinked.store(isBad, ordering: .relaxed) }
+
     package var isReadyNow: Bool {
         isReady.load(ordering: .relaxed) && !isCutOff.load(ordering: .relaxed)
+            && !isBadlyLinked.load(ordering: .relaxed)
             && settings.losses?.counts.waiting ?? 0 == 0
     }
     var isClosingNow: Bool { isClosing.load(ordering: .relaxed) }
