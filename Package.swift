@@ -470,7 +470,7 @@ if !coreOnly {
             name: "EdgeServerTests",
             dependencies: [
                 "EdgeServer", "EdgeWire", "EdgeCluster", "EdgeJournal", "EdgeMemory", "EdgeTypes",
-                "Pools", "Rooms", "COpenSSL", "CAllocationCounter",
+                "EdgeMachine", "Pools", "Rooms", "COpenSSL", "CAllocationCounter",
                 .product(name: "Logging", package: "swift-log"),
                 .product(name: "NIOCore", package: "swift-nio"),
                 .product(name: "NIOEmbedded", package: "swift-nio"),

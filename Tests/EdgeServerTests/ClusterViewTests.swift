@@ -23,16 +23,16 @@ struct ClusterViewTests {
         #expect(view.spoken == ProtocolVersion.oldest)
         view.hear(1, ProtocolRange(oldest: ProtocolVersion.oldest, newest: newest))
         view.hear(2, ProtocolRange(oldest: ProtocolVersion.oldest, newest: ProtocolVersion.oldest))
-        view.hold([[0, 1], [1, 2]], isMember: [true, true, true])
+        view.hold([[0, 1], [1, 2]], isMember: [true, true, true], memberCounts: [2, 2])
         #expect(view.spoken == ProtocolVersion.oldest)
         // Asked to go, and it still has a copy, heard or not.
         var target = PlacementTarget(members: [[0, 1], [1, 0]], previous: [[0, 1], [1, 2]])
         target.retired = [2]
         view.want(target)
         #expect(view.spoken == ProtocolVersion.oldest)
-        view.hold([[0, 1], [1]], isMember: [true, true, true])
+        view.hold([[0, 1], [1]], isMember: [true, true, true], memberCounts: [2, 2])
         #expect(view.spoken == ProtocolVersion.oldest)
-        view.hold([[0, 1], [1, 0]], isMember: [true, true, false])
+        view.hold([[0, 1], [1, 0]], isMember: [true, true, false], memberCounts: [2, 2])
         #expect(view.spoken == newest)
         // Nobody serves a shard whose holder is not there.
         #expect(view.owner(of: 0)?.name == "n0")

@@ -19,6 +19,8 @@ public struct RequestBatch: ~Copyable {
     public var regions: ClusterRegions?
     /// What the node allows its shards to do with the time, where that has changed.
     public var time: TimeVerdict?
+    /// The commit streams that commit nothing, as bits by their number, where that has changed.
+    public var stalledStreams: UInt64?
     /// About the replicas of this core's shards, in order; taken before everything else.
     public var replicas: [ReplicaInput] = []
     /// Where the core's lane ends before this step.
@@ -36,7 +38,7 @@ public struct RequestBatch: ~Copyable {
 
     @inlinable public var isEmpty: Bool {
         requests.isEmpty && frames.isEmpty && linked.isEmpty && replicas.isEmpty && spoken == nil
-            && regions == nil && time == nil && localCalls.isEmpty
+            && regions == nil && time == nil && localCalls.isEmpty && stalledStreams == nil
     }
 
     public mutating func append(_ request: Request, payload: Payload) {
@@ -91,6 +93,7 @@ public struct RequestBatch: ~Copyable {
         if !replicas.isEmpty { replicas.removeAll(keepingCapacity: true) }
         spoken = nil
         regions = nil
+        stalledStreams = nil
         time = nil
     }
 }

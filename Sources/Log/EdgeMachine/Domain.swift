@@ -59,6 +59,8 @@ public final class DeclaredCommand: Sendable {
     public let effect: CommandSpec.Effect
     public let isListing: Bool
     public let inListener: ListenerCommand?
+    /// True if it has the option `WAIT`, which lengthens its deadline.
+    public let mayWait: Bool
     let arguments: [CommandSpec.Argument]
     let protocolVersion: UInt16
     let locate: CommandSpec.Locator?
@@ -71,6 +73,7 @@ public final class DeclaredCommand: Sendable {
         (role, effect, isListing) = (spec.role, spec.effect, spec.isListing)
         (arguments, protocolVersion, arity) = (spec.arguments, spec.protocolVersion, spec.arity)
         (locate, inListener) = (spec.locate, spec.inListener)
+        mayWait = spec.arguments.contains { $0.name == "wait" }
         self.domain = domain
         self.verb = verb
     }

@@ -30,6 +30,8 @@ public struct ShardLog: ~Copyable {
     public var time = TimeVerdict()
     /// True while the journal has no room for new grants.
     public var isStorageFull = false
+    /// See `RequestBatch.stalledStreams`.
+    public var stalledStreams: UInt64 = 0
     /// By shard of the cluster: the number of the node that serves it, or `ShardLog.noOwner`.
     public var owners: PlainList<UInt16>
     /// By shard of the cluster: the epoch at which its owner was learned. Empty without replicas.
@@ -132,7 +134,9 @@ public struct ShardLog: ~Copyable {
     /// Rejects a request for a shard whose lease has run out.
     public mutating func refuseUnleased(_ ticket: Ticket, into effects: inout EffectBuffer) {
         counters.errors &+= 1
-        effects.fail(ticket, .tryAgain, "the shard's other replicas are silent", waits: false)
+        let isDisk = stalledStreams & (1 << UInt64(CommitStream.disk)) != 0
+        let text = isDisk ? "the shard's disk is stalled" : "the shard's other replicas are silent"
+        effects.fail(ticket, .tryAgain, text, waits: false)
     }
 
     /// Sends a shard's requests to the primary of a configuration, unless a later one is known.

@@ -50,6 +50,11 @@ enum AdminContract {
               responses:
                 "200": {description: It may get traffic.}
                 "503": {$ref: "#/components/responses/problem"}
+          /servingz:
+            get:
+              responses:
+                "200": {description: "It is ready, and at least one shard can be served through it."}
+                "503": {$ref: "#/components/responses/problem"}
           /metrics:
             get: {responses: {"200": {description: Prometheus text.}}}
           /v1/status:

@@ -18,6 +18,12 @@ enum AdminHealth {
             }
             return "ok\n" + runner.shared.readyWarning
         }
+        router.get("servingz") { _, _ in
+            if let text = try await runner.loops[0].readNotServingText().get() {
+                throw AdminProblem(status: .serviceUnavailable, code: "not-serving", detail: text)
+            }
+            return "ok\n"
+        }
         router.get("openapi.yaml") { _, _ in
             Response(
                 status: .ok, headers: [.contentType: "application/yaml"],

@@ -26,6 +26,10 @@ extension MetricsText {
         page.add(
             "downpour_short_shards", "gauge", "Shards with fewer copies than they should have.", "",
             Double(cluster.view.copies.count { $0.count < wanted }))
+        page.add(
+            "downpour_unserved_shards", "gauge",
+            "Shards that cannot commit, or that this node cannot reach.", "",
+            Double(cluster.unservedShards(reach: numbers.reach)))
         let loops = numbers.loops
         page.add(
             "downpour_bus_requests_total", "counter", "Requests between nodes.",

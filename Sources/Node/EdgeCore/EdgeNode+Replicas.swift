@@ -384,10 +384,10 @@ extension EdgeNode {
         for local in 0..<log.shards.count where log.shards[local].isServing { renewLease(local) }
     }
 
-    /// A shard's lease is over when that of any of its grantors is.
+    /// A shard's lease is over when that of any of its grantors is, or while it cannot commit.
     mutating func renewLease(_ local: Int) {
-        guard let known = replicas else { return }
-        var untilNs = UInt64.max
+        var untilNs: UInt64 = isStalled(local) ? 0 : .max
+        guard let known = replicas else { return log.shards[local].leaseUntilNs = untilNs }
         for other in known.shards[local].grantors {
             let node = Int(truncatingIfNeeded: other.node)
             let hasLease =

@@ -51,7 +51,7 @@ extension EdgeNode {
         guard replicas == nil, log.shards[local].isFenced else { return }
         log.shards[local].isFenced = false
         log.shards[local].isServing = true
-        log.shards[local].leaseUntilNs = .max
+        renewLease(local)
         log.owners[Int(shard)] = UInt16(configuration.node)
         startMachines(local, .everything, into: &effects)
     }

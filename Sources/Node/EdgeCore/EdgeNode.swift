@@ -59,6 +59,7 @@ public struct EdgeNode: ~Copyable {
             pools.noteProtocol(&log, into: &effects)
         }
         if let regions = batch.regions { log.regions = regions }
+        if let streams = batch.stalledStreams { noteStalled(streams) }
         if let time = batch.time { log.time = time }
         // Before anything is appended: what this step asks to be durable is not durable yet.
         if log.awaitsDurability && batch.isCaughtUp { log.didBecomeDurable() }
@@ -123,7 +124,8 @@ public struct EdgeNode: ~Copyable {
         guard owner != Self.noOwner else { return nil }
         let isLeased =
             log.isLocal(shard)
-            && now.monotonicNs < log.shards[placement.localIndex(of: shard)].leaseUntilNs
+            && (!log.isReplicated
+                || now.monotonicNs < log.shards[placement.localIndex(of: shard)].leaseUntilNs)
         return ShardLeader(
             node: owner, epoch: log.isReplicated ? log.epochs[Int(shard)] : 0, isLeased: isLeased)
     }

@@ -227,7 +227,7 @@ struct ClusterStatus: AsyncParsableCommand {
             Console.say(
                 "\(unserved) of \(answer.integer("shards") ?? 0) shards cannot be reached from here"
                     + (away.isEmpty ? "" : " (\(names(away)))")
-                    + ": their requests get TRYAGAIN")
+                    + " or cannot commit: their requests get TRYAGAIN")
         }
     }
 }

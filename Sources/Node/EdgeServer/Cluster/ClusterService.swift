@@ -161,6 +161,14 @@ public final class ClusterService: Sendable {
         }
     }
 
+    /// The shards whose requests fail when they are sent to this node.
+    ///
+    /// - Parameter reach: as `Numbers.reach`.
+    package func unservedShards(reach: [Int]) -> Int {
+        let own = plan.own
+        return view.unservedShards { $0 == own || reach[$0] == loops.count }
+    }
+
     /// Whether another node does not speak with this one: it has another key, or is of another cluster.
     func isRefused() async throws -> Bool {
         try await loops[0].eventLoop.submit { [loop = loops[0]] in
@@ -188,7 +196,7 @@ public final class ClusterService: Sendable {
         let wanted = view.wantedCopies
         let short = held.count { $0.count < wanted }
         let isLinked = reach.indices.map { $0 == plan.own || reach[$0] == loops.count }
-        let unserved = held.count { $0.first.map { !isLinked[$0] } ?? true }
+        let unserved = unservedShards(reach: reach)
         // Those that are no longer wanted are told of as long as they are there.
         let told = plan.nodes.indices.filter { number in
             !view.isRetired(number) || copies[number] > 0 || view.state(number) == .alive

@@ -141,7 +141,7 @@ package final class ReplicaService: @unchecked Sendable {
             let now = nowNs
             view.hold(
                 agent.plan.candidates.indices.map { agent.holders(ShardID($0), nowNs: now) },
-                isMember: agent.members)
+                isMember: agent.members, memberCounts: agent.rows.map { $0?.members.count ?? 0 })
             speak()
             setCopyRate()
             losses.follow(agent, shipping)

@@ -58,6 +58,9 @@ public final class ServerShared: Sendable {
     package let adminConnections = Atomic<Int>(0)
     package let rejectedClients = Atomic<UInt64>(0)
     package let rejectedAdmins = Atomic<UInt64>(0)
+    /// Requests that got an error because they ran out of time.
+    package let clientTimeouts = Atomic<UInt64>(0)
+    package let adminTimeouts = Atomic<UInt64>(0)
     package let failedLogins = FailedLogins()
     let shedLog = LogPacer()
     private let rejectionLog = LogPacer()
