@@ -25,7 +25,7 @@ public struct Domain: Sendable {
         id: DomainID, name: String, help: String, commands: [CommandSpec], isDurable: Bool = true,
         itemLimit: Int, byteLimit: Int = .max, machine: @escaping @Sendable () -> Machine
     ) {
-        precondition(id != ShardOutbox.domain)
+        precondition(id != ShardOutbox.domain && id != TimeSetBack.domain)
         self.id = id
         self.name = name
         self.help = help

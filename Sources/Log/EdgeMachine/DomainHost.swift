@@ -206,10 +206,24 @@ public struct DomainHost: ~Copyable {
         machine.isPrimary = true
         begin(local, place, log)
         machine.roleChanged(to: .primary(lost), &step)
+        if log.hasFutureStamps(local) { machine.timeWasSetBack(&step) }
         finish(machine, local, place, &log, into: &effects)
     }
 
     // MARK: Time
+
+    /// Informs the machines of a served shard whose time has just been set back.
+    public mutating func timeWasSetBack(
+        _ local: Int, _ log: inout ShardLog, into effects: inout EffectBuffer
+    ) {
+        takeNotices(&log)
+        for place in domains.indices {
+            guard let machine = machines[index(local, place)], machine.isPrimary else { continue }
+            begin(local, place, log)
+            machine.timeWasSetBack(&step)
+            finish(machine, local, place, &log, into: &effects)
+        }
+    }
 
     /// Does what is due, and brings the step's deadline forward to the next thing that will be.
     public mutating func tick(_ log: inout ShardLog, into effects: inout EffectBuffer) {
@@ -267,6 +281,7 @@ public struct DomainHost: ~Copyable {
         step.domain = domains[place].id
         step.timeMs = max(log.now.wallMs, log.shards[local].timeMs)
         step.monotonicNs = log.now.monotonicNs
+        (step.setBack, step.nodeMs, step.verdict) = (log.setBacks[local], log.now.wallMs, log.time)
         (step.shard, step.shards) = (log.shards[local].id, log.placement.shards)
         step.sequence = log.shards[local].sequence
         step.isPrimary = machines[index(local, place)]?.isPrimary ?? false

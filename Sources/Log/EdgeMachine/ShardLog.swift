@@ -48,6 +48,11 @@ public struct ShardLog: ~Copyable {
     public var clearances: [Clearance] = []
     /// False until some shard of this core has state of wallets.
     public internal(set) var hasWallets = false
+    /// By local shard: nil if its time was never set back.
+    public var setBacks: [TimeSetBack?]
+    /// No served shard's time is after this one.
+    @usableFromInline var latestMs: UnixMs = 0
+    var setBackCount: UInt64 = 0
 
     /// The owner of a shard that no node serves, as far as this node knows.
     public static let noOwner = UInt16.max
@@ -62,6 +67,7 @@ public struct ShardLog: ~Copyable {
         spoken = nodes == 1 && !isReplicated ? ProtocolVersion.newest : ProtocolVersion.oldest
         epochs = Array(repeating: 0, count: isReplicated ? placement.shards : 0)
         let count = placement.shardCount(ofCore: core)
+        setBacks = Array(repeating: nil, count: count)
         shards = PlainList(capacity: max(1, count))
         owners = PlainList(capacity: placement.shards)
         for local in 0..<count {

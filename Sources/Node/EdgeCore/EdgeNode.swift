@@ -63,6 +63,7 @@ public struct EdgeNode: ~Copyable {
         if let time = batch.time { log.time = time }
         // Before anything is appended: what this step asks to be durable is not durable yet.
         if log.awaitsDurability && batch.isCaughtUp { log.didBecomeDurable() }
+        if log.noteTime() { setTimesBack(into: &effects) }
         if !batch.replicas.isEmpty { takeReplicaInputs(batch, now: now, into: &effects) }
         for node in batch.linked { pools.greet(Int(node), &log, into: &effects) }
         for message in batch.frames {

@@ -47,7 +47,12 @@ struct FaultyMachine<Inner: ShardStateMachine & ~Copyable>: ShardStateMachine, ~
         inner.roleChanged(to: role, &step)
     }
 
-    mutating func apply(_ record: DomainRecord, _ step: inout ShardStep) -> Bool {
+    mutating func timeWasSetBack(_ step: inout ShardStep) {
+        distort(&step)
+        inner.timeWasSetBack(&step)
+    }
+
+mutating func apply(_ record: DomainRecord, _ step: inout ShardStep) -> Bool {
         // The sequence chooses the records, so that all replicas have the same state.
         if record.origin != nil, step.sequence % 3 == 0 {
             if defect == .lostMessages(type: record.type) { return true }

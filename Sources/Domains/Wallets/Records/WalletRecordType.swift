@@ -34,6 +34,8 @@ enum WalletRecordType: UInt8 {
     case chargeEnded
     /// An `EscrowReturn`.
     case escrowReturned
+    /// An open `HoldRow` that ends earlier, because the shard's time was set back.
+    case holdShortened = 32
 
     static let domain = DomainID(rawValue: 6)
 

@@ -84,6 +84,7 @@ private struct WalletRows: Books {
                 Parcels(record).map { for parcel in $0.items { parcel.enter(in: &self) } }
             case .held: Hold(record).map { add($0) }
             case .holdEnded: HoldEnd(record).map { add($0) }
+            case .holdShortened: HoldRow(record).map { addRow($0.hold, nil) }
             case .giftPaid: PaidGift(record).map { add($0) }
             case .paymentTaken: ProviderPayment(record).map { add($0) }
             case .chargeDecided, .chargeAnswered, .chargeAbandoned, .chargeEnded:

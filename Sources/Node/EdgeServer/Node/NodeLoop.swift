@@ -29,6 +29,10 @@ extension CoreLoop where Core == EdgeNode {
         eventLoop.submit { [unowned self] in core.domainCounters }
     }
 
+    package func readShardTimes() -> EventLoopFuture<ShardTimes> {
+        eventLoop.submit { [unowned self] in core.shardTimes(now: shared.settings.clock()) }
+    }
+
     /// The shards that have entries above `saved`.
     func shards(above saved: ShardSequences) -> EventLoopFuture<[ShardID]> {
         eventLoop.submit { [unowned self] in
