@@ -202,6 +202,22 @@ public enum FaultScenarioFile {
             scenario.faults = try kinds(map.optional("only"))
             scenario.without = try kinds(map.optional("without"))
         }
+        if let timeout = map.optional("request-timeout") {
+            let ms = try timeout.durationNs() / 1_000_000
+            guard (2_000...3_600_000).contains(ms) else {
+                throw timeout.unexpected("must be 2s to 1h")
+            }
+            scenario.requestTimeoutMs = Int64(ms)
+        }
+        if let outage = map.optional("outage") {
+            let lengthNs = try outage.durationNs()
+            let windowNs = scenario.faultsEndNs - scenario.faultsStartNs
+            guard scenario.replicas > 1, lengthNs < windowNs, windowNs - lengthNs >= 2_000_000_000
+            else {
+                throw outage.error("needs replicas above 1, and faults that last 2s longer")
+            }
+            scenario.outageNs = lengthNs
+        }
         if let domains = map.optional("domains") {
             scenario.domains = try domains.words()
             if let problem = DomainWorkloads.problem(scenario) { throw domains.error(problem) }

@@ -29,6 +29,9 @@ final class SimulatedCore {
     var forwardsInFlight = 0
     /// So much waits to be written that no connection is read.
     var isHeldBack = false
+    var stalls = StallWatch()
+    /// A stalled disk ends the wait of clients: their requests are rejected.
+    var holdsClients: Bool { isHeldBack && !stalls.isDiskStalled }
     var unread: [Arrival] = []
 
     /// The server's limits, small enough to be reached by small worlds.

@@ -2,6 +2,7 @@ import EdgeCluster
 import EdgeCore
 import EdgeJournal
 import EdgeLedger
+import EdgeMachine
 import EdgeMemory
 import EdgeReconciler
 import EdgeRecovery
@@ -37,6 +38,9 @@ final class SimulatedNode {
         var operation: Int
         var attempt: Int
         var generation: UInt16
+        /// Nil until a loop has read the request.
+        var started: (ticket: Ticket, atNs: UInt64)?
+        var deadlines = RequestDeadlines()
     }
 
     let index: Int
@@ -78,6 +82,8 @@ final class SimulatedNode {
     var askedStore = BusLedger<AskedStore>()
     /// What came while the process stood still.
     var backlog: [Happening] = []
+    /// When the last pause ended.
+    private(set) var resumedNs: UInt64 = 0
     var maintenance = Maintenance()
     /// Of a world with replicas.
     var replicas: ReplicaShell?
@@ -187,6 +193,7 @@ final class SimulatedNode {
         scheduleReconciler(afterNs: 0)
         scheduleFollower(afterNs: 0)
         scheduleMaintenance(afterNs: world.scenario.maintenanceNs)
+        scheduleSweep()
         reopen(opening)
     }
 
@@ -381,6 +388,7 @@ final class SimulatedNode {
     func resume() {
         guard case .paused = state else { return }
         state = .running
+        resumedNs = world.nowNs
         let waiting = backlog
         backlog = []
         for happening in waiting { world.schedule(world.nowNs, happening) }

@@ -1,4 +1,5 @@
 import EdgeCluster
+import EdgeMachine
 import EdgeTypes
 
 /// What a run simulates: sizes, times and which faults may come. Everything else follows from it
@@ -70,6 +71,11 @@ public struct Scenario: Sendable, Hashable, Codable {
     public var topology: ScenarioTopology?
     /// What clients send besides their usual requests.
     public var extras: [Extra]?
+    /// Nodes reply to every request of the pools' clients within this time; nil: they have no limit.
+    public var requestTimeoutMs: Int64?
+    var requestTimeout: RequestTimeout? { requestTimeoutMs.map { RequestTimeout(ms: $0) } }
+    /// For so long the arbiter and one node are both down; nil: there is no such outage.
+    public var outageNs: UInt64?
     /// Nil if the run has no rooms.
     public var rooms: RoomWorkload?
     /// The domains whose workloads run beside the pools: see `DomainWorkloads`.

@@ -28,6 +28,10 @@ public final class World {
     public var walletDefect: WalletDefect?
     /// A bug to wrap around every core's pools. Set it before `run`.
     public var poolDefect: PoolDefect?
+    /// A bug in every node's deadlines. Set it before `run`.
+    public var deadlineDefect: DeadlineDefect?
+    /// The requests that have run out of time.
+    public internal(set) var requestTimeouts = 0
     /// A bug to wrap around every room core. Set it before `run`.
     public var roomDefect: RoomDefect?
     /// Nil if the scenario has no rooms.
@@ -192,6 +196,7 @@ public final class World {
             schedule(fault.endNs, .faultEnds(index))
         }
         clients.start()
+        DeadlineOracle.watch(self)
         linkChecks?.start()
         progressOracle?.start()
         if scenario.rooms != nil { rooms?.start() }
@@ -302,6 +307,7 @@ public final class World {
         case .wrongDisk(let fault, let step): continueWrongDisk(fault, step)
         case .restart(let node, let stops): restart(nodes[node], stops)
         case .progress: advance()
+        case .sweep(let action): action()
         case .decideMove: decideMove()
         case .follow(let node, let boot): alive(node, boot)?.follow()
         case .redisCommand(let server, let number):
