@@ -191,10 +191,13 @@ actor SinkWorker {
         let wasClosed = judge.breaker.state == .closed
         // Any retry can serve as the probe.
         let dueMs = wasClosed ? Self.nowMs : UnixMs.max
+        let horizonMs = Self.nowMs + judge.longestWaitMs + TimeVerdict.toleranceMs
         let page: SinkPage
         do {
             page = try await store.run { [sink] in
-                try $0.page(count: sink.pageCount, dueMs: dueMs, keepsOrder: sink.keepsOrder)
+                try $0.page(
+                    count: sink.pageCount, dueMs: dueMs, horizonMs: horizonMs,
+                    keepsOrder: sink.keepsOrder)
             }
         } catch {
             noteStore(error)
