@@ -17,15 +17,6 @@ struct ShardOutbox: Sendable {
     static let limit = 65_536
     private static let batchBytes = 16 * DomainRecord.byteLimit
 
-    /// The types of its own records. Each names a peer and a number.
-    private enum Progress: UInt8 {
-        case acknowledged = 0
-        /// This shard has lost records of the peer up to the number, and the peer has them no more.
-        case skipped
-        /// This shard has lost records that the peer has. Its queue continues after the number.
-        case renumbered
-    }
-
     private struct Peer {
         let shard: ShardID
         /// The number of the last record from the peer that is in this shard's log.
@@ -97,12 +88,8 @@ struct ShardOutbox: Sendable {
     func progress(in batch: OutboxBatch) -> [DomainRecord] {
         let known = numbers(batch.from)
         var records: [DomainRecord] = []
-        func note(_ type: Progress, _ number: UInt64) {
-            var fields = FieldWriter(capacity: 16)
-            fields.put(Int64(batch.from))
-            fields.put(Int64(clamping: number))
-            records.append(
-                DomainRecord(domain: Self.domain, type: type.rawValue, bytes: fields.bytes))
+        func note(_ kind: OutboxProgress.Kind, _ number: UInt64) {
+            records.append(OutboxProgress(kind, peer: batch.from, number: number).record)
         }
         if batch.acknowledged > known.acknowledged {
             let isKnown = batch.acknowledged - known.acknowledged <= known.queued
@@ -114,13 +101,11 @@ struct ShardOutbox: Sendable {
 
     /// Applies what `progress(in:)` made. O(the peer's queue).
     mutating func apply(_ record: DomainRecord) -> Bool {
-        var reader = FieldReader(record.bytes)
-        let (shard, number) = (Self.shard(&reader), UInt64(reader.integer()))
-        guard let type = Progress(rawValue: record.type), reader.isComplete,
-            type != .acknowledged || isNew(number, from: shard)
-        else { return false }
+        guard let progress = OutboxProgress(record) else { return false }
+        let (shard, number) = (progress.peer, progress.number)
+        guard progress.kind != .acknowledged || isNew(number, from: shard) else { return false }
         let index = add(shard)
-        switch type {
+        switch progress.kind {
         case .acknowledged:
             let done = Int(number - peers[index].acknowledged)
             peers[index].queue.removeFirst(done)

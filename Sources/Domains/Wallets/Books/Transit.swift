@@ -9,7 +9,7 @@ import RoomTypes
 /// each of them, however many transfers there were.
 struct Transit: Sendable {
     /// This many of the largest items fit into a record.
-    private static let itemsPerRecord = 100
+    static let itemsPerRecord = 100
     /// How many of a record's last parcels are searched for a credit to the same wallet.
     private static let mergeWindow = 4
 
