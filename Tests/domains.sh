@@ -61,7 +61,7 @@ select_domain() {
             domain_units=(EdgeServerTests EdgeWireTests)
             domain_files=(
                 'http*' 'resp*' proxies_tls 'settings*' logs operators misbehaving_clients secrets
-                socket_paths 'token*'
+                socket_paths 'token*' deadlines
             )
             ;;
         admin)

@@ -8,6 +8,30 @@ import Testing
 
 @Suite("What a node knows of its cluster")
 struct ClusterViewTests {
+    @Test("a shard is unserved while any of its members is silent, and one other shard is enough")
+    func unserved() {
+        let nodes = (0..<3).map { number in
+            ClusterNode(
+                name: "n\(number)", region: "r", zone: "z", host: "127.0.0.1", http: 1, resp: 2,
+                bus: 3, admin: 4)
+        }
+        let plan = ClusterPlan(
+            name: "c", nodes: nodes,
+            replicas: ReplicaPlan(replicas: 2, candidates: [[0, 1], [1, 2], [2, 0]]), own: 0)
+        let view = ClusterView(plan, newest: ProtocolVersion.newest, Logger(label: "test"))
+        let all = [true, true, true]
+        func isLinked(_ node: Int) -> Bool { node != 2 }
+        #expect(!view.servesAnyShard(isLinked: isLinked))
+        // Node 2 has died, and the arbiter has changed nothing.
+        view.hold([[0, 1], [1], []], isMember: all, memberCounts: [2, 2, 2])
+        #expect(view.unservedShards(isLinked: isLinked) == 2)
+        #expect(view.servesAnyShard(isLinked: isLinked))
+        view.hold([[0], [], []], isMember: all, memberCounts: [2, 2, 2])
+        #expect(!view.servesAnyShard(isLinked: isLinked))
+        view.hold([[0, 1], [1], [0]], isMember: all, memberCounts: [2, 1, 1])
+        #expect(view.unservedShards(isLinked: isLinked) == 0)
+    }
+
     @Test("a node that the cluster is to do without counts until no configuration names it")
     func retired() {
         let newest = ProtocolVersion.newest

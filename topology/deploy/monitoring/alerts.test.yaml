@@ -63,6 +63,36 @@ tests:
           - exp_labels: {severity: warning, job: downpour}
             exp_annotations: {summary: "Some shards have too few copies."}
 
+  - name: DownpourShardsUnserved
+    interval: 30s
+    input_series:
+      - series: 'downpour_unserved_shards{job="other",instance="n1"}'
+        values: 0x30
+      - series: 'downpour_unserved_shards{job="downpour",instance="n2"}'
+        values: 43x30
+    alert_rule_test:
+      - {alertname: DownpourShardsUnserved, eval_time: 45s, exp_alerts: []}
+      - alertname: DownpourShardsUnserved
+        eval_time: 3m
+        exp_alerts:
+          - exp_labels: {severity: critical, job: downpour}
+            exp_annotations: {summary: "Some shards are not served."}
+
+  - name: DownpourRequestsTimeOut
+    interval: 30s
+    input_series:
+      - series: 'downpour_request_timeouts_total{job="other",instance="n1",listener="client"}'
+        values: 7x30
+      - series: 'downpour_request_timeouts_total{job="downpour",instance="n2",listener="client"}'
+        values: 0x4 28x25
+    alert_rule_test:
+      - {alertname: DownpourRequestsTimeOut, eval_time: 2m, exp_alerts: []}
+      - alertname: DownpourRequestsTimeOut
+        eval_time: 4m
+        exp_alerts:
+          - exp_labels: {severity: warning, job: downpour, instance: n2}
+            exp_annotations: {summary: "Requests to n2 run out of time."}
+
   - name: DownpourShardsWaiting
     interval: 30s
     input_series:

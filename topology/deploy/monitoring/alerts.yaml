@@ -31,6 +31,19 @@ groups:
         annotations:
           summary: "Some shards have too few copies."
 
+      - alert: DownpourShardsUnserved
+        expr: max by (job) (downpour_unserved_shards) > 0
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "Some shards are not served."
+
+      - alert: DownpourRequestsTimeOut
+        expr: sum by (job, instance) (increase(downpour_request_timeouts_total[5m])) > 0
+        labels: {severity: warning}
+        annotations:
+          summary: "Requests to {{ $labels.instance }} run out of time."
+
       - alert: DownpourShardsWaiting
         expr: downpour_shards_waiting > 0
         for: 2m
