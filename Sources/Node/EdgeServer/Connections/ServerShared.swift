@@ -28,6 +28,8 @@ public final class ServerShared: Sendable {
         public var archive: ArchiveReader?
         /// Runs the `EVENTS` commands; nil if there is no store.
         public var events: EventFeed?
+        public var time = NodeTime()
+        /// Reads `time`, unless a test has put a clock of its own here.
         public var clock: @Sendable () -> Instant = SystemClock.now
         /// Where requests that are traced are told of; nil: nowhere.
         public var log: Logger?
@@ -86,6 +88,9 @@ public final class ServerShared: Sendable {
                 metadata: ["entry": "\(entry)"])
         }
     }
+
+    /// The node's time.
+    public var time: NodeTime { settings.time }
 
     /// Milliseconds of the monotonic clock.
     package var nowMs: Int64 { Int64(settings.clock().monotonicNs / 1_000_000) }
