@@ -160,7 +160,7 @@ var targets: [Target] = [
         name: "EdgeRecovery",
         dependencies: [
             "EdgeCore", "Pools", "EdgeMachine", "EdgeJournal", "EdgeWire", "EdgeCluster",
-            "EdgeReconciler", "EdgeLedger", "EdgeMemory", "EdgeTypes",
+            "EdgeReconciler", "EdgeLedger", "EdgeMemory", "EdgeTypes", "Wallets",
         ],
         swiftSettings: strict),
     .testTarget(
@@ -361,7 +361,7 @@ if !coreOnly {
             dependencies: [
                 "EdgeServer", "EdgeCore", "EdgeJournal", "EdgeReconciler", "EdgeStores",
                 "EdgeLedger", "EdgeWire", "EdgeCluster", "EdgeMemory", "EdgeTypes", "Rooms",
-                "EdgeMachine", "JSON", "Quantities", "Pools", "EdgeRecovery",
+                "EdgeMachine", "JSON", "Quantities", "Pools", "EdgeRecovery", "Wallets",
                 .product(name: "NIOCore", package: "swift-nio"),
                 .product(name: "NIOPosix", package: "swift-nio"),
                 .product(name: "NIOHTTP1", package: "swift-nio"),

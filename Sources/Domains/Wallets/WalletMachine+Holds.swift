@@ -47,6 +47,7 @@ extension WalletMachine {
             )
         }
         guard let end = row.end?.how else {
+            try checkSuspension(step)
             precondition(wanted.capturedFen <= row.hold.fen, "a capture exceeds its hold")
             precondition(wanted.fee?.fen ?? 0 <= wanted.capturedFen, "a fee exceeds its capture")
             commit(.holdEnded, wanted, &step)

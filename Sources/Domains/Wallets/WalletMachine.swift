@@ -20,6 +20,7 @@ public struct WalletMachine: ShardStateMachine, ~Copyable {
     var payments = Payments()
     var charges = Charges()
     var escrows = NamedTable<Escrow>()
+    var loss = LossState()
 
     // Only on the primary.
     var isPrimary = false
@@ -48,8 +49,11 @@ public struct WalletMachine: ShardStateMachine, ~Copyable {
             items: accounts.count + holds.count + payments.rows.count + charges.count
                 + escrows.count, waiting: parked.count)
         status.bytes = requests.count * RequestLog.bytesPerRequest
+        status.isSuspended = loss.isSuspended
+        if hasLossSection { status.snapshotVersion = SnapshotVersion.repairs }
         guard isPrimary else { return status }
-        let hasWork = !charges.asks.isEmpty || !dueCharges.isEmpty || !dueEscrows.isEmpty
+        let hasAsks = !charges.asks.isEmpty && !loss.isSuspended
+        let hasWork = hasAsks || !dueCharges.isEmpty || !dueEscrows.isEmpty
         let flushMs = accounts.transit.count > 0 ? nextFlushMs : Int64.max
         let cleaningMs = min(forgetting.retryMs, holdScan.dueMs, paymentScan.dueMs)
         status.wakeup = (
@@ -79,6 +83,10 @@ public struct WalletMachine: ShardStateMachine, ~Copyable {
             case .giftList: step.reply(command.ticket, catalogue)
             case .giftPay: try payGift(command, &step)
             case .paymentTake: try takePayment(command, &step)
+            case .suspend: suspend(command, &step)
+            case .resume: resume(command, &step)
+            case .cut: cut(command, &step)
+            case .repair: try repair(command, &step)
             case .history, .giftSend, nil: throw ArgumentError("a listener must run this command")
             }
         } catch let error as WalletError {
@@ -130,7 +138,7 @@ public struct WalletMachine: ShardStateMachine, ~Copyable {
         paymentScan.start()
     }
 
-private mutating func forgetRequests(_ step: inout ShardStep) {
+    private mutating func forgetRequests(_ step: inout ShardStep) {
         var count = 0
         while count < min(requests.count, Self.requestsPerForgetting),
             forgettingMs(of: count, step) <= step.timeMs
@@ -184,10 +192,19 @@ private mutating func forgetRequests(_ step: inout ShardStep) {
     public mutating func apply(_ record: DomainRecord, _ step: inout ShardStep) -> Bool {
         guard let type = WalletRecordType(rawValue: record.type) else { return false }
         switch type {
-        case .transferred:
+        case .transferred, .transferredWithReceipt:
             guard let transfer = Transfer(record) else { return false }
             remember(transfer.request, timeMs: step.timeMs)
             accounts.enter { transfer.enter(in: &$0) }
+            guard type == .transferredWithReceipt else { break }
+            accounts.transit.add(
+                receipt: transfer.receiptBytes(in: record), sequence: step.sequence)
+        case .lossChanged:
+            guard let next = LossState(record) else { return false }
+            loss = next
+        case .corrected:
+            guard let correction = Correction(record) else { return false }
+            apply(correction, step)
         case .flushed: accounts.transit.flush(&step)
         case .parcels:
             guard let parcels = Parcels(record) else { return false }
@@ -216,14 +233,14 @@ private mutating func forgetRequests(_ step: inout ShardStep) {
     public func beginSnapshot() -> (any SnapshotSection)? {
         let isEmpty =
             status.items + requests.count + gifts.count + accounts.transit.count == 0
-            && payments.isUnused
+            && payments.isUnused && !hasLossSection
         guard !isEmpty else { return nil }
         let own = [
             requests.beginSnapshot(), holds.beginCountedSnapshot(), gifts.beginCountedSnapshot(),
             escrows.beginCountedSnapshot(),
         ]
-        return JoinedSections(
-            accounts.beginSnapshot() + own + payments.beginSnapshot() + charges.beginSnapshot())
+        let rest = payments.beginSnapshot() + charges.beginSnapshot() + [lossSection]
+        return JoinedSections(accounts.beginSnapshot() + own + rest)
     }
 
     public mutating func load(_ reader: inout FieldReader) -> Bool {
@@ -231,7 +248,7 @@ private mutating func forgetRequests(_ step: inout ShardStep) {
             && holds.load(&reader, row: HoldRow.init(reading:))
             && gifts.load(&reader, row: Gift.init(reading:))
             && escrows.load(&reader, row: Escrow.init(reading:)) && payments.load(&reader)
-            && charges.load(&reader)
+            && charges.load(&reader) && loadLossSection(&reader)
     }
 }
 

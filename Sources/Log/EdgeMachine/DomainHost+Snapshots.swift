@@ -91,11 +91,21 @@ extension DomainHost {
             for timeMs in [setBack.fromMs, setBack.toMs, setBack.peakMs] { fields.put(timeMs) }
             sections.append((TimeSetBack.domain, ByteSection(bytes: fields.bytes)))
         }
-for place in domains.indices {
+        for place in domains.indices {
             guard let section = machines[index(local, place)]?.beginSnapshot() else { continue }
             sections.append((domains[place].id, section))
         }
         return DomainSnapshot(sections)
+    }
+
+    /// The oldest format that can hold a shard's sections.
+    public func snapshotVersion(_ local: Int) -> UInt32 {
+        var version =
+            outboxes[local].hasRecordedLoss ? SnapshotVersion.repairs : SnapshotVersion.domains
+        for place in domains.indices {
+            version = max(version, machines[index(local, place)]?.counted.snapshotVersion ?? 0)
+        }
+        return version
     }
 
     /// Moves an image into a shard of which this core holds nothing. O(domains).

@@ -28,6 +28,8 @@ public struct DomainHost: ~Copyable {
     var resendMs = Int64.max
     /// By local shard: the signals that wait for the outbox, oldest first.
     var undelivered: [ArraySlice<UndeliveredSignal>]
+    /// The losses that their shards' logs do not record yet.
+    var losses: [UnrecordedLoss] = []
     /// One for each of `domains`.
     public internal(set) var counters: [DomainCounters]
     /// False until the first machine is made.
@@ -107,6 +109,9 @@ public struct DomainHost: ~Copyable {
             Command(ticket: request.ticket, verb: envelope.verb, arguments: arguments, page: page),
             &step)
         finish(machine, local, place, &log, into: &effects)
+        if step.outboxRequest != nil, let request = step.outboxRequest.take() {
+            perform(request, local, &log, into: &effects)
+        }
     }
 
     private func reject(
@@ -160,6 +165,7 @@ public struct DomainHost: ~Copyable {
     public mutating func startServing(
         _ local: Int, _ lost: LostEntries, _ log: inout ShardLog, into effects: inout EffectBuffer
     ) {
+        beginAfterLoss(local, &log, into: &effects)
         takeNotices(&log)
         for place in domains.indices {
             // After such a loss, even a domain without records here may have had some.
@@ -178,6 +184,7 @@ public struct DomainHost: ~Copyable {
     ) {
         takeNotices(&log, into: &effects)
         abandonUndelivered(local, log, into: &effects)
+        forgetLoss(local)
         for place in domains.indices {
             guard let machine = machines[index(local, place)], machine.isPrimary else { continue }
             machine.isPrimary = false
@@ -191,6 +198,7 @@ public struct DomainHost: ~Copyable {
 
     /// Drops everything that is held of a shard that is not served.
     public mutating func discard(_ local: Int) {
+        forgetLoss(local)
         outboxes[local] = ShardOutbox()
         for place in domains.indices {
             counters[place].items -= machines[index(local, place)]?.counted.items ?? 0

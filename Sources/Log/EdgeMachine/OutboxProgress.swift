@@ -6,8 +6,12 @@ public struct OutboxProgress: Hashable, Sendable {
         case acknowledged = 0
         /// This shard has lost records of the peer up to the number, and the peer has them no more.
         case skipped
-        /// This shard has lost records that the peer has. Its queue continues after the number.
+        /// This shard may have lost records that the peer has. Its queue continues after the number.
         case renumbered
+        /// This shard may have lost entries. It names itself, and its queues hold the survivors.
+        case lost
+        /// The survivors for the peer end earlier than its queue, at the number.
+        case survived
     }
 
     public let kind: Kind

@@ -87,6 +87,10 @@ public struct MachineStatus: Sendable {
     public var bytes = 0
     /// The number of requests that have no reply yet.
     public var waiting = 0
+    /// True while the machine rejects changes until an operator has dealt with a loss.
+    public var isSuspended = false
+    /// The oldest format of a snapshot that can hold the machine's state.
+    public var snapshotVersion = SnapshotVersion.domains
     /// The next time at which `tick` has work, by `ShardStep.timeMs` and by `monotonicMs`.
     public var wakeup: (timeMs: UnixMs, monotonicMs: Int64)
 

@@ -39,6 +39,8 @@ public struct ShardStep: Sendable {
     public internal(set) var spoken = ProtocolVersion.oldest
     /// The records that the call has committed, in order.
     public var records: [DomainRecord] = []
+    /// Set by `execute` alone.
+    public var outboxRequest: OutboxRequest?
     /// Holds the bytes of the last record, so that the next one needs no allocation.
     @usableFromInline var fields = FieldWriter()
     var replies: [Answer] = []

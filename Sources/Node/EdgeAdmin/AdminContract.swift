@@ -65,7 +65,7 @@ enum AdminContract {
               responses: {"200": {$ref: "#/components/responses/done"}}
           /v1/losses/dismiss:
             post:
-              summary: Removes this node's reports of possible losses.
+              summary: Removes this node's reports of possible losses, and lets debits go on.
               responses: {"200": {$ref: "#/components/responses/done"}}
           /v1/cluster:
             get:
@@ -104,6 +104,7 @@ enum AdminContract {
                 "403": {$ref: "#/components/responses/problem"}
                 "404": {$ref: "#/components/responses/problem"}
         \(AdminBackup.contract)
+        \(AdminRepair.contract)
           /v1/users/{id}/claims:
             get:
               summary: A user's claims, from the store or a replica of it.

@@ -65,6 +65,7 @@ public struct EdgeNode: ~Copyable {
         if log.awaitsDurability && batch.isCaughtUp { log.didBecomeDurable() }
         if log.noteTime() { setTimesBack(into: &effects) }
         if !batch.replicas.isEmpty { takeReplicaInputs(batch, now: now, into: &effects) }
+        domains.recordLosses(&log, into: &effects)
         for node in batch.linked { pools.greet(Int(node), &log, into: &effects) }
         for message in batch.frames {
             if case .outbox(let records) = message {

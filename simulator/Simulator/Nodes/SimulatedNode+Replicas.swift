@@ -169,6 +169,7 @@ extension SimulatedNode {
             case .quarantine(let shard): tell(.lostEntries(shard), shard)
             case .mayHaveLost(let row, let reason, let isAccepted):
                 report(row, reason, isAccepted: isAccepted)
+                if !isAccepted { tell(.mayHaveLost(row.shard), row.shard) }
             case .restore(let shard): losses?.restores.append((shard, nil))
             case .decided(let change, let outcome):
                 tell(.decided(change, outcome), change.next.shard)

@@ -114,9 +114,6 @@ struct CreditChannel {
         match()
     }
 
-    /// Notes that a repair has given a wallet what it lacked, or taken what it had too much.
-    mutating func correct(_ fen: Fen, of wallet: WalletName) { wrong.add(0 &- fen, to: wallet) }
-
     // MARK: Matching
 
     private mutating func match() {

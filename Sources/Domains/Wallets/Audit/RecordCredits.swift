@@ -15,13 +15,19 @@ struct RecordCredits: Books {
     private(set) var isFull = false
     /// The wallets that it changes, which all belong to its shard.
     private(set) var changed: [WalletName] = []
+    /// What a repair gives to a wallet that lacked it; negative for what the wallet had too much.
+    private(set) var corrected: (wallet: WalletName, fen: Fen)?
+    /// True if it is part of a repair.
+    private(set) var isRepair = false
 
     /// Nil if the record is malformed.
     init?(_ record: DomainRecord) {
         guard let type = WalletRecordType(rawValue: record.type) else { return nil }
         let added: Void? =
             switch type {
-            case .transferred: Transfer(record)?.enter(in: &self)
+            case .corrected: Correction(record).map { add($0) }
+            case .lossChanged: LossState(record).map { add($0) }
+            case .transferred, .transferredWithReceipt: Transfer(record)?.enter(in: &self)
             case .flushed: flush()
             case .parcels: Parcels(record).map { add($0) }
             case .holdEnded: HoldEnd(record)?.enter(in: &self, as: .capture, memo: [])
@@ -46,6 +52,13 @@ struct RecordCredits: Books {
             if parcel.arrivingFen != 0 { arrived.append((parcel.addressee, parcel.arrivingFen)) }
         }
     }
+
+    private mutating func add(_ correction: Correction) {
+        correction.enter(in: &self)
+        (corrected, isRepair) = ((correction.settledWallet, correction.arrivingFen), true)
+    }
+
+    private mutating func add(_ loss: LossState) { isRepair = loss.period == nil }
 
     private mutating func add(_ payment: ProviderPayment) {
         payment.enter(in: &self)

@@ -39,6 +39,8 @@ public struct TransitAudit {
     private var gathering: [ShardID: Set<ShardID>] = [:]
     private var backlogs: [ShardID: Int] = [:]
     private var resumedMs: [ShardID: UnixMs] = [:]
+    /// By wallet: what repairs have made up for. Nil until the first repair.
+    private var corrected: [WalletName: Fen]?
     /// The amounts in memory.
     public private(set) var count = 0
 
@@ -73,6 +75,10 @@ public struct TransitAudit {
             (arrival.number, arrival.isPart) = (origin.number, credits?.isFull ?? false)
             update(origin.shard, shard) { $0.receive(arrival) }
         }
+        if credits?.isRepair == true, corrected == nil { corrected = [:] }
+        if let (wallet, fen) = credits?.corrected, part.contains(wallet) {
+            corrected?.add(fen, to: wallet)
+        }
         if let credits { send(credits, header) }
         return true
     }
@@ -86,6 +92,8 @@ public struct TransitAudit {
             update(header.shard, progress.peer) { $0.renumber(after: number, timeMs: timeMs) }
         case .skipped:
             update(progress.peer, header.shard) { $0.skip(through: number, timeMs: timeMs) }
+        case .lost: resumedMs[header.shard] = timeMs
+        case .survived: break
         }
     }
 
@@ -173,6 +181,7 @@ public struct TransitAudit {
             for (wallet, fen) in wrong { note(fen > 0 ? .missing : .doubled, wallet, fen) }
             for (wallet, fen) in stuck { note(.stuck, wallet, fen) }
         }
+        if let corrected { verdict.deduct(corrected, shards: shards) }
         verdict.discrepancies.sort {
             ($0.sender, $0.receiver, $0.wallet.description, $0.kind.rawValue)
                 < ($1.sender, $1.receiver, $1.wallet.description, $1.kind.rawValue)

@@ -440,6 +440,7 @@ package final class ReplicaService: @unchecked Sendable {
                 row.shard)
         case .mayHaveLost(let row, let reason, let isAccepted):
             losses.report(row, reason, isAccepted: isAccepted)
+            if !isAccepted { loop.tell(.mayHaveLost(row.shard), row.shard) }
         case .restore(let shard):
             losses.restore(shard) { [self] log in
                 onLoop { $0.agent.restored(shard, to: log, nowNs: $0.nowNs) }

@@ -50,6 +50,7 @@ public enum NodeService {
         let isWelcome = try await runner.isWelcome()
         runner.shared.setCutOff(!isWelcome)
         let maintenance = Task { await NodeMaintenance(runner: runner, log: log).run() }
+        let reports = Task { await BooksRepair(runner).followReports() }
         let ready: @Sendable () throws -> Void = {
             try writeReadyFile(options, addresses, admin.address, bus: runner.cluster?.address)
         }
@@ -70,6 +71,7 @@ public enum NodeService {
         }
         log.info("draining", metadata: ["milliseconds": "\(options.drainMs)"])
         await runner.drain(ms: options.drainMs)
+        reports.cancel()
         maintenance.cancel()
         await maintenance.value
         await admin.stop()

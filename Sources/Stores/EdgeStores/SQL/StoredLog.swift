@@ -22,8 +22,13 @@ public final class StoredLog {
     /// The last entry of each shard when the log was opened.
     public let ends: WatermarkTable
 
-    public init(_ store: StoreURL) throws {
-        engine = try store.openForReading()
+    public convenience init(_ store: StoreURL) throws {
+        try self.init(owning: store.openForReading())
+    }
+
+    /// The log closes the connection when it is released.
+    init(owning engine: any SQLEngine) throws {
+        self.engine = engine
         ends = try LedgerReader(engine: engine).watermarks()
     }
 
