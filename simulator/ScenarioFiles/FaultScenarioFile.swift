@@ -28,6 +28,7 @@ public import StrictYAML
 ///     upgrade: 11       # nodes begin with this protocol (true: the oldest); a restart upgrades
 ///     rooms: {count: 3, viewers: 24} # live rooms beside the pools; needs a cluster
 ///     domains: [locks, timers, rates] # their clients run beside the pools; needs a cluster
+///     clocks: {store-witness: true} # one machine's clock is wrong by hours and years
 ///     extras: [corrections, text-users] # what clients send besides their usual requests
 ///     faults: {from: 500ms, until: 20s, most: 3, only: [crash], without: [bitRot]}
 ///     links: {users: mobile, back-ends: crossZone, mobile: {log-normal: {median: 30ms, sigma: 1}}}
@@ -221,6 +222,14 @@ public enum FaultScenarioFile {
         if let domains = map.optional("domains") {
             scenario.domains = try domains.words()
             if let problem = DomainWorkloads.problem(scenario) { throw domains.error(problem) }
+        }
+        if let clocks = map.optional("clocks") {
+            scenario.clocks = try clocks.map { map throws(StrictYAMLError) in
+                WrongClocks(isStoreWitness: try map.required("store-witness").bool())
+            }
+            if let problem = scenario.clocks?.problem(scenario) { throw clocks.error(problem) }
+        } else if let kind = scenario.faults.first(where: \.isWrongClock) {
+            throw faults.error("\(kind.rawValue) needs the key clocks")
         }
         if let extras = map.optional("extras") {
             scenario.extras = try extras.list { item throws(StrictYAMLError) in try item.choice() }

@@ -17,7 +17,7 @@ public struct FaultPlan: Sendable, Hashable, Codable {
             let entity = kind.number
             // What a single node cannot survive ends most of what a run could find.
             let share = kind.isFatalAlone ? inclusion / 8 : inclusion
-            guard random.happens(share, .plan, entity) else { continue }
+            guard kind == .wrongClock || random.happens(share, .plan, entity) else { continue }
             let times = 1 + random.below(scenario.mostFaultsPerKind, .plan, entity, 1)
             for time in 0..<times {
                 faults.append(one(kind, entity << 16 | time, window, scenario, random))
@@ -109,7 +109,9 @@ public struct FaultPlan: Sendable, Hashable, Codable {
         let longest = Double(length) / 2
         let duration = UInt64(2_000_000 + longest * unit * unit * unit)
         let end = min(start + duration, window.upperBound)
-        let node = Int(random.below(UInt64(scenario.nodes), .faultTargets, id))
+        // All wrong clocks of a run are one machine's.
+        let target = kind.isWrongClock ? FaultKind.wrongClock.number : id
+        let node = Int(random.below(UInt64(scenario.nodes), .faultTargets, target))
         let draw = RandomSource.unit(random.word(.faultTargets, id, 1))
         return Fault(
             kind: kind, startNs: start, endNs: end, node: node,
@@ -123,6 +125,8 @@ public struct FaultPlan: Sendable, Hashable, Codable {
         case .diskStuck: 1_000 + 9_000 * unit
         case .clockForward, .clockBack: 1 + 5_000 * unit * unit
         case .clockDrift: -500 + 1_000 * unit
+        case .wrongClock, .wrongClockAccepted, .wrongClockAtStart: WrongClocks.stepSeconds(unit)
+        case .wallClockDrift: -900_000 + 1_800_000 * unit
         case .requestLoss, .replyLoss, .duplication: 0.02 + 0.4 * unit * unit
         case .reordering: 5 + 200 * unit
         case .bandwidth: 2_000 + 200_000 * unit * unit

@@ -12,6 +12,8 @@ final class SimulatedCore {
     var batch = RequestBatch(capacity: 64)
     /// What the core was told last that all nodes speak.
     var spoken: UInt16?
+    /// The last verdict on the node's time that the core was given.
+    var time: TimeVerdict?
     var effects = EffectBuffer(capacity: 64)
     let writer: SteppedWriter
     /// Submitted and not yet written.

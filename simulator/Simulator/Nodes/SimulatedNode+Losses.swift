@@ -81,7 +81,9 @@ extension SimulatedNode {
         for core in cores {
             for shard in opening.reported { core.node.mayHaveLost(shard) }
             for shard in opening.fenced { core.node.fence(shard, into: &core.effects) }
-            core.node.finishRecovery(cleanStop: opening.isClean, now: now, into: &core.effects)
+            core.time = verdict
+            core.node.finishRecovery(
+                cleanStop: opening.isClean, now: now, time: verdict, into: &core.effects)
         }
         return opening
     }

@@ -128,6 +128,7 @@ extension SimulatedNode {
         if shell.batch.storageIsFull { world.probe(.steppedWithFullDisk) }
         shell.batch.isCaughtUp = shell.gate.isCaughtUp
         shell.batch.laneEnd = shell.submitted
+        prepareTime(shell)
         shell.node.step(shell.batch, now: now, into: &shell.effects)
         if shell.node.counters.doorRefusals > 0 { world.probe(.refusedAtDoor) }
         shell.batch.removeAll()

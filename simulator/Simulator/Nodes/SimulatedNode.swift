@@ -49,7 +49,11 @@ final class SimulatedNode {
     let store: StoreModel
     /// Behind the store; nil: there is none.
     let redis: RedisModel?
+    var machineClock: SimulatedClock
+    /// The time by which the node serves, with the machine's monotonic clock.
     var clock: SimulatedClock
+    /// Decides that time. Nil while no process runs, and in a release that follows its wall clock.
+    var nodeClock: NodeClock?
     var state = State.down(nil)
     /// Counts the starts of the process.
     var boot = 0
@@ -129,6 +133,7 @@ final class SimulatedNode {
         self.redis = redis
         clock = SimulatedClock(
             baseMs: World.startMs, startsNs: 1 + world.random.below(1 << 40, .clocks, id))
+        machineClock = clock
         let draw = Int(world.random.below(3, .plan, 2_000 + id))
         let asked = world.scenario.segmentBytes
         segmentBytes = asked > 0 ? asked : [16 << 10, 32 << 10, 128 << 10][draw]
@@ -169,6 +174,7 @@ final class SimulatedNode {
             directory = nil
             reconciler = nil
             losses = nil
+            nodeClock = nil
             disk.processCrash()
             state = .down("\(error)")
             world.startRefused(self, "\(error)")
@@ -178,6 +184,7 @@ final class SimulatedNode {
         world.rooms?.started(self)
         if boot > 1 { world.probe(.restarted) }
         for oracle in world.oracles { oracle.restarted(world, self) }
+        world.trueTime?.decides(world, self)
         for core in cores.indices { execute(core) }
         if replicas != nil {
             scheduleAgent()
@@ -270,6 +277,7 @@ final class SimulatedNode {
         }
         recovered = report.sequences
         cores = made.reversed()
+        startClock()
         snapshotted = try directory.snapshots.coveredSequences(keeping: 1)
         openReconciler(directory, number)
         openFollower()
@@ -360,6 +368,7 @@ final class SimulatedNode {
         follower = SimulatedFollower()
         replicas = nil
         losses = nil
+        nodeClock = nil
         backlog = []
         maintenance = Maintenance()
         stop = .none
@@ -386,7 +395,7 @@ final class SimulatedNode {
     }
 
     func resume() {
-        guard case .paused = state else { return }
+        guard case .paused = state, !machineClock.isSuspended else { return }
         state = .running
         resumedNs = world.nowNs
         let waiting = backlog

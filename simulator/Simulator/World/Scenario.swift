@@ -80,6 +80,8 @@ public struct Scenario: Sendable, Hashable, Codable {
     public var rooms: RoomWorkload?
     /// The domains whose workloads run beside the pools: see `DomainWorkloads`.
     public var domains: [String]?
+    /// Nil if the run has no wrong clocks beyond small steps and drift.
+    public var clocks: WrongClocks?
     var hasWallets: Bool { domains?.contains(WalletWorkload.name) ?? false }
 
     public init() {}
@@ -91,6 +93,9 @@ public struct Scenario: Sendable, Hashable, Codable {
         if kind.isOfArbiter || kind == .shardPowerLoss, replicas == 1 { return false }
         if kind.isWrongDisk, replicas == 1 { return false }
         if kind.isOfRedis, !hasRedis { return false }
+        if kind.isWrongClock, clocks == nil { return false }
+        // These steps are never corrected, so the run could not be judged by the true time.
+        if kind == .clockForward || kind == .clockBack, clocks != nil { return false }
         // What a node cannot recover from by itself would end the whole cluster's run.
         if kind.isFatalAlone, isCluster { return false }
         if kind == .storeRestored, replicas > 1 { return false }

@@ -65,6 +65,12 @@ public final class World {
     var wrongDisks: [Int: WrongDisk] = [:]
     /// One of `oracles`.
     let shortLogs: ShortLogsOracle
+    /// One of `oracles`, if the scenario has wrong clocks.
+    let trueTime: TrueTimeOracle?
+    /// A bug in the way that nodes keep time. Set it before `run`.
+    public var clockDefect: ClockDefect?
+    /// The number of the next tick of the nodes' clocks.
+    var clockTicks: UInt64 = 0
     let waitingWallets = WaitingWallets()
     /// Nodes believe their disks: a bug for the oracle to find. Set it before `run`.
     public var withholdsEvidence = false
@@ -141,7 +147,11 @@ public final class World {
         struck = active
         let shortLogs = ShortLogsOracle(shards: scenario.shards)
         self.shortLogs = shortLogs
-        oracles = Oracles.all() + [shortLogs]
+        let trueTime = scenario.clocks.map { _ in TrueTimeOracle(nodes: scenario.nodes) }
+        self.trueTime = trueTime
+        var oracles = Oracles.all() + [shortLogs]
+        if let trueTime { oracles.append(trueTime) }
+        self.oracles = oracles
         for node in 0..<scenario.nodes {
             let isAlone = !scenario.isCluster || node == 0
             nodes.append(
@@ -200,8 +210,11 @@ public final class World {
         linkChecks?.start()
         progressOracle?.start()
         if scenario.rooms != nil { rooms?.start() }
-        // Rooms reach the pools through a driver too.
-        domains = (scenario.domains ?? (rooms == nil ? nil : [])).map { DomainDriver(self, $0) }
+        // Rooms and the client of due times use a driver too.
+        if scenario.domains != nil || rooms != nil || trueTime != nil {
+            domains = DomainDriver(self, scenario.domains ?? [])
+        }
+        trueTime?.watch(self)
         for consumer in consumers { consumer.start() }
         if let wanted = scenario.topology?.move { schedule(wanted.atNs, .decideMove) }
         schedule(scenario.crowdEndNs, .progress)
@@ -214,6 +227,7 @@ public final class World {
             happenings[slot] = nil
             freeHappenings.append(Int32(slot))
             note(happening)
+            tickClocks()
             handle(happening)
             if events - lastProgressEvents > mostIdleEvents {
                 fail("liveness", "\(mostIdleEvents) events bring nothing", kind: .liveness)
@@ -307,7 +321,7 @@ public final class World {
         case .wrongDisk(let fault, let step): continueWrongDisk(fault, step)
         case .restart(let node, let stops): restart(nodes[node], stops)
         case .progress: advance()
-        case .sweep(let action): action()
+        case .sweep(let action), .clocks(let action): action()
         case .decideMove: decideMove()
         case .follow(let node, let boot): alive(node, boot)?.follow()
         case .redisCommand(let server, let number):

@@ -69,9 +69,8 @@ extension WalletWorkload {
         }
     }
 
-    /// An ended hold leaves memory within a run only if the scenario archives.
     private var errorsOfEndedHolds: [ErrorCode] {
-        driver.world.scenario.isArchiving ? [.noHold] : []
+        driver.world.scenario.mayForgetRequests ? [.noHold] : []
     }
 
     private func capture(_ hold: String, _ held: WalletRequest.Move) {
