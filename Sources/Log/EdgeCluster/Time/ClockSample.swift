@@ -14,8 +14,6 @@ public struct ClockSample: Equatable, Sendable {
 
     /// The witness name of a store on another machine. A node's name cannot contain a space.
     public static let store = "the store"
-    /// The witness name of an arbiter on a machine other than the node's and the store's.
-    public static let arbiter = "the arbiter"
 
     public init(witness: String, wallMs: UnixMs, sentNs: UInt64, receivedNs: UInt64) {
         self.witness = witness

@@ -6,7 +6,6 @@ extension NodeClock {
 
     /// Chooses the node's time from the latest readings.
     mutating func decide() {
-        let wasConfirmed = isConfirmed
         isConfirmed = false
         if witnesses.all.isEmpty {
             decideAlone()
@@ -14,8 +13,7 @@ extension NodeClock {
             hold()
         } else if let medianMs = witnesses.majority(wallBaseMs: wallBaseMs) {
             decide(byMedian: medianMs)
-            // Not each time: a witness that comes and goes must not cause a write each time.
-            if !wasConfirmed && !isFloorConfirmed { isSaveDue = true }
+            if !wasEverConfirmed { (wasEverConfirmed, isSaveDue) = (true, true) }
             floorMs = isFloorConfirmed ? max(floorMs, nowMs) : nowMs
             isFloorConfirmed = true
             trustCurrentTime()
@@ -57,14 +55,16 @@ extension NodeClock {
     /// The base of a witness that is just past the last time before the start, while the wall clock
     /// is not. The wall clock has then jumped away from that witness while the node was down.
     private var witnessThatContinuesLog: Int64? {
-        let lastBaseMs = max(lastKnownMs, Self.resetBeforeMs) - monotonicMs
+        let lastBaseMs = max(lastKnownMs, Self.resetBeforeMs) - Int64(startedNs / 1_000_000)
         let lowestMs = lastBaseMs - Self.sampleLifeMs
         // A node whose wall clock is certainly behind takes any later time.
         if wallBaseMs < lowestMs, source == .log || nowMs < Self.resetBeforeMs {
             return witnesses.all.first { $0.baseMs >= lowestMs }?.baseMs
         }
         let near = lowestMs...(lastBaseMs + Self.stepWaitMs)
-        guard !mayLead, !near.contains(wallBaseMs) else { return nil }
+        guard !wasEverConfirmed, wallSteppedNs == nil, !near.contains(wallBaseMs) else {
+            return nil
+        }
         return witnesses.all.first { near.contains($0.baseMs) }?.baseMs
     }
 

@@ -20,6 +20,9 @@ public struct NodeClock: Sendable {
     public static let witnessLimit = 16
     /// The longest time for which a starting node waits for its witnesses.
     public static let startWaitMs: Int64 = 2_000
+    /// The wait if no witness has replied, and the clock can do little harm: it is less than
+    /// `smallStepMs` past the node's last time, or the node is new.
+    public static let shortStartWaitMs: Int64 = 250
     /// Without witnesses, a step forwards of up to this size is followed at once.
     public static let smallStepMs: Int64 = 60_000
     /// Without witnesses, a larger step forwards is followed after this time.
@@ -50,6 +53,7 @@ public struct NodeClock: Sendable {
     /// True if witnesses contradicted the wall clock, and it has not stepped since.
     var isWallRefuted = false
     var isConfirmed = false
+    var wasEverConfirmed = false
     /// True from `accept` until the node's time next jumps.
     var isAccepted = false
     var unconfirmedSinceNs: UInt64?
@@ -66,7 +70,7 @@ public struct NodeClock: Sendable {
     let lastKnownMs: UnixMs
     var isSaveDue = true
 
-    private let startedNs: UInt64
+    let startedNs: UInt64
     private var savedNs: UInt64
     private var awaitedWitnesses: Int
     private var hasWitnesses: Bool
@@ -184,7 +188,7 @@ public struct NodeClock: Sendable {
         if !isContradicted { followWallClock() }
         trustCurrentTime()
         (floorMs, isFloorConfirmed) = (0, false)
-        (isAccepted, isSaveDue) = (true, true)
+        (isAccepted, wasEverConfirmed, isSaveDue) = (true, true, true)
         publish()
         return isContradicted
             ? .contradicted(offsetMs: offsetMs) : .accepted(stepMs: baseMs - beforeMs)
@@ -261,8 +265,10 @@ public struct NodeClock: Sendable {
 
     /// Derives `mayLead`, the verdict and the events from the state.
     private mutating func publish() {
+        let isHarmless = lastKnownMs == 0 || (0...Self.smallStepMs).contains(nowMs - lastKnownMs)
+        let waitMs = isHarmless && witnesses.all.isEmpty ? Self.shortStartWaitMs : Self.startWaitMs
         if isConfirmed || witnesses.all.count >= awaitedWitnesses
-            || elapsedMs(since: startedNs) >= Self.startWaitMs
+            || elapsedMs(since: startedNs) >= waitMs
         {
             mayLead = true
         }

@@ -63,6 +63,8 @@ public final class GossipSocket: @unchecked Sendable {
     private var timerNs = UInt64.max
     private var resolver: Scheduled<Void>?
     private var joinedBy: Set<MemberAddress> = []
+    private var clocks: PeerClocks?
+    private var clockTimer: RepeatedTask?
     private var hasStarted = false
     private var hasStopped = false
     private let stopPromise: EventLoopPromise<Void>
@@ -332,6 +334,10 @@ public final class GossipSocket: @unchecked Sendable {
                 count { $0.replays += 1 }
                 return false
             }
+            if let clocks, let datagram = ClockDatagram(plain) {
+                send(clocks.receive(datagram), to: envelope.remoteAddress)
+                return false
+            }
             guard
                 let datagram = try? GossipCodec.decode(
                     datagram: plain, updates: &updates, records: &records),
@@ -346,6 +352,33 @@ public final class GossipSocket: @unchecked Sendable {
             return true
         }
         if isTaken { carryOut() }
+    }
+
+    // MARK: Clocks
+
+    /// Begins to ask members for their wall clocks, and to reply to them. On the event loop.
+    func exchange(_ clocks: PeerClocks) {
+        self.clocks = clocks
+        let interval = TimeAmount.milliseconds(NodeClock.queryIntervalMs)
+        clockTimer = eventLoop.scheduleRepeatedTask(
+            initialDelay: .milliseconds(100), delay: interval
+        ) {
+            [weak self] _ in
+            guard let self else { return }
+            let able = members.filter {
+                ($0.state == .alive || $0.state == .suspect)
+                    && $0.record.versions.newest >= ProtocolVersion.clocks
+            }
+            for peer in clocks.choose(able, name: { "\($0.record.name)" }) {
+                guard let address = SocketAddress(peer.record.address) else { continue }
+                send([clocks.query()], to: address)
+            }
+        }
+    }
+
+    private func send(_ datagrams: [ClockDatagram], to address: SocketAddress) {
+        for datagram in datagrams { udp.write(sealer.envelope(datagram, to: address)) }
+        udp.flush()
     }
 
     // MARK: Streams
@@ -448,6 +481,7 @@ public final class GossipSocket: @unchecked Sendable {
         hasStopped = true
         timer?.cancel()
         resolver?.cancel()
+        clockTimer?.cancel()
         for id in streams.keys.sorted() { streams[id]?.handler.end() }
         udp.close()
         owner.gossipStopped()

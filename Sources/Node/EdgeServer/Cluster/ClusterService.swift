@@ -100,6 +100,11 @@ public final class ClusterService: Sendable {
         return ClusterService(node, listener, gossip, loops, view, links, replicas)
     }
 
+    /// Makes the peers witnesses of this node's time, and this node a witness of theirs.
+    func exchange(_ clocks: PeerClocks) {
+        gossip.eventLoop.execute { [gossip] in gossip.exchange(clocks) }
+    }
+
     /// Says goodbye to the others; links stay.
     func leave() async throws {
         let left = gossip.leave()

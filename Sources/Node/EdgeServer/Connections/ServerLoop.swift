@@ -24,6 +24,9 @@ public class ServerLoop: @unchecked Sendable {
     final var batch = RequestBatch()
     final var effects = EffectBuffer()
     final var now = Instant(wallMs: 0)
+    private final let time: NodeTime
+    /// `NodeTime.verdictCount` when the core was last given the verdict.
+    private final var verdictCount: UInt64 = 0
     /// Commands are decoded into it, one at a time.
     final var arguments = RESPArguments()
     final let signatures = SignatureGate()
@@ -127,6 +130,7 @@ public class ServerLoop: @unchecked Sendable {
         self.eventLoop = eventLoop
         self.shared = shared
         self.journal = journal
+        time = shared.time
         limits = shared.settings.limits
         poolActivity = PoolActivity(isOn: shared.settings.telemetry?.options.topCount ?? 0 > 0)
         writeBatch = shared.settings.limits.usesIOUring ? WriteBatch() : nil
@@ -226,7 +230,21 @@ public class ServerLoop: @unchecked Sendable {
         step()
     }
 
+    /// The node's time has stepped, or the verdict on it has changed. From any thread.
+    final func timeChanged() {
+        eventLoop.execute { [self] in
+            forceStep()
+            if !isHalted { armTimer() }
+        }
+    }
+
     private final func step() {
+        if time.verdictCount != verdictCount {
+            verdictCount = time.verdictCount
+            batch.time = time.verdict
+            // A verdict must not be applied to an earlier time.
+            now = shared.settings.clock()
+        }
         batch.storageIsFull = journal?.isFull ?? false
         batch.isCaughtUp = journal == nil || gate.isCaughtUp
         batch.laneEnd = gate.submitted

@@ -15,7 +15,8 @@ extension CoreLoop where Core == EdgeNode {
     func finishRecovery(cleanStop: Bool) -> EventLoopFuture<Void> {
         eventLoop.submit { [unowned self] in
             now = shared.settings.clock()
-            core.finishRecovery(cleanStop: cleanStop, now: now, into: &effects)
+            core.finishRecovery(
+                cleanStop: cleanStop, now: now, time: shared.time.verdict, into: &effects)
             execute()
             postMail()
         }

@@ -41,6 +41,8 @@ public final class NodeTime: Sendable {
     /// belongs to that time.
     var verdictCount: UInt64 { verdicts.load(ordering: .acquiring) }
 
+    func record(_ sample: ClockSample) { update { clock, raw in clock.record(sample, raw: raw) } }
+
     /// Starts the node's time anew, with what the node has recovered.
     func begin(newestLogMs: UnixMs, memory: ClockMemory?, expectedWitnesses: Int) {
         update { clock, raw in
