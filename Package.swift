@@ -71,7 +71,7 @@ let modulesByFolder: KeyValuePairs<String, [String]> = [
     ],
     "Base/C": [
         "CChecksum", "CCurl", "CHiredis", "CLoad", "CMariaDB", "COpenSSL", "CPrefetch",
-        "CSendRing", "CZstd",
+        "CSemaphore", "CSendRing", "CZstd",
     ],
 ]
 
@@ -317,11 +317,12 @@ if !coreOnly {
             dependencies: [
                 "EdgeReconciler", "EdgeJournal", "EdgeLedger", "EdgeWire", "Pools",
                 "Wallets", "EdgeMachine", "EdgeMemory", "EdgeTypes", "CMariaDB", "CHiredis",
-                "COpenSSL", "MySQLErrors",
+                "COpenSSL", "CSemaphore", "MySQLErrors",
                 .product(name: "GRDB", package: "GRDB.swift"),
                 .product(name: "GRDBSQLite", package: "GRDB.swift"),
             ],
             swiftSettings: strict),
+        .target(name: "CSemaphore"),
         .target(
             name: "EdgeWebSocket",
             dependencies: [
