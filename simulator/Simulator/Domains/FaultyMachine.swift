@@ -16,6 +16,8 @@ struct FaultyMachine<Inner: ShardStateMachine & ~Copyable>: ShardStateMachine, ~
         case missedGrants
         /// The machine does not learn that an order was paid or refunded.
         case missedOrders
+        /// The command is acknowledged with 0, and not executed.
+        case ignoredCommand(verb: UInt8)
     }
 
     var inner: Inner
@@ -32,6 +34,9 @@ struct FaultyMachine<Inner: ShardStateMachine & ~Copyable>: ShardStateMachine, ~
     var waitingTickets: [Ticket] { inner.waitingTickets }
 
     mutating func execute(_ command: Command, _ step: inout ShardStep) {
+        if defect == .ignoredCommand(verb: command.verb) {
+            return step.reply(command.ticket, .integer(0))
+        }
         distort(&step)
         inner.execute(command, &step)
     }

@@ -3,11 +3,11 @@ import EdgeTypes
 
 /// A transfer without its memo. It travels with the credit, so that the payee's log can prove a
 /// transfer that the payer's log has lost.
-struct Receipt: Hashable, Sendable {
+public struct Receipt: Hashable, Sendable {
     var request: RequestMark
     var from: WalletName
     var to: WalletName
-    var fen: Fen
+    public internal(set) var fen: Fen
 }
 
 extension Receipt: RecordBody {
@@ -27,7 +27,7 @@ extension Receipt: RecordBody {
 }
 
 /// The receipts at the end of a record of parcels. Only a repair reads them.
-struct SentReceipts {
+public struct SentReceipts {
     /// Ends the parcels of a record.
     static let tag: UInt8 = 6
 
@@ -35,10 +35,13 @@ struct SentReceipts {
     let sentMs: UnixMs
     /// None of their transfers comes before this entry of the sender's log.
     let firstSequence: UInt64
-    private(set) var items: [Receipt] = []
+    public private(set) var items: [Receipt] = []
 
     /// Nil if the record has none, or is malformed.
-    init?(_ record: DomainRecord) {
+    public init?(_ record: DomainRecord) {
+        guard record.domain == WalletRecordType.domain,
+            record.type == WalletRecordType.parcels.rawValue
+        else { return nil }
         var reader = FieldReader(record.bytes)
         while Parcel(next: &reader) != nil {}
         guard reader.hasMore else { return nil }

@@ -85,7 +85,7 @@ struct RepairEvidence {
         }
         for shard in cut.at.indices {
             try store.scan(ShardID(shard), after: starts[shard]) { record, header in
-                guard record.type == WalletRecordType.parcels.rawValue, let origin = record.origin,
+                guard let origin = record.origin,
                     let period = cut.at[Int(origin.shard)].loss.period,
                     !cut.isLate(origin, on: header.shard), let sent = SentReceipts(record)
                 else { return }
