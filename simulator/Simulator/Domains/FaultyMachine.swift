@@ -57,7 +57,7 @@ struct FaultyMachine<Inner: ShardStateMachine & ~Copyable>: ShardStateMachine, ~
         inner.timeWasSetBack(&step)
     }
 
-mutating func apply(_ record: DomainRecord, _ step: inout ShardStep) -> Bool {
+    mutating func apply(_ record: DomainRecord, _ step: inout ShardStep) -> Bool {
         // The sequence chooses the records, so that all replicas have the same state.
         if record.origin != nil, step.sequence % 3 == 0 {
             if defect == .lostMessages(type: record.type) { return true }

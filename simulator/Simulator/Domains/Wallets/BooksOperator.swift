@@ -75,7 +75,8 @@ final class BooksOperator {
         insist(calls) { [unowned self] replies in
             var next = survey
             guard let cut = next.take(replies.compactMap(ShardBooks.init)) else {
-                return later(ms: driver.below(100)) { [unowned self] in repair(isLast: isLast, next) }
+                return later(ms: driver.below(100)) { [unowned self] in repair(isLast: isLast, next)
+                }
             }
             plan(cut, isLast: isLast, attempts: 20)
         }
@@ -153,7 +154,9 @@ struct ModelBooks: RepairStore {
         log.read(shard, after: sequence, limit: limit)
     }
 
-    func differingWallets() -> [WalletName: StoredWallet] { wallets.filter { !$0.value.addsUp($0.key) } }
+    func differingWallets() -> [WalletName: StoredWallet] {
+        wallets.filter { !$0.value.addsUp($0.key) }
+    }
 
     func balance(of wallet: WalletName) -> Fen { wallets[wallet]?.balanceFen ?? 0 }
 }

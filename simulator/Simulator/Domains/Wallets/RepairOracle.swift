@@ -35,7 +35,9 @@ struct RepairOracle {
         let sum = totals.reduce(0) { $0 + $1.value.balanceFen + $1.value.heldFen }
         guard sum == 0 else { return "the balances and holds add up to \(sum) after a repair" }
         for node in world.nodes where node.isRunning {
-            guard let shard = node.cores.flatMap({ $0.node.suspendedShards }).first else { continue }
+            guard let shard = node.cores.flatMap({ $0.node.suspendedShards }).first else {
+                continue
+            }
             return "the debits of shard \(shard) still wait after a repair"
         }
         return world.shortLogs.hasUnnoticedLoss ? nil : transferProblem(store)
@@ -46,7 +48,9 @@ struct RepairOracle {
         var credits: [Fen: Int] = [:]
         for stored in world.nodes[0].store.log.shards.joined() {
             guard case .record(let record) = stored.entry else { continue }
-            for receipt in SentReceipts(record)?.items ?? [] { credits[receipt.fen, default: 0] += 1 }
+            for receipt in SentReceipts(record)?.items ?? [] {
+                credits[receipt.fen, default: 0] += 1
+            }
         }
         for posting in store.credits("loss") where posting.memo == "doubled_credit" {
             credits[posting.fen, default: 0] -= 1
@@ -58,7 +62,8 @@ struct RepairOracle {
             guard count < credits[fen] ?? 0 || (count > 1 && !world.scenario.isArchiving) else {
                 continue
             }
-            return "the transfer of \(fen) fen has \(count) postings and \(credits[fen] ?? 0) credits"
+            return
+                "the transfer of \(fen) fen has \(count) postings and \(credits[fen] ?? 0) credits"
         }
         return nil
     }

@@ -67,7 +67,9 @@ struct StoredWallets {
     var totals: [WalletName: StoredWallet] {
         var totals: [WalletName: StoredWallet] = [:]
         func change(_ text: String, _ body: (inout StoredWallet) -> Void) {
-            guard let wallet = WalletName(text) else { preconditionFailure("not a wallet: \(text)") }
+            guard let wallet = WalletName(text) else {
+                preconditionFailure("not a wallet: \(text)")
+            }
             body(&totals[wallet, default: StoredWallet()])
         }
         for (wallet, fen) in postedFen { change(wallet) { $0.postedFen = fen } }
