@@ -14,7 +14,8 @@ extension NodeClock {
         } else if let medianMs = witnesses.majority(wallBaseMs: wallBaseMs) {
             decide(byMedian: medianMs)
             if !wasEverConfirmed { (wasEverConfirmed, isSaveDue) = (true, true) }
-            floorMs = isFloorConfirmed ? max(floorMs, nowMs) : nowMs
+            let confirmedMs = monotonicMs + min(baseMs, medianMs)
+            floorMs = isFloorConfirmed ? max(floorMs, confirmedMs) : confirmedMs
             isFloorConfirmed = true
             trustCurrentTime()
         } else {
@@ -24,7 +25,7 @@ extension NodeClock {
 
     /// True if the wall clock has just stepped to where a witness was before the step. That witness
     /// may have been corrected since, so its next reply decides.
-    private var isStepBackedByOldSample: Bool {
+    var isStepBackedByOldSample: Bool {
         guard let steppedNs = wallSteppedNs, !Self.agree(wallBaseMs, baseMs) else { return false }
         return witnesses.all.contains { $0.sentNs < steppedNs && Self.agree($0.baseMs, wallBaseMs) }
     }
@@ -114,6 +115,9 @@ extension NodeClock {
             emit(.stepped(byMs: stepMs, to: newSource))
         }
         (baseMs, source) = (newBaseMs, newSource)
+        if earliestMs < Self.resetBeforeMs, nowMs >= Self.resetBeforeMs {
+            (anchorMs, anchorNs) = (Self.resetBeforeMs, nowNs)
+        }
         // Small steps back add up, and the bound must not overtake the time.
         if earliestMs > nowMs { (anchorMs, anchorNs) = (nowMs, nowNs) }
     }

@@ -280,7 +280,7 @@ public struct NodeClock: Sendable {
         let isSame = max(wantedMs, verdict.floorMs) <= nowMs && wantedMs - verdict.floorMs < 60_000
         if !isSame || wantedMs < verdict.floorMs { verdict.floorMs = wantedMs }
         verdict.unconfirmedSinceNs = unconfirmedSinceNs
-        guard mayLead, problem != reported else { return }
+        guard mayLead, !isStepBackedByOldSample, problem != reported else { return }
         reported = problem
         emit(reported.map { .becameWrong($0, offsetMs: offsetMs) } ?? .becameRight)
     }
