@@ -104,6 +104,7 @@ enum AdminContract {
                 "403": {$ref: "#/components/responses/problem"}
                 "404": {$ref: "#/components/responses/problem"}
         \(AdminBackup.contract)
+        \(AdminClock.contract)
         \(AdminRepair.contract)
           /v1/users/{id}/claims:
             get:

@@ -115,6 +115,8 @@ enum AdminHealth {
         }
         if let redis = runner.follower?.status { fields += MetricsText.fields(redis) }
         fields.append(MetricsText.field(await runner.breakers()))
+        let clock = AdminClock.fields(try await runner.clockReport(), runner)
+        fields.append(.init("clock", .map(clock)))
         return fields
     }
 }
@@ -222,6 +224,7 @@ enum MetricsText {
         addStore(runner, &text)
         addBreakers(await runner.breakers(), &text)
         addLosses(runner.losses, &text)
+        addClock(try await runner.clockReport(), &text)
         if let reads = runner.history?.counters { addReads(reads, &text) }
         if let asked = runner.archive?.counters { addArchive(asked, &text) }
         if let redis = runner.follower?.status { addRedis(redis, &text) }

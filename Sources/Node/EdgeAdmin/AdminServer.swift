@@ -35,6 +35,7 @@ package final class AdminServer: AdminListener {
         AdminCommands.add(to: guarded, runner)
         AdminStore.add(to: guarded, runner)
         AdminLosses.add(to: guarded, runner)
+        AdminClock.add(to: guarded, runner)
         AdminHistory.add(to: guarded, runner)
         AdminTopology.add(to: guarded, runner)
         ConsoleRoutes.add(to: guarded, runner)

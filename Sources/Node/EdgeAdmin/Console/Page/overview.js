@@ -49,6 +49,8 @@ function warnings({ scrape, status, cluster }) {
   for (const [name, node] of points.at(-1).nodes) {
     add(node.isFull, "bad", `The disk of ${name} is full, and it rejects grants. Free some space.`);
     add(node.openBreakers.length, "bad", `After repeated failures, ${name} has paused its calls to: ${node.openBreakers.join(", ")}. `, link("events", "See the delivery"));
+    add(node.hasWrongClock, "bad", `The clock of ${name} may be wrong. Run `, code("downpour clock show"), ".");
+    add(node.shardsAhead, "bad", `Shards of ${name} are in the future. Run `, code("downpour clock show"), ".");
     add(!node.isReady, "warn", `${name} takes no traffic. Its `, code("/readyz"), " gives the reason.");
   }
   for (const { name, error } of scrape.nodes) add(error, "warn", `The charts leave out ${name}: ${error}.`);
