@@ -40,7 +40,9 @@ select_domain() {
             ;;
         cluster)
             domain_units=(EdgeClusterTests TopologyFileTests)
-            domain_files=('cluster*' replicas regions arbiter 'topology*' 'upgrade*' namespaces)
+            domain_files=(
+                'cluster*' 'clocks*' replicas regions arbiter 'topology*' 'upgrade*' namespaces
+            )
             ;;
         stores)
             domain_units=(EdgeStoresTests EdgeLedgerTests)
