@@ -122,6 +122,66 @@ tests:
           - exp_labels: {severity: critical, job: downpour, instance: n2}
             exp_annotations: {summary: "n2 may have lost acknowledged entries."}
 
+  - name: DownpourClockWrong
+    interval: 30s
+    input_series:
+      - series: 'downpour_clock_offset_seconds{job="other",instance="n1"}'
+        values: 1.5x30
+      - series: 'downpour_clock_offset_seconds{job="downpour",instance="n2"}'
+        values: -28800x30
+    alert_rule_test:
+      - {alertname: DownpourClockWrong, eval_time: 45s, exp_alerts: []}
+      - alertname: DownpourClockWrong
+        eval_time: 2m
+        exp_alerts:
+          - exp_labels: {severity: warning, job: downpour, instance: n2}
+            exp_annotations: {summary: "The clock of n2 differs from the time that it serves by."}
+
+  - name: DownpourClockStepPending
+    interval: 30s
+    input_series:
+      - series: 'downpour_clock_problem{job="other",instance="n1",problem="wrong_clock"}'
+        values: 1x30
+      - series: 'downpour_clock_problem{job="downpour",instance="n2",problem="pending_step"}'
+        values: 0 0 1x28
+    alert_rule_test:
+      - {alertname: DownpourClockStepPending, eval_time: 45s, exp_alerts: []}
+      - alertname: DownpourClockStepPending
+        eval_time: 1m
+        exp_alerts:
+          - exp_labels: {severity: critical, job: downpour, instance: n2, problem: pending_step}
+            exp_annotations: {summary: "The clock of n2 has stepped forwards, and the node will follow."}
+
+  - name: DownpourClocksDisagree
+    interval: 30s
+    input_series:
+      - series: 'downpour_clock_witness_offset_seconds{job="other",instance="n1",witness="n3"}'
+        values: 0.5x30
+      - series: 'downpour_clock_witness_offset_seconds{job="downpour",instance="n1",witness="n2"}'
+        values: -9x30
+    alert_rule_test:
+      - {alertname: DownpourClocksDisagree, eval_time: 285s, exp_alerts: []}
+      - alertname: DownpourClocksDisagree
+        eval_time: 6m
+        exp_alerts:
+          - exp_labels: {severity: warning, job: downpour, witness: n2}
+            exp_annotations: {summary: "The clock of n2 differs from the time of a node."}
+
+  - name: DownpourShardsInFuture
+    interval: 30s
+    input_series:
+      - series: 'downpour_clock_shards_ahead{job="other",instance="n1"}'
+        values: 3 0x29
+      - series: 'downpour_clock_shards_ahead{job="downpour",instance="n2"}'
+        values: 21x30
+    alert_rule_test:
+      - {alertname: DownpourShardsInFuture, eval_time: 45s, exp_alerts: []}
+      - alertname: DownpourShardsInFuture
+        eval_time: 2m
+        exp_alerts:
+          - exp_labels: {severity: critical, job: downpour, instance: n2}
+            exp_annotations: {summary: "Shards of n2 are ahead of its time."}
+
   - name: DownpourJournalFull
     interval: 30s
     input_series:

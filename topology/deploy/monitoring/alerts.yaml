@@ -57,6 +57,33 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} may have lost acknowledged entries."
 
+      - alert: DownpourClockWrong
+        expr: abs(downpour_clock_offset_seconds) > 2
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: "The clock of {{ $labels.instance }} differs from the time that it serves by."
+
+      - alert: DownpourClockStepPending
+        expr: downpour_clock_problem{problem="pending_step"} == 1
+        labels: {severity: critical}
+        annotations:
+          summary: "The clock of {{ $labels.instance }} has stepped forwards, and the node will follow."
+
+      - alert: DownpourClocksDisagree
+        expr: max by (job, witness) (abs(downpour_clock_witness_offset_seconds)) > 2
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "The clock of {{ $labels.witness }} differs from the time of a node."
+
+      - alert: DownpourShardsInFuture
+        expr: downpour_clock_shards_ahead > 0
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "Shards of {{ $labels.instance }} are ahead of its time."
+
       - alert: DownpourJournalFull
         expr: max by (job, instance) (downpour_journal_full) == 1
         labels: {severity: critical}
