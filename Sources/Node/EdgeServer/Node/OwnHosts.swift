@@ -1,3 +1,4 @@
+import EdgeTypes
 import Logging
 
 /// A host name of this node has no address. It may get one later, so a supervisor should try again.
