@@ -48,6 +48,21 @@ tests:
           - exp_labels: {severity: warning, job: downpour, node: n3}
             exp_annotations: {summary: "Some nodes cannot reach n3."}
 
+  - name: DownpourLinkBroken
+    interval: 30s
+    input_series:
+      - series: 'downpour_member_link_broken{job="other",instance="n1",node="n3"}'
+        values: 0x30
+      - series: 'downpour_member_link_broken{job="downpour",instance="n2",node="n3"}'
+        values: 1x30
+    alert_rule_test:
+      - {alertname: DownpourLinkBroken, eval_time: 45s, exp_alerts: []}
+      - alertname: DownpourLinkBroken
+        eval_time: 3m
+        exp_alerts:
+          - exp_labels: {severity: warning, job: downpour, instance: n2, node: n3}
+            exp_annotations: {summary: "The link from n2 to n3 carries no data."}
+
   - name: DownpourShardsShort
     interval: 30s
     input_series:

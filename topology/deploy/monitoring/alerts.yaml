@@ -24,6 +24,13 @@ groups:
         annotations:
           summary: "Some nodes cannot reach {{ $labels.node }}."
 
+      - alert: DownpourLinkBroken
+        expr: downpour_member_link_broken == 1
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: "The link from {{ $labels.instance }} to {{ $labels.node }} carries no data."
+
       - alert: DownpourShardsShort
         expr: max by (job) (downpour_short_shards) > 0
         for: 10m

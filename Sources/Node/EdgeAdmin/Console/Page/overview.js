@@ -44,6 +44,9 @@ function warnings({ scrape, status, cluster }) {
   const link = (view, text) => h("a", { href: `#/${view}` }, text);
   add(cluster?.unserved, "bad", `${format.plural(cluster?.unserved, "shard")} cannot be reached. `, link("cluster", "See the shards"));
   add(cluster?.short, "warn", `Too few copies of ${format.plural(cluster?.short, "shard")}. `, link("cluster", "See the shards"));
+  for (const ends of cluster?.brokenLinks ?? []) {
+    add(true, "bad", `The link between ${ends.join(" and ")} is broken. Check firewalls, routes and the MTU.`);
+  }
   const down = cluster?.nodes.filter((node) => node.state !== "alive") ?? [];
   add(down.length, "warn", `Not alive: ${down.map((node) => `${node.name} (${node.state})`).join(", ")}. `, link("cluster", "See the nodes"));
   for (const [name, node] of points.at(-1).nodes) {
