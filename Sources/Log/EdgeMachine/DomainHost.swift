@@ -22,6 +22,7 @@ public struct DomainHost: ~Copyable {
     var machines: [AnyMachine?]
     /// By local shard.
     var outboxes: [ShardOutbox]
+    var creditAges: [CreditAges]
     /// The local shards whose outbox may have something to send in this step.
     var sending: [Int] = []
     /// When unacknowledged records are sent again, by the monotonic clock.
@@ -49,6 +50,7 @@ public struct DomainHost: ~Copyable {
         moneyPlace = domains.firstIndex(where: \.holdsMoney)
         machines = Array(repeating: nil, count: domains.count * shards)
         outboxes = Array(repeating: ShardOutbox(), count: shards)
+        creditAges = Array(repeating: CreditAges(), count: shards)
         undelivered = Array(repeating: [], count: shards)
         counters = domains.map { DomainCounters(name: $0.name) }
     }
@@ -185,6 +187,7 @@ public struct DomainHost: ~Copyable {
         takeNotices(&log, into: &effects)
         abandonUndelivered(local, log, into: &effects)
         forgetLoss(local)
+        creditAges[local] = CreditAges()
         for place in domains.indices {
             guard let machine = machines[index(local, place)], machine.isPrimary else { continue }
             machine.isPrimary = false

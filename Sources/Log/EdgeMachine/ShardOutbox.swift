@@ -102,6 +102,15 @@ struct ShardOutbox: Sendable {
         }
     }
 
+    /// The same for the records of one domain. O(`count`).
+    func marks(of domain: DomainID) -> [DomainRecord.Origin] {
+        peers.compactMap { peer in
+            peer.queue.last { $0.domain == domain }?.origin.map {
+                DomainRecord.Origin(shard: peer.shard, number: $0.number)
+            }
+        }
+    }
+
     func hasDelivered(_ marks: [DomainRecord.Origin]) -> Bool {
         marks.allSatisfy { numbers($0.shard).acknowledged >= $0.number }
     }

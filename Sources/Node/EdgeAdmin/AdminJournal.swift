@@ -60,7 +60,7 @@ enum AdminJournal {
     private typealias Places = [(shard: ShardID, sequence: UInt64)]
 
     /// What a reader elsewhere needs, with its present size; how far each shard that is led here is
-    /// committed; and up to where snapshots hold each.
+    /// committed; up to where snapshots hold each; and the node's time.
     private static func list(
         _ folder: URL, _ committed: Places, _ snapshots: Places
     ) throws -> Value {
@@ -77,7 +77,7 @@ enum AdminJournal {
         }
         return .map([
             .init("files", .array(files)), .init("committed", value(committed)),
-            .init("snapshots", value(snapshots)),
+            .init("snapshots", value(snapshots)), .init("now", .integer(SystemClock.now().wallMs)),
         ])
     }
 

@@ -27,6 +27,11 @@ public struct EdgeNode: ~Copyable {
 
     public var counters: NodeCounters { log.counters }
     public var domainCounters: [DomainCounters] { domains.counters }
+
+    /// See `DomainHost.oldestCreditMs`.
+    public func oldestCreditMs(monotonicMs: Int64) -> Int64 {
+        domains.oldestCreditMs(monotonicMs: monotonicMs)
+    }
     /// The newest cluster protocol that every node speaks.
     public var spoken: UInt16 { log.spoken }
     var placement: Placement { log.placement }

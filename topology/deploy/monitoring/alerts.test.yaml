@@ -417,14 +417,35 @@ tests:
   - name: DownpourMoneyStuckInTransit
     interval: 30s
     input_series:
+      # Transfers flow in both clusters. In one of them a credit waits from the first minute on.
+      - series: 'downpour_wallet_transit_fen{job="other",instance="n1"}'
+        values: 100+7x30
+      - series: 'downpour_wallet_transit_age_seconds{job="other",instance="n1"}'
+        values: 0.2 0 0.4 8 0 0.1x25
+      - series: 'downpour_wallet_transit_fen{job="downpour",instance="n2"}'
+        values: 100+7x30
+      - series: 'downpour_wallet_transit_age_seconds{job="downpour",instance="n2"}'
+        values: 0.2 0.1 0+30x10 0.2x17
+    alert_rule_test:
+      - {alertname: DownpourMoneyStuckInTransit, eval_time: 3m, exp_alerts: []}
+      - alertname: DownpourMoneyStuckInTransit
+        eval_time: 5m
+        exp_alerts:
+          - exp_labels: {severity: critical, job: downpour}
+            exp_annotations: {summary: "Money has left some wallets and does not arrive."}
+      - {alertname: DownpourMoneyStuckInTransit, eval_time: 8m, exp_alerts: []}
+
+  - name: DownpourBooksDoNotAddUp
+    interval: 30s
+    input_series:
       - series: 'downpour_wallet_transit_fen{job="other",instance="n1"}'
         values: 100+7x30
       - series: 'downpour_wallet_transit_fen{job="downpour",instance="n2"}'
         values: 100x30
     alert_rule_test:
-      - {alertname: DownpourMoneyStuckInTransit, eval_time: 285s, exp_alerts: []}
-      - alertname: DownpourMoneyStuckInTransit
+      - {alertname: DownpourBooksDoNotAddUp, eval_time: 285s, exp_alerts: []}
+      - alertname: DownpourBooksDoNotAddUp
         eval_time: 7m
         exp_alerts:
           - exp_labels: {severity: critical, job: downpour}
-            exp_annotations: {summary: "Money has left some wallets and does not arrive."}
+            exp_annotations: {summary: "No money moves, and the wallets do not add up to zero."}

@@ -188,6 +188,14 @@ groups:
           summary: "Chat that {{ $labels.instance }} accepted is missing from the history."
 
       - alert: DownpourMoneyStuckInTransit
+        expr: max by (job) (downpour_wallet_transit_age_seconds) > 60
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "Money has left some wallets and does not arrive."
+
+      # A credit that a loss has dropped or doubled has no age. It shows only without traffic.
+      - alert: DownpourBooksDoNotAddUp
         expr: |-
           max by (job) (
             abs(downpour_wallet_transit_fen) * (changes(downpour_wallet_transit_fen[5m]) == bool 0)
@@ -195,4 +203,4 @@ groups:
         for: 5m
         labels: {severity: critical}
         annotations:
-          summary: "Money has left some wallets and does not arrive."
+          summary: "No money moves, and the wallets do not add up to zero."

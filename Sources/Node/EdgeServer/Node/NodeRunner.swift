@@ -613,9 +613,11 @@ extension NodeRunner {
         let losses = losses.file
         return try await BackgroundThread.run {
             var report = try StoreAudit.run(store: store) { _ in
-                AuditedJournals(
+                var journals = AuditedJournals(
                     try NodeRunner.sources(directory, writers),
                     snapshots: try directory.snapshots.coveredSequences(keeping: 1))
+                journals.runningAtMs = SystemClock.now().wallMs
+                return journals
             }
             if let redis { report.merge(try MirrorAudit.run(store: store, redis: redis)) }
             losses.add(to: &report)
