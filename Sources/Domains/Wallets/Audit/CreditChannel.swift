@@ -27,13 +27,14 @@ struct CreditChannel {
         var resumedMs: UnixMs?
     }
 
-    enum Outcome {
+    /// From the worst to the most harmless.
+    enum Outcome: Comparable {
+        /// Missing if the amount is positive, and doubled if it is negative.
+        case wrong
+        case stuck
         case inTransit
         /// The credit is in the cut before its debit.
         case early
-        case stuck
-        /// Missing if the amount is positive, and doubled if it is negative.
-        case wrong
     }
 
     /// The credits in the sender's `Transit`.

@@ -15,10 +15,10 @@ struct RecordCredits: Books {
     private(set) var isFull = false
     /// The wallets that it changes, which all belong to its shard.
     private(set) var changed: [WalletName] = []
-    /// What a repair gives to a wallet that lacked it; negative for what the wallet had too much.
-    private(set) var corrected: (wallet: WalletName, fen: Fen)?
-    /// True if it is part of a repair.
-    private(set) var isRepair = false
+    /// Of a repair: what it posts to each wallet, less what it gives to it or sends to it.
+    private(set) var corrected: [WalletName: Fen] = [:]
+    /// Of a record about a loss: whether the shard waits for a repair from then on.
+    private(set) var awaitsRepair: Bool?
 
     /// Nil if the record is malformed.
     init?(_ record: DomainRecord) {
@@ -55,10 +55,10 @@ struct RecordCredits: Books {
 
     private mutating func add(_ correction: Correction) {
         correction.enter(in: &self)
-        (corrected, isRepair) = ((correction.settledWallet, correction.arrivingFen), true)
+        corrected[correction.settledWallet] = -correction.arrivingFen
     }
 
-    private mutating func add(_ loss: LossState) { isRepair = loss.period == nil }
+    private mutating func add(_ loss: LossState) { awaitsRepair = loss.period != nil }
 
     private mutating func add(_ payment: ProviderPayment) {
         payment.enter(in: &self)

@@ -39,8 +39,8 @@ public struct TransitAudit {
     private var gathering: [ShardID: Set<ShardID>] = [:]
     private var backlogs: [ShardID: Int] = [:]
     private var resumedMs: [ShardID: UnixMs] = [:]
-    /// By wallet: what repairs have made up for. Nil until the first repair.
-    private var corrected: [WalletName: Fen]?
+    private var unrepaired: Set<ShardID> = []
+    private var corrected: [WalletName: Fen] = [:]
     /// The amounts in memory.
     public private(set) var count = 0
 
@@ -75,12 +75,23 @@ public struct TransitAudit {
             (arrival.number, arrival.isPart) = (origin.number, credits?.isFull ?? false)
             update(origin.shard, shard) { $0.receive(arrival) }
         }
-        if credits?.isRepair == true, corrected == nil { corrected = [:] }
-        if let (wallet, fen) = credits?.corrected, part.contains(wallet) {
-            corrected?.add(fen, to: wallet)
-        }
-        if let credits { send(credits, header) }
+        guard let credits else { return true }
+        send(credits, header)
+        noteRepair(credits, header)
         return true
+    }
+
+    private mutating func noteRepair(_ credits: RecordCredits, _ header: EntryHeader) {
+        for (wallet, fen) in credits.corrected where part.contains(wallet) {
+            if corrected[wallet] == nil { count += 1 }
+            corrected[wallet, default: 0] &+= fen
+        }
+        guard let awaitsRepair = credits.awaitsRepair else { return }
+        if awaitsRepair {
+            unrepaired.insert(header.shard)
+        } else {
+            unrepaired.remove(header.shard)
+        }
     }
 
     private mutating func enter(_ progress: OutboxProgress, _ header: EntryHeader) {
@@ -146,46 +157,55 @@ public struct TransitAudit {
         stuckAfterMs: Int64 = Self.stuckAfterMs, evidence: (ShardID) -> ShardEvidence
     ) -> TransitVerdict {
         var verdict = TransitVerdict()
+        var wallets = corrected.mapValues { UnmatchedCredits(correctedFen: $0) }
         for (pair, channel) in channels {
-            let ends = [pair.sender, pair.receiver].map {
+            let both = [pair.sender, pair.receiver]
+            let ends = both.map {
                 CreditChannel.End(evidence: evidence($0), resumedMs: resumedMs[$0])
             }
-            let absent = zip([pair.sender, pair.receiver], ends).first {
-                $0.1.evidence.extent == .absent && channel.hasExchanged
-            }?.0
-            var (wrong, stuck): ([WalletName: Fen], [WalletName: Fen]) = ([:], [:])
+            let absent = both.filter { channel.hasExchanged && evidence($0).extent == .absent }
             channel.judge(sender: ends[0], receiver: ends[1], stuckAfterMs: stuckAfterMs) {
                 outcome, wallet, fen in
-                verdict.unarrivedFen[wallet, default: 0] &+= fen
-                if let absent {
-                    verdict.absentShards.insert(absent)
-                    return
+                guard absent.isEmpty else {
+                    verdict.unarrivedFen[wallet, default: 0] &+= fen
+                    return verdict.absentShards.formUnion(absent)
                 }
-                switch outcome {
-                case .inTransit:
-                    verdict.awaitedFen &+= fen
-                    verdict.awaitedShards.insert(pair.receiver)
-                case .early:
-                    verdict.earlyFen &-= fen
-                    verdict.awaitedShards.insert(pair.sender)
-                case .stuck: stuck.add(fen, to: wallet)
-                case .wrong: wrong.add(fen, to: wallet)
-                }
+                wallets[wallet, default: UnmatchedCredits()].add(
+                    .init(sender: pair.sender, outcome: outcome, fen: fen))
             }
-            func note(_ kind: WalletDiscrepancy.Kind, _ wallet: WalletName, _ fen: Fen) {
-                verdict.discrepancies.append(
-                    WalletDiscrepancy(
-                        kind: kind, wallet: wallet, sender: pair.sender, receiver: pair.receiver,
-                        fen: fen))
-            }
-            for (wallet, fen) in wrong { note(fen > 0 ? .missing : .doubled, wallet, fen) }
-            for (wallet, fen) in stuck { note(.stuck, wallet, fen) }
         }
-        if let corrected { verdict.deduct(corrected, shards: shards) }
+        for (wallet, credits) in wallets {
+            let receiver = wallet.shard(of: shards)
+            verdict.unarrivedFen[wallet, default: 0] &+= credits.totalFen
+            let items = credits.remaining(receiver: receiver) { unrepaired.contains($0) }
+            for item in items where item.fen != 0 { verdict.add(item, of: wallet, on: receiver) }
+        }
         verdict.discrepancies.sort {
             ($0.sender, $0.receiver, $0.wallet.description, $0.kind.rawValue)
                 < ($1.sender, $1.receiver, $1.wallet.description, $1.kind.rawValue)
         }
         return verdict
+    }
+}
+
+extension TransitVerdict {
+    fileprivate mutating func add(
+        _ item: UnmatchedCredits.Item, of wallet: WalletName, on receiver: ShardID
+    ) {
+        switch item.outcome {
+        case .inTransit:
+            awaitedFen &+= item.fen
+            awaitedShards.insert(receiver)
+        case .early:
+            earlyFen &-= item.fen
+            awaitedShards.insert(item.sender)
+        case .stuck, .wrong:
+            let kind: WalletDiscrepancy.Kind =
+                item.outcome == .stuck ? .stuck : item.fen > 0 ? .missing : .doubled
+            discrepancies.append(
+                WalletDiscrepancy(
+                    kind: kind, wallet: wallet, sender: item.sender, receiver: receiver,
+                    fen: item.fen))
+        }
     }
 }

@@ -54,7 +54,7 @@ public struct ShardEvidence: Hashable, Sendable {
 public struct TransitVerdict: Sendable {
     /// Sorted by sender, receiver and wallet.
     public var discrepancies: [WalletDiscrepancy] = []
-    /// For each wallet with credits in transit or with a discrepancy: what its postings add up to,
+    /// For each wallet with credits in transit, a discrepancy or a repair: what its postings add up to,
     /// less its balance and holds.
     public var unarrivedFen: [WalletName: Fen] = [:]
     /// Credits whose debit is in the cut, and which are on their way.

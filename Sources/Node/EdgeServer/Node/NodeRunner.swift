@@ -611,12 +611,13 @@ extension NodeRunner {
         let writers = writers
         let redis = options.redis
         let losses = losses.file
+        let time = shared.time
         return try await BackgroundThread.run {
             var report = try StoreAudit.run(store: store) { _ in
                 var journals = AuditedJournals(
                     try NodeRunner.sources(directory, writers),
                     snapshots: try directory.snapshots.coveredSequences(keeping: 1))
-                journals.runningAtMs = SystemClock.now().wallMs
+                journals.runningAtMs = time.now().wallMs
                 return journals
             }
             if let redis { report.merge(try MirrorAudit.run(store: store, redis: redis)) }
