@@ -40,7 +40,8 @@ extension MetricsText {
         }
         page.add(
             "downpour_wallet_transit_age_seconds", "gauge",
-            "The age of the oldest credit that this node has sent and that is not acknowledged.", "",
+            "The age of the oldest credit that this node has sent and that is not acknowledged.",
+            "",
             Double(try await runner.oldestCreditMs()) / 1_000)
         if let telemetry = runner.telemetry { addTelemetry(telemetry, &page) }
     }

@@ -24,7 +24,9 @@ enum AdminJournal {
             let nowMs = runner.shared.time.now().wallMs
             return AdminJSON.response(
                 try await onThread {
-                    try list(folder, committed, try snapshots.coveredSequences(keeping: 1).all, nowMs: nowMs)
+                    try list(
+                        folder, committed, try snapshots.coveredSequences(keeping: 1).all,
+                        nowMs: nowMs)
                 })
         }
         router.get("v1/store") { _, _ in AdminJSON.response(try store(runner)) }

@@ -39,7 +39,8 @@ struct UnmatchedCredits {
         var others = sorted.filter { $0.outcome != .wrong }
         var leftFen = wrong.reduce(correctedFen ?? 0) { $0 &+ $1.fen }
         if correctedFen == nil,
-            leftFen != 0 || awaitsRepair(receiver) || wrong.contains(where: { awaitsRepair($0.sender) })
+            leftFen != 0 || awaitsRepair(receiver)
+                || wrong.contains(where: { awaitsRepair($0.sender) })
         {
             return sorted
         }

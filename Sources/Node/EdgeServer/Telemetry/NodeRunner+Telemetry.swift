@@ -66,7 +66,8 @@ extension NodeRunner {
         var oldestMs: Int64 = 0
         for loop in loops {
             let ageMs = loop.eventLoop.submit {
-                loop.core.oldestCreditMs(monotonicMs: Int64(SystemClock.now().monotonicNs / 1_000_000))
+                loop.core.oldestCreditMs(
+                    monotonicMs: Int64(SystemClock.now().monotonicNs / 1_000_000))
             }
             oldestMs = max(oldestMs, try await ageMs.get())
         }
