@@ -1,4 +1,4 @@
-"""A MariaDB server as a witness. A node asks only one on another machine, so this needs namespaces."""
+"""A MariaDB server as a witness. It must be on another machine, so this needs namespaces."""
 
 import pytest
 

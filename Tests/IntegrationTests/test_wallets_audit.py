@@ -170,7 +170,7 @@ def test_nodes_with_stores_of_their_own_cannot_check_their_wallets(directory, ma
 
 
 def lose_payments(cluster):
-    """Each payer pays a merchant while the store lags, two nodes lose their disks, and all retry."""
+    """Payers pay merchants while the store lags, two nodes lose their disks, and all retry."""
     node, lost = cluster.nodes["n3"], [cluster.nodes["n1"], cluster.nodes["n2"]]
     payments = [["WALLET.TRANSFER", payer, merchant, PRICE_FEN, "buy"]
                 for payer, merchant in zip(PAYERS, MERCHANTS)]

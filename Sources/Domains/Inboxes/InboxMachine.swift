@@ -145,7 +145,8 @@ public struct InboxMachine: ShardStateMachine {
         var page = InboxPage(user: user, token: token, after: 0, messages: [], hasMore: false)
         var bytes = 0
         let life = MessageLife(notices, step)
-        for entry in inboxes.find(user).map({ inboxes[$0].entries }) ?? [] where life.isAlive(entry) {
+        for entry in inboxes.find(user).map({ inboxes[$0].entries }) ?? [] where life.isAlive(entry)
+        {
             if entry.seq <= seq {
                 page.after = entry.seq
             } else if page.messages.count < InboxLimits.pageMessages, bytes < InboxLimits.pageBytes
@@ -286,7 +287,9 @@ public struct InboxMachine: ShardStateMachine {
     }
 
     /// - Returns: the `seq` of the last living message before the new one, or 0.
-    mutating func append(_ entry: Inbox.Entry, to user: RoomUser, spills: Bool, _ step: ShardStep) -> Int64 {
+    mutating func append(_ entry: Inbox.Entry, to user: RoomUser, spills: Bool, _ step: ShardStep)
+        -> Int64
+    {
         let slot = inboxes.find(user) ?? inboxes.put(Inbox(user))
         let read = MessageLife(notices, step)
         // A full inbox drops its oldest message anyway, so it need not trust the clock.

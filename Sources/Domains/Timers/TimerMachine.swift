@@ -115,7 +115,9 @@ public struct TimerMachine: ShardStateMachine, ~Copyable {
         if step.timeMs - lastTickMs > Self.pauseMs { missedBeforeMs = step.timeMs - Self.graceMs }
         missedBeforeMs = min(missedBeforeMs, step.timeMs - Self.graceMs)
         lastTickMs = step.timeMs
-        for slot in scan.take(from: timers, atMost: Self.firingsPerTick, step) { pullBack(slot, &step) }
+        for slot in scan.take(from: timers, atMost: Self.firingsPerTick, step) {
+            pullBack(slot, &step)
+        }
         removeFinished(&step)
         for _ in 0..<Self.firingsPerTick {
             guard let slot = wheel.nextExpired(nowMs: step.timeMs) else { return }
@@ -220,7 +222,7 @@ public struct TimerMachine: ShardStateMachine, ~Copyable {
             guard let slot = timers.find(reader.text()), reader.isComplete else { return false }
             wheel.remove(UInt32(slot))
             removals.remove(UInt32(slot))
-timers.remove(slot)
+            timers.remove(slot)
         case nil: return false
         }
         return true

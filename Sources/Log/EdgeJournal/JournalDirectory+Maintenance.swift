@@ -51,7 +51,8 @@ extension JournalDirectory {
     ) throws(JournalError) -> Bool {
         guard seal.timeMs > nowMs else { return seal.timeMs < beforeMs }
         for later in catalog.names
-        where later.lane == name.lane ? later.index > name.index : later.lane.boot > name.lane.boot {
+        where later.lane == name.lane ? later.index > name.index : later.lane.boot > name.lane.boot
+        {
             guard journal.exists(later.fileName) || journal.exists(later.compressedName),
                 let timeMs = try SealIndex.read(later, in: journal)?.timeMs, timeMs <= nowMs
             else { continue }
@@ -62,17 +63,18 @@ extension JournalDirectory {
         return false
     }
 
-/// Compresses segments sealed before a time, oldest first. Any thread; blocks. Readers notice
+    /// Compresses segments sealed before a time, oldest first. Any thread; blocks. Readers notice
     /// nothing.
     ///
     /// - Parameters:
     ///   - nowMs: a seal after this time was stamped by a wrong clock, and counts as old.
-///   - limit: most segments in this call.
+    ///   - limit: most segments in this call.
     ///   - shouldStop: asked between segments.
     /// - Returns: how many were compressed. `noSpace` changes nothing.
     @discardableResult
     public func compressSegments(
-        sealedBeforeMs: UnixMs, nowMs: UnixMs = .max, limit: Int = .max, shouldStop: () -> Bool = { false }
+        sealedBeforeMs: UnixMs, nowMs: UnixMs = .max, limit: Int = .max,
+        shouldStop: () -> Bool = { false }
     ) throws(JournalError) -> Int {
         maintenance.lock()
         defer { maintenance.unlock() }

@@ -18,7 +18,7 @@ class AnyMachine {
         preconditionFailure("abstract")
     }
     func timeWasSetBack(_ step: inout ShardStep) { preconditionFailure("abstract") }
-func beginSnapshot() -> (any SnapshotSection)? { preconditionFailure("abstract") }
+    func beginSnapshot() -> (any SnapshotSection)? { preconditionFailure("abstract") }
     func load(_ reader: inout FieldReader) -> Bool { false }
 }
 
@@ -53,7 +53,7 @@ final class MachineBox<Machine: ShardStateMachine & ~Copyable>: AnyMachine {
     }
 
     override func timeWasSetBack(_ step: inout ShardStep) { machine.timeWasSetBack(&step) }
-override func beginSnapshot() -> (any SnapshotSection)? { machine.beginSnapshot() }
+    override func beginSnapshot() -> (any SnapshotSection)? { machine.beginSnapshot() }
 
     override func load(_ reader: inout FieldReader) -> Bool { machine.load(&reader) }
 }

@@ -41,7 +41,7 @@ extension EdgeNode {
         if time == nil { log.time.unconfirmedSinceNs = .max }
         defer { log.time = verdict }
         setTimesBack(into: &effects)
-pools.finishRecovery(cleanStop: cleanStop, &log, into: &effects)
+        pools.finishRecovery(cleanStop: cleanStop, &log, into: &effects)
         for local in 0..<log.shards.count where log.isLocal(log.shards[local].id) {
             domains.startServing(local, cleanStop ? .nothing : .memory, &log, into: &effects)
         }

@@ -39,7 +39,8 @@ extension PoolMachine {
             looked += 1
             holdScans[holdScans.count - 1].position += 1
             let nowMs = log.timeMs(local)
-            guard let entry = books[local].decideShortening(position: position, setBack, nowMs: nowMs)
+            guard
+                let entry = books[local].decideShortening(position: position, setBack, nowMs: nowMs)
             else { continue }
             apply(.orderExtended(entry), local, &log, into: &effects)
             shortened += 1

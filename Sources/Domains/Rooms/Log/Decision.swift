@@ -51,7 +51,7 @@ struct Decision {
         }
     }
 
-private mutating func reply(
+    private mutating func reply(
         _ result: RoomResult, _ caller: Caller, _ room: RoomState, _ step: ShardStep
     ) {
         var result = result
@@ -135,7 +135,7 @@ private mutating func reply(
         }
     }
 
-/// Moderation goes on while the disk is full: the journal keeps a reserve for it.
+    /// Moderation goes on while the disk is full: the journal keeps a reserve for it.
     private mutating func edit(_ edit: RoomEdit, _ room: RoomState, _ step: ShardStep) -> RoomResult
     {
         let nowMs = step.timeMs

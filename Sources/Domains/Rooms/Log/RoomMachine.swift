@@ -30,7 +30,8 @@ public struct RoomMachine: ShardStateMachine, ~Copyable {
     public var status: MachineStatus {
         var status = MachineStatus(
             items: rooms.count, timeMs: gifts.due.nextDeadlineMs,
-            monotonicMs: shortening.isEmpty ? min(idleness.nextDeadlineMs, chatRetryMs, scan.dueMs) : 0)
+            monotonicMs: shortening.isEmpty
+                ? min(idleness.nextDeadlineMs, chatRetryMs, scan.dueMs) : 0)
         status.bytes = rooms.bytes + list.rows.bytes + gifts.rooms.bytes
         return status
     }
@@ -126,7 +127,7 @@ public struct RoomMachine: ShardStateMachine, ~Copyable {
         }
     }
 
-private mutating func writeChat(_ step: inout ShardStep) {
+    private mutating func writeChat(_ step: inout ShardStep) {
         chatRetryMs = step.isDiskFull ? step.monotonicMs + 1_000 : .max
         guard !step.isDiskFull else { return }
         for chat in unwrittenChat { commit(RoomRecordType.chat.rawValue, &step, write: chat.write) }

@@ -50,7 +50,8 @@ struct RoomState: NamedRow {
             pools.removeAll { $0.state == .closed }
         case .detached(let told): pools.removeAll { $0.pool == told.pool }
         case .configured(let slowMs, let rate): (self.slowMs, self.rate) = (slowMs, rate)
-        case .muted(let user, let untilMs): mutes.set(user, untilMs: untilMs, sinceMs: record.sinceMs, nowMs: timeMs)
+        case .muted(let user, let untilMs):
+            mutes.set(user, untilMs: untilMs, sinceMs: record.sinceMs, nowMs: timeMs)
         case .banned(let user, let untilMs):
             bans.set(user, untilMs: untilMs, sinceMs: record.sinceMs, nowMs: timeMs)
             bansVersion = bans.isEmpty ? 0 : sequence
@@ -189,7 +190,7 @@ public struct Sanctions: Hashable, Sendable {
             fields.put(entry.user)
             // A beginning is negative, which no end is.
             if entry.sinceMs != 0 { fields.put(-entry.sinceMs) }
-fields.put(entry.untilMs)
+            fields.put(entry.untilMs)
         }
     }
 

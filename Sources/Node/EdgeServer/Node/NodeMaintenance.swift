@@ -95,7 +95,8 @@ struct NodeMaintenance: Sendable {
     private static func tidy(_ runner: NodeRunner) throws {
         let directory = runner.directory
         let nowMs = SystemClock.now().wallMs
-        try directory.compressSegments(sealedBeforeMs: nowMs - compressAfterMs, nowMs: nowMs, limit: 4)
+        try directory.compressSegments(
+            sealedBeforeMs: nowMs - compressAfterMs, nowMs: nowMs, limit: 4)
         var covered = try directory.snapshots.coveredSequences(keeping: 2)
         if let marks = try watermarks(runner) {
             var stored = ShardSequences()

@@ -42,7 +42,11 @@ extension AuditPass {
             }
             for case (let key, let row?) in expected {
                 // A table whose rows expire has their time in its last column.
-                if let timeMs = row.lastNumber, horizons.mayHaveDeleted(from: key.table, timeMs: timeMs) { continue }
+                if let timeMs = row.lastNumber,
+                    horizons.mayHaveDeleted(from: key.table, timeMs: timeMs)
+                {
+                    continue
+                }
                 report.add(.rowMissing, key.words, "row", expected: "one", found: "none")
             }
         }

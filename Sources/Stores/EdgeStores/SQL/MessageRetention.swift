@@ -60,7 +60,9 @@ public enum MessageRetention {
             guard let seenMs = marks[.futureSeen(table)], seenMs <= futureMs,
                 let firstMs = marks[.futureFirst(table)], let lastMs = marks[.futureLast(table)]
             else {
-                guard let first = try batch(fromMs: futureMs, toMs: .max, engine) else { return nil }
+                guard let first = try batch(fromMs: futureMs, toMs: .max, engine) else {
+                    return nil
+                }
                 let latest = try engine.integers("SELECT MAX(`\(column)`) FROM `\(table)`", [])
                 let lastMs = max(first.upperBound, latest.first ?? 0)
                 return .noteFuture(first.lowerBound...lastMs, nowMs: nowMs)

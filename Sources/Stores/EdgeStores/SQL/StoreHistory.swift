@@ -200,7 +200,8 @@ public final class StoreHistory {
         ) { row in (first: row.integerOrNil(0), last: row.integerOrNil(1)) }
         guard var time = times.first else { return [] }
         let setBacks = try fetch(
-            "SELECT 1 FROM \(StoredTimes.table.name) WHERE name = ?", [.text(StoredTimes.Name.setBack.text)]
+            "SELECT 1 FROM \(StoredTimes.table.name) WHERE name = ?",
+            [.text(StoredTimes.Name.setBack.text)]
         ) { _ in true }
         if !setBacks.isEmpty { time = (nil, nil) }
         let shards = try fetch(

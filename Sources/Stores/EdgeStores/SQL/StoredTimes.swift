@@ -40,7 +40,9 @@ struct StoredTimes {
 
     init(_ engine: any SQLEngine) throws {
         var found: [String: UnixMs] = [:]
-        try engine.read(ProjectedTables.select(Self.table), []) { found[$0.text(0)] = $0.integer(1) }
+        try engine.read(ProjectedTables.select(Self.table), []) {
+            found[$0.text(0)] = $0.integer(1)
+        }
         times = found
     }
 
@@ -50,7 +52,8 @@ struct StoredTimes {
     /// miss it.
     func mayHaveDeleted(from table: String, timeMs: UnixMs) -> Bool {
         if let beforeMs = self[.deletedBefore(table)], timeMs < beforeMs { return true }
-        guard let firstMs = self[.deletedFirst(table)], let lastMs = self[.deletedLast(table)] else {
+        guard let firstMs = self[.deletedFirst(table)], let lastMs = self[.deletedLast(table)]
+        else {
             return false
         }
         return firstMs <= timeMs && timeMs <= lastMs
