@@ -1,3 +1,4 @@
+import EdgeTypes
 import Testing
 
 @testable import Simulator
