@@ -1,5 +1,6 @@
 import EdgeCore
 import EdgeMachine
+import EdgeMemory
 import EdgeTypes
 import Rooms
 import Testing

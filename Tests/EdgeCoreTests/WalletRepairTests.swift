@@ -13,7 +13,10 @@ struct WalletRepairTests {
     private static let shop = name("merchant:shop", on: 2)
     private static let bob = name("user:bob", on: 3)
 
-    private let (bank, ann, shop, bob) = (Self.bank, Self.ann, Self.shop, Self.bob)
+    private let bank = Self.bank
+    private let ann = Self.ann
+    private let shop = Self.shop
+    private let bob = Self.bob
     private let core = DomainCore(shards: Self.shards)
     private var payment: String { "wallet.transfer \(ann) \(shop) 100 pay" }
     /// The journal's length once Ann has 1,000 fen.
