@@ -71,7 +71,7 @@ let modulesByFolder: KeyValuePairs<String, [String]> = [
     ],
     "Base/C": [
         "CChecksum", "CCurl", "CHiredis", "CLoad", "CMariaDB", "COpenSSL", "CPrefetch",
-        "CSemaphore", "CSendRing", "CZstd",
+        "CSendRing", "CZstd",
     ],
 ]
 
@@ -160,7 +160,7 @@ var targets: [Target] = [
         name: "EdgeRecovery",
         dependencies: [
             "EdgeCore", "Pools", "EdgeMachine", "EdgeJournal", "EdgeWire", "EdgeCluster",
-            "EdgeReconciler", "EdgeLedger", "EdgeMemory", "EdgeTypes", "Wallets",
+            "EdgeReconciler", "EdgeLedger", "EdgeMemory", "EdgeTypes",
         ],
         swiftSettings: strict),
     .testTarget(
@@ -317,12 +317,11 @@ if !coreOnly {
             dependencies: [
                 "EdgeReconciler", "EdgeJournal", "EdgeLedger", "EdgeWire", "Pools",
                 "Wallets", "EdgeMachine", "EdgeMemory", "EdgeTypes", "CMariaDB", "CHiredis",
-                "COpenSSL", "CSemaphore", "MySQLErrors",
+                "COpenSSL", "MySQLErrors",
                 .product(name: "GRDB", package: "GRDB.swift"),
                 .product(name: "GRDBSQLite", package: "GRDB.swift"),
             ],
             swiftSettings: strict),
-        .target(name: "CSemaphore"),
         .target(
             name: "EdgeWebSocket",
             dependencies: [
@@ -362,7 +361,7 @@ if !coreOnly {
             dependencies: [
                 "EdgeServer", "EdgeCore", "EdgeJournal", "EdgeReconciler", "EdgeStores",
                 "EdgeLedger", "EdgeWire", "EdgeCluster", "EdgeMemory", "EdgeTypes", "Rooms",
-                "EdgeMachine", "JSON", "Quantities", "Pools", "EdgeRecovery", "Wallets",
+                "EdgeMachine", "JSON", "Quantities", "Pools", "EdgeRecovery",
                 .product(name: "NIOCore", package: "swift-nio"),
                 .product(name: "NIOPosix", package: "swift-nio"),
                 .product(name: "NIOHTTP1", package: "swift-nio"),
@@ -471,7 +470,7 @@ if !coreOnly {
             name: "EdgeServerTests",
             dependencies: [
                 "EdgeServer", "EdgeWire", "EdgeCluster", "EdgeJournal", "EdgeMemory", "EdgeTypes",
-                "EdgeMachine", "Pools", "Rooms", "COpenSSL", "CAllocationCounter",
+                "Pools", "Rooms", "COpenSSL", "CAllocationCounter",
                 .product(name: "Logging", package: "swift-log"),
                 .product(name: "NIOCore", package: "swift-nio"),
                 .product(name: "NIOEmbedded", package: "swift-nio"),

@@ -17,10 +17,7 @@ extension WalletMachine {
             outcome = "repeat"
         } else if try mayDebit(fen, from, balance: balance, step) {
             let transfer = Transfer(request: request, from: from, to: to, fen: fen, memo: memo)
-            let hasReceipt = step.spoken >= ProtocolVersion.repairs
-            commit(
-                hasReceipt ? .transferredWithReceipt : .transferred, transfer, debiting: from, &step
-            )
+            commit(.transferred, transfer, debiting: from, &step)
             (outcome, balance) = ("transferred", balance - fen)
         } else {
             outcome = "insufficient"
@@ -73,7 +70,6 @@ extension WalletMachine {
     func mayDebit(
         _ fen: Fen, _ wallet: WalletName, balance: Fen, _ step: borrowing ShardStep
     ) throws(WalletError) -> Bool {
-        try checkSuspension(step)
         guard covers(fen, wallet, balance: balance, shards: step.shards) else {
             guard wallet.kind == .external else { return false }
             throw WalletError(

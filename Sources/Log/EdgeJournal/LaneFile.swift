@@ -139,9 +139,6 @@ final class LaneFile {
         durableOffset = offset
     }
 
-    /// Throws if the present segment was removed, moved or replaced.
-    func checkInPlace() throws(JournalError) { try segment.file.checkInPlace() }
-
     /// Notes on disk that all before is durable.
     func mark() throws(JournalError) {
         guard wantsMark, room >= BatchRecord.bytes else {

@@ -62,11 +62,7 @@ extension DomainHost {
                     OutboundFrame(to: route, shard: batch.to, frame: .outbox(batch), stream: stream)
                 )
             }
-            guard outboxes[local].count > 0 else { continue }
-            resendMs = min(resendMs, nowMs + EffectBuffer.resendMs)
-            guard let moneyPlace else { continue }
-            creditAges[local].note(
-                outboxes[local], domain: domains[moneyPlace].id, monotonicMs: nowMs)
+            if outboxes[local].count > 0 { resendMs = min(resendMs, nowMs + EffectBuffer.resendMs) }
         }
         if !sending.isEmpty { sending.removeAll(keepingCapacity: true) }
     }

@@ -21,12 +21,9 @@ enum AdminJournal {
             // Before the files: they have all of that then.
             let committed = await runner.durableShards()
             let snapshots = runner.directory.snapshots
-            let nowMs = runner.shared.time.now().wallMs
             return AdminJSON.response(
                 try await onThread {
-                    try list(
-                        folder, committed, try snapshots.coveredSequences(keeping: 1).all,
-                        nowMs: nowMs)
+                    try list(folder, committed, try snapshots.coveredSequences(keeping: 1).all)
                 })
         }
         router.get("v1/store") { _, _ in AdminJSON.response(try store(runner)) }
@@ -63,9 +60,9 @@ enum AdminJournal {
     private typealias Places = [(shard: ShardID, sequence: UInt64)]
 
     /// What a reader elsewhere needs, with its present size; how far each shard that is led here is
-    /// committed; up to where snapshots hold each; and the node's time.
+    /// committed; and up to where snapshots hold each.
     private static func list(
-        _ folder: URL, _ committed: Places, _ snapshots: Places, nowMs: UnixMs
+        _ folder: URL, _ committed: Places, _ snapshots: Places
     ) throws -> Value {
         let segments = try FileManager.default.contentsOfDirectory(
             atPath: folder.appendingPathComponent("journal").path)
@@ -80,7 +77,7 @@ enum AdminJournal {
         }
         return .map([
             .init("files", .array(files)), .init("committed", value(committed)),
-            .init("snapshots", value(snapshots)), .init("now", .integer(nowMs)),
+            .init("snapshots", value(snapshots)),
         ])
     }
 

@@ -47,7 +47,6 @@ extension EdgeNode {
         case .forget(let shard):
             if let local = log.local(shard), replicas?.shards[local].wasSentNothing == true {
                 log.shards[local].hasLostEntries = false
-                domains.forgetLoss(local)
             }
             // One that has just learned an empty shard has nothing to forget, and waits for its disk.
             guard let local = log.local(shard), log.shards[local].sequence > 0,
@@ -57,7 +56,6 @@ extension EdgeNode {
         case .fence(let shard): fence(shard, into: &effects)
         case .restored(let shard, let entries): restore(shard, entries, into: &effects)
         case .lostEntries(let shard): lostEntries(shard, now: now, into: &effects)
-        case .mayHaveLost(let shard): mayHaveLost(shard)
         case .message(let shard, let message, let sender):
             receive(message, shard, sender, now: now, into: &effects)
         case .live(let bytes, let sender): takeLive(bytes, sender, now: now, into: &effects)
@@ -386,10 +384,10 @@ extension EdgeNode {
         for local in 0..<log.shards.count where log.shards[local].isServing { renewLease(local) }
     }
 
-    /// A shard's lease is over when that of any of its grantors is, or while it cannot commit.
+    /// A shard's lease is over when that of any of its grantors is.
     mutating func renewLease(_ local: Int) {
-        var untilNs: UInt64 = isStalled(local) ? 0 : .max
-        guard let known = replicas else { return log.shards[local].leaseUntilNs = untilNs }
+        guard let known = replicas else { return }
+        var untilNs = UInt64.max
         for other in known.shards[local].grantors {
             let node = Int(truncatingIfNeeded: other.node)
             let hasLease =

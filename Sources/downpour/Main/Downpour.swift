@@ -18,8 +18,7 @@ struct Downpour: AsyncParsableCommand {
             BackupCommand.self, RestoreCommand.self,
             MarketCommand.self,
             DemoCommand.self, LoadCommand.self, SimulateCommand.self,
-            TopologyCommand.self, ClusterCommand.self, LossCommand.self, ClockCommand.self,
-            LoadWorker.self,
+            TopologyCommand.self, ClusterCommand.self, LossCommand.self, LoadWorker.self,
             ManualCommands.self,
         ])
 }

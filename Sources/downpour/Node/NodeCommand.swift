@@ -36,25 +36,27 @@ struct NodeCommand: AsyncParsableCommand {
     @OptionGroup(title: EventSection.title) var events: SettingFlags<EventSection>
 
     func run() async throws {
-        let environment = ProcessInfo.processInfo.environment
-        let unknown = UnknownVariables.warnings(environment)
-        var options: NodeOptions
+        let options: NodeOptions
         let isCheck: Bool
         do {
+            let environment = ProcessInfo.processInfo.environment
             let settings = try NodeSettings(
                 flags: flags, environment: environment,
                 file: flags["config"] ?? environment["DOWNPOUR_CONFIG"])
             options = try settings.options()
             isCheck = try settings.isCheck()
         } catch let error as SettingError {
-            throw reject(["\(error)"], unknown)
+            Console.note("downpour node: \(error)")
+            throw Exit.configuration
         }
         let problems = options.problems()
-        guard problems.isEmpty else { throw reject(problems, unknown) }
-        options.unknownVariables = unknown
+        guard problems.isEmpty else {
+            for problem in problems { Console.note("downpour node: \(problem)") }
+            throw Exit.configuration
+        }
         if isCheck {
             for note in options.tokenNotes() { Console.note("downpour node: \(note)") }
-            warn(unknown + options.secretWarnings())
+            for text in options.secretWarnings() { Console.note("downpour node: warning: \(text)") }
             Console.say("the configuration is good")
             return
         }
@@ -67,17 +69,6 @@ struct NodeCommand: AsyncParsableCommand {
             Console.note("downpour node: \(error)")
             throw Exit.ofStart(error)
         }
-    }
-
-    /// A misspelt variable is often the reason why a setting is missing.
-    private func reject(_ problems: [String], _ unknownVariables: [String]) -> ExitCode {
-        for problem in problems { Console.note("downpour node: \(problem)") }
-        warn(unknownVariables)
-        return Exit.configuration
-    }
-
-    private func warn(_ warnings: [String]) {
-        for text in warnings { Console.note("downpour node: warning: \(text)") }
     }
 
     private var flags: [String: String] {

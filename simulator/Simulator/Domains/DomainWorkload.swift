@@ -51,7 +51,9 @@ public enum DomainWorkloads {
         if scenario.hasWallets, scenario.rooms != nil {
             return "wallets cannot be combined with rooms"
         }
-        return nil
+        let jumps = scenario.allows(.clockForward) || scenario.allows(.clockBack)
+        return domains.contains(TimerWorkload.name) && jumps
+            ? "timers need faults without clockForward and clockBack" : nil
     }
 
     /// The machines of a simulated core. `faulty` names the domain that gets a bug.

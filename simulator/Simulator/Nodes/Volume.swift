@@ -1,4 +1,3 @@
-import EdgeCluster
 import EdgeJournal
 import EdgeRecovery
 import EdgeTypes
@@ -11,8 +10,6 @@ struct Volume {
     struct Notes {
         /// What a server keeps in `losses.json`.
         var losses = LossFile()
-        /// What a server keeps about its time.
-        var clock: ClockMemory?
 
         // The truth, for the oracle only.
         /// The processes that have run on the directory.

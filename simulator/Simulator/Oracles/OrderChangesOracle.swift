@@ -27,8 +27,7 @@ final class OrderChangesOracle: Oracle {
         guard world.scenario.followsOrders else { return }
         let id: OrderID
         switch entry {
-        // `HoldsOracle` judges one that shortens a hold.
-        case .orderExtended(let extended) where extended.requestHash != 0: id = extended.order
+        case .orderExtended(let extended): id = extended.order
         case .orderRefunded(let refund): id = refund.order
         default: return
         }
@@ -53,7 +52,7 @@ final class OrderChangesOracle: Oracle {
         _ entry: OrderExtended, _ order: NodeBooks.Order, _ asked: [Operation]
     ) -> String? {
         if order.state != .reserved { return "it has no hold" }
-        if order.extensionCount >= Limits.extensionsPerOrder { return "too many extensions" }
+        if order.extensions.count >= Limits.extensionsPerOrder { return "too many extensions" }
         if order.addedMs(by: entry.requestHash) != nil { return "extended twice by one request" }
         let isAsked = asked.contains {
             $0.kind == .extend && $0.requestHash == entry.requestHash
@@ -149,7 +148,7 @@ final class OrderChangesOracle: Oracle {
 
 extension NodeBooks.Order {
     /// What a request has added to the hold; nil if it has not been applied.
-    func addedMs(by requestHash: UInt64) -> Int64? {
+    fileprivate func addedMs(by requestHash: UInt64) -> Int64? {
         extensions.firstIndex { $0.requestHash == requestHash }.map { index in
             extensions[index].expiresMs
                 - (index == 0 ? firstExpiresMs : extensions[index - 1].expiresMs)

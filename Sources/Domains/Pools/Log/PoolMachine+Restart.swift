@@ -59,7 +59,6 @@ extension PoolMachine {
         for local in 0..<log.shards.count where !log.shards[local].isFenced {
             if log.isLocal(log.shards[local].id) {
                 skipOrdersAfterRestore(local, &log, into: &effects)
-                pullHoldsBack(local, log)
             }
             sealWhatCloses(local, &log, into: &effects)
         }
@@ -68,7 +67,7 @@ extension PoolMachine {
         // Set the timer now, because no request may arrive before the first deadline.
         deadlineMs = earliestDeadlineMs(log)
         effects.nextDeadlineMs = has(.restartSleeps) ? .max : deadlineMs
-        if archive.hasRemains || !holdScans.isEmpty {
+        if archive.hasRemains {
             effects.nextDeadlineMs = min(effects.nextDeadlineMs, log.now.wallMs)
         }
     }

@@ -151,8 +151,7 @@ struct GiftBook: ~Copyable {
             return
         }
         if due.isEmpty { due.start(atMs: step.timeMs) }
-        let lastMs = step.origin(ofStampMs: rooms[slot].lastEventMs)
-        due.insert(UInt32(slot), deadlineMs: lastMs + RoomGifts.eventMs)
+        due.insert(UInt32(slot), deadlineMs: rooms[slot].lastEventMs + RoomGifts.eventMs)
     }
 
     mutating func roleChanged(isPrimary: Bool, _ step: ShardStep) {

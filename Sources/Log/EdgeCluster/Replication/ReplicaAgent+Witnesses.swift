@@ -138,13 +138,12 @@ extension ReplicaAgent {
             return
         }
         // A log without an entry of the row's epoch may end before a leadership transfer. Any member
-        // may then have been the last to serve, except one that had discarded its copy.
+        // may then have been the last to serve.
         let mayBeTransfer = orphan.mine.logEpoch < row.epoch && !wasLastToServe(row)
         let hasLostPrimary =
             !orphan.mine.isComplete
             && orphan.others.contains {
-                $0.logEpoch == 0
-                    && ($0.node == row.primary.node || (mayBeTransfer && !$0.hasDiscarded))
+                $0.logEpoch == 0 && ($0.node == row.primary.node || mayBeTransfer)
             }
         if orphan.isAccepted || isBehind || hasLostPrimary {
             outputs.append(
@@ -234,10 +233,10 @@ extension ReplicaAgent {
         into outputs: inout [AgentOutput]
     ) {
         switch message {
-        case .holding(let epoch, let logEpoch, let last, let isComplete, let hasDiscarded):
+        case .holding(let epoch, let logEpoch, let last, let isComplete):
             holding(
                 shard, epoch: epoch, logEpoch: logEpoch, last: last, isComplete: isComplete,
-                hasDiscarded: hasDiscarded, from: other)
+                from: other)
         case .seekCopy(let epoch):
             guard isSoleSuccessor(other, shard, epoch) else { return }
             let copy = formerCopy(shard) ?? Held(logEpoch: 0, last: 0)

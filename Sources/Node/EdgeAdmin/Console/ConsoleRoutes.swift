@@ -16,9 +16,7 @@ enum ConsoleRoutes {
         router.get("v1/access") { request, _ in access(request, runner) }
         router.get("v1/cluster/metrics") { request, _ in try await metrics(request, scraper) }
         router.get("v1/rains/:id/amounts") { request, context in
-            // The store reads every claim of the rain.
-            AdminDeadline.allow(waitMs: 10_000)
-            return try await amounts(request, context, runner)
+            try await amounts(request, context, runner)
         }
         router.get("v1/dead-letters") { request, _ in try await deadLetters(request, runner) }
     }

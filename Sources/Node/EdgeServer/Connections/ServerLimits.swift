@@ -1,4 +1,3 @@
-public import EdgeMachine
 public import EdgeTypes
 public import EdgeWire
 
@@ -45,8 +44,6 @@ public struct ServerLimits: Sendable {
     public var forwardsPerLoop = 65_536
     /// Requests of one step. A tick that has read more steps more than once.
     public var requestsPerStep = 1_024
-    /// Within this time every request gets a reply, on every listener.
-    public var requestTimeout = RequestTimeout()
     /// How long a RESP connection may say nothing. 0: for ever.
     public var respIdleMs: Int64 = 0
     /// How long an HTTP connection may say nothing between requests.

@@ -169,10 +169,7 @@ extension ServerLoop {
 
     /// Runs one tick though no request came: at start, so that the core can name its deadline.
     public func start() -> EventLoopFuture<Void> {
-        eventLoop.submit { [unowned self] in
-            startSweeping()
-            forceStep()
-        }
+        eventLoop.submit { [unowned self] in forceStep() }
     }
 
     /// From any thread.

@@ -19,7 +19,6 @@ public final class EventFeed: @unchecked Sendable {
     private static let queueTimeout = Duration.seconds(2)
 
     private let store: StoreURL
-    private let time: NodeTime
     private let thread = NIOThreadPool(numberOfThreads: 1)
     private let commandCount = Atomic(0)
     private let isStopping = Atomic(false)
@@ -27,8 +26,7 @@ public final class EventFeed: @unchecked Sendable {
     /// Opened at the first command, and again after an error.
     private var groups: EventGroups?
 
-    public init(_ store: StoreURL, time: NodeTime) {
-        self.time = time
+    public init(_ store: StoreURL) {
         self.store = store
         thread.start()
     }
@@ -80,7 +78,7 @@ public final class EventFeed: @unchecked Sendable {
                     group, count: Int(given.number("count") ?? 100),
                     leaseMs: Int64(given.number("lease") ?? 30_000),
                     skipsHistory: given.text("start") == "next",
-                    nowMs: self.time.now().wallMs)
+                    nowMs: UnixMs(Date().timeIntervalSince1970 * 1_000))
             }
             let left = deadline - ContinuousClock.now
             guard deliveries.isEmpty, left > .zero, !isStopping.load(ordering: .relaxed) else {

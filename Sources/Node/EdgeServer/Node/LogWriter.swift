@@ -1,4 +1,3 @@
-import EdgeStores
 import Foundation
 import Synchronization
 
@@ -49,7 +48,7 @@ final class LogWriter: Sendable {
 
     /// Waits until all lines so far are written, two seconds at most: for the end of the process.
     func flush() {
-        let written = MonotonicSemaphore()
+        let written = DispatchSemaphore(value: 0)
         queue.async { written.signal() }
         _ = written.wait(timeout: .now() + .seconds(Self.flushSeconds))
     }

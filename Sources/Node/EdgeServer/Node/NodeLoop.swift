@@ -15,8 +15,7 @@ extension CoreLoop where Core == EdgeNode {
     func finishRecovery(cleanStop: Bool) -> EventLoopFuture<Void> {
         eventLoop.submit { [unowned self] in
             now = shared.settings.clock()
-            core.finishRecovery(
-                cleanStop: cleanStop, now: now, time: shared.time.verdict, into: &effects)
+            core.finishRecovery(cleanStop: cleanStop, now: now, into: &effects)
             execute()
             postMail()
         }
@@ -28,10 +27,6 @@ extension CoreLoop where Core == EdgeNode {
 
     package func readDomainCounters() -> EventLoopFuture<[DomainCounters]> {
         eventLoop.submit { [unowned self] in core.domainCounters }
-    }
-
-    package func readShardTimes() -> EventLoopFuture<ShardTimes> {
-        eventLoop.submit { [unowned self] in core.shardTimes(now: shared.settings.clock()) }
     }
 
     /// The shards that have entries above `saved`.

@@ -25,10 +25,7 @@ public enum NodeService {
         defer { handler.writer.flush() }
         let log = Logger(label: options.name) { _ in handler }
         for note in options.tokenNotes() { log.info("\(note)") }
-        for warning in options.unknownVariables + options.secretWarnings() {
-            log.warning("\(warning)")
-        }
-        try await OwnHosts.waitUntilResolved(options, log)
+        for warning in options.secretWarnings() { log.warning("\(warning)") }
         let runner = try await NodeRunner(options, log: log)
         defer { runner.removeReadyFile() }
         let issuerKeys = runner.shared.settings.tokens?.issuerKeys
@@ -50,7 +47,6 @@ public enum NodeService {
         let isWelcome = try await runner.isWelcome()
         runner.shared.setCutOff(!isWelcome)
         let maintenance = Task { await NodeMaintenance(runner: runner, log: log).run() }
-        let reports = Task { await BooksRepair(runner).followReports() }
         let ready: @Sendable () throws -> Void = {
             try writeReadyFile(options, addresses, admin.address, bus: runner.cluster?.address)
         }
@@ -71,7 +67,6 @@ public enum NodeService {
         }
         log.info("draining", metadata: ["milliseconds": "\(options.drainMs)"])
         await runner.drain(ms: options.drainMs)
-        reports.cancel()
         maintenance.cancel()
         await maintenance.value
         await admin.stop()

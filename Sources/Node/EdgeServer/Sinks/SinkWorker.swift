@@ -21,7 +21,6 @@ actor SinkWorker {
     private let node: String
     private let sink: any EventSink
     private let store: SinkStore
-    private let time: NodeTime
     private let log: Logger
     private let deadLimit: Int
     /// In a cluster, a sender whose breaker has been open this long lets another node try, since
@@ -50,12 +49,11 @@ actor SinkWorker {
 
     init(
         name: String, sink: any EventSink, filter: EventFilter, store: SinkStore,
-        options: NodeOptions, time: NodeTime, startedMs: UnixMs, log: Logger
+        options: NodeOptions, startedMs: UnixMs, log: Logger
     ) {
         self.name = name
         self.sink = sink
         self.store = store
-        self.time = time
         self.log = log
         node = options.name
         deadLimit = options.sinks.deadLimit
@@ -89,7 +87,7 @@ actor SinkWorker {
 
     func interrupt() { sink.interrupt() }
 
-    private nonisolated var nowMs: UnixMs { time.now().wallMs }
+    private static var nowMs: UnixMs { SystemClock.now().wallMs }
 
     /// Ends early at a stop, and when this node gains or loses the lease.
     private func pause(_ ms: Int) async {
@@ -128,7 +126,7 @@ actor SinkWorker {
 
     private func watch() async throws {
         // A sink that was dropped while this node runs starts again from the present.
-        if isRegistered { startMs = self.nowMs }
+        if isRegistered { startMs = Self.nowMs }
         let row = try await store.run { [startMs] in try $0.row(startMs: startMs) }
         isRegistered = true
         health = row.health
@@ -138,7 +136,7 @@ actor SinkWorker {
         if seen?.beat != row.beat { seen = (row.beat, now) }
         let isFree = row.sender == nil || row.sender == node
         guard isFree || now - (seen?.since ?? now) >= Self.leaseTime, now >= claimsFrom,
-            try await store.run({ try $0.claim(row, nowMs: self.nowMs) })
+            try await store.run({ try $0.claim(row, nowMs: Self.nowMs) })
         else { return }
         renewedAt = now
         sender = node
@@ -147,7 +145,7 @@ actor SinkWorker {
     }
 
     private func renew() async throws {
-        health = try await store.run { try $0.measure(nowMs: self.nowMs) }
+        health = try await store.run { try $0.measure(nowMs: Self.nowMs) }
         let now = ContinuousClock.now
         guard let last = renewedAt, now - last >= Self.renewalTime else { return }
         let isKept = try await report(releases: false)
@@ -165,7 +163,7 @@ actor SinkWorker {
         health.failures = judge.breaker.failures
         health.error = judge.error
         return try await store.run { [health] in
-            try $0.report(health, releases: releases, nowMs: self.nowMs)
+            try $0.report(health, releases: releases, nowMs: Self.nowMs)
         }
     }
 
@@ -192,14 +190,11 @@ actor SinkWorker {
     private func sendPage() async -> Int {
         let wasClosed = judge.breaker.state == .closed
         // Any retry can serve as the probe.
-        let dueMs = wasClosed ? self.nowMs : UnixMs.max
-        let horizonMs = self.nowMs + judge.longestWaitMs + TimeVerdict.toleranceMs
+        let dueMs = wasClosed ? Self.nowMs : UnixMs.max
         let page: SinkPage
         do {
             page = try await store.run { [sink] in
-                try $0.page(
-                    count: sink.pageCount, dueMs: dueMs, horizonMs: horizonMs,
-                    keepsOrder: sink.keepsOrder)
+                try $0.page(count: sink.pageCount, dueMs: dueMs, keepsOrder: sink.keepsOrder)
             }
         } catch {
             noteStore(error)
@@ -212,7 +207,7 @@ actor SinkWorker {
             report = await sink.send(events)
             lastSend = ContinuousClock.now
         }
-        let verdict = judge.judge(report, of: events, from: page, nowMs: self.nowMs)
+        let verdict = judge.judge(report, of: events, from: page, nowMs: Self.nowMs)
         deliveredCount += UInt64(verdict.deliveredCount)
         noteBreaker(wasClosed: wasClosed)
         let isStored = await commit(verdict.progress, of: page)
@@ -223,7 +218,7 @@ actor SinkWorker {
         if progress.isEmpty { return true }
         do {
             let buried = try await store.run { [deadLimit] in
-                try $0.commit(progress, of: page, deadLimit: deadLimit, nowMs: self.nowMs)
+                try $0.commit(progress, of: page, deadLimit: deadLimit, nowMs: Self.nowMs)
             }
             guard let buried else { return false }
             judge.stored(progress, of: page)

@@ -22,13 +22,8 @@ public final class StoredLog {
     /// The last entry of each shard when the log was opened.
     public let ends: WatermarkTable
 
-    public convenience init(_ store: StoreURL) throws {
-        try self.init(owning: store.openForReading())
-    }
-
-    /// The log closes the connection when it is released.
-    init(owning engine: any SQLEngine) throws {
-        self.engine = engine
+    public init(_ store: StoreURL) throws {
+        engine = try store.openForReading()
         ends = try LedgerReader(engine: engine).watermarks()
     }
 
@@ -94,7 +89,7 @@ public final class StoredLog {
         let end = ends[shard]
         var entries: [StoredEntry] = []
         var last = sequence
-        let others = try Self.others(shard, after: sequence, upTo: end.sequence, in: engine)
+        let others = try others(shard, after: sequence)
         for other in others {
             if other.header.sequence > last + 1 {
                 let claims = try claims(
@@ -114,14 +109,12 @@ public final class StoredLog {
     }
 
     /// The next entries that are not claims: those of up to 16 rows.
-    static func others(
-        _ shard: ShardID, after sequence: UInt64, upTo end: UInt64, in engine: any SQLEngine
-    ) throws -> [StoredEntry] {
+    private func others(_ shard: ShardID, after sequence: UInt64) throws -> [StoredEntry] {
         var entries: [StoredEntry] = []
         try engine.read(
             "SELECT last_id, entries FROM log_entries WHERE last_id > ? AND last_id <= ? "
                 + "ORDER BY last_id LIMIT 16",
-            [Self.id(shard, sequence), Self.id(shard, end)]
+            [Self.id(shard, sequence), Self.id(shard, ends[shard].sequence)]
         ) { row in
             let damaged = StoreError.badRow("log_entries, last_id \(row.integer(0))")
             guard let data = Data(base64Encoded: Data(row.bytes(1))) else { throw damaged }
