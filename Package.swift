@@ -71,7 +71,7 @@ let modulesByFolder: KeyValuePairs<String, [String]> = [
     ],
     "Base/C": [
         "CChecksum", "CCurl", "CHiredis", "CLoad", "CMariaDB", "COpenSSL", "CPrefetch",
-        "CSendRing", "CZstd",
+        "CSemaphore", "CSendRing", "CZstd",
     ],
 ]
 
@@ -160,7 +160,7 @@ var targets: [Target] = [
         name: "EdgeRecovery",
         dependencies: [
             "EdgeCore", "Pools", "EdgeMachine", "EdgeJournal", "EdgeWire", "EdgeCluster",
-            "EdgeReconciler", "EdgeLedger", "EdgeMemory", "EdgeTypes",
+            "EdgeReconciler", "EdgeLedger", "EdgeMemory", "EdgeTypes", "Wallets",
         ],
         swiftSettings: strict),
     .testTarget(
@@ -317,11 +317,12 @@ if !coreOnly {
             dependencies: [
                 "EdgeReconciler", "EdgeJournal", "EdgeLedger", "EdgeWire", "Pools",
                 "Wallets", "EdgeMachine", "EdgeMemory", "EdgeTypes", "CMariaDB", "CHiredis",
-                "COpenSSL", "MySQLErrors",
+                "COpenSSL", "CSemaphore", "MySQLErrors",
                 .product(name: "GRDB", package: "GRDB.swift"),
                 .product(name: "GRDBSQLite", package: "GRDB.swift"),
             ],
             swiftSettings: strict),
+        .target(name: "CSemaphore"),
         .target(
             name: "EdgeWebSocket",
             dependencies: [
@@ -361,7 +362,7 @@ if !coreOnly {
             dependencies: [
                 "EdgeServer", "EdgeCore", "EdgeJournal", "EdgeReconciler", "EdgeStores",
                 "EdgeLedger", "EdgeWire", "EdgeCluster", "EdgeMemory", "EdgeTypes", "Rooms",
-                "EdgeMachine", "JSON", "Quantities", "Pools", "EdgeRecovery",
+                "EdgeMachine", "JSON", "Quantities", "Pools", "EdgeRecovery", "Wallets",
                 .product(name: "NIOCore", package: "swift-nio"),
                 .product(name: "NIOPosix", package: "swift-nio"),
                 .product(name: "NIOHTTP1", package: "swift-nio"),
@@ -470,7 +471,7 @@ if !coreOnly {
             name: "EdgeServerTests",
             dependencies: [
                 "EdgeServer", "EdgeWire", "EdgeCluster", "EdgeJournal", "EdgeMemory", "EdgeTypes",
-                "Pools", "Rooms", "COpenSSL", "CAllocationCounter",
+                "EdgeMachine", "Pools", "Rooms", "COpenSSL", "CAllocationCounter",
                 .product(name: "Logging", package: "swift-log"),
                 .product(name: "NIOCore", package: "swift-nio"),
                 .product(name: "NIOEmbedded", package: "swift-nio"),

@@ -40,7 +40,9 @@ select_domain() {
             ;;
         cluster)
             domain_units=(EdgeClusterTests TopologyFileTests)
-            domain_files=('cluster*' replicas regions arbiter 'topology*' 'upgrade*' namespaces)
+            domain_files=(
+                'cluster*' 'clocks*' replicas regions arbiter 'topology*' 'upgrade*' namespaces
+            )
             ;;
         stores)
             domain_units=(EdgeStoresTests EdgeLedgerTests)
@@ -61,7 +63,7 @@ select_domain() {
             domain_units=(EdgeServerTests EdgeWireTests)
             domain_files=(
                 'http*' 'resp*' proxies_tls 'settings*' logs operators misbehaving_clients secrets
-                socket_paths 'token*'
+                socket_paths 'token*' deadlines
             )
             ;;
         admin)

@@ -31,7 +31,8 @@ struct AdminAccessTests {
             }
             #expect(
                 open == [
-                    "GET /", "GET /healthz", "GET /readyz", "GET /metrics", "GET /openapi.yaml",
+                    "GET /", "GET /healthz", "GET /readyz", "GET /servingz", "GET /metrics",
+                    "GET /openapi.yaml",
                 ])
         }
     }

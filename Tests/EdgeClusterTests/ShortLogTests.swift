@@ -164,9 +164,25 @@ struct ShortLogTests {
     func emptyBackup(soleEpoch: UInt32, report: ShortLogReason?) {
         var primary = Node(0, pair, last: 15, soleEpoch: soleEpoch, disk(boots: [5]))
         var backup = Node(1, pair, last: 0, disk(boots: []))
+        backup.agent.reportsDiscards = true
         converse(&primary, &backup)
         #expect(primary.reopenedAt == 15)
         #expect(primary.report == report)
+    }
+
+    @Test(
+        "a backup that discarded its copy before it was admitted is no lost primary",
+        arguments: [true, false])
+    func discardedBackup(isSpoken: Bool) {
+        var primary = Node(0, pair, last: 15, soleEpoch: 2, disk(boots: [5]))
+        var before = alone
+        before.epoch = 3
+        var backup = Node(1, before, last: 0, disk(boots: [5]))
+        backup.agent.reportsDiscards = isSpoken
+        backup.agent.read([pair], revision: 2, nowNs: backup.nowNs, into: &backup.outputs)
+        converse(&primary, &backup)
+        #expect(primary.reopenedAt == 15)
+        #expect(primary.report == (isSpoken ? nil : .primaryLost))
     }
 
     @Test("a backup that lags behind the store is no cause for a report")

@@ -88,7 +88,7 @@ final class DomainCore {
     }
 
     /// A new process, `downMs` later, from the journal or from snapshots.
-    func restart(fromSnapshots: Bool, downMs: Int64 = 0) throws {
+    func restart(fromSnapshots: Bool, downMs: Int64 = 0, mayHaveLost: [ShardID] = []) throws {
         var fresh = EdgeNode(configuration)
         if fromSnapshots {
             for shard in node.shardIDs {
@@ -101,6 +101,7 @@ final class DomainCore {
         }
         now = Instant(wallMs: now.wallMs + downMs, monotonicNs: 5_000_000)
         var effects = EffectBuffer(capacity: 4)
+        for shard in mayHaveLost { fresh.mayHaveLost(shard) }
         fresh.finishRecovery(cleanStop: false, now: now, into: &effects)
         node = fresh
         take(effects)

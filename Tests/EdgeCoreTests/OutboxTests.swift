@@ -119,6 +119,24 @@ struct OutboxTests {
         #expect(try core.ask("relay.read to").parts.last == .integer(3))
     }
 
+    @Test(
+        "after a reported loss, no new record is swallowed and no old one is repeated",
+        arguments: [ProtocolVersion.wallets, ProtocolVersion.repairs])
+    func afterReportedLoss(spoken: UInt16) throws {
+        let core = DomainCore(shards: 64, domains: [Relay.domain])
+        for number in 0..<3 { _ = try core.settled("relay.send from to \(number)") }
+        let (whole, sender) = (core.journal, core.journal[0].header.shard)
+        for count in 0...whole.count {
+            core.journal = whole
+            try core.lose([sender], after: count, spoken: spoken)
+            // These are queued before the receiver has said anything.
+            for number in 3..<7 { _ = try core.ask("relay.send from to \(number)") }
+            if spoken >= ProtocolVersion.repairs { try core.restart(fromSnapshots: count % 2 == 0) }
+            core.settle()
+            #expect(try core.ask("relay.read to").parts == (0..<7).map(Value.integer), "\(count)")
+        }
+    }
+
     @Test("the state of an unknown domain stops a restart")
     func unknownDomain() throws {
         let core = DomainCore()

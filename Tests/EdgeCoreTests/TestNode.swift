@@ -111,6 +111,8 @@ final class TestNode {
     private(set) var deadlineMs: [UnixMs]
     var nowMs: UnixMs = TestNode.startMs
     var storageIsFull = false
+    /// See `RequestBatch.stalledStreams`.
+    var stalledStreams: UInt64?
     /// What all nodes of the cluster speak, where the cores are told.
     var spoken: UInt16?
     /// Whether the journal holds all that the cores asked to be durable.
@@ -293,6 +295,7 @@ final class TestNode {
     private func step(_ core: Int) {
         batch.removeAll()
         batch.storageIsFull = storageIsFull
+        batch.stalledStreams = stalledStreams
         batch.spoken = spoken
         batch.isCaughtUp = isCaughtUp
         for shard in stored.keys.sorted() where Int(shard) % cores == core {

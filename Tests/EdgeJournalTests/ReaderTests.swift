@@ -278,6 +278,30 @@ struct ReaderTests {
             try directory.removeSegments(coveredBy: sequences, sealedBeforeMs: .max) == kept - 1)
     }
 
+    /// A disk whose clock a test sets.
+    final class DatedDisk: LiveFileSystem, @unchecked Sendable {
+        // SAFETY: the test sets it only while no writer runs.
+        var timeMs: Int64 = 0
+
+        override func wallMs() -> Int64 { timeMs }
+    }
+
+    @Test("a segment that was sealed in the future goes once a later one is old")
+    func futureSeal() throws {
+        let (scratch, disk) = (Scratch(), DatedDisk())
+        let directory = try WriterTests.open(scratch, system: disk)
+        for timeMs in [900_000, 1_000, 5_000] as [Int64] {
+            disk.timeMs = timeMs
+            #expect(try SteppedWriterTests.writer(directory).close())
+        }
+        func remove(beforeMs: UnixMs) throws -> Int {
+            try directory.removeSegments(
+                coveredBy: ShardSequences(), sealedBeforeMs: beforeMs, nowMs: 6_000)
+        }
+        #expect(try remove(beforeMs: 1_000) == 0)
+        #expect(try remove(beforeMs: 1_001) == 2)
+    }
+
     @Test("the newest good snapshot of a shard is the one that is loaded")
     func snapshots() throws {
         let scratch = Scratch()

@@ -186,6 +186,30 @@ struct WriterTests {
         #expect(state.failures.load(ordering: .relaxed) == 1)
     }
 
+    @Test(
+        "nothing is committed to a segment that was removed or replaced", arguments: [false, true])
+    func removedSegment(isReplaced: Bool) throws {
+        let scratch = Scratch()
+        let directory = try Self.open(scratch)
+        let (gate, fatal) = (CommitGate(), CommitGate())
+        let writer = try Self.writer(directory, gate) { error in
+            if case .removed = error { fatal.commit(1) }
+        }
+        var sink = ByteSink()
+        Sample.append(0..<10, to: &sink)
+        let durable = writer.submit(&sink, needsSync: true)
+        gate.wait(for: durable)
+        let name = SegmentName(lane: writer.lane, index: 0).fileName
+        #expect(directory.journal.exists(name))
+        try directory.journal.remove(name)
+        if isReplaced { _ = try directory.journal.open(name, O_RDWR | O_CREAT) }
+        Sample.append(10..<20, to: &sink)
+        writer.submit(&sink, needsSync: true)
+        fatal.wait(for: 1)
+        #expect(!writer.stop())
+        #expect(writer.committedPosition == durable)
+    }
+
     final class BrokenSync: LiveFileSystem, @unchecked Sendable {
         let isBroken = Atomic<Bool>(false)
         let failures = Atomic<Int>(0)

@@ -71,6 +71,16 @@ struct WatermarkTests {
         #expect(batch.ranges.count == 1 && batch.ranges[0].from.sequence == 3)
     }
 
+    @Test("A shard's time falls only with the record that sets it back")
+    func setBack() throws {
+        var batch = EntryBatch()
+        #expect(try batch.append(header(1, timeMs: 9_000), claim: claim) == .taken)
+        #expect(throws: WatermarkRefusal.self) { try batch.append(header(2), claim: claim) }
+        #expect(try batch.append(header(2), .record(TimeSetBack.record)) == .taken)
+        #expect(try batch.append(header(3), claim: claim) == .taken)
+        #expect(batch.marks[3] == Watermark(epoch: 1, sequence: 3, timeMs: 1_000))
+    }
+
     @Test("A batch refuses a gap and an entry that is not the one the store applied")
     func refuses() throws {
         var marks = WatermarkTable()

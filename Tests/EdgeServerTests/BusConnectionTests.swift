@@ -288,6 +288,49 @@ struct BusConnectionTests {
         #expect(pair.dialed.version == 4 && pair.accepted.version == 4)
     }
 
+    @Test(
+        "a data link that passes only small packets in one direction does not come up",
+        arguments: [nil, true, false] as [Bool?])
+    func trial(narrowToListener: Bool?) throws {
+        let versions = ProtocolRange(oldest: 1, newest: ProtocolVersion.progress)
+        let a = BusSide("a", boot: 1, keys: keys, versions: versions)
+        let b = BusSide("b", boot: 2, keys: keys, versions: versions)
+        let pair = try BusPair(a, b)
+        pair.tamper = { bytes, toListener in
+            if toListener == narrowToListener { bytes = Array(bytes.prefix(1_400)) }
+        }
+        try pair.pump()
+        let expected = narrowToListener == nil ? 1 : 0
+        #expect(a.owner.log.ups.count == expected && b.owner.log.ups.count == expected)
+        pair.advance(ms: 4_000)
+        #expect(a.owner.log.failures == (narrowToListener == nil ? [] : [.timeout]))
+    }
+
+    @Test("any byte ends a link's silence, and a side that does not read counts none")
+    func progress() throws {
+        let versions = ProtocolRange(oldest: 1, newest: ProtocolVersion.progress)
+        let a = BusSide("a", boot: 1, keys: keys, versions: versions)
+        let b = BusSide("b", boot: 2, keys: keys, versions: versions)
+        let pair = try BusPair(a, b)
+        try pair.pump()
+        pair.dialed.probe(padding: 1_536)
+        try pair.pump()
+        let before = pair.toDialer.count
+        pair.accepted.probe(padding: 0)
+        try pair.pump()
+        #expect(pair.toDialer.count - before > 1_536)
+        #expect(b.owner.log.messages.isEmpty)
+
+        pair.advance(ms: 200)
+        #expect(pair.accepted.silenceNs == 200_000_000)
+        try BusPair.feed(pair.listener, [0x20], .max)
+        #expect(pair.accepted.silenceNs == 0)
+        b.owner.setOverloaded(true)
+        try BusPair.feed(pair.listener, [0], .max)
+        pair.advance(ms: 200)
+        #expect(pair.accepted.silenceNs == 0)
+    }
+
     @Test("who says nothing, or little by little, is dropped in time", arguments: [0, 10, 63, 64])
     func slowness(count: Int) throws {
         let a = side(1)

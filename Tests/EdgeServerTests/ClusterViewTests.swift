@@ -8,6 +8,30 @@ import Testing
 
 @Suite("What a node knows of its cluster")
 struct ClusterViewTests {
+    @Test("a shard is unserved while any of its members is silent, and one other shard is enough")
+    func unserved() {
+        let nodes = (0..<3).map { number in
+            ClusterNode(
+                name: "n\(number)", region: "r", zone: "z", host: "127.0.0.1", http: 1, resp: 2,
+                bus: 3, admin: 4)
+        }
+        let plan = ClusterPlan(
+            name: "c", nodes: nodes,
+            replicas: ReplicaPlan(replicas: 2, candidates: [[0, 1], [1, 2], [2, 0]]), own: 0)
+        let view = ClusterView(plan, newest: ProtocolVersion.newest, Logger(label: "test"))
+        let all = [true, true, true]
+        func isLinked(_ node: Int) -> Bool { node != 2 }
+        #expect(!view.servesAnyShard(isLinked: isLinked))
+        // Node 2 has died, and the arbiter has changed nothing.
+        view.hold([[0, 1], [1], []], isMember: all, memberCounts: [2, 2, 2])
+        #expect(view.unservedShards(isLinked: isLinked) == 2)
+        #expect(view.servesAnyShard(isLinked: isLinked))
+        view.hold([[0], [], []], isMember: all, memberCounts: [2, 2, 2])
+        #expect(!view.servesAnyShard(isLinked: isLinked))
+        view.hold([[0, 1], [1], [0]], isMember: all, memberCounts: [2, 1, 1])
+        #expect(view.unservedShards(isLinked: isLinked) == 0)
+    }
+
     @Test("a node that the cluster is to do without counts until no configuration names it")
     func retired() {
         let newest = ProtocolVersion.newest
@@ -23,16 +47,16 @@ struct ClusterViewTests {
         #expect(view.spoken == ProtocolVersion.oldest)
         view.hear(1, ProtocolRange(oldest: ProtocolVersion.oldest, newest: newest))
         view.hear(2, ProtocolRange(oldest: ProtocolVersion.oldest, newest: ProtocolVersion.oldest))
-        view.hold([[0, 1], [1, 2]], isMember: [true, true, true])
+        view.hold([[0, 1], [1, 2]], isMember: [true, true, true], memberCounts: [2, 2])
         #expect(view.spoken == ProtocolVersion.oldest)
         // Asked to go, and it still has a copy, heard or not.
         var target = PlacementTarget(members: [[0, 1], [1, 0]], previous: [[0, 1], [1, 2]])
         target.retired = [2]
         view.want(target)
         #expect(view.spoken == ProtocolVersion.oldest)
-        view.hold([[0, 1], [1]], isMember: [true, true, true])
+        view.hold([[0, 1], [1]], isMember: [true, true, true], memberCounts: [2, 2])
         #expect(view.spoken == ProtocolVersion.oldest)
-        view.hold([[0, 1], [1, 0]], isMember: [true, true, false])
+        view.hold([[0, 1], [1, 0]], isMember: [true, true, false], memberCounts: [2, 2])
         #expect(view.spoken == newest)
         // Nobody serves a shard whose holder is not there.
         #expect(view.owner(of: 0)?.name == "n0")

@@ -26,6 +26,7 @@ private final class GossipRecorder: GossipOwner {
         mutex.withLock { $0.rejections.append(rejection) }
     }
     func gossipStopped() { mutex.withLock { $0.hasStopped = true } }
+    func gossipLostSocket() {}
 
     func has(_ kind: MemberEvent.Kind, _ boot: BootID) -> Bool {
         log.events.contains { $0.kind == kind && $0.boot == boot }

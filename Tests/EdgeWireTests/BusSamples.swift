@@ -42,7 +42,12 @@ struct BusSamples {
             return Sample(message: .copy(shard(), copy), attached: bytes)
         case 9: return Sample(message: .beacon(number: random.any()))
         case 10: return Sample(message: .beaconAnswer(number: random.any()))
-        case 11: return Sample(message: .ping)
+        case 11:
+            let report = LinkReport(
+                nodes: 40, unreached: (0..<40).filter { _ in below(8) == 0 },
+                isSteady: random.flag(), isSidelined: random.flag())
+            let all: [BusMessage] = [.ping, .probe(padding: 8 * below(20)), .links(report)]
+            return Sample(message: all[below(3)])
         case 12: return Sample(message: .pong)
         case 13: return Sample(message: .closing)
         case 14..<(14 + Self.payloads):
@@ -241,6 +246,10 @@ struct BusSamples {
         case 1: .copy(epoch: random.any(), last: random.any())
         case 2: .entries(epoch: random.any(), first: random.any(), count: random.any())
         case 3: .position(epoch: random.any(), last: random.any(), greeting: random.any())
+        case 4 where random.flag():
+            .holding(
+                epoch: random.any(), logEpoch: random.any(), last: random.any(),
+                isComplete: random.flag(), hasDiscarded: random.flag())
         case 4: .diverged(epoch: random.any())
         case 5: .stale(configuration())
         default:

@@ -245,7 +245,7 @@ class Pretender(threading.Thread):
     def serve(self, connection):
         with connection, contextlib.suppress(ConnectionError):
             while head := connection.recv(65536):
-                if head.startswith(b"GET /readyz"):
+                if head.startswith((b"GET /readyz", b"GET /servingz")):
                     status = b"200 OK" if self.is_ready else b"503 X"
                     connection.sendall(b"HTTP/1.1 %s\r\nContent-Length: 3\r\n\r\nok\n" % status)
                     continue
@@ -403,7 +403,7 @@ def test_nothing_but_the_api_is_reachable_through_proxies(cluster, proxies):
             answer = get(path)
             assert answer.status == 404, path
             assert answer.json()["type"] == "urn:downpour:problem:not-found"
-        assert (get("/healthz").status, get("/readyz").status) == (200, 200)
+        assert [get(path).status for path in ("/healthz", "/readyz", "/servingz")] == [200] * 3
         assert get("/v1/rains/rain").status == 401
         assert get("/v1/ws").status == 426
 

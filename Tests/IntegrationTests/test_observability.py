@@ -1,5 +1,6 @@
 """Latency histograms, the metrics of single pools and rooms, and the log of operators' actions."""
 
+import itertools
 import json
 import time
 
@@ -90,7 +91,7 @@ def test_money_for_the_shards_of_a_dead_node_is_in_transit_until_it_is_back(dire
         return [value for name, _, value in scrape(node) if name == "downpour_wallet_transit_fen"]
     assert transit() == []
     payers = [f"user:{number}" for number in range(20)]
-    wallets.fund(node, 1000, *payers)
+    wallets.fund(node, 100_000, *payers)
     wait_for(transit, [0], "no money in transit")
     cluster.nodes["n3"].kill()
 
@@ -101,7 +102,17 @@ def test_money_for_the_shards_of_a_dead_node_is_in_transit_until_it_is_back(dire
     wallets.retried(node, [["WALLET.TRANSFER", payer, payee, 7, payee] for payee in payees])
     assert away > 0
     wait_for(transit, [7 * away], "the money for the dead node")
+    requests = itertools.count()
+
+    def age():
+        """Of the oldest credit, while other money moves."""
+        wallets.retried(node, [["WALLET.TRANSFER", payer, other, 1, f"more-{next(requests)}"]])
+        return max(value for one in (node, cluster.nodes["n2"]) for name, _, value in scrape(one)
+                   if name == "downpour_wallet_transit_age_seconds")
+    other = served(payees)[0]
+    eventually(lambda: age() > 3, 60, "an old credit")
     cluster.nodes["n3"].start()
+    eventually(lambda: age() < 3, 60, "no old credit")
     wait_for(transit, [0], "its arrival")
 
 

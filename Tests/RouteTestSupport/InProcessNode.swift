@@ -24,6 +24,8 @@ package struct InProcessNode: Sendable {
         options.segmentBytes = 1 << 20
         options.http = .init(host: "127.0.0.1", port: 0)
         options.resp = options.http
+        // Other tests in the process can starve this node's tasks for minutes.
+        options.limits.requestTimeout = .init(ms: 3_600_000)
         configure(&options)
         let log = Logger(label: "node") { _ in SwiftLogNoOpLogHandler() }
         let runner = try await NodeRunner(options, log: log)

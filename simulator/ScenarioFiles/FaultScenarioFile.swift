@@ -23,10 +23,12 @@ public import StrictYAML
 ///     archive: 500ms    # closed rains leave memory after so long; absent: they stay
 ///     absence: 40s      # one node is away for so long after the crowd; more than 20s
 ///     archive-orders: 500ms # likewise the orders of closed SKUs
+///     half-failures: 12s # two links fail by half, each for so long; needs replicas
 ///     retire: true      # small rains are packed, and retire when they are archived
 ///     upgrade: 11       # nodes begin with this protocol (true: the oldest); a restart upgrades
 ///     rooms: {count: 3, viewers: 24} # live rooms beside the pools; needs a cluster
 ///     domains: [locks, timers, rates] # their clients run beside the pools; needs a cluster
+///     clocks: {store-witness: true} # one machine's clock is wrong by hours and years
 ///     extras: [corrections, text-users] # what clients send besides their usual requests
 ///     faults: {from: 500ms, until: 20s, most: 3, only: [crash], without: [bitRot]}
 ///     links: {users: mobile, back-ends: crossZone, mobile: {log-normal: {median: 30ms, sigma: 1}}}
@@ -150,6 +152,12 @@ public enum FaultScenarioFile {
                 throw archive.unexpected("at least 1ms is needed")
             }
         }
+        if let length = map.optional("half-failures") {
+            scenario.halfFailureNs = try length.durationNs()
+            guard scenario.replicas > 1, scenario.nodes > 2 else {
+                throw length.error("needs at least 3 nodes, and replicas above 1")
+            }
+        }
         if let absence = map.optional("absence") {
             scenario.absenceNs = try absence.durationNs()
             guard scenario.absenceNs > World.absenceSettleNs, scenario.replicas > 1 else {
@@ -195,9 +203,33 @@ public enum FaultScenarioFile {
             scenario.faults = try kinds(map.optional("only"))
             scenario.without = try kinds(map.optional("without"))
         }
+        if let timeout = map.optional("request-timeout") {
+            let ms = try timeout.durationNs() / 1_000_000
+            guard (2_000...3_600_000).contains(ms) else {
+                throw timeout.unexpected("must be 2s to 1h")
+            }
+            scenario.requestTimeoutMs = Int64(ms)
+        }
+        if let outage = map.optional("outage") {
+            let lengthNs = try outage.durationNs()
+            let windowNs = scenario.faultsEndNs - scenario.faultsStartNs
+            guard scenario.replicas > 1, lengthNs < windowNs, windowNs - lengthNs >= 2_000_000_000
+            else {
+                throw outage.error("needs replicas above 1, and faults that last 2s longer")
+            }
+            scenario.outageNs = lengthNs
+        }
         if let domains = map.optional("domains") {
             scenario.domains = try domains.words()
             if let problem = DomainWorkloads.problem(scenario) { throw domains.error(problem) }
+        }
+        if let clocks = map.optional("clocks") {
+            scenario.clocks = try clocks.map { map throws(StrictYAMLError) in
+                WrongClocks(isStoreWitness: try map.required("store-witness").bool())
+            }
+            if let problem = scenario.clocks?.problem(scenario) { throw clocks.error(problem) }
+        } else if let kind = scenario.faults.first(where: \.isWrongClock) {
+            throw faults.error("\(kind.rawValue) needs the key clocks")
         }
         if let extras = map.optional("extras") {
             scenario.extras = try extras.list { item throws(StrictYAMLError) in try item.choice() }

@@ -17,6 +17,10 @@ public struct RequestBatch: ~Copyable {
     public var spoken: UInt16?
     /// Where they are, where that has changed.
     public var regions: ClusterRegions?
+    /// What the node allows its shards to do with the time, where that has changed.
+    public var time: TimeVerdict?
+    /// The commit streams that commit nothing, as bits by their number, where that has changed.
+    public var stalledStreams: UInt64?
     /// About the replicas of this core's shards, in order; taken before everything else.
     public var replicas: [ReplicaInput] = []
     /// Where the core's lane ends before this step.
@@ -34,7 +38,7 @@ public struct RequestBatch: ~Copyable {
 
     @inlinable public var isEmpty: Bool {
         requests.isEmpty && frames.isEmpty && linked.isEmpty && replicas.isEmpty && spoken == nil
-            && regions == nil && localCalls.isEmpty
+            && regions == nil && time == nil && localCalls.isEmpty && stalledStreams == nil
     }
 
     public mutating func append(_ request: Request, payload: Payload) {
@@ -89,6 +93,8 @@ public struct RequestBatch: ~Copyable {
         if !replicas.isEmpty { replicas.removeAll(keepingCapacity: true) }
         spoken = nil
         regions = nil
+        stalledStreams = nil
+        time = nil
     }
 }
 

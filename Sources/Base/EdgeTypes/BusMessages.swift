@@ -31,6 +31,9 @@ public enum BusMessage: Sendable {
     case closing
     case ping
     case pong
+    /// Shows that a data link delivers. `padding` is a multiple of eight bytes.
+    case probe(padding: Int)
+    indirect case links(LinkReport)
 }
 
 /// Where a piece belongs in a copy of a shard.

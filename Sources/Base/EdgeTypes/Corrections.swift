@@ -45,7 +45,8 @@ public struct StockWithdrawal: Hashable, Sendable {
     }
 }
 
-/// An open order's hold was lengthened.
+/// An open order's hold was lengthened. From `ProtocolVersion.clocks` on, one with a `requestHash` of 0
+/// shortens the hold, after the shard's time was set back.
 public struct OrderExtended: Hashable, Sendable {
     public var order: OrderID
     /// The new end of the hold.

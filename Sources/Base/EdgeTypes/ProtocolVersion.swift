@@ -2,7 +2,7 @@
 /// journal entries. Snapshots, and so copies of shards, have a format of their own: 5, or 6 from
 /// `archiveOrders` on where orders may leave memory, or 7 where they hold what `textUsers` added, or 8
 /// where they hold what protocol 13 added, or 9 where a domain has state on the shard, or 10
-/// where they hold corrections of sales.
+/// where they hold corrections of sales, or 11 where they hold what `repairs` added.
 ///
 /// A node reads all versions that it knows. It writes what came with a version only once every node of
 /// its cluster has said that it knows that version: until then any of them may go back to the
@@ -57,7 +57,13 @@ public enum ProtocolVersion {
     public static let rooms: UInt16 = 15
     /// Wallets, gifts, rains with a funder, payments from wallets, and corrections of sales.
     public static let wallets: UInt16 = 16
-    public static let newest: UInt16 = 16
+    /// Nodes report their wall clocks to each other, and a record sets a shard's time back.
+    public static let clocks: UInt16 = 17
+    /// Replicas report more about their progress and about the copies that they hold.
+    public static let progress: UInt16 = 17
+    /// Records of a loss and of the repair of the wallets' books, and receipts of transfers.
+    public static let repairs: UInt16 = 17
+    public static let newest: UInt16 = 17
 }
 
 /// The protocol versions that a member speaks, both ends included.

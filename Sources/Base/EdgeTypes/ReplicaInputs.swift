@@ -22,6 +22,8 @@ public enum ReplicaInput: Sendable {
     /// An operator has accepted that the shard's log lacks entries: its pools are quarantined when it
     /// is served next, which without replicas is at once.
     case lostEntries(ShardID)
+    /// The shard's log may lack entries, and continues without an operator's acceptance.
+    case mayHaveLost(ShardID)
 
     case message(ShardID, ReplicaMessage, from: ReplicaID)
     /// Entries as their primaries make them, of any of this core's shards.

@@ -23,8 +23,10 @@ public enum ReplicaMessage: Hashable, Sendable {
     case noted(epoch: UInt32)
     /// "My process before was a member of the configuration of this epoch; this is what its disk
     /// holds." `logEpoch` is that of the last entry or later; `isComplete`: it led, and ended in good
-    /// order.
-    case holding(epoch: UInt32, logEpoch: UInt32, last: UInt64, isComplete: Bool)
+    /// order. `hasDiscarded`: the disk is intact, and the node itself discarded its copy while it was
+    /// no member (`ProtocolVersion.progress`).
+    case holding(
+        epoch: UInt32, logEpoch: UInt32, last: UInt64, isComplete: Bool, hasDiscarded: Bool = false)
 
     // From the node that has lost the only copy of a shard, after an operator accepted the loss.
     /// "What do you still have of this shard?" The reply is `holding`.

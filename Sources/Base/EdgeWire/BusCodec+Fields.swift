@@ -419,11 +419,13 @@ extension BusCodec {
         case .diverged(let epoch), .noted(let epoch), .seekCopy(let epoch), .takeOver(let epoch):
             sink.integer(epoch)
         case .stale(let configuration): write(configuration, to: &sink)
-        case .holding(let epoch, let logEpoch, let last, let isComplete):
+        case .holding(let epoch, let logEpoch, let last, let isComplete, let hasDiscarded):
             sink.integer(epoch)
             sink.integer(logEpoch)
             sink.integer(last)
             sink.integer(UInt8(isComplete ? 1 : 0))
+            // Before protocol 17 this byte was padding, and had to be zero.
+            sink.integer(UInt8(hasDiscarded ? 1 : 0))
         }
     }
 
@@ -449,7 +451,7 @@ extension BusCodec {
         case 7:
             return .holding(
                 epoch: reader.integer(), logEpoch: reader.integer(), last: reader.integer(),
-                isComplete: reader.flag())
+                isComplete: reader.flag(), hasDiscarded: reader.flag())
         case 8: return .seekCopy(epoch: reader.integer())
         case 9: return .takeOver(epoch: reader.integer())
         default: return nil

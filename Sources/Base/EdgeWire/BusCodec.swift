@@ -194,13 +194,15 @@ public enum BusCodec {
         case .ping: encodePing(into: &sink)
         case .pong: encodePong(into: &sink)
         case .closing: encodeClosing(into: &sink)
+        case .probe(let padding): encodeProbe(padding: padding, into: &sink)
+        case .links(let report): encode(report, into: &sink)
         }
         return true
     }
 
     // MARK: Parts
 
-    private static func begin(
+    static func begin(
         _ kind: BusKind, _ tag: UInt8, _ shard: ShardID, fields: Int, into sink: inout ByteSink
     ) -> JournalFiller {
         let length = (BusFrame.headBytes + fields + 7) & ~7

@@ -29,6 +29,8 @@ enum BusKind: UInt8 {
     case pong
     case closing
     case rooms
+    case probe
+    case links
 }
 
 /// The limits and constants of the bus's wire format.
@@ -53,6 +55,7 @@ enum BusKind: UInt8 {
 ///     rooms         1 bytes of padding   2 key (u16)   8 a `RoomMessage` (protocol 12)
 ///     beacon, beaconAnswer   1 … 3 zero   8 number
 ///     ping, pong, closing    1 … 3 zero
+///     probe, links           see `BusCodec+Links.swift` (protocol 17)
 public enum BusFrame {
     public static let requestBytes = 48
     public static let longRequestBytes = 72

@@ -103,6 +103,7 @@ public struct BusReader {
         case .entries: message = try entries(head, range)
         case .copy: message = try copy(head, range)
         case .rooms: message = rooms(head, range)
+        case .probe, .links: message = BusCodec.readLinks(kind, part(range))
         case .beacon, .beaconAnswer:
             guard range.count == BusFrame.beaconBytes else { throw .badLength }
             let number = word(range.lowerBound + 8)

@@ -159,7 +159,7 @@ extension InboxMachine {
         let users = followers[hostSlot].users.page(after: notices[slot].cursor, limit: limit)
         notices.update(slot) { ($0.cursor, $0.isComplete) = (users.last, users.count < limit) }
         let entry = Inbox.Entry(seq: Int64(step.sequence), timeMs: step.timeMs, notice: id)
-        let recipients = users.map { (user: $0, after: append(entry, to: $0, spills: false)) }
+        let recipients = users.map { (user: $0, after: append(entry, to: $0, spills: false, step)) }
         guard step.isPrimary else { return true }
         step.workLeft -= users.count + 1
         sweep(withinMs: InboxDomain.keptMs, step)

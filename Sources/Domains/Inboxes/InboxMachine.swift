@@ -9,7 +9,7 @@ import RoomTypes
 /// connections, again and again, is the job of `InboxCourier` in the rooms.
 ///
 /// A message is dead once it has expired, or the room that it announces has closed. Readers skip dead
-/// messages, and a sweep removes them later.
+/// messages, and a sweep removes them later. No message expires while `ShardStep.mayForget` says no.
 public struct InboxMachine: ShardStateMachine {
     private static let sweepMs: Int64 = 3_600_000
     /// Rooms that close one after the other share a sweep.
@@ -72,7 +72,8 @@ public struct InboxMachine: ShardStateMachine {
             step.signal(InboxSignal.page(page), when: page.messages.isEmpty ? .now : .committed)
         case .count(let caller, let user):
             let entries = inboxes.find(user).map { inboxes[$0].entries } ?? []
-            let count = entries.count { Self.isAlive($0, notices, step.timeMs) }
+            let life = MessageLife(notices, step)
+            let count = entries.count(where: life.isAlive)
             step.signal(InboxSignal.counted(caller, user, unacknowledged: count))
         case .follow(let caller, let user, let host, let isOn):
             follow(Relation(user: user, other: host, isOn: isOn), caller, &step)
@@ -90,7 +91,7 @@ public struct InboxMachine: ShardStateMachine {
         let pair = Hash64.keyed(sender?.key ?? 0, salt: recipient.key)
         let key = request == 0 ? 0 : Hash64.keyed(request, salt: pair)
         let payloadHash = body.withUnsafeBytes { Hash64.bytes($0) }
-        if key != 0, let known = requests.find(key) {
+        if key != 0, let known = requests.find(key, step) {
             guard known.payloadHash == payloadHash else {
                 let text = "this request id was used before with other content; use a new one"
                 return step.signal(InboxSignal.failed(caller, .mismatch, text))
@@ -138,20 +139,14 @@ public struct InboxMachine: ShardStateMachine {
 
     // MARK: Reading
 
-    static func isAlive(
-        _ entry: Inbox.Entry, _ notices: NamedTable<LiveNotice>, _ nowMs: UnixMs
-    ) -> Bool {
-        nowMs - entry.timeMs < InboxDomain.keptMs
-            && (entry.notice == 0 || notices.find(entry.notice) != nil)
-    }
-
     private func page(
         of user: RoomUser, after seq: Int64, token: UInt64, _ step: ShardStep
     ) -> InboxPage {
         var page = InboxPage(user: user, token: token, after: 0, messages: [], hasMore: false)
         var bytes = 0
-        for entry in inboxes.find(user).map({ inboxes[$0].entries }) ?? []
-        where Self.isAlive(entry, notices, step.timeMs) {
+        let life = MessageLife(notices, step)
+        for entry in inboxes.find(user).map({ inboxes[$0].entries }) ?? [] where life.isAlive(entry)
+        {
             if entry.seq <= seq {
                 page.after = entry.seq
             } else if page.messages.count < InboxLimits.pageMessages, bytes < InboxLimits.pageBytes
@@ -197,11 +192,13 @@ public struct InboxMachine: ShardStateMachine {
         step.workLeft -= min(inboxes.count, InboxLimits.batch) + 1
         sweepCursor = last == .max ? nil : last + 1
         guard inboxes.count > 0 || !requests.isEmpty else { return sweepCursor = nil }
-        commit(.swept, &step) {
+        let mayForget = step.mayForget(retentionMs: RecentRequests.keptMs)
+        sweep(withinMs: mayForget ? Self.sweepMs : TimeVerdict.probationMs, step)
+        guard mayForget || step.spoken >= ProtocolVersion.clocks else { return }
+        commit(mayForget ? .swept : .noticesSwept, &step) {
             $0.put(Int64(first))
             $0.put(Int64(last))
         }
-        sweep(withinMs: Self.sweepMs, step)
     }
 
     mutating func sweep(withinMs: Int64, _ step: ShardStep) {
@@ -251,15 +248,15 @@ public struct InboxMachine: ShardStateMachine {
             blocks.update(slot) { $0.blocked.set(relation.other, isIn: relation.isOn) }
             if blocks[slot].blocked.count == 0 { blocks.remove(slot) }
             relationCount += relation.isOn ? 1 : -1
-        case .swept:
+        case .swept, .noticesSwept:
             let first = reader.integer(in: 0...Int64(UInt32.max))
             let last = reader.integer(in: first...Int64(UInt32.max))
             guard reader.isComplete else { return false }
-            let (notices, nowMs) = (notices, step.timeMs)
+            let life = MessageLife(notices, step, expires: type == .swept)
             for slot in inboxes.slots(withHashes: UInt32(first)...UInt32(last)) {
-                Self.remove(from: slot, of: &inboxes) { !Self.isAlive($0, notices, nowMs) }
+                Self.remove(from: slot, of: &inboxes) { !life.isAlive($0) }
             }
-            requests.forgetOld(nowMs: nowMs)
+            if type == .swept { requests.forgetOld(step) }
         case .followed: return Relation(record).map { applyFollow($0, &step) } ?? false
         case .registered, .confirmed: return applyRegistration(type, record, &step)
         case .roomOpened, .roomClosed, .noticeBegun, .noticeEnded:
@@ -277,7 +274,7 @@ public struct InboxMachine: ShardStateMachine {
     private mutating func apply(_ sent: SentMessage, _ step: inout ShardStep) {
         let entry = Inbox.Entry(
             seq: Int64(step.sequence), timeMs: step.timeMs, sender: sent.sender, body: sent.body)
-        let after = append(entry, to: sent.recipient, spills: sent.spills)
+        let after = append(entry, to: sent.recipient, spills: sent.spills, step)
         if sent.requestKey != 0 {
             requests.remember(
                 .init(
@@ -290,12 +287,16 @@ public struct InboxMachine: ShardStateMachine {
     }
 
     /// - Returns: the `seq` of the last living message before the new one, or 0.
-    mutating func append(_ entry: Inbox.Entry, to user: RoomUser, spills: Bool) -> Int64 {
+    mutating func append(_ entry: Inbox.Entry, to user: RoomUser, spills: Bool, _ step: ShardStep)
+        -> Int64
+    {
         let slot = inboxes.find(user) ?? inboxes.put(Inbox(user))
-        return inboxes.update(slot) { [notices] inbox in
-            func isAlive(_ old: Inbox.Entry) -> Bool { Self.isAlive(old, notices, entry.timeMs) }
-            let after = inbox.entries.last(where: isAlive)?.seq ?? 0
-            inbox.append(entry, spills: spills, isAlive: isAlive)
+        let read = MessageLife(notices, step)
+        // A full inbox drops its oldest message anyway, so it need not trust the clock.
+        let kept = MessageLife(notices, step, expires: false)
+        return inboxes.update(slot) { inbox in
+            let after = inbox.entries.last(where: read.isAlive)?.seq ?? 0
+            inbox.append(entry, spills: spills, isAlive: kept.isAlive)
             return after
         }
     }

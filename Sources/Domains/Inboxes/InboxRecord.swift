@@ -26,6 +26,8 @@ enum InboxRecord: UInt8 {
     case confirmed
     /// Dead messages leave the inboxes in a range of hashes: first, last.
     case swept
+    /// The same, but nothing leaves because of its age. It needs `ProtocolVersion.clocks`.
+    case noticesSwept
 
     /// A record for another shard.
     func make(_ write: (inout FieldWriter) -> Void) -> DomainRecord {

@@ -10,8 +10,14 @@ struct Lock: NamedRow {
     /// When it expires, by the primary's monotonic clock. Not durable: a new primary cannot know how
     /// much time has passed, and grants the whole ttl again.
     var deadlineMs: Int64 = 0
-    /// The same time by the wall clock, for replies.
-    var expiresMs: UnixMs = 0
+    /// The same time by the shard's clock when the ttl began.
+    var promisedMs: UnixMs = 0
+
+    /// When it expires, for replies. That is `promisedMs`, unless the clock has stepped since.
+    func expiresMs(_ step: ShardStep) -> UnixMs {
+        let endMs = step.timeMs + (deadlineMs - 1 - step.monotonicMs)
+        return abs(endMs - promisedMs) > TimeVerdict.toleranceMs ? endMs : promisedMs
+    }
 
     var encodedBytes: Int { 18 + Int(name.count) + Int(owner.count) }
 

@@ -4,8 +4,8 @@ public import EdgeTypes
 
 /// The distributed locks of one shard, with fencing tokens.
 ///
-/// A token is greater than the shard's last one, and at least 1,024 times the shard's time in
-/// milliseconds. So tokens also grow after the log itself has gone back, as in a restore from a
+/// A token is greater than the shard's last one, and at least 1,024 times `ShardStep.sortableMs`.
+/// So tokens also grow after the log itself has gone back, as in a restore from a
 /// backup, and they stay below 2^53, which JavaScript and Lua can hold.
 public struct LockMachine: ShardStateMachine, ~Copyable {
     /// The most locks that are held on one core.
@@ -53,7 +53,7 @@ public struct LockMachine: ShardStateMachine, ~Copyable {
             }
             free(slot, &step)
             step.reply(command.ticket, Self.released)
-        case .info: step.reply(command.ticket, info(slot))
+        case .info: step.reply(command.ticket, info(slot, step))
         case .break:
             if let slot { free(slot, &step) }
             step.reply(command.ticket, .integer(slot == nil ? 0 : 1))
@@ -100,11 +100,11 @@ public struct LockMachine: ShardStateMachine, ~Copyable {
         step.reply(command.ticket, .array([.text("renewed"), .integer(step.timeMs + lock.ttlMs)]))
     }
 
-    private func info(_ slot: Int?) -> Value {
+    private func info(_ slot: Int?, _ step: ShardStep) -> Value {
         .map([
             .init("owner", slot.map { .text(locks[$0].owner.description) } ?? .null),
             .init("token", slot.map { .integer(locks[$0].token) } ?? .null),
-            .init("expires", slot.map { .integer(locks[$0].expiresMs) } ?? .null),
+            .init("expires", slot.map { .integer(locks[$0].expiresMs(step)) } ?? .null),
             .init("waiters", .integer(Int64(slot.map { waiters.count(of: $0) } ?? 0))),
         ])
     }
@@ -117,7 +117,7 @@ public struct LockMachine: ShardStateMachine, ~Copyable {
     private mutating func grant(
         _ name: Text64, to owner: Text64, ttlMs: Int64, _ ticket: Ticket, _ step: inout ShardStep
     ) {
-        let token = max(lastToken + 1, leastToken, Self.token(atMs: step.timeMs))
+        let token = max(lastToken + 1, leastToken, Self.token(atMs: step.sortableMs))
         commit(Lock(name: name, owner: owner, token: token, ttlMs: ttlMs), &step)
         step.reply(
             ticket, .array([.text("acquired"), .integer(token), .integer(step.timeMs + ttlMs)]))
@@ -138,7 +138,8 @@ public struct LockMachine: ShardStateMachine, ~Copyable {
 
     private func reply(_ outcome: String, _ slot: Int, _ ticket: Ticket, _ step: inout ShardStep) {
         let token: Value = outcome == "busy" ? .null : .integer(locks[slot].token)
-        step.reply(ticket, .array([.text(outcome), token, .integer(locks[slot].expiresMs)]))
+        let expiresMs = locks[slot].expiresMs(step)
+        step.reply(ticket, .array([.text(outcome), token, .integer(expiresMs)]))
     }
 
     private static func token(atMs timeMs: UnixMs) -> Int64 { min(timeMs, 1 << 50) * tokensPerMs }
@@ -180,7 +181,7 @@ public struct LockMachine: ShardStateMachine, ~Copyable {
         var lock = locks[slot]
         // The clock is rounded down, and a lock must never end early.
         lock.deadlineMs = step.monotonicMs + lock.ttlMs + 1
-        lock.expiresMs = step.timeMs + lock.ttlMs
+        lock.promisedMs = step.timeMs + lock.ttlMs
         locks[slot] = lock
         expiries.remove(UInt32(slot))
         if expiries.isEmpty { expiries.start(atMs: step.monotonicMs) }
@@ -213,7 +214,7 @@ public struct LockMachine: ShardStateMachine, ~Copyable {
 
     /// Leaves out the tokens that lost entries may have held.
     private mutating func skipTokens(_ step: inout ShardStep) {
-        let token = max(lastToken, Self.token(atMs: step.timeMs)) + Self.tokensAfterLoss
+        let token = max(lastToken, Self.token(atMs: step.sortableMs)) + Self.tokensAfterLoss
         // A node on an empty directory may not know yet what the others speak. The next grant then
         // makes the skip durable.
         guard step.spoken >= ProtocolVersion.envelopes else { return leastToken = token }

@@ -75,6 +75,7 @@ extension PoolMachine {
     package mutating func tick(_ log: inout ShardLog, into effects: inout EffectBuffer) {
         if log.now.wallMs >= deadlineMs { expire(&log, into: &effects) }
         effects.nextDeadlineMs = .max
+        if !holdScans.isEmpty { shortenSomeHolds(&log, into: &effects) }
         if waitsDueNs != .max { tendWaits(&log, into: &effects) }
         if winners.isBuilding {
             let ready = winners.buildSome(pools, slices, books, log)

@@ -34,6 +34,8 @@ public struct PoolMachine: ~Copyable {
     package var books = SlotArray<StockBook>(capacity: 64)
     /// The pools that close by themselves, soonest first.
     var closings: [(timeMs: UnixMs, pool: PoolKey)] = []
+    /// The shards whose holds are being shortened, each with the next order to look at.
+    var holdScans: [(local: Int, position: Int)] = []
     /// Unused places in `slices`.
     var freeSlices: [Int] = []
     /// Set while a request runs that the wallets have passed back. See `PoolMachine+Money.swift`.

@@ -47,6 +47,8 @@ struct RoomContext: ~Copyable {
     var nowMs: Int64 = 0
     var nowNs: UInt64 = 0
     var wallMs: UnixMs = 0
+    /// For the shards of this loop's homes whose time was ever set back.
+    var setBacks: [ShardID: TimeSetBack] = [:]
     var outbox: [Letter] = []
     var effects = RoomEffects()
     var counters = RoomCounters()

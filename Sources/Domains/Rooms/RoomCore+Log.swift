@@ -66,7 +66,9 @@ extension RoomCore {
 
     private mutating func take(_ signal: RoomSignal, of shard: ShardID) -> [RoomMessage] {
         switch signal {
-        case .loaded(let state, let token):
+        case .timeWasSetBack(let setBack): context.setBacks[shard] = setBack
+        case .loaded(let state, let token, let setBack):
+            context.setBacks[shard] = setBack
             return homes.loaded(state.name, state, token: token, &context)
         case .changed(let record, let version, let timeMs, let sequence):
             homes.take(record, after: version, timeMs: timeMs, sequence: sequence, &context)
@@ -101,7 +103,7 @@ extension RoomCore {
 
     private mutating func lost(_ signal: RoomSignal, of shard: ShardID) {
         switch signal {
-        case .loaded(let state, let token): failLoading(state.name, token: token)
+        case .loaded(let state, let token, _): failLoading(state.name, token: token)
         case .changed(let record, _, _, _): homes.forget(record.room)
         case .renewed:
             for message in homes.forget([shard], of: context.place.shards) {
@@ -109,7 +111,7 @@ extension RoomCore {
             }
         case .result(let caller, _), .closed(let caller, _), .list(let caller, _, _):
             context.reply(.timedOut, to: caller)
-        case .chatUnstored: break
+        case .chatUnstored, .timeWasSetBack: break
         }
     }
 

@@ -27,6 +27,11 @@ public struct TimerMachine: ShardStateMachine, ~Copyable {
     // Only on the primary.
     private var isPrimary = false
     private var wheel = TimingWheel()
+    /// When each finished timer is removed.
+    private var removals = TimingWheel()
+    private var forgetting = Forgetting()
+    /// Runs after the shard's time was set back.
+    private var scan = TableScan()
     private var lastTickMs: UnixMs = 0
     /// Firings that were due before this time fell into an outage.
     private var missedBeforeMs: UnixMs = 0
@@ -35,7 +40,10 @@ public struct TimerMachine: ShardStateMachine, ~Copyable {
 
     public var status: MachineStatus {
         let nextSecondMs = wheel.isEmpty ? .max : (lastTickMs / 1_000 + 1) * 1_000
-        return MachineStatus(items: timers.count, timeMs: min(wheel.nextDeadlineMs, nextSecondMs))
+        let removalMs = forgetting.wakeupMs(dueMs: removals.nextDeadlineMs)
+        return MachineStatus(
+            items: timers.count, timeMs: min(wheel.nextDeadlineMs, nextSecondMs, removalMs),
+            monotonicMs: min(forgetting.retryMs, scan.dueMs))
     }
 
     // MARK: Commands
@@ -105,13 +113,16 @@ public struct TimerMachine: ShardStateMachine, ~Copyable {
 
     public mutating func tick(_ step: inout ShardStep) {
         if step.timeMs - lastTickMs > Self.pauseMs { missedBeforeMs = step.timeMs - Self.graceMs }
+        missedBeforeMs = min(missedBeforeMs, step.timeMs - Self.graceMs)
         lastTickMs = step.timeMs
+        for slot in scan.take(from: timers, atMost: Self.firingsPerTick, step) {
+            pullBack(slot, &step)
+        }
+        removeFinished(&step)
         for _ in 0..<Self.firingsPerTick {
             guard let slot = wheel.nextExpired(nowMs: step.timeMs) else { return }
             let timer = timers[Int(slot)]
-            if timer.isFinished {
-                remove(timer.name, &step)
-            } else if timer.dueMs < missedBeforeMs, timer.definition.skipsMissed {
+            if timer.dueMs < missedBeforeMs, timer.definition.skipsMissed {
                 commit(.set, advanced(timer, step), &step)
             } else {
                 fire(timer, &step)
@@ -119,18 +130,45 @@ public struct TimerMachine: ShardStateMachine, ~Copyable {
         }
     }
 
+    private mutating func removeFinished(_ step: inout ShardStep) {
+        guard forgetting.begin(dueMs: removals.nextDeadlineMs, retentionMs: Self.keptMs, step)
+        else { return }
+        for _ in 0..<Self.firingsPerTick {
+            guard let slot = removals.nextExpired(nowMs: step.timeMs) else { return }
+            remove(timers[Int(slot)].name, &step)
+        }
+    }
+
     private mutating func fire(_ timer: TimerRow, _ step: inout ShardStep) {
-        var next = advanced(timer, step)
+        var next = timer
+        if step.spoken >= ProtocolVersion.clocks { next.noteFiring(zones) }
         next.lastMs = timer.dueMs
         next.fired += 1
-        commit(.fired, next, &step)
+        commit(.fired, advanced(next, step), &step)
+    }
+
+    public mutating func timeWasSetBack(_ step: inout ShardStep) { scan.start() }
+
+    /// Brings back the next time of a cron timer, and the removal of a finished one. A time that
+    /// `AT` gave stays.
+    private mutating func pullBack(_ slot: Int, _ step: inout ShardStep) {
+        var timer = timers[slot]
+        let nextMs = timer.nextMs(afterMs: step.timeMs, zones)
+        if let nextMs, timer.isFinished || nextMs < timer.dueMs {
+            (timer.isFinished, timer.dueMs) = (false, nextMs)
+        } else if timer.isFinished, timer.dueMs > step.timeMs + Self.keptMs {
+            timer.dueMs = step.timeMs + Self.keptMs
+        } else {
+            return
+        }
+        commit(.set, timer, &step)
     }
 
     /// The timer with its next time that did not fall into an outage.
     private func advanced(_ timer: TimerRow, _ step: ShardStep) -> TimerRow {
         var timer = timer
         let afterMs = max(timer.dueMs, missedBeforeMs - 1)
-        let nextMs = timer.definition.schedule?.next(afterMs: afterMs, zones)
+        let nextMs = timer.nextMs(afterMs: afterMs, zones)
         timer.isFinished = nextMs == nil
         timer.dueMs = nextMs ?? step.timeMs + Self.keptMs
         return timer
@@ -138,7 +176,8 @@ public struct TimerMachine: ShardStateMachine, ~Copyable {
 
     public mutating func roleChanged(to role: ShardRole, _ step: inout ShardStep) {
         wheel = TimingWheel()
-        isPrimary = false
+        removals = TimingWheel()
+        (forgetting, scan, isPrimary) = (Forgetting(), TableScan(), false)
         guard case .primary = role else { return }
         isPrimary = true
         missedBeforeMs = step.timeMs - Self.graceMs
@@ -146,6 +185,12 @@ public struct TimerMachine: ShardStateMachine, ~Copyable {
     }
 
     private mutating func watch(_ slot: Int, _ step: ShardStep) {
+        removals.remove(UInt32(slot))
+        if timers[slot].isFinished {
+            wheel.remove(UInt32(slot))
+            if removals.isEmpty { removals.start(atMs: step.timeMs) }
+            return removals.insert(UInt32(slot), deadlineMs: timers[slot].dueMs)
+        }
         if wheel.isEmpty {
             wheel.start(atMs: step.timeMs)
             lastTickMs = step.timeMs
@@ -176,6 +221,7 @@ public struct TimerMachine: ShardStateMachine, ~Copyable {
         case .removed:
             guard let slot = timers.find(reader.text()), reader.isComplete else { return false }
             wheel.remove(UInt32(slot))
+            removals.remove(UInt32(slot))
             timers.remove(slot)
         case nil: return false
         }

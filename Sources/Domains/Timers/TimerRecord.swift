@@ -6,7 +6,8 @@ import EdgeTypes
 /// A record holds the whole timer with its next time. So backups, restarts and the store need no time
 /// zone rules, and cannot disagree with the primary about them.
 enum TimerRecord: UInt8 {
-    /// A `TimerRow`: the timer was set, or it skipped firings that it had missed.
+    /// A `TimerRow`: the timer was set, skipped firings that it had missed, or follows a time
+    /// that was set back.
     case set = 1
     /// A `TimerRow` after a firing, which was scheduled for its `lastMs`.
     case fired = 2
@@ -28,15 +29,39 @@ struct TimerRow: NamedRow {
     var lastMs: UnixMs = 0
     var fired: Int64 = 0
     var definition: TimerDefinition
+    /// Empty before `ProtocolVersion.clocks`.
+    var runs = FiredRuns()
+
+    private static let finishedFlag: UInt8 = 1
+    private static let runsFlag: UInt8 = 2
+
+    /// The first time of its schedule after `afterMs` for which it has not fired.
+    func nextMs(afterMs: UnixMs, _ zones: any TimeZoneRules) -> UnixMs? {
+        var afterMs = afterMs
+        while let nextMs = definition.schedule?.next(afterMs: afterMs, zones) {
+            let run = runs.run(containing: nextMs)
+            guard run != nil || nextMs == lastMs else { return nextMs }
+            afterMs = run?.upperBound ?? nextMs
+        }
+        return nil
+    }
+
+    /// Adds the firing for `dueMs` to `runs`, before `lastMs` moves on.
+    mutating func noteFiring(_ zones: any TimeZoneRules) {
+        guard let schedule = definition.schedule else { return }
+        if runs.isEmpty, fired > 0 { runs.add(lastMs, following: nil) }
+        let isNext = fired > 0 && schedule.next(afterMs: lastMs, zones) == dueMs
+        runs.add(dueMs, following: isNext ? lastMs : nil)
+    }
 
     var encodedBytes: Int {
         let schedule = definition.schedule.map { $0.cron.utf8.count + $0.zone.utf8.count } ?? 0
-        return 41 + Int(name.count) + schedule + definition.data.count
+        return 41 + Int(name.count) + schedule + definition.data.count + runs.encodedBytes
     }
 
     func write(to writer: inout FieldWriter) {
         writer.put(name)
-        writer.put(flag: isFinished)
+        writer.put(byte: (isFinished ? Self.finishedFlag : 0) | (runs.isEmpty ? 0 : Self.runsFlag))
         writer.put(flag: definition.skipsMissed)
         writer.put(dueMs)
         writer.put(lastMs)
@@ -45,6 +70,7 @@ struct TimerRow: NamedRow {
         writer.put(blob: definition.schedule.map { Array($0.cron.utf8) } ?? [])
         writer.put(blob: definition.schedule.map { Array($0.zone.utf8) } ?? [])
         writer.put(blob: definition.data)
+        runs.write(to: &writer)
     }
 }
 
@@ -53,7 +79,8 @@ extension TimerRow {
     init?(reading reader: inout FieldReader, _ schedules: inout ScheduleCache) {
         let times = 0...(2 * EntryHeader.latestMs)
         self.init(name: reader.text(), dueMs: 0, definition: TimerDefinition())
-        isFinished = reader.flag()
+        let flags = reader.byte()
+        isFinished = flags & Self.finishedFlag != 0
         definition.skipsMissed = reader.flag()
         dueMs = reader.integer(in: times)
         lastMs = reader.integer(in: times)
@@ -61,6 +88,7 @@ extension TimerRow {
         definition.atMs = reader.integer(in: times)
         let (cron, zone) = (reader.blob(), reader.blob())
         definition.data = reader.blob()
+        if flags & Self.runsFlag != 0 { runs = FiredRuns(reading: &reader) }
         guard reader.isIntact, zone.count <= Text64.capacity,
             definition.data.count <= TimerDefinition.dataLimit
         else { return nil }

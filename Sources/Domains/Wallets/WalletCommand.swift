@@ -10,19 +10,22 @@ public enum WalletCommand: UInt8, CaseIterable, Sendable {
     case giftPay
     /// Counts a provider's callback.
     case paymentTake
+    /// See `RepairCall`.
+    case suspend, resume, cut, repair
 
     private typealias Argument = CommandSpec.Argument
 
     public var spec: CommandSpec {
         var spec = declaration
-        spec.protocolVersion = ProtocolVersion.wallets
-        spec.isInternal = self == .giftPay || self == .paymentTake
+        let isAboutLoss = [.suspend, .resume, .cut, .repair].contains(self)
+        spec.protocolVersion = isAboutLoss ? ProtocolVersion.repairs : ProtocolVersion.wallets
+        spec.isInternal = self == .giftPay || self == .paymentTake || isAboutLoss
         spec.inListener =
             switch self {
             case .history: .walletHistory
             case .giftSend: .giftSend
             case .transfer, .hold, .capture, .void, .info, .giftSet, .giftList, .giftPay,
-                .paymentTake:
+                .paymentTake, .suspend, .resume, .cut, .repair:
                 nil
             }
         switch self {
@@ -38,6 +41,8 @@ public enum WalletCommand: UInt8, CaseIterable, Sendable {
             }
         case .giftSet, .giftList, .giftSend: spec.locate = { _, _ in Gift.catalogueShard }
         case .paymentTake: spec.locate = { given, shards in given.paymentName.shard(of: shards) }
+        case .suspend, .resume, .cut, .repair:
+            spec.locate = { given, shards in ShardID(Int(given.number("shard") ?? 0) % shards) }
         }
         return spec
     }
@@ -130,6 +135,13 @@ public enum WalletCommand: UInt8, CaseIterable, Sendable {
                 replyHelp: "`[cursor, postings]`. A posting is a map: `transfer`, `peer`, `fen` "
                     + "(negative if the wallet paid), `kind`, `memo`, `at`.")
         case .giftSet, .giftList, .giftSend, .giftPay: giftDeclaration
+        case .suspend: Self.aboutLoss("wallet.suspend", [Self.number("end"), Self.number("since")])
+        case .resume: Self.aboutLoss("wallet.resume", [])
+        // It commits only a flush that was due anyway, and must leave no machine on an unused shard.
+        case .cut: Self.aboutLoss("wallet.cut", [], effect: .read)
+        case .repair:
+            Self.aboutLoss(
+                "wallet.repair", [Self.number("version"), .init("corrections", .text, .optional)])
         case .paymentTake:
             CommandSpec(
                 "payment.take",
@@ -142,6 +154,18 @@ public enum WalletCommand: UInt8, CaseIterable, Sendable {
                     "`[taken|repeat]`, or `[check, shard, sequence]`: look the payment up in a "
                     + "store that has this entry, then ask again with CHECKED sequence.")
         }
+    }
+
+    private static func number(_ name: String) -> Argument {
+        Argument(name, .number(0...((1 << 62) - 1)))
+    }
+
+    private static func aboutLoss(
+        _ name: String, _ arguments: [Argument], effect: CommandSpec.Effect = .exclusive
+    ) -> CommandSpec {
+        CommandSpec(
+            name, [number("shard")] + arguments, role: .operator, reply: .custom, route: .custom,
+            effect: effect, help: "", replyHelp: "")
     }
 
     private var giftDeclaration: CommandSpec {

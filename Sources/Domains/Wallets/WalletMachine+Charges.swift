@@ -6,6 +6,7 @@ extension WalletMachine {
     public mutating func serve(_ call: any Sendable, _ step: inout ShardStep) {
         if let cleared = call as? ClearedRequest { return finish(cleared, &step) }
         guard let clearance = call as? Clearance else {
+            if let notice = call as? LossNotice { return take(notice, &step) }
             preconditionFailure("another domain's call")
         }
         do { try clear(clearance, &step) } catch {
@@ -111,7 +112,8 @@ extension WalletMachine {
             for clearance in overdue {
                 step.fail(
                     clearance.request.ticket, .tryAgain,
-                    "the paying wallet's shard does not reply, and nothing was paid; try again")
+                    "the paying wallet's shard does not reply, or waits for `downpour loss repair`, "
+                        + "and nothing was paid; try again")
             }
         }
     }
@@ -164,7 +166,7 @@ extension WalletMachine {
     /// The decision is a record of its own, so that the store learns it without knowing the balance.
     mutating func decideAsks(_ step: inout ShardStep) {
         for _ in 0..<Self.workPerTick {
-            guard let ask = charges.asks.first else { return }
+            guard !loss.isSuspended, let ask = charges.asks.first else { return }
             let (payer, fen) = (ask.hold.from, ask.hold.fen)
             let isCovered = covers(
                 fen, payer, balance: accounts.balance(of: payer), shards: step.shards)

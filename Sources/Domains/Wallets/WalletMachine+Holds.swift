@@ -47,6 +47,7 @@ extension WalletMachine {
             )
         }
         guard let end = row.end?.how else {
+            try checkSuspension(step)
             precondition(wanted.capturedFen <= row.hold.fen, "a capture exceeds its hold")
             precondition(wanted.fee?.fen ?? 0 <= wanted.capturedFen, "a fee exceeds its capture")
             commit(.holdEnded, wanted, &step)
@@ -100,20 +101,38 @@ extension WalletMachine {
     mutating func expireHolds(_ step: inout ShardStep) {
         for _ in 0..<Self.workPerTick {
             guard let slot = holdTimes.nextExpired(nowMs: step.timeMs) else { return }
-            let row = holds[Int(slot)]
-            if row.end == nil {
-                commit(.holdEnded, HoldEnd(hold: row.hold, state: .expired), &step)
-            } else {
-                commit(WalletRecordType.holdForgotten.rawValue, &step) { $0.put(row.name) }
-            }
+            commit(.holdEnded, HoldEnd(hold: holds[Int(slot)].hold, state: .expired), &step)
         }
+    }
+
+    mutating func forgetHolds(_ step: inout ShardStep) {
+        for _ in 0..<Self.workPerTick {
+            guard let slot = endedHoldTimes.nextExpired(nowMs: step.timeMs) else { return }
+            let name = holds[Int(slot)].name
+            commit(WalletRecordType.holdForgotten.rawValue, &step) { $0.put(name) }
+        }
+    }
+
+    /// Starts a hold anew if it began at a time that is still to come.
+    mutating func pullHoldBack(_ slot: Int, _ step: inout ShardStep) {
+        let row = holds[slot]
+        guard row.end == nil else { return watchHold(slot, step) }
+        let startedMs = step.origin(ofStampMs: row.startedMs)
+        guard startedMs < row.startedMs else { return }
+        var hold = row.hold
+        hold.expiresMs -= row.startedMs - startedMs
+        commit(.holdShortened, HoldRow(hold, startedMs: startedMs), &step)
     }
 
     mutating func watchHold(_ slot: Int, _ step: ShardStep) {
         guard isPrimary else { return }
         let row = holds[slot]
-        let dueMs = row.end.map { $0.timeMs + settings.retentionMs } ?? row.hold.expiresMs
-        holdTimes.set(slot, to: dueMs, nowMs: step.timeMs)
+        guard let end = row.end else {
+            return holdTimes.set(slot, to: row.hold.expiresMs, nowMs: step.timeMs)
+        }
+        holdTimes.remove(UInt32(slot))
+        let dueMs = step.origin(ofStampMs: end.timeMs) + settings.retentionMs
+        endedHoldTimes.set(slot, to: dueMs, nowMs: step.timeMs)
     }
 
     mutating func applyHold(_ type: WalletRecordType, _ record: DomainRecord, _ step: ShardStep)
@@ -124,6 +143,12 @@ extension WalletMachine {
             remember(hold.request, timeMs: hold.createdMs)
             accounts.enter { hold.enter(in: &$0) }
             watchHold(holds.put(HoldRow(hold)), step)
+        } else if type == .holdShortened {
+            guard let row = HoldRow(record), row.end == nil, let slot = holds.find(row.name),
+                holds[slot].end == nil
+            else { return false }
+            holds[slot] = row
+            watchHold(slot, step)
         } else if type == .holdEnded {
             guard let end = HoldEnd(record), let slot = holds.find(HoldRow(end.hold).name),
                 holds[slot].end == nil
@@ -136,7 +161,7 @@ extension WalletMachine {
             guard let slot = holds.find(Int64(bitPattern: reader.bits())), reader.isComplete,
                 holds[slot].end != nil
             else { return false }
-            holdTimes.remove(UInt32(slot))
+            endedHoldTimes.remove(UInt32(slot))
             holds.remove(slot)
         }
         return true

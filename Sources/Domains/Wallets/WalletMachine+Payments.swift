@@ -67,7 +67,7 @@ extension WalletMachine {
 
     mutating func watchPayment(_ slot: Int, _ step: ShardStep) {
         guard isPrimary, hasStore else { return }
-        let dueMs = payments.rows[slot].timeMs + settings.retentionMs
+        let dueMs = step.origin(ofStampMs: payments.rows[slot].timeMs) + settings.retentionMs
         paymentTimes.set(slot, to: dueMs, nowMs: step.timeMs)
     }
 

@@ -17,7 +17,10 @@ extension WalletMachine {
             outcome = "repeat"
         } else if try mayDebit(fen, from, balance: balance, step) {
             let transfer = Transfer(request: request, from: from, to: to, fen: fen, memo: memo)
-            commit(.transferred, transfer, debiting: from, &step)
+            let hasReceipt = step.spoken >= ProtocolVersion.repairs
+            commit(
+                hasReceipt ? .transferredWithReceipt : .transferred, transfer, debiting: from, &step
+            )
             (outcome, balance) = ("transferred", balance - fen)
         } else {
             outcome = "insufficient"
@@ -70,6 +73,7 @@ extension WalletMachine {
     func mayDebit(
         _ fen: Fen, _ wallet: WalletName, balance: Fen, _ step: borrowing ShardStep
     ) throws(WalletError) -> Bool {
+        try checkSuspension(step)
         guard covers(fen, wallet, balance: balance, shards: step.shards) else {
             guard wallet.kind == .external else { return false }
             throw WalletError(

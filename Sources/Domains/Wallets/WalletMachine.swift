@@ -20,12 +20,18 @@ public struct WalletMachine: ShardStateMachine, ~Copyable {
     var payments = Payments()
     var charges = Charges()
     var escrows = NamedTable<Escrow>()
+    var loss = LossState()
 
     // Only on the primary.
     var isPrimary = false
-    /// When each hold expires, or is forgotten.
+    /// When each open hold expires, and when each ended hold and each payment is forgotten.
     var holdTimes = TimingWheel()
+    var endedHoldTimes = TimingWheel()
     var paymentTimes = TimingWheel()
+    private var forgetting = Forgetting()
+    /// They run after the shard's time was set back.
+    private var holdScan = TableScan()
+    private var paymentScan = TableScan()
     var parked = ParkedRequests()
     /// The charges that have been answered, and the escrows that may owe their funder something.
     var dueCharges: [(subject: UInt64, isSecured: Bool)] = []
@@ -43,13 +49,22 @@ public struct WalletMachine: ShardStateMachine, ~Copyable {
             items: accounts.count + holds.count + payments.rows.count + charges.count
                 + escrows.count, waiting: parked.count)
         status.bytes = requests.count * RequestLog.bytesPerRequest
+        status.isSuspended = loss.isSuspended
+        if hasLossSection { status.snapshotVersion = SnapshotVersion.repairs }
         guard isPrimary else { return status }
-        let hasWork = !charges.asks.isEmpty || !dueCharges.isEmpty || !dueEscrows.isEmpty
+        let hasAsks = !charges.asks.isEmpty && !loss.isSuspended
+        let hasWork = hasAsks || !dueCharges.isEmpty || !dueEscrows.isEmpty
+        let flushMs = accounts.transit.count > 0 ? nextFlushMs : Int64.max
+        let cleaningMs = min(forgetting.retryMs, holdScan.dueMs, paymentScan.dueMs)
         status.wakeup = (
-            min(holdTimes.nextDeadlineMs, paymentTimes.nextDeadlineMs, nextForgettingMs),
-            hasWork ? 0 : min(accounts.transit.count > 0 ? nextFlushMs : .max, parked.deadlineMs)
+            min(holdTimes.nextDeadlineMs, forgetting.wakeupMs(dueMs: forgettingDueMs)),
+            hasWork ? 0 : min(flushMs, parked.deadlineMs, cleaningMs)
         )
         return status
+    }
+
+    private var forgettingDueMs: UnixMs {
+        min(endedHoldTimes.nextDeadlineMs, paymentTimes.nextDeadlineMs, nextForgettingMs)
     }
 
     public var waitingTickets: [Ticket] { parked.tickets }
@@ -68,6 +83,10 @@ public struct WalletMachine: ShardStateMachine, ~Copyable {
             case .giftList: step.reply(command.ticket, catalogue)
             case .giftPay: try payGift(command, &step)
             case .paymentTake: try takePayment(command, &step)
+            case .suspend: suspend(command, &step)
+            case .resume: resume(command, &step)
+            case .cut: cut(command, &step)
+            case .repair: try repair(command, &step)
             case .history, .giftSend, nil: throw ArgumentError("a listener must run this command")
             }
         } catch let error as WalletError {
@@ -101,30 +120,42 @@ public struct WalletMachine: ShardStateMachine, ~Copyable {
         continueCharges(&step)
         returnEscrows(&step)
         expireHolds(&step)
-        forgetPayments(&step)
-        if step.timeMs >= nextForgettingMs { forgetRequests(&step) }
+        for slot in holdScan.take(from: holds, step) { pullHoldBack(slot, &step) }
+        for slot in paymentScan.take(from: payments.rows, step) { watchPayment(slot, step) }
+        if forgetting.begin(dueMs: forgettingDueMs, retentionMs: settings.retentionMs, step) {
+            forgetHolds(&step)
+            forgetPayments(&step)
+            if step.timeMs >= nextForgettingMs { forgetRequests(&step) }
+        }
         guard accounts.transit.count > 0, step.monotonicMs >= nextFlushMs else { return }
         nextFlushMs = step.monotonicMs + accounts.transit.gatherMs
         commit(WalletRecordType.flushed.rawValue, &step) { _ in }
     }
 
+    public mutating func timeWasSetBack(_ step: inout ShardStep) {
+        nextForgettingMs = forgettingMs(of: 0, step)
+        holdScan.start()
+        paymentScan.start()
+    }
+
     private mutating func forgetRequests(_ step: inout ShardStep) {
         var count = 0
         while count < min(requests.count, Self.requestsPerForgetting),
-            forgettingMs(of: count) <= step.timeMs
+            forgettingMs(of: count, step) <= step.timeMs
         {
             count += 1
         }
         if count > 0 {
             commit(WalletRecordType.requestsForgotten.rawValue, &step) { $0.put(Int64(count)) }
         }
-        nextForgettingMs = forgettingMs(of: 0)
+        nextForgettingMs = forgettingMs(of: 0, step)
     }
 
     /// When a request, counted from the oldest, may be forgotten.
-    private func forgettingMs(of number: Int) -> UnixMs {
+    private func forgettingMs(of number: Int, _ step: ShardStep) -> UnixMs {
         guard number < requests.count else { return .max }
-        return (Int64(requests.seconds(at: number)) + 1) * 1_000 + settings.retentionMs
+        let stampMs = Int64(requests.seconds(at: number)) * 1_000
+        return step.origin(ofStampMs: stampMs) + 1_000 + settings.retentionMs
     }
 
     mutating func remember(_ request: RequestMark, timeMs: UnixMs) {
@@ -132,7 +163,7 @@ public struct WalletMachine: ShardStateMachine, ~Copyable {
             .init(
                 key: request.key, values: request.values, seconds: UInt32(clamping: timeMs / 1_000))
         )
-        if requests.count == 1 { nextForgettingMs = forgettingMs(of: 0) }
+        if requests.count == 1 { nextForgettingMs = timeMs + settings.retentionMs }
     }
 
     public mutating func roleChanged(to role: ShardRole, _ step: inout ShardStep) {
@@ -141,11 +172,13 @@ public struct WalletMachine: ShardStateMachine, ~Copyable {
         }
         parked = ParkedRequests()
         holdTimes = TimingWheel()
+        endedHoldTimes = TimingWheel()
         paymentTimes = TimingWheel()
+        (forgetting, holdScan, paymentScan) = (Forgetting(), TableScan(), TableScan())
         (dueCharges, dueEscrows, isPrimary) = ([], [], false)
         guard case .primary = role else { return }
         isPrimary = true
-        nextForgettingMs = forgettingMs(of: 0)
+        nextForgettingMs = forgettingMs(of: 0, step)
         for slot in holds.slots { watchHold(slot, step) }
         for slot in payments.rows.slots { watchPayment(slot, step) }
         dueCharges = charges.secured.map { ($0, true) }
@@ -159,10 +192,19 @@ public struct WalletMachine: ShardStateMachine, ~Copyable {
     public mutating func apply(_ record: DomainRecord, _ step: inout ShardStep) -> Bool {
         guard let type = WalletRecordType(rawValue: record.type) else { return false }
         switch type {
-        case .transferred:
+        case .transferred, .transferredWithReceipt:
             guard let transfer = Transfer(record) else { return false }
             remember(transfer.request, timeMs: step.timeMs)
             accounts.enter { transfer.enter(in: &$0) }
+            guard type == .transferredWithReceipt else { break }
+            accounts.transit.add(
+                receipt: transfer.receiptBytes(in: record), sequence: step.sequence)
+        case .lossChanged:
+            guard let next = LossState(record) else { return false }
+            loss = next
+        case .corrected:
+            guard let correction = Correction(record) else { return false }
+            apply(correction, step)
         case .flushed: accounts.transit.flush(&step)
         case .parcels:
             guard let parcels = Parcels(record) else { return false }
@@ -175,7 +217,7 @@ public struct WalletMachine: ShardStateMachine, ~Copyable {
             let count = reader.integer(in: 0...Int64(requests.count))
             guard reader.isComplete else { return false }
             requests.forget(Int(count))
-        case .held, .holdEnded, .holdForgotten: return applyHold(type, record, step)
+        case .held, .holdEnded, .holdForgotten, .holdShortened: return applyHold(type, record, step)
         case .giftSet, .giftPaid: return applyGift(type, record, &step)
         case .paymentTaken, .paymentForgotten: return applyPayment(type, record, &step)
         case .chargeBegun, .chargeAsked, .chargeDecided, .chargeAnswered, .chargeAbandoned,
@@ -191,14 +233,14 @@ public struct WalletMachine: ShardStateMachine, ~Copyable {
     public func beginSnapshot() -> (any SnapshotSection)? {
         let isEmpty =
             status.items + requests.count + gifts.count + accounts.transit.count == 0
-            && payments.isUnused
+            && payments.isUnused && !hasLossSection
         guard !isEmpty else { return nil }
         let own = [
             requests.beginSnapshot(), holds.beginCountedSnapshot(), gifts.beginCountedSnapshot(),
             escrows.beginCountedSnapshot(),
         ]
-        return JoinedSections(
-            accounts.beginSnapshot() + own + payments.beginSnapshot() + charges.beginSnapshot())
+        let rest = payments.beginSnapshot() + charges.beginSnapshot() + [lossSection]
+        return JoinedSections(accounts.beginSnapshot() + own + rest)
     }
 
     public mutating func load(_ reader: inout FieldReader) -> Bool {
@@ -206,7 +248,7 @@ public struct WalletMachine: ShardStateMachine, ~Copyable {
             && holds.load(&reader, row: HoldRow.init(reading:))
             && gifts.load(&reader, row: Gift.init(reading:))
             && escrows.load(&reader, row: Escrow.init(reading:)) && payments.load(&reader)
-            && charges.load(&reader)
+            && charges.load(&reader) && loadLossSection(&reader)
     }
 }
 

@@ -7,6 +7,9 @@ extension WalletName: TableKey {
     /// Receives the platform's share of gifts.
     static let gifts = named("platform:gifts")
 
+    /// Pays for what a repair cannot charge to any other wallet.
+    public static let loss = named("external:loss")
+
     private static func named(_ text: String) -> WalletName {
         guard let name = WalletName(text) else { preconditionFailure("not a wallet: \(text)") }
         return name

@@ -93,6 +93,11 @@ struct File: ~Copyable, Sendable {
         guard code >= 0 else { throw .from(-code, "fsync", path) }
     }
 
+    /// Writes and syncs of a removed file still succeed, but the next start would not find them.
+    func checkInPlace() throws(JournalError) {
+        guard system.leads(path, to: descriptor) else { throw .removed(path: path) }
+    }
+
     /// As `synchronize`, without times that nobody reads.
     func synchronizeData() throws(JournalError) {
         let code = system.syncData(descriptor)

@@ -39,6 +39,8 @@ public protocol FileSystem: AnyObject, Sendable {
     func list(_ path: String, into names: inout [String]) -> Int32
     /// As stat(2); nil where that fails.
     func status(_ path: String) -> FileStatus?
+    /// False if the path no longer leads to the open file, by stat(2) and fstat(2).
+    func leads(_ path: String, to descriptor: Int32) -> Bool
     /// As unlink(2).
     func remove(_ path: String) -> Int32
     /// As rename(2).
@@ -144,6 +146,14 @@ public class LiveFileSystem: FileSystem, @unchecked Sendable {
         guard stat(path, &status) == 0 else { return nil }
         return FileStatus(
             isDirectory: status.st_mode & S_IFMT == S_IFDIR, sizeBytes: UInt64(status.st_size))
+    }
+
+    public func leads(_ path: String, to descriptor: Int32) -> Bool {
+        var (named, opened) = (stat(), stat())
+        // Other errors, such as a lack of memory, say nothing about the file.
+        guard stat(path, &named) == 0 else { return errno != ENOENT && errno != ENOTDIR }
+        guard fstat(descriptor, &opened) == 0 else { return true }
+        return named.st_ino == opened.st_ino && named.st_dev == opened.st_dev
     }
 
     public func remove(_ path: String) -> Int32 { Self.result(unlink(path)) }

@@ -12,10 +12,13 @@ extension JournalDirectory {
     ///     (`SnapshotStore.coveredSequences`, lowered to the stores' watermarks).
     ///   - cursors: where readers stand.
     ///   - sealedBeforeMs: now less the retention time.
+    ///   - nowMs: a seal after this time was stamped by a wrong clock. Such a segment is at least as
+    ///     old as one that was written after it.
     /// - Returns: how many were removed.
     @discardableResult
     public func removeSegments(
-        coveredBy covered: ShardSequences, cursors: [JournalCursor] = [], sealedBeforeMs: UnixMs
+        coveredBy covered: ShardSequences, cursors: [JournalCursor] = [], sealedBeforeMs: UnixMs,
+        nowMs: UnixMs = .max
     ) throws(JournalError) -> Int {
         maintenance.lock()
         defer { maintenance.unlock() }
@@ -27,7 +30,8 @@ extension JournalDirectory {
             for name in names {
                 guard name.index < fence,
                     let seal = try SealIndex.read(name, in: journal),
-                    seal.timeMs < sealedBeforeMs, tracker.covers(seal.ranges),
+                    try wasSealed(name, seal, beforeMs: sealedBeforeMs, nowMs: nowMs, catalog),
+                    tracker.covers(seal.ranges),
                     // The last boot's end tells the next start whether it was a clean one.
                     seal.reason == .rotated || lane.boot < catalog.newestBoot
                 else { break }
@@ -41,16 +45,36 @@ extension JournalDirectory {
         return removed
     }
 
+    private func wasSealed(
+        _ name: SegmentName, _ seal: SealRecord, beforeMs: UnixMs, nowMs: UnixMs,
+        _ catalog: SegmentCatalog
+    ) throws(JournalError) -> Bool {
+        guard seal.timeMs > nowMs else { return seal.timeMs < beforeMs }
+        for later in catalog.names
+        where later.lane == name.lane ? later.index > name.index : later.lane.boot > name.lane.boot
+        {
+            guard journal.exists(later.fileName) || journal.exists(later.compressedName),
+                let timeMs = try SealIndex.read(later, in: journal)?.timeMs, timeMs <= nowMs
+            else { continue }
+            // The next seal that is plausible is the oldest of its lane.
+            if timeMs < beforeMs { return true }
+            if later.lane == name.lane { return false }
+        }
+        return false
+    }
+
     /// Compresses segments sealed before a time, oldest first. Any thread; blocks. Readers notice
     /// nothing.
     ///
     /// - Parameters:
+    ///   - nowMs: a seal after this time was stamped by a wrong clock, and counts as old.
     ///   - limit: most segments in this call.
     ///   - shouldStop: asked between segments.
     /// - Returns: how many were compressed. `noSpace` changes nothing.
     @discardableResult
     public func compressSegments(
-        sealedBeforeMs: UnixMs, limit: Int = .max, shouldStop: () -> Bool = { false }
+        sealedBeforeMs: UnixMs, nowMs: UnixMs = .max, limit: Int = .max,
+        shouldStop: () -> Bool = { false }
     ) throws(JournalError) -> Int {
         maintenance.lock()
         defer { maintenance.unlock() }
@@ -58,7 +82,8 @@ extension JournalDirectory {
         for name in try SegmentCatalog(journal).names {
             if done >= limit || shouldStop() { break }
             guard journal.exists(name.fileName),
-                let seal = try SealIndex.read(name, in: journal), seal.timeMs < sealedBeforeMs
+                let seal = try SealIndex.read(name, in: journal),
+                seal.timeMs < sealedBeforeMs || seal.timeMs > nowMs
             else { continue }
             try compress(name, seal)
             done += 1

@@ -99,6 +99,13 @@ public final class JournalDirectory: Sendable {
         lockDescriptor = nil
     }
 
+    /// Throws if the directory was removed or moved. Its lock then keeps no other process out.
+    public func checkInPlace() throws(JournalError) {
+        let path = folder.path(of: "lock")
+        guard let lockDescriptor, !system.leads(path, to: lockDescriptor) else { return }
+        throw .removed(path: path)
+    }
+
     /// Makes the directory's own name durable: until there is a boot file, nobody else has.
     private func syncParent() throws(JournalError) {
         do throws(JournalError) {

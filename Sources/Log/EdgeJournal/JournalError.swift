@@ -19,6 +19,8 @@ public enum JournalError: Error, Hashable, Sendable {
     case unsupportedFormat(path: String, version: UInt32)
     /// What is on disk is not what was written there.
     case damaged(JournalDamage)
+    /// A file that this process has open was removed, moved or replaced.
+    case removed(path: String)
     /// Any other failure of the operating system.
     case system(operation: String, path: String, errno: Int32)
 
@@ -81,6 +83,7 @@ extension JournalError: CustomStringConvertible {
             "\(path) belongs to \(found), this is \(expected)"
         case .unsupportedFormat(let path, let version):
             "\(path) has format \(version), which this release does not know"
+        case .removed(let path): "\(path) was removed or replaced while the node was using it"
         case .damaged(let damage): damage.description
         case .system(let operation, let path, let code):
             "\(operation) \(path): \(String(cString: strerror(code)))"

@@ -291,6 +291,7 @@ public final class JournalWriter: @unchecked Sendable {
         let position = file.position
         written.store(position, ordering: .releasing)
         guard position > committed.load(ordering: .relaxed) else { return }
+        try file.checkInPlace()
         committed.store(position, ordering: .releasing)
         syncs.wrappingAdd(1, ordering: .relaxed)
         onCommit(position)

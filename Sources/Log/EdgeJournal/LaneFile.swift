@@ -139,6 +139,9 @@ final class LaneFile {
         durableOffset = offset
     }
 
+    /// Throws if the present segment was removed, moved or replaced.
+    func checkInPlace() throws(JournalError) { try segment.file.checkInPlace() }
+
     /// Notes on disk that all before is durable.
     func mark() throws(JournalError) {
         guard wantsMark, room >= BatchRecord.bytes else {

@@ -122,6 +122,9 @@ public struct CommandArguments: Sendable {
         place(of: name).flatMap(range).flatMap(number)
     }
 
+    /// The option `WAIT`; 0 without it. It is limited, since it may not have been checked yet.
+    public var waitMs: Int64 { Int64(min(number("wait") ?? 0, 3_600_000)) }
+
     /// An argument of the kind `id` or `label`; empty if it was left out.
     public func name(_ name: String) -> Text64 { place(of: name).map(text64) ?? Text64() }
 

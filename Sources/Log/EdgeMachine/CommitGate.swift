@@ -41,6 +41,11 @@ public struct CommitGate: Sendable {
     /// True if the disk and the replicas hold everything that the core asked about.
     public var isCaughtUp: Bool { mayLeave(watched, CommitStream.all | CommitStream.andDisk) }
 
+    /// For each stream but the disk's: how far the replicas have come; nil if nothing waits on it.
+    var awaitedReplicaPositions: [UInt64?] {
+        (1..<max(1, streams)).map { released[$0] == .max ? nil : released[$0] }
+    }
+
     /// The position that the replies and messages of the last step wait for; 0 if they need not wait.
     public var stepEnd: UInt64 { isReplicated || submitted > committed ? submitted : 0 }
 

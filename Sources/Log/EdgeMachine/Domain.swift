@@ -25,7 +25,7 @@ public struct Domain: Sendable {
         id: DomainID, name: String, help: String, commands: [CommandSpec], isDurable: Bool = true,
         itemLimit: Int, byteLimit: Int = .max, machine: @escaping @Sendable () -> Machine
     ) {
-        precondition(id != ShardOutbox.domain)
+        precondition(id != ShardOutbox.domain && id != TimeSetBack.domain)
         self.id = id
         self.name = name
         self.help = help
@@ -59,6 +59,8 @@ public final class DeclaredCommand: Sendable {
     public let effect: CommandSpec.Effect
     public let isListing: Bool
     public let inListener: ListenerCommand?
+    /// True if it has the option `WAIT`, which lengthens its deadline.
+    public let mayWait: Bool
     let arguments: [CommandSpec.Argument]
     let protocolVersion: UInt16
     let locate: CommandSpec.Locator?
@@ -71,6 +73,7 @@ public final class DeclaredCommand: Sendable {
         (role, effect, isListing) = (spec.role, spec.effect, spec.isListing)
         (arguments, protocolVersion, arity) = (spec.arguments, spec.protocolVersion, spec.arity)
         (locate, inListener) = (spec.locate, spec.inListener)
+        mayWait = spec.arguments.contains { $0.name == "wait" }
         self.domain = domain
         self.verb = verb
     }

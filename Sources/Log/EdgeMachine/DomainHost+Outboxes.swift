@@ -62,7 +62,11 @@ extension DomainHost {
                     OutboundFrame(to: route, shard: batch.to, frame: .outbox(batch), stream: stream)
                 )
             }
-            if outboxes[local].count > 0 { resendMs = min(resendMs, nowMs + EffectBuffer.resendMs) }
+            guard outboxes[local].count > 0 else { continue }
+            resendMs = min(resendMs, nowMs + EffectBuffer.resendMs)
+            guard let moneyPlace else { continue }
+            creditAges[local].note(
+                outboxes[local], domain: domains[moneyPlace].id, monotonicMs: nowMs)
         }
         if !sending.isEmpty { sending.removeAll(keepingCapacity: true) }
     }

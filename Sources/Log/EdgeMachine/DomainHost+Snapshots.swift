@@ -43,6 +43,7 @@ public struct DomainSnapshot: Sendable {
 public struct DomainImage {
     fileprivate var machines: [(domain: DomainID, machine: AnyMachine)] = []
     fileprivate var outbox = ShardOutbox()
+    fileprivate var setBack: TimeSetBack?
 
     /// The image of a snapshot without sections.
     public init() {}
@@ -59,6 +60,11 @@ public struct DomainImage {
             if id == ShardOutbox.domain {
                 let loaded = ShardOutbox(reading: &fields, of: shard, shards: shards)
                 (outbox, isSound) = (loaded ?? outbox, loaded != nil)
+            } else if id == TimeSetBack.domain {
+                let times = 0...EntryHeader.latestMs
+                setBack = TimeSetBack(
+                    fromMs: fields.integer(in: times), toMs: fields.integer(in: times),
+                    peakMs: fields.integer(in: times))
             } else if let machine = domains.first(where: { $0.id == id })?.makeMachine() {
                 isSound = isSound && machine.load(&fields)
                 machines.append((id, machine))
@@ -76,10 +82,15 @@ public struct DomainImage {
 
 extension DomainHost {
     /// Begins a snapshot of a shard's machines and its outbox. O(domains + unacknowledged records).
-    public func beginSnapshot(_ local: Int) -> DomainSnapshot {
+    public func beginSnapshot(_ local: Int, _ log: borrowing ShardLog) -> DomainSnapshot {
         var sections: [(domain: DomainID, content: any SnapshotSection)] = []
         let outbox = outboxes[local].encoded
         if !outbox.isEmpty { sections.append((ShardOutbox.domain, ByteSection(bytes: outbox))) }
+        if let setBack = log.setBacks[local] {
+            var fields = FieldWriter()
+            for timeMs in [setBack.fromMs, setBack.toMs, setBack.peakMs] { fields.put(timeMs) }
+            sections.append((TimeSetBack.domain, ByteSection(bytes: fields.bytes)))
+        }
         for place in domains.indices {
             guard let section = machines[index(local, place)]?.beginSnapshot() else { continue }
             sections.append((domains[place].id, section))
@@ -87,10 +98,21 @@ extension DomainHost {
         return DomainSnapshot(sections)
     }
 
+    /// The oldest format that can hold a shard's sections.
+    public func snapshotVersion(_ local: Int) -> UInt32 {
+        var version =
+            outboxes[local].hasRecordedLoss ? SnapshotVersion.repairs : SnapshotVersion.domains
+        for place in domains.indices {
+            version = max(version, machines[index(local, place)]?.counted.snapshotVersion ?? 0)
+        }
+        return version
+    }
+
     /// Moves an image into a shard of which this core holds nothing. O(domains).
     public mutating func adopt(_ image: inout DomainImage, _ local: Int, _ log: inout ShardLog) {
         discard(local)
         outboxes[local] = image.outbox
+        log.setBacks[local] = image.setBack
         for (id, machine) in image.machines {
             guard let place = place(of: id) else { preconditionFailure("another core's domain") }
             machines[index(local, place)] = machine

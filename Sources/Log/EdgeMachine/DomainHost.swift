@@ -22,12 +22,15 @@ public struct DomainHost: ~Copyable {
     var machines: [AnyMachine?]
     /// By local shard.
     var outboxes: [ShardOutbox]
+    var creditAges: [CreditAges]
     /// The local shards whose outbox may have something to send in this step.
     var sending: [Int] = []
     /// When unacknowledged records are sent again, by the monotonic clock.
     var resendMs = Int64.max
     /// By local shard: the signals that wait for the outbox, oldest first.
     var undelivered: [ArraySlice<UndeliveredSignal>]
+    /// The losses that their shards' logs do not record yet.
+    var losses: [UnrecordedLoss] = []
     /// One for each of `domains`.
     public internal(set) var counters: [DomainCounters]
     /// False until the first machine is made.
@@ -47,6 +50,7 @@ public struct DomainHost: ~Copyable {
         moneyPlace = domains.firstIndex(where: \.holdsMoney)
         machines = Array(repeating: nil, count: domains.count * shards)
         outboxes = Array(repeating: ShardOutbox(), count: shards)
+        creditAges = Array(repeating: CreditAges(), count: shards)
         undelivered = Array(repeating: [], count: shards)
         counters = domains.map { DomainCounters(name: $0.name) }
     }
@@ -107,6 +111,9 @@ public struct DomainHost: ~Copyable {
             Command(ticket: request.ticket, verb: envelope.verb, arguments: arguments, page: page),
             &step)
         finish(machine, local, place, &log, into: &effects)
+        if step.outboxRequest != nil, let request = step.outboxRequest.take() {
+            perform(request, local, &log, into: &effects)
+        }
     }
 
     private func reject(
@@ -160,6 +167,7 @@ public struct DomainHost: ~Copyable {
     public mutating func startServing(
         _ local: Int, _ lost: LostEntries, _ log: inout ShardLog, into effects: inout EffectBuffer
     ) {
+        beginAfterLoss(local, &log, into: &effects)
         takeNotices(&log)
         for place in domains.indices {
             // After such a loss, even a domain without records here may have had some.
@@ -178,6 +186,8 @@ public struct DomainHost: ~Copyable {
     ) {
         takeNotices(&log, into: &effects)
         abandonUndelivered(local, log, into: &effects)
+        forgetLoss(local)
+        creditAges[local] = CreditAges()
         for place in domains.indices {
             guard let machine = machines[index(local, place)], machine.isPrimary else { continue }
             machine.isPrimary = false
@@ -191,6 +201,7 @@ public struct DomainHost: ~Copyable {
 
     /// Drops everything that is held of a shard that is not served.
     public mutating func discard(_ local: Int) {
+        forgetLoss(local)
         outboxes[local] = ShardOutbox()
         for place in domains.indices {
             counters[place].items -= machines[index(local, place)]?.counted.items ?? 0
@@ -206,10 +217,24 @@ public struct DomainHost: ~Copyable {
         machine.isPrimary = true
         begin(local, place, log)
         machine.roleChanged(to: .primary(lost), &step)
+        if log.hasFutureStamps(local) { machine.timeWasSetBack(&step) }
         finish(machine, local, place, &log, into: &effects)
     }
 
     // MARK: Time
+
+    /// Informs the machines of a served shard whose time has just been set back.
+    public mutating func timeWasSetBack(
+        _ local: Int, _ log: inout ShardLog, into effects: inout EffectBuffer
+    ) {
+        takeNotices(&log)
+        for place in domains.indices {
+            guard let machine = machines[index(local, place)], machine.isPrimary else { continue }
+            begin(local, place, log)
+            machine.timeWasSetBack(&step)
+            finish(machine, local, place, &log, into: &effects)
+        }
+    }
 
     /// Does what is due, and brings the step's deadline forward to the next thing that will be.
     public mutating func tick(_ log: inout ShardLog, into effects: inout EffectBuffer) {
@@ -267,6 +292,7 @@ public struct DomainHost: ~Copyable {
         step.domain = domains[place].id
         step.timeMs = max(log.now.wallMs, log.shards[local].timeMs)
         step.monotonicNs = log.now.monotonicNs
+        (step.setBack, step.nodeMs, step.verdict) = (log.setBacks[local], log.now.wallMs, log.time)
         (step.shard, step.shards) = (log.shards[local].id, log.placement.shards)
         step.sequence = log.shards[local].sequence
         step.isPrimary = machines[index(local, place)]?.isPrimary ?? false

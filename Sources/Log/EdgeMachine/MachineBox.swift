@@ -17,6 +17,7 @@ class AnyMachine {
     func roleChanged(to role: ShardRole, _ step: inout ShardStep) {
         preconditionFailure("abstract")
     }
+    func timeWasSetBack(_ step: inout ShardStep) { preconditionFailure("abstract") }
     func beginSnapshot() -> (any SnapshotSection)? { preconditionFailure("abstract") }
     func load(_ reader: inout FieldReader) -> Bool { false }
 }
@@ -51,6 +52,7 @@ final class MachineBox<Machine: ShardStateMachine & ~Copyable>: AnyMachine {
         machine.roleChanged(to: role, &step)
     }
 
+    override func timeWasSetBack(_ step: inout ShardStep) { machine.timeWasSetBack(&step) }
     override func beginSnapshot() -> (any SnapshotSection)? { machine.beginSnapshot() }
 
     override func load(_ reader: inout FieldReader) -> Bool { machine.load(&reader) }

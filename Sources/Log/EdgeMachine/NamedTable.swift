@@ -65,9 +65,10 @@ public struct NamedTable<Row: NamedRow>: Sendable {
     @inlinable public var bytes: Int { rowBytes }
 
     /// The slots that hold a row. O(slots).
-    @inlinable public var slots: [Int] {
-        links.indices.filter { pages[$0 / Self.pageRows][$0 % Self.pageRows] != nil }
-    }
+    @inlinable public var slots: [Int] { links.indices.filter(holdsRow) }
+
+    @inlinable
+    func holdsRow(_ slot: Int) -> Bool { pages[slot / Self.pageRows][slot % Self.pageRows] != nil }
 
     /// - Precondition: the slot holds a row, and a new row has the same name.
     @inlinable

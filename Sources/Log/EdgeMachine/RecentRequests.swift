@@ -3,7 +3,8 @@ public import EdgeTypes
 
 /// The results of a shard's latest requests that had an id, so that a retry is recognised.
 ///
-/// It is durable state: change it only in `apply`.
+/// It is durable state: change it only in `apply`. Only `forgetOld` deletes by age, so that a machine
+/// can ask `ShardStep.mayForget` before it commits the record that calls it.
 public struct RecentRequests: Sendable {
     public struct Request: Sendable {
         public var key: UInt64
@@ -34,21 +35,33 @@ public struct RecentRequests: Sendable {
 
     public var isEmpty: Bool { first == requests.count }
 
-    public func find(_ key: UInt64) -> Request? { places[key].map { requests[$0 - removed] } }
+    /// For the primary's decisions. It leaves out a request that could have been forgotten.
+    public func find(_ key: UInt64, _ step: ShardStep) -> Request? {
+        guard let request = places[key].map({ requests[$0 - removed] }) else { return nil }
+        return Self.isOld(request, step) && step.mayForget(retentionMs: Self.keptMs) ? nil : request
+    }
+
+    /// True if `forgetOld` would forget something.
+    public func hasOld(_ step: ShardStep) -> Bool { !isEmpty && Self.isOld(requests[first], step) }
+
+    private static func isOld(_ request: Request, _ step: ShardStep) -> Bool {
+        step.timeMs - step.origin(ofStampMs: request.timeMs) > keptMs
+    }
 
     public mutating func remember(_ request: Request) {
         places[request.key] = requests.count + removed
         requests.append(request)
-        forgetOld(nowMs: request.timeMs)
+        if requests.count - first > Self.limit { forgetOldest() }
     }
 
-    public mutating func forgetOld(nowMs: UnixMs) {
-        while !isEmpty,
-            requests.count - first > Self.limit || nowMs - requests[first].timeMs > Self.keptMs
-        {
-            places[requests[first].key] = nil
-            first += 1
-        }
+    public mutating func forgetOld(_ step: ShardStep) {
+        while hasOld(step) { forgetOldest() }
+    }
+
+    private mutating func forgetOldest() {
+        // A later request may have used the key again.
+        if places[requests[first].key] == first + removed { places[requests[first].key] = nil }
+        first += 1
         guard first > requests.count - first else { return }
         guard !isEmpty else { return self = RecentRequests() }
         requests.removeFirst(first)

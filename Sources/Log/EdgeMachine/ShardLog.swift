@@ -26,8 +26,12 @@ public struct ShardLog: ~Copyable {
     public var spoken: UInt16
     /// The regions of the nodes; nil if the topology has none.
     public var regions: ClusterRegions?
+    /// How far `now` can be trusted.
+    public var time = TimeVerdict()
     /// True while the journal has no room for new grants.
     public var isStorageFull = false
+    /// See `RequestBatch.stalledStreams`.
+    public var stalledStreams: UInt64 = 0
     /// By shard of the cluster: the number of the node that serves it, or `ShardLog.noOwner`.
     public var owners: PlainList<UInt16>
     /// By shard of the cluster: the epoch at which its owner was learned. Empty without replicas.
@@ -44,6 +48,11 @@ public struct ShardLog: ~Copyable {
     public var clearances: [Clearance] = []
     /// False until some shard of this core has state of wallets.
     public internal(set) var hasWallets = false
+    /// By local shard: nil if its time was never set back.
+    public var setBacks: [TimeSetBack?]
+    /// No served shard's time is after this one.
+    @usableFromInline var latestMs: UnixMs = 0
+    var setBackCount: UInt64 = 0
 
     /// The owner of a shard that no node serves, as far as this node knows.
     public static let noOwner = UInt16.max
@@ -58,6 +67,7 @@ public struct ShardLog: ~Copyable {
         spoken = nodes == 1 && !isReplicated ? ProtocolVersion.newest : ProtocolVersion.oldest
         epochs = Array(repeating: 0, count: isReplicated ? placement.shards : 0)
         let count = placement.shardCount(ofCore: core)
+        setBacks = Array(repeating: nil, count: count)
         shards = PlainList(capacity: max(1, count))
         owners = PlainList(capacity: placement.shards)
         for local in 0..<count {
@@ -130,7 +140,9 @@ public struct ShardLog: ~Copyable {
     /// Rejects a request for a shard whose lease has run out.
     public mutating func refuseUnleased(_ ticket: Ticket, into effects: inout EffectBuffer) {
         counters.errors &+= 1
-        effects.fail(ticket, .tryAgain, "the shard's other replicas are silent", waits: false)
+        let isDisk = stalledStreams & (1 << UInt64(CommitStream.disk)) != 0
+        let text = isDisk ? "the shard's disk is stalled" : "the shard's other replicas are silent"
+        effects.fail(ticket, .tryAgain, text, waits: false)
     }
 
     /// Sends a shard's requests to the primary of a configuration, unless a later one is known.

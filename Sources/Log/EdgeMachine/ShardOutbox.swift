@@ -8,23 +8,22 @@ import EdgeTypes
 /// `origin`, so the log itself says what has arrived. Batches and acknowledgements leave only after
 /// the entries before them are committed.
 ///
-/// After an operator has accepted the loss of a log's end, two shards may disagree about the numbers.
-/// Both then continue from the higher ones, so that later records arrive.
+/// A sender that has lost the end of its log has forgotten numbers that receivers have seen. Its
+/// surviving records keep their numbers, so each arrives once. New records are held back until the
+/// receiver has those, and has said how far it is; they then continue far above that number. A receiver
+/// that has lost records skips what the sender no longer has.
 struct ShardOutbox: Sendable {
     /// The domain of the outbox's own records.
     static let domain = DomainID(rawValue: 0)
     /// The number of unacknowledged records at which `ShardStep.maySend` turns false.
     static let limit = 65_536
     private static let batchBytes = 16 * DomainRecord.byteLimit
-
-    /// The types of its own records. Each names a peer and a number.
-    private enum Progress: UInt8 {
-        case acknowledged = 0
-        /// This shard has lost records of the peer up to the number, and the peer has them no more.
-        case skipped
-        /// This shard has lost records that the peer has. Its queue continues after the number.
-        case renumbered
-    }
+    /// The numbers left out after a loss: more than can still be on their way from before it.
+    private static let gap: UInt64 = 1 << 32
+    /// Makes a peer acknowledge what it has. It has no origin, so the peer drops it.
+    private static let probe = DomainRecord(domain: domain, type: 0, bytes: [])
+    /// In a snapshot, it stands in place of a shard before the numbers of `Peer.survivedThrough`.
+    private static let lossMarker: Int64 = -1
 
     private struct Peer {
         let shard: ShardID
@@ -33,12 +32,22 @@ struct ShardOutbox: Sendable {
         /// The number of the last record that the peer has acknowledged. `queue` holds the rest.
         var acknowledged: UInt64 = 0
         var queue: [DomainRecord] = []
+        /// After a loss, until the queue is renumbered: the last record that may be sent as it is.
+        var survivedThrough: UInt64?
         // Not durable.
         /// How many records of `queue` are on their way.
         var sent = 0
         var owesAcknowledgement = false
         /// True if the peer is in `pending`.
         var isPending = false
+
+        var last: UInt64 { acknowledged + UInt64(queue.count) }
+
+        /// How many records of `queue` may be sent.
+        var sendable: Int {
+            survivedThrough.map { Int(min(max($0, acknowledged), last) - acknowledged) }
+                ?? queue.count
+        }
     }
 
     /// Sorted by shard.
@@ -47,6 +56,10 @@ struct ShardOutbox: Sendable {
     private var pending: [ShardID] = []
     /// The number of unacknowledged records.
     private(set) var count = 0
+    /// True after a loss. Any shard that is no peer yet may then have records of this one.
+    private var hasLost = false
+    /// True if the log says so too.
+    private(set) var hasRecordedLoss = false
 
     init() {}
 
@@ -89,6 +102,15 @@ struct ShardOutbox: Sendable {
         }
     }
 
+    /// The same for the records of one domain. O(`count`).
+    func marks(of domain: DomainID) -> [DomainRecord.Origin] {
+        peers.compactMap { peer in
+            peer.queue.last { $0.domain == domain }?.origin.map {
+                DomainRecord.Origin(shard: peer.shard, number: $0.number)
+            }
+        }
+    }
+
     func hasDelivered(_ marks: [DomainRecord.Origin]) -> Bool {
         marks.allSatisfy { numbers($0.shard).acknowledged >= $0.number }
     }
@@ -97,14 +119,15 @@ struct ShardOutbox: Sendable {
     func progress(in batch: OutboxBatch) -> [DomainRecord] {
         let known = numbers(batch.from)
         var records: [DomainRecord] = []
-        func note(_ type: Progress, _ number: UInt64) {
-            var fields = FieldWriter(capacity: 16)
-            fields.put(Int64(batch.from))
-            fields.put(Int64(clamping: number))
-            records.append(
-                DomainRecord(domain: Self.domain, type: type.rawValue, bytes: fields.bytes))
+        func note(_ kind: OutboxProgress.Kind, _ number: UInt64) {
+            records.append(OutboxProgress(kind, peer: batch.from, number: number).record)
         }
-        if batch.acknowledged > known.acknowledged {
+        let through = survivedThrough(batch.from)
+        if let through, max(batch.acknowledged, known.acknowledged) >= through {
+            if through > known.acknowledged { note(.acknowledged, through) }
+            note(.renumbered, max(batch.acknowledged, known.acknowledged) + Self.gap)
+        } else if batch.acknowledged > known.acknowledged {
+            // Records that it never had show a loss that no witness has noticed.
             let isKnown = batch.acknowledged - known.acknowledged <= known.queued
             note(isKnown ? .acknowledged : .renumbered, batch.acknowledged)
         }
@@ -112,15 +135,13 @@ struct ShardOutbox: Sendable {
         return records
     }
 
-    /// Applies what `progress(in:)` made. O(the peer's queue).
+    /// Applies what `progress(in:)` or `lossRecords(of:)` made. O(the peer's queue).
     mutating func apply(_ record: DomainRecord) -> Bool {
-        var reader = FieldReader(record.bytes)
-        let (shard, number) = (Self.shard(&reader), UInt64(reader.integer()))
-        guard let type = Progress(rawValue: record.type), reader.isComplete,
-            type != .acknowledged || isNew(number, from: shard)
-        else { return false }
+        guard let progress = OutboxProgress(record) else { return false }
+        let (shard, number) = (progress.peer, progress.number)
+        guard progress.kind != .acknowledged || isNew(number, from: shard) else { return false }
         let index = add(shard)
-        switch type {
+        switch progress.kind {
         case .acknowledged:
             let done = Int(number - peers[index].acknowledged)
             peers[index].queue.removeFirst(done)
@@ -128,7 +149,12 @@ struct ShardOutbox: Sendable {
             peers[index].sent = max(0, peers[index].sent - done)
             count -= done
         case .skipped: peers[index].received = number
+        case .lost:
+            holdNewRecords()
+            hasRecordedLoss = true
+        case .survived: peers[index].survivedThrough = number
         case .renumbered:
+            peers[index].survivedThrough = nil
             (peers[index].acknowledged, peers[index].sent) = (number, 0)
             markPending(index)
             for place in peers[index].queue.indices {
@@ -137,6 +163,50 @@ struct ShardOutbox: Sendable {
         }
         return true
     }
+
+    // MARK: Losses
+
+    /// The log may have lost its end. This is not durable until `lossRecords(of:)` are applied.
+    mutating func holdNewRecords() {
+        hasLost = true
+        for index in peers.indices where peers[index].survivedThrough == nil {
+            peers[index].survivedThrough = peers[index].last
+        }
+    }
+
+    /// Undoes `holdNewRecords`, because another primary may send what was held back here.
+    mutating func forgetUnrecordedLoss() {
+        guard hasLost, !hasRecordedLoss else { return }
+        hasLost = false
+        for index in peers.indices { peers[index].survivedThrough = nil }
+    }
+
+    /// The records that make every replica hold back what this one does, and all later records.
+    func lossRecords(of own: ShardID) -> [DomainRecord] {
+        var records = [OutboxProgress(.lost, peer: own, number: 0).record]
+        for peer in peers {
+            guard let through = peer.survivedThrough, through < peer.last else { continue }
+            records.append(OutboxProgress(.survived, peer: peer.shard, number: through).record)
+        }
+        return records
+    }
+
+    private func survivedThrough(_ shard: ShardID) -> UInt64? {
+        guard let index = find(shard) else { return hasLost ? 0 : nil }
+        return peers[index].survivedThrough
+    }
+
+    /// 1 if records are held back, else 0. Then for each peer: its shard, the last number that it has
+    /// acknowledged, and the last number of its queue. O(peers).
+    var summary: [Value] {
+        var numbers: [Int64] = [peers.contains { $0.sendable < $0.queue.count } ? 1 : 0]
+        for peer in peers where peer.last > 0 {
+            numbers += [Int64(peer.shard), Int64(peer.acknowledged), Int64(peer.last)]
+        }
+        return numbers.map(Value.integer)
+    }
+
+    // MARK: Sending
 
     /// Makes the next `takeBatches` begin with each peer's first unacknowledged record.
     mutating func sendAgain() {
@@ -154,14 +224,17 @@ struct ShardOutbox: Sendable {
         pending.removeAll(keepingCapacity: true)
         for index in due.map(place) {
             var room = Self.batchBytes
-            let records = Array(
-                peers[index].queue[peers[index].sent...].prefix(OutboxBatch.recordLimit).prefix {
+            let sendable = peers[index].sendable
+            let unsent = min(peers[index].sent, sendable)..<sendable
+            var records = Array(
+                peers[index].queue[unsent].prefix(OutboxBatch.recordLimit).prefix {
                     room -= $0.bytes.count
                     return room >= 0
                 })
             peers[index].sent += records.count
             peers[index].isPending = false
-            if peers[index].sent < peers[index].queue.count { markPending(index) }
+            if peers[index].sent < sendable { markPending(index) }
+            if sendable == 0, !peers[index].queue.isEmpty { records = [Self.probe] }
             guard !records.isEmpty || peers[index].owesAcknowledgement else { continue }
             peers[index].owesAcknowledgement = false
             batches.append(
@@ -203,7 +276,7 @@ struct ShardOutbox: Sendable {
     private mutating func add(_ shard: ShardID) -> Int {
         if let index = find(shard) { return index }
         let index = place(shard)
-        peers.insert(Peer(shard: shard), at: index)
+        peers.insert(Peer(shard: shard, survivedThrough: hasLost ? 0 : nil), at: index)
         return index
     }
 
@@ -221,13 +294,25 @@ struct ShardOutbox: Sendable {
                 fields.put(blob: [record.domain.rawValue, record.type] + record.bytes)
             }
         }
+        guard hasRecordedLoss else { return fields.bytes }
+        fields.put(Self.lossMarker)
+        for peer in peers { fields.put(peer.survivedThrough.map { Int64($0) } ?? -1) }
         return fields.bytes
     }
 
     init?(reading reader: inout FieldReader, of own: ShardID, shards: Int) {
         while reader.hasMore {
-            let shard = Self.shard(&reader)
-            guard Int(shard) < shards, find(shard) == nil else { return nil }
+            let number = reader.integer(in: Self.lossMarker...Int64(shards - 1))
+            guard number != Self.lossMarker else {
+                (hasLost, hasRecordedLoss) = (true, true)
+                for index in peers.indices {
+                    peers[index].survivedThrough = UInt64(
+                        exactly: reader.integer(in: -1...(1 << 62)))
+                }
+                return
+            }
+            let shard = ShardID(number)
+            guard find(shard) == nil else { return nil }
             let index = add(shard)
             peers[index].received = UInt64(reader.integer())
             peers[index].acknowledged = UInt64(reader.integer())
@@ -239,9 +324,5 @@ struct ShardOutbox: Sendable {
                 enqueue(record, from: own, to: shard)
             }
         }
-    }
-
-    private static func shard(_ reader: inout FieldReader) -> ShardID {
-        ShardID(reader.integer(in: 0...Int64(Limits.shards - 1)))
     }
 }

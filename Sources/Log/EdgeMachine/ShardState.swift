@@ -36,7 +36,8 @@ public struct ShardState: BitwiseCopyable, Sendable {
         isTouched = !isReplicated
     }
 
-    /// The header of the next entry. Its time never goes back, even if the wall clock does.
+    /// The header of the next entry. Its time does not follow a clock that goes back: only
+    /// `ShardLog.setTimeBack` lowers it.
     @inlinable @inline(__always)
     public func following(_ nowMs: UnixMs) -> EntryHeader {
         EntryHeader(shard: id, epoch: epoch, sequence: sequence &+ 1, timeMs: max(timeMs, nowMs))

@@ -28,6 +28,12 @@ public protocol ShardStateMachine: ~Copyable {
     /// A machine that stops being primary must reply to every request that waits in it.
     mutating func roleChanged(to role: ShardRole, _ step: inout ShardStep)
 
+    /// The primary may hold deadlines that were computed from a clock that was ahead: see
+    /// `ShardStep.setBack`. The machine pulls them back with records of its own, in later ticks if
+    /// there are many. Each new primary is told again, so the work must be safe to repeat. By
+    /// default nothing happens.
+    mutating func timeWasSetBack(_ step: inout ShardStep)
+
     var status: MachineStatus { get }
 
     /// The requests that have no reply yet; none by default. The simulator checks that none is lost.
@@ -48,6 +54,8 @@ extension ShardStateMachine where Self: ~Copyable {
     public mutating func serve(_ call: any Sendable, _ step: inout ShardStep) {}
 
     public mutating func observe(_ notice: PoolNotice, _ step: inout ShardStep) {}
+
+    public mutating func timeWasSetBack(_ step: inout ShardStep) {}
 
     /// Appends a record to the shard's log, and applies it.
     @inlinable
@@ -79,6 +87,10 @@ public struct MachineStatus: Sendable {
     public var bytes = 0
     /// The number of requests that have no reply yet.
     public var waiting = 0
+    /// True while the machine rejects changes until an operator has dealt with a loss.
+    public var isSuspended = false
+    /// The oldest format of a snapshot that can hold the machine's state.
+    public var snapshotVersion = SnapshotVersion.domains
     /// The next time at which `tick` has work, by `ShardStep.timeMs` and by `monotonicMs`.
     public var wakeup: (timeMs: UnixMs, monotonicMs: Int64)
 

@@ -14,6 +14,11 @@ public struct ShardStep: Sendable {
     /// The shard's time: the wall clock, but never before its last entry. `apply` gets the time of
     /// the record, which is the same on every replica.
     public var timeMs: UnixMs = 0
+    /// Nil if the shard's time was never set back. It is the same on every replica.
+    public internal(set) var setBack: TimeSetBack?
+    /// The node's time, and its verdict on it.
+    var nodeMs: UnixMs = 0
+    var verdict = TimeVerdict()
     /// This process's monotonic clock. Durable state must not depend on it.
     public var monotonicNs: UInt64 = 0
     /// False while the core holds `Domain.itemLimit` items or `Domain.byteLimit` bytes of the domain.
@@ -34,6 +39,8 @@ public struct ShardStep: Sendable {
     public internal(set) var spoken = ProtocolVersion.oldest
     /// The records that the call has committed, in order.
     public var records: [DomainRecord] = []
+    /// Set by `execute` alone.
+    public var outboxRequest: OutboxRequest?
     /// Holds the bytes of the last record, so that the next one needs no allocation.
     @usableFromInline var fields = FieldWriter()
     var replies: [Answer] = []
@@ -65,6 +72,21 @@ public struct ShardStep: Sendable {
     public var mayGrow: Bool { hasMemory && !isDiskFull }
 
     @inlinable public var monotonicMs: Int64 { Int64(monotonicNs / 1_000_000) }
+
+    /// True if what looks older than its retention may be deleted, or treated as deleted. Durable
+    /// state must not depend on it: ask before committing the record that deletes.
+    public func mayForget(retentionMs: Int64) -> Bool {
+        timeMs - TimeVerdict.toleranceMs <= nodeMs
+            && verdict.mayForget(retentionMs: retentionMs, monotonicNs: monotonicNs)
+    }
+
+    /// The time from which the age of a stamp counts. See `TimeSetBack.origin`.
+    public func origin(ofStampMs stampMs: UnixMs) -> UnixMs {
+        setBack?.origin(ofStampMs: stampMs, nowMs: timeMs) ?? stampMs
+    }
+
+    /// `timeMs` for tokens and ids, which must keep growing when the time is set back.
+    public var sortableMs: UnixMs { setBack?.sortableMs(timeMs) ?? timeMs }
 
     public mutating func reply(_ ticket: Ticket, _ body: Value) {
         replies.append(Answer(ticket: ticket, body: body))

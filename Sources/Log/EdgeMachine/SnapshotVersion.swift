@@ -15,8 +15,10 @@ public enum SnapshotVersion {
     /// Adds corrections of sales: altered prices and holds, extended orders, and SKUs that have
     /// fewer units than they were created with.
     public static let corrections: UInt32 = 10
+    /// Adds the losses that an outbox and the wallets have recorded, and the receipts of transfers.
+    public static let repairs: UInt32 = 11
 
-    public static let newest = corrections
+    public static let newest = repairs
 }
 
 /// A snapshot's bytes do not hold a shard.

@@ -38,6 +38,11 @@ extension MetricsText {
                 "Money on its way between shards in the whole cluster, as the store has it.", "",
                 Double(fen))
         }
+        page.add(
+            "downpour_wallet_transit_age_seconds", "gauge",
+            "The age of the oldest credit that this node has sent and that is not acknowledged.",
+            "",
+            Double(try await runner.oldestCreditMs()) / 1_000)
         if let telemetry = runner.telemetry { addTelemetry(telemetry, &page) }
     }
 

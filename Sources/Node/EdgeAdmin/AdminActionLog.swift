@@ -41,6 +41,11 @@ final class AdminAction: Sendable {
         }
     }
 
+    /// For a route whose subject is in the body.
+    static func describe(subject: String) {
+        current?.names.withLock { (names: inout Names) in names.subject = subject }
+    }
+
     /// For the route of a declared command. Only names are kept, never other arguments.
     static func describe(_ spec: CommandSpec, _ given: [String: [UInt8]]) {
         func name(_ index: Int) -> String {

@@ -25,7 +25,7 @@ struct AdminBody {
     init(_ request: Hummingbird.Request, keys: Set<String>) async throws {
         let buffer: ByteBuffer
         do {
-            buffer = try await request.body.collect(upTo: Self.limitBytes)
+            buffer = try await AdminDeadline.body(of: request, upTo: Self.limitBytes)
         } catch {
             throw AdminProblem(
                 status: .contentTooLarge, code: "too-large", detail: "the body exceeds 64 KiB")

@@ -29,7 +29,9 @@ enum AdminCommands {
             let given = try await arguments(of: spec, request, context)
             AdminAction.describe(spec, given)
             do {
-                let answer = try await run(CommandArguments(spec, named: given))
+                let checked = try CommandArguments(spec, named: given)
+                AdminDeadline.allow(waitMs: checked.waitMs)
+                let answer = try await run(checked)
                 return try AdminJSON.response(answer.named(as: spec.reply))
             } catch let error as ArgumentError {
                 throw AdminProblem.badRequest(error.description)
@@ -48,7 +50,10 @@ enum AdminCommands {
                 if let value, !value.isEmpty { given[argument.name] = Array(value.utf8) }
             }
         } else {
-            guard let body = try? await request.body.collect(upTo: 2 * AdminBody.limitBytes) else {
+            guard
+                let body = try? await AdminDeadline.body(
+                    of: request, upTo: 2 * AdminBody.limitBytes)
+            else {
                 throw AdminProblem(
                     status: .contentTooLarge, code: "too-large", detail: "the body exceeds 128 KiB")
             }

@@ -50,6 +50,11 @@ enum AdminContract {
               responses:
                 "200": {description: It may get traffic.}
                 "503": {$ref: "#/components/responses/problem"}
+          /servingz:
+            get:
+              responses:
+                "200": {description: "It is ready, and at least one shard can be served through it."}
+                "503": {$ref: "#/components/responses/problem"}
           /metrics:
             get: {responses: {"200": {description: Prometheus text.}}}
           /v1/status:
@@ -60,7 +65,7 @@ enum AdminContract {
               responses: {"200": {$ref: "#/components/responses/done"}}
           /v1/losses/dismiss:
             post:
-              summary: Removes this node's reports of possible losses.
+              summary: Removes this node's reports of possible losses, and lets debits go on.
               responses: {"200": {$ref: "#/components/responses/done"}}
           /v1/cluster:
             get:
@@ -99,6 +104,8 @@ enum AdminContract {
                 "403": {$ref: "#/components/responses/problem"}
                 "404": {$ref: "#/components/responses/problem"}
         \(AdminBackup.contract)
+        \(AdminClock.contract)
+        \(AdminRepair.contract)
           /v1/users/{id}/claims:
             get:
               summary: A user's claims, from the store or a replica of it.

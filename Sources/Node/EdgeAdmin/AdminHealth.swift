@@ -18,6 +18,12 @@ enum AdminHealth {
             }
             return "ok\n" + runner.shared.readyWarning
         }
+        router.get("servingz") { _, _ in
+            if let text = try await runner.loops[0].readNotServingText().get() {
+                throw AdminProblem(status: .serviceUnavailable, code: "not-serving", detail: text)
+            }
+            return "ok\n"
+        }
         router.get("openapi.yaml") { _, _ in
             Response(
                 status: .ok, headers: [.contentType: "application/yaml"],
@@ -109,6 +115,8 @@ enum AdminHealth {
         }
         if let redis = runner.follower?.status { fields += MetricsText.fields(redis) }
         fields.append(MetricsText.field(await runner.breakers()))
+        let clock = AdminClock.fields(try await runner.clockReport(), runner)
+        fields.append(.init("clock", .map(clock)))
         return fields
     }
 }
@@ -216,6 +224,7 @@ enum MetricsText {
         addStore(runner, &text)
         addBreakers(await runner.breakers(), &text)
         addLosses(runner.losses, &text)
+        addClock(try await runner.clockReport(), &text)
         if let reads = runner.history?.counters { addReads(reads, &text) }
         if let asked = runner.archive?.counters { addArchive(asked, &text) }
         if let redis = runner.follower?.status { addRedis(redis, &text) }

@@ -21,9 +21,12 @@ enum AdminJournal {
             // Before the files: they have all of that then.
             let committed = await runner.durableShards()
             let snapshots = runner.directory.snapshots
+            let nowMs = runner.shared.time.now().wallMs
             return AdminJSON.response(
                 try await onThread {
-                    try list(folder, committed, try snapshots.coveredSequences(keeping: 1).all)
+                    try list(
+                        folder, committed, try snapshots.coveredSequences(keeping: 1).all,
+                        nowMs: nowMs)
                 })
         }
         router.get("v1/store") { _, _ in AdminJSON.response(try store(runner)) }
@@ -60,9 +63,9 @@ enum AdminJournal {
     private typealias Places = [(shard: ShardID, sequence: UInt64)]
 
     /// What a reader elsewhere needs, with its present size; how far each shard that is led here is
-    /// committed; and up to where snapshots hold each.
+    /// committed; up to where snapshots hold each; and the node's time.
     private static func list(
-        _ folder: URL, _ committed: Places, _ snapshots: Places
+        _ folder: URL, _ committed: Places, _ snapshots: Places, nowMs: UnixMs
     ) throws -> Value {
         let segments = try FileManager.default.contentsOfDirectory(
             atPath: folder.appendingPathComponent("journal").path)
@@ -77,7 +80,7 @@ enum AdminJournal {
         }
         return .map([
             .init("files", .array(files)), .init("committed", value(committed)),
-            .init("snapshots", value(snapshots)),
+            .init("snapshots", value(snapshots)), .init("now", .integer(nowMs)),
         ])
     }
 

@@ -29,18 +29,28 @@ enum AdminLosses {
                     file.waiting[index].add(pools: names?[file.waiting[index].shard] ?? [])
                 }
             }
+            let suspended = try await BooksRepair(runner).suspendedShards()
             return AdminJSON.response(
                 .map([
                     .init("node", .text(runner.options.name)),
                     .init("waiting", .array(file.waiting.map(value))),
                     .init("unrestorable", .array(unrestorable.map { .integer(Int64($0)) })),
                     .init("possible_losses", .array(file.reports.map(value))),
+                    .init("debits_waiting", .array(suspended.map { .integer(Int64($0)) })),
                 ]))
         }
         router.post("v1/losses/dismiss") { _, _ in
+            let reports = runner.losses.file.reports.filter { !$0.isPending }
             let count = runner.losses.update { $0.dismiss() }
             try await BackgroundThread.run { try runner.losses.save() }
-            return AdminJSON.response(.map([.init("dismissed", .integer(Int64(count)))]))
+            // Shards that no node serves make it wait twice.
+            AdminDeadline.allow(waitMs: 15_000)
+            let resumed = try await BooksRepair(runner).resume(dismissed: reports)
+            return AdminJSON.response(
+                .map([
+                    .init("dismissed", .integer(Int64(count))),
+                    .init("resumed", .integer(Int64(resumed))),
+                ]))
         }
     }
 

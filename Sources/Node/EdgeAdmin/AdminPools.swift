@@ -71,7 +71,7 @@ struct AdminPools: Sendable {
         if isDryRun, try await !exists(request) {
             var resolved = draft
             resolved.terms = draft.terms.resolved(
-                from: UnixMs(Date().timeIntervalSince1970 * 1_000))
+                from: runner.shared.time.now().wallMs)
             if let text = resolved.refusal { throw AdminProblem.badRequest(text) }
             return .body(.map([.init("outcome", .text("created"))]))
         }

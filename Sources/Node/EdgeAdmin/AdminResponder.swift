@@ -3,7 +3,7 @@ import HTTPTypes
 import Hummingbird
 
 /// What every admin request passes before and after its route: the check of `Host`, `OPTIONS` and
-/// 405, and the delay after a wrong token.
+/// 405, its deadline, and the delay after a wrong token.
 struct AdminResponder: HTTPResponder {
     typealias Context = BasicRequestContext
 
@@ -36,7 +36,7 @@ struct AdminResponder: HTTPResponder {
     func respond(to request: Request, context: BasicRequestContext) async throws -> Response {
         let path = request.uri.path
         if let hosts, let host = request.head.authority?.trimmingHeaderSpace, !hosts.contains(host),
-            path != "/healthz", path != "/readyz"
+            path != "/healthz", path != "/readyz", path != "/servingz"
         {
             let detail = LocalHosts.rejection(of: host, secret: "DOWNPOUR_ADMIN_TOKEN")
             return AdminProblem(status: .forbidden, code: "forbidden", detail: detail).response
@@ -45,7 +45,9 @@ struct AdminResponder: HTTPResponder {
         if !methods.isEmpty, !methods.contains(request.method) {
             return Self.allowing(methods, request)
         }
-        var response = try await router.respond(to: request, context: context)
+        var response = try await AdminDeadline.respond(to: request, shared) { [router] in
+            try await router.respond(to: request, context: context)
+        }
         if response.status == .unauthorized {
             response.headers[.wwwAuthenticate] = "Bearer realm=\"downpour\""
             if request.headers.contains(.authorization) { await delayAfterWrongToken(request) }

@@ -35,6 +35,7 @@ package final class AdminServer: AdminListener {
         AdminCommands.add(to: guarded, runner)
         AdminStore.add(to: guarded, runner)
         AdminLosses.add(to: guarded, runner)
+        AdminClock.add(to: guarded, runner)
         AdminHistory.add(to: guarded, runner)
         AdminTopology.add(to: guarded, runner)
         ConsoleRoutes.add(to: guarded, runner)
@@ -44,6 +45,7 @@ package final class AdminServer: AdminListener {
             .addMiddleware { AdminActionLog(log: runner.telemetry?.actions) }
         AdminJournal.add(to: secret, runner)
         AdminBackup.add(to: secret, runner)
+        AdminRepair.add(to: secret, runner)
         return router
     }
 

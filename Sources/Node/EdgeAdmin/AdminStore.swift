@@ -64,6 +64,11 @@ public enum AuditJSON {
             .init("postings", .integer(report.postings)),
             .init("transit_fen", .integer(report.transitFen)),
             .init("credits_in_transit", .boolean(report.hasCreditsInTransit)),
+            .init("awaited_fen", .integer(report.awaitedFen)),
+            .init("early_fen", .integer(report.earlyFen)),
+            .init("awaited_shards", .array(report.awaitedShards.map { .integer(Int64($0)) })),
+            .init("wallet_fault_count", .integer(report.walletFaultCount)),
+            .init("wallet_faults", .array(report.walletFaults.map { of($0) })),
             .init("settled_rains", .integer(report.settledRains)),
             .init("mirrored_pools", .integer(report.mirroredPools)),
             .init("mirrored_slices", .integer(report.mirroredSlices)),
@@ -74,6 +79,15 @@ public enum AuditJSON {
             .init("pools_beyond_journal", .integer(report.poolsBeyondJournal)),
             .init("summary", .text(report.description)),
             .init("findings", .array(report.findings.map { .text($0.description) })),
+        ])
+    }
+
+    private static func of(_ fault: WalletFault) -> Value {
+        func shard(_ id: ShardID?) -> Value { id.map { .integer(Int64($0)) } ?? .null }
+        return .map([
+            .init("wallet", .text(fault.wallet)), .init("kind", .text(fault.kind)),
+            .init("fen", .integer(fault.fen)), .init("sender", shard(fault.sender)),
+            .init("receiver", shard(fault.receiver)),
         ])
     }
 }

@@ -35,7 +35,7 @@ enum AdminTopology {
             let (cluster, replicas) = try parts(runner)
             let buffer: ByteBuffer
             do {
-                buffer = try await request.body.collect(upTo: bodyBytes)
+                buffer = try await AdminDeadline.body(of: request, upTo: bodyBytes)
             } catch {
                 throw AdminProblem(
                     status: .contentTooLarge, code: "too-large", detail: "the body exceeds 2 MiB")

@@ -13,11 +13,23 @@ extension MetricsText {
             page.add(
                 "downpour_member_linked_loops", "gauge", "Loops with a link to the node.", label,
                 Double(numbers.reach[number]))
+            page.add(
+                "downpour_member_link_broken", "gauge",
+                "1 while the node runs, but the link to it carries no data.", label,
+                numbers.brokenLinks.contains(number) ? 1 : 0)
         }
+        page.add(
+            "downpour_sidelined", "gauge",
+            "1 while this node gives its shards away because of broken links.", "",
+            numbers.isSidelined ? 1 : 0)
         let wanted = cluster.view.wantedCopies
         page.add(
             "downpour_short_shards", "gauge", "Shards with fewer copies than they should have.", "",
             Double(cluster.view.copies.count { $0.count < wanted }))
+        page.add(
+            "downpour_unserved_shards", "gauge",
+            "Shards that cannot commit, or that this node cannot reach.", "",
+            Double(cluster.unservedShards(reach: numbers.reach)))
         let loops = numbers.loops
         page.add(
             "downpour_bus_requests_total", "counter", "Requests between nodes.",
@@ -35,7 +47,7 @@ extension MetricsText {
             ("timeout", bus.timeouts), ("crowded", bus.crowded), ("silent", bus.silent),
             ("stalled", bus.stalled), ("overflow", bus.overflows), ("damaged", bus.damaged),
             ("key_removed", bus.keysRemoved), ("misplaced", loops.misplaced),
-            ("unknown_message", loops.unknown),
+            ("unknown_message", loops.unknown), ("stuck", bus.stuck),
         ]
         for (reason, count) in refusals {
             page.add(
@@ -57,6 +69,9 @@ extension MetricsText {
         page.add(
             "downpour_gossip_datagrams_total", "counter", "Datagrams.", "direction=\"received\"",
             Double(gossip.datagramsReceived))
+        page.add(
+            "downpour_gossip_socket_losses_total", "counter",
+            "Times that a network error closed the gossip socket.", "", Double(gossip.socketLosses))
         for (reason, count) in [
             ("stranger", gossip.strangers), ("replay", gossip.replays),
             ("too_long", gossip.tooLong), ("malformed", gossip.malformed),

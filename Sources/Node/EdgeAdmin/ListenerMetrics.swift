@@ -36,6 +36,16 @@ extension MetricsText {
                 "downpour_connections_rejected_total", "counter",
                 "Connections rejected because the limit was reached.", label, Double(rejected))
         }
+        let timeouts = [
+            ("client", shared.clientTimeouts.load(ordering: .relaxed)),
+            ("admin", shared.adminTimeouts.load(ordering: .relaxed)),
+        ]
+        for (name, count) in timeouts {
+            text.add(
+                "downpour_request_timeouts_total", "counter",
+                "Requests that had no result within --request-timeout.", "listener=\"\(name)\"",
+                Double(count))
+        }
         text.add(
             "downpour_admin_connections", "gauge", "Open connections of the admin listener.", "",
             Double(shared.adminConnections.load(ordering: .relaxed)))

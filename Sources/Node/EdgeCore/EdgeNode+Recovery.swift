@@ -13,7 +13,10 @@ extension EdgeNode {
 
     /// Applies an entry from the journal, the store or the shard's primary.
     public mutating func replay(_ entry: Entry, _ header: EntryHeader) throws(ReplayError) {
-        if case .record(let record) = entry {
+        if entry.setsTimeBack {
+            let local = try log.replaySetBack(header)
+            pools.applySetBack(local, log)
+        } else if case .record(let record) = entry {
             try domains.replay(record, header, &log)
         } else {
             try pools.replay(entry, header, &log)
@@ -25,12 +28,19 @@ extension EdgeNode {
     ///
     /// - Parameter cleanStop: true if the journal proves that it is complete. Otherwise it may lack
     ///   entries whose replies did not wait for the disk.
+    /// - Parameter time: the node's verdict on `now`; nil if it comes with a later batch.
     public mutating func finishRecovery(
-        cleanStop: Bool, now: Instant, into effects: inout EffectBuffer
+        cleanStop: Bool, now: Instant, time: TimeVerdict? = nil, into effects: inout EffectBuffer
     ) {
+        if let time { log.time = time }
         // With replicas, nothing is served before the arbiter has been read: see `serve`.
         guard !log.isReplicated else { return }
         log.now = now
+        // Nothing is forgotten by a clock on which there is no verdict yet.
+        let verdict = log.time
+        if time == nil { log.time.unconfirmedSinceNs = .max }
+        defer { log.time = verdict }
+        setTimesBack(into: &effects)
         pools.finishRecovery(cleanStop: cleanStop, &log, into: &effects)
         for local in 0..<log.shards.count where log.isLocal(log.shards[local].id) {
             domains.startServing(local, cleanStop ? .nothing : .memory, &log, into: &effects)

@@ -47,6 +47,7 @@ extension EdgeNode {
         case .forget(let shard):
             if let local = log.local(shard), replicas?.shards[local].wasSentNothing == true {
                 log.shards[local].hasLostEntries = false
+                domains.forgetLoss(local)
             }
             // One that has just learned an empty shard has nothing to forget, and waits for its disk.
             guard let local = log.local(shard), log.shards[local].sequence > 0,
@@ -56,6 +57,7 @@ extension EdgeNode {
         case .fence(let shard): fence(shard, into: &effects)
         case .restored(let shard, let entries): restore(shard, entries, into: &effects)
         case .lostEntries(let shard): lostEntries(shard, now: now, into: &effects)
+        case .mayHaveLost(let shard): mayHaveLost(shard)
         case .message(let shard, let message, let sender):
             receive(message, shard, sender, now: now, into: &effects)
         case .live(let bytes, let sender): takeLive(bytes, sender, now: now, into: &effects)
@@ -384,10 +386,10 @@ extension EdgeNode {
         for local in 0..<log.shards.count where log.shards[local].isServing { renewLease(local) }
     }
 
-    /// A shard's lease is over when that of any of its grantors is.
+    /// A shard's lease is over when that of any of its grantors is, or while it cannot commit.
     mutating func renewLease(_ local: Int) {
-        guard let known = replicas else { return }
-        var untilNs = UInt64.max
+        var untilNs: UInt64 = isStalled(local) ? 0 : .max
+        guard let known = replicas else { return log.shards[local].leaseUntilNs = untilNs }
         for other in known.shards[local].grantors {
             let node = Int(truncatingIfNeeded: other.node)
             let hasLease =

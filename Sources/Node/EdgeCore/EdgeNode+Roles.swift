@@ -70,6 +70,8 @@ extension EdgeNode {
         _ local: Int, _ lost: LostEntries, into effects: inout EffectBuffer
     ) {
         pools.startServing(local, lost, &log, into: &effects)
+        // Not earlier: after a loss, the pools' first entry leaves out the lost sequences.
+        setTimeBack(local, into: &effects)
         domains.startServing(local, lost, &log, into: &effects)
         log.shards[local].hasLostEntries = false
     }
@@ -183,6 +185,7 @@ extension EdgeNode {
         log.shards[local].sequence = 0
         log.shards[local].stepStart = 0
         log.shards[local].timeMs = 0
+        log.setBacks[local] = nil
         log.shards[local].followers = 0
         log.shards[local].isFenced = false
         log.shards[local].hasLostEntries = false

@@ -48,12 +48,24 @@ extension EdgeNode {
     mutating func lostEntries(_ shard: ShardID, now: Instant, into effects: inout EffectBuffer) {
         guard let local = log.local(shard), !log.shards[local].isServing else { return }
         log.shards[local].hasLostEntries = true
+        domains.expectLoss(local, log)
         guard replicas == nil, log.shards[local].isFenced else { return }
         log.shards[local].isFenced = false
         log.shards[local].isServing = true
-        log.shards[local].leaseUntilNs = .max
+        renewLease(local)
         log.owners[Int(shard)] = UInt16(configuration.node)
         startMachines(local, .everything, into: &effects)
     }
 
+    /// The shard continues with a report that its log may lack entries, and without a quarantine.
+    /// Call it before the shard is served; without replicas, before `finishRecovery`.
+    public mutating func mayHaveLost(_ shard: ShardID) {
+        guard let local = log.local(shard), replicas == nil || !log.shards[local].isServing else {
+            return
+        }
+        domains.expectLoss(local, log)
+    }
+
+    /// The shards served here whose debits wait for an operator.
+    public var suspendedShards: [ShardID] { domains.suspendedShards(log) }
 }

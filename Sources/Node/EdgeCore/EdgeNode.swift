@@ -27,6 +27,11 @@ public struct EdgeNode: ~Copyable {
 
     public var counters: NodeCounters { log.counters }
     public var domainCounters: [DomainCounters] { domains.counters }
+
+    /// See `DomainHost.oldestCreditMs`.
+    public func oldestCreditMs(monotonicMs: Int64) -> Int64 {
+        domains.oldestCreditMs(monotonicMs: monotonicMs)
+    }
     /// The newest cluster protocol that every node speaks.
     public var spoken: UInt16 { log.spoken }
     var placement: Placement { log.placement }
@@ -59,9 +64,13 @@ public struct EdgeNode: ~Copyable {
             pools.noteProtocol(&log, into: &effects)
         }
         if let regions = batch.regions { log.regions = regions }
+        if let streams = batch.stalledStreams { noteStalled(streams) }
+        if let time = batch.time { log.time = time }
         // Before anything is appended: what this step asks to be durable is not durable yet.
         if log.awaitsDurability && batch.isCaughtUp { log.didBecomeDurable() }
+        if log.noteTime() { setTimesBack(into: &effects) }
         if !batch.replicas.isEmpty { takeReplicaInputs(batch, now: now, into: &effects) }
+        domains.recordLosses(&log, into: &effects)
         for node in batch.linked { pools.greet(Int(node), &log, into: &effects) }
         for message in batch.frames {
             if case .outbox(let records) = message {
@@ -122,7 +131,8 @@ public struct EdgeNode: ~Copyable {
         guard owner != Self.noOwner else { return nil }
         let isLeased =
             log.isLocal(shard)
-            && now.monotonicNs < log.shards[placement.localIndex(of: shard)].leaseUntilNs
+            && (!log.isReplicated
+                || now.monotonicNs < log.shards[placement.localIndex(of: shard)].leaseUntilNs)
         return ShardLeader(
             node: owner, epoch: log.isReplicated ? log.epochs[Int(shard)] : 0, isLeased: isLeased)
     }

@@ -6,6 +6,8 @@ public import EdgeTypes
 public struct AuditedJournals {
     /// Every lane, in any order. They are read from their start, possibly again.
     public var sources: [any EntrySource]
+    /// The nodes' own time when they handed over their journals; nil unless all of them were running.
+    public var runningAtMs: UnixMs?
     private var snapshots = ShardSequences()
 
     public init(_ sources: [any EntrySource], snapshots: ShardSequences = ShardSequences()) {

@@ -363,11 +363,13 @@ public struct ReconcilerCycle {
         let waiting = sources.reduce(UInt64(batch.count + unknown)) { $0 &+ $1.backlog() }
         if waiting == 0 {
             laggingSinceMs = nil
-        } else if laggingSinceMs == nil {
-            laggingSinceMs = nowMs
+        } else {
+            laggingSinceMs = min(laggingSinceMs ?? nowMs, nowMs)
         }
+        // An entry that a wrong clock has stamped in the future does not say how long it has waited.
+        let oldestMs = batch.oldestMs.flatMap { $0 <= nowMs ? $0 : nil }
         // What waits unread is younger than what was applied last.
-        let sinceMs = waiting == 0 ? nil : batch.oldestMs ?? laggingSinceMs ?? nowMs
+        let sinceMs = waiting == 0 ? nil : oldestMs ?? laggingSinceMs ?? nowMs
         let lagMs = sinceMs.map { max(0, nowMs - $0) } ?? 0
         publish { status in
             status.lagEntries = waiting

@@ -25,6 +25,7 @@ public final class Reconciler: Sendable {
     private let journaled: @Sendable () -> [(shard: ShardID, sequence: UInt64)]
     private let witness: @Sendable () -> StoreWitness
     private let report: @Sendable (String?) -> Void
+    private let clock: (@Sendable () -> Int64)?
     private let shared = Mutex(Shared())
     private let signal = ReconcilerSignal()
     private let uncounted = UncountedCommits()
@@ -36,6 +37,7 @@ public final class Reconciler: Sendable {
     ///   - committed: how far the shards are committed whose entries are shipped from here, where
     ///     shards may move.
     ///   - journaled: see `ReconcilerCycle`. May block.
+    ///   - nowMs: the node's time; nil for the wall clock.
     ///   - report: is told in that thread why the store does not follow, once for each reason, and nil when
     ///     it does again.
     public init(
@@ -46,8 +48,10 @@ public final class Reconciler: Sendable {
         committed: @escaping @Sendable () -> [(shard: ShardID, sequence: UInt64)] = { [] },
         journaled: @escaping @Sendable () -> [(shard: ShardID, sequence: UInt64)] = { [] },
         witness: @escaping @Sendable () -> StoreWitness = { StoreWitness() },
+        nowMs: (@Sendable () -> Int64)? = nil,
         report: @escaping @Sendable (String?) -> Void = { _ in }
     ) {
+        clock = nowMs
         self.witness = witness
         self.committed = committed
         self.journaled = journaled
@@ -69,7 +73,7 @@ public final class Reconciler: Sendable {
             status.lagMs = max(status.lagMs, Int64(uncountedMs))
         }
         if let sinceMs = status.laggingSinceMs {
-            status.lagMs = max(status.lagMs, Self.nowMs - sinceMs)
+            status.lagMs = max(status.lagMs, self.nowMs - sinceMs)
         }
         return status
     }
@@ -83,7 +87,7 @@ public final class Reconciler: Sendable {
         throw .unreachable("its breaker is open")
     }
 
-    private static var nowMs: Int64 { Int64(Date().timeIntervalSince1970 * 1_000) }
+    private var nowMs: Int64 { clock?() ?? Int64(Date().timeIntervalSince1970 * 1_000) }
 
     /// - Precondition: called once.
     public func start() {
@@ -115,7 +119,7 @@ public final class Reconciler: Sendable {
             if takeRestart() { cycle.restart() }
             let beganMs = ReconcilerSignal.monotonicMs()
             let before = shared.withLock { $0.status.appliedEntries }
-            let turn = uncounted.counting { cycle.step(nowMs: Self.nowMs) }
+            let turn = uncounted.counting { cycle.step(nowMs: self.nowMs) }
             reportChange(&reported)
             switch turn {
             case .more: continue

@@ -10,9 +10,9 @@ final class ReconcilerSignal: Sendable {
     /// When it has tried long enough, in `monotonicMs`; `.max`: it is not to stop.
     /// Signed: in Swift 6.3.1 `Atomic<UInt64>.min` takes `.max` for -1.
     private let stopAtMs = Atomic(Int.max)
-    private let woken = DispatchSemaphore(value: 0)
-    private let stopped = DispatchSemaphore(value: 0)
-    private let ended = DispatchSemaphore(value: 0)
+    private let woken = MonotonicSemaphore()
+    private let stopped = MonotonicSemaphore()
+    private let ended = MonotonicSemaphore()
 
     static func monotonicMs() -> Int { Int(DispatchTime.now().uptimeNanoseconds / 1_000_000) }
 
@@ -60,7 +60,7 @@ final class ReconcilerSignal: Sendable {
         return true
     }
 
-    private static func wait(for semaphore: DispatchSemaphore, _ ms: Int) -> Bool {
+    private static func wait(for semaphore: MonotonicSemaphore, _ ms: Int) -> Bool {
         semaphore.wait(timeout: .now() + .milliseconds(max(0, ms))) == .success
     }
 }

@@ -19,9 +19,9 @@ struct ClusterStatus: AsyncParsableCommand {
             hands. store lag: the age of what a node has committed and the store lacks. Every node \
             is asked for its own, over its admin API; of one that does not answer, --json has no lagMs.
 
-            Exit code 0: every member is alive and linked, every shard has its copies, and none waits \
-            or may have lost entries; 1: otherwise. An open breaker does not change it. A single \
-            node is no cluster, and gives 1.
+            Exit code 0: every member is alive and linked to all others, every shard has its \
+            copies, none waits or may have lost entries, and no clock is wrong; 1: otherwise. An \
+            open breaker does not change it. A single node is no cluster, and gives 1.
             """)
 
     @OptionGroup var options: AdminOptions
@@ -40,21 +40,26 @@ struct ClusterStatus: AsyncParsableCommand {
             members[index]["shardsWaiting"] = lag.waiting
             members[index]["shardsPossiblyLost"] = lag.possiblyLost
             members[index]["breakers"] = try JSONSerialization.jsonObject(with: lag.breakers)
+            members[index]["clock"] = lag.clock?.object
         }
+        let clocks = ClockReading.findings(lags.keys.sorted().compactMap { lags[$0]?.clock })
         let hasShortLogs = lags.values.contains { $0.waiting + $0.possiblyLost > 0 }
         if options.json {
             var document = answer.body as? [String: Any] ?? [:]
             document["nodes"] = members
+            document["clockFindings"] = clocks
             try Self.say(document)
         } else {
             show(answer, members)
+            for line in clocks { Console.say(line) }
             Self.showBreakers(members)
             if hasShortLogs {
                 for line in try await LossSurvey(options.client).shardLines { Console.say(line) }
             }
         }
-        let isWhole = answer.integer("short") ?? 0 == 0
+        let isWhole = answer.integer("short") ?? 0 == 0 && Self.brokenLinks(answer).isEmpty
         if !members.allSatisfy(Self.isWell) || !isWhole || hasShortLogs { throw Exit.failed }
+        if !clocks.isEmpty { throw Exit.failed }
     }
 
     private func showSingleNode() async throws {
@@ -68,11 +73,16 @@ struct ClusterStatus: AsyncParsableCommand {
         let hasShortLogs = ["shardsWaiting", "shardsPossiblyLost"].contains {
             (status.integer($0) ?? 0) > 0
         }
+        member["clock"] = status["clock"]
+        let clocks = ClockReading(status["clock"]).map { ClockReading.findings([$0]) } ?? []
         if options.json {
-            try Self.say(["cluster": NSNull(), "node": name, "nodes": [member]])
+            try Self.say([
+                "cluster": NSNull(), "node": name, "nodes": [member], "clockFindings": clocks,
+            ])
         } else {
             Console.say("\(name) is a single node, and is \(isReady ? "ready" : "not ready")")
             if hasShortLogs { Console.say("some shards wait or may have lost entries") }
+            for line in clocks { Console.say(line) }
             Self.showBreakers([member])
         }
         // Scripts use this exit code to tell a single node from a cluster.
@@ -91,7 +101,16 @@ struct ClusterStatus: AsyncParsableCommand {
     }
 
     static func isWell(_ member: [String: Any]) -> Bool {
-        member["state"] as? String == "alive" && isLinked(member)
+        member["state"] as? String == "alive" && isLinked(member) && !isSidelined(member)
+    }
+
+    private static func isSidelined(_ member: [String: Any]) -> Bool {
+        (member["sidelined"] as? NSNumber)?.intValue == 1
+    }
+
+    /// The names of the two ends of each link.
+    private static func brokenLinks(_ answer: AdminClient.Answer) -> [[String]] {
+        answer["brokenLinks"] as? [[String]] ?? []
     }
 
     private static func isLinked(_ member: [String: Any]) -> Bool {
@@ -109,6 +128,8 @@ struct ClusterStatus: AsyncParsableCommand {
         var possiblyLost: Int64
         /// A JSON array.
         var breakers: Data
+        /// Nil if the node's release does not report it.
+        var clock: ClockReading?
     }
 
     /// By a member's place. Who does not answer soon is missing.
@@ -135,7 +156,7 @@ struct ClusterStatus: AsyncParsableCommand {
                         ms: told.integer("lagMs"), entries: told.integer("lagEntries"),
                         waiting: told.integer("shardsWaiting") ?? 0,
                         possiblyLost: told.integer("shardsPossiblyLost") ?? 0,
-                        breakers: breakers ?? Data("[]".utf8))
+                        breakers: breakers ?? Data("[]".utf8), clock: ClockReading(told["clock"]))
                     return (index, lag)
                 }
             }
@@ -184,6 +205,15 @@ struct ClusterStatus: AsyncParsableCommand {
         func names(_ members: [[String: Any]]) -> String {
             members.compactMap { $0["name"] as? String }.joined(separator: ", ")
         }
+        for ends in Self.brokenLinks(answer) {
+            Console.say(
+                "the link between \(ends.joined(separator: " and ")) is broken although both run: "
+                    + "check firewalls, routes and the MTU")
+        }
+        let sidelined = members.filter(Self.isSidelined)
+        if !sidelined.isEmpty {
+            Console.say("sidelined until their links have worked for a while: \(names(sidelined))")
+        }
         let newest = members.compactMap { ($0["protocol"] as? NSNumber)?.intValue }.max()
         if let spoken = answer.integer("protocol"), let newest, newest > spoken {
             Console.say(
@@ -209,7 +239,7 @@ struct ClusterStatus: AsyncParsableCommand {
             Console.say(
                 "\(unserved) of \(answer.integer("shards") ?? 0) shards cannot be reached from here"
                     + (away.isEmpty ? "" : " (\(names(away)))")
-                    + ": their requests get TRYAGAIN")
+                    + " or cannot commit: their requests get TRYAGAIN")
         }
     }
 }

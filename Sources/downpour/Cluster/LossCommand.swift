@@ -6,7 +6,7 @@ struct LossCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "loss",
         abstract: "Shards that wait for a missing disk, or may have lost entries.",
-        subcommands: [Show.self, Dismiss.self])
+        subcommands: [Show.self, LossRepairCommand.self, Dismiss.self])
 
     struct Show: AsyncParsableCommand {
         static let configuration = CommandConfiguration(
@@ -30,14 +30,17 @@ struct LossCommand: AsyncParsableCommand {
     struct Dismiss: AsyncParsableCommand {
         static let configuration = CommandConfiguration(
             abstract: "Remove the reports of possible losses, once they have been dealt with.",
-            discussion: "Quarantined units stay quarantined: see `downpour pool resolve`.")
+            discussion: """
+                Debits of wallets go on, whether or not `downpour loss repair` has made the books add \
+                up. Quarantined units stay quarantined: see `downpour pool resolve`.
+                """)
 
         @OptionGroup var options: AdminOptions
 
         func run() async throws {
             let survey = try await LossSurvey(options.client)
             var count: Int64 = 0
-            for node in survey.nodes where !node.reports.isEmpty {
+            for node in survey.nodes where !node.reports.isEmpty || !node.suspended.isEmpty {
                 guard node.mayBeChanged else {
                     Console.note(
                         "downpour: the admin token is not sent to \(node.name) without TLS; "

@@ -12,6 +12,8 @@ struct LossSurvey {
         let reports: [[String: Any]]
         /// Waiting shards of which the store has entries that it cannot give back.
         let unrestorable: [Int]
+        /// Served shards whose wallets pay nothing until a repair or a dismissal.
+        let suspended: [Int]
 
         init(_ answer: AdminClient.Answer, _ client: AdminClient, mayBeChanged: Bool) {
             name = answer.string("node") ?? client.base
@@ -19,6 +21,7 @@ struct LossSurvey {
             self.mayBeChanged = mayBeChanged
             waiting = answer["waiting"] as? [[String: Any]] ?? []
             unrestorable = (answer["unrestorable"] as? [NSNumber] ?? []).map(\.intValue)
+            suspended = (answer["debitsWaiting"] as? [NSNumber] ?? []).map(\.intValue)
             reports = answer["possibleLosses"] as? [[String: Any]] ?? []
         }
     }
@@ -50,7 +53,7 @@ struct LossSurvey {
         let list = nodes.map { node -> [String: Any] in
             [
                 "name": node.name, "waiting": node.waiting, "possibleLosses": node.reports,
-                "unrestorable": node.unrestorable,
+                "unrestorable": node.unrestorable, "debitsWaiting": node.suspended,
             ]
         }
         let data = try JSONSerialization.data(
@@ -93,6 +96,12 @@ struct LossSurvey {
             lines.append(
                 "  compare these pools with your payment records, resolve quarantined units "
                     + "(`downpour pool resolve`), then run `downpour loss dismiss`")
+        }
+        let suspended = nodes.flatMap(\.suspended).count
+        if suspended > 0 {
+            lines.append(
+                "wallets on \(suspended) shards pay nothing until `downpour loss repair` or "
+                    + "`downpour loss dismiss`; if you use wallets, repair first")
         }
         return lines
     }

@@ -18,7 +18,8 @@ struct Downpour: AsyncParsableCommand {
             BackupCommand.self, RestoreCommand.self,
             MarketCommand.self,
             DemoCommand.self, LoadCommand.self, SimulateCommand.self,
-            TopologyCommand.self, ClusterCommand.self, LossCommand.self, LoadWorker.self,
+            TopologyCommand.self, ClusterCommand.self, LossCommand.self, ClockCommand.self,
+            LoadWorker.self,
             ManualCommands.self,
         ])
 }

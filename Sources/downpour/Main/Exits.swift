@@ -38,7 +38,7 @@ extension Exit {
         switch error {
         case let error as StoreError: error.exit
         case let error as JournalError: error.exit
-        case is NameTaken: tryLater
+        case is NameTaken, is UnresolvedHost: tryLater
         // Its ports are taken, or the machine has not all its addresses yet.
         case let error as IOError where [EADDRINUSE, EADDRNOTAVAIL].contains(error.errnoCode):
             tryLater
@@ -53,7 +53,7 @@ extension JournalError {
         // The process before may be about to end.
         case .noSpace, .locked: Exit.tryLater
         case .damaged: Exit.badInput
-        case .system: Exit.unreachable
+        case .system, .removed: Exit.unreachable
         case .readOnly, .permissionDenied, .notADirectory, .foreign, .unsupportedFormat:
             Exit.configuration
         }

@@ -36,27 +36,25 @@ struct NodeCommand: AsyncParsableCommand {
     @OptionGroup(title: EventSection.title) var events: SettingFlags<EventSection>
 
     func run() async throws {
-        let options: NodeOptions
+        let environment = ProcessInfo.processInfo.environment
+        let unknown = UnknownVariables.warnings(environment)
+        var options: NodeOptions
         let isCheck: Bool
         do {
-            let environment = ProcessInfo.processInfo.environment
             let settings = try NodeSettings(
                 flags: flags, environment: environment,
                 file: flags["config"] ?? environment["DOWNPOUR_CONFIG"])
             options = try settings.options()
             isCheck = try settings.isCheck()
         } catch let error as SettingError {
-            Console.note("downpour node: \(error)")
-            throw Exit.configuration
+            throw reject(["\(error)"], unknown)
         }
         let problems = options.problems()
-        guard problems.isEmpty else {
-            for problem in problems { Console.note("downpour node: \(problem)") }
-            throw Exit.configuration
-        }
+        guard problems.isEmpty else { throw reject(problems, unknown) }
+        options.unknownVariables = unknown
         if isCheck {
             for note in options.tokenNotes() { Console.note("downpour node: \(note)") }
-            for text in options.secretWarnings() { Console.note("downpour node: warning: \(text)") }
+            warn(unknown + options.secretWarnings())
             Console.say("the configuration is good")
             return
         }
@@ -69,6 +67,17 @@ struct NodeCommand: AsyncParsableCommand {
             Console.note("downpour node: \(error)")
             throw Exit.ofStart(error)
         }
+    }
+
+    /// A misspelt variable is often the reason why a setting is missing.
+    private func reject(_ problems: [String], _ unknownVariables: [String]) -> ExitCode {
+        for problem in problems { Console.note("downpour node: \(problem)") }
+        warn(unknownVariables)
+        return Exit.configuration
+    }
+
+    private func warn(_ warnings: [String]) {
+        for text in warnings { Console.note("downpour node: warning: \(text)") }
     }
 
     private var flags: [String: String] {

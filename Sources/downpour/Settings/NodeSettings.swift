@@ -1,3 +1,4 @@
+import EdgeMachine
 import EdgeReconciler
 import EdgeServer
 import EdgeStores
@@ -279,6 +280,11 @@ struct NodeSettings {
         }
         try take("max-buffered-bytes") {
             options.limits.bufferedBytes = try Self.integer($0, (1 << 20)...(1 << 40))
+        }
+        try take("request-timeout") {
+            let ms = try Self.durationMs($0)
+            guard RequestTimeout.rangeMs.contains(ms) else { throw Complaint("expected 2s to 1h") }
+            options.limits.requestTimeout = RequestTimeout(ms: ms)
         }
         try take("max-connections") {
             options.limits.connections = try Self.integer($0, 1...1_000_000)

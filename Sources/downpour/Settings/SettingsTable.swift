@@ -194,6 +194,10 @@ enum LimitSection: SettingSection {
             "max-buffered-bytes", "n", default: "268435456",
             "Unfinished requests and unread replies of all client connections together."),
         .value(
+            "request-timeout", "duration", default: "`5s`",
+            "The time within which every request [gets a reply](Errors.md#deadlines), `2s` to `1h`."
+        ),
+        .value(
             "io-uring", "auto|off", default: "auto",
             "With `auto`, replies to many clients are written with one system call if the kernel allows it."
         ),

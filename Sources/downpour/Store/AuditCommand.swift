@@ -160,7 +160,11 @@ struct AuditCommand: AsyncParsableCommand {
         let directories = try data.map { journal throws(JournalError) in
             try JournalDirectory(reading: journal.path)
         }
-        return try AuditedJournals(
+        var journals = try AuditedJournals(
             directories, snapshots: data.compactMap(\.remote?.snapshots), marks: marks)
+        // The earliest, so that one clock that is ahead makes no credit old.
+        let times = data.compactMap(\.remote?.nowMs)
+        if times.count == data.count { journals.runningAtMs = times.min() }
+        return journals
     }
 }

@@ -151,6 +151,7 @@ struct ClusterAudit {
         var sums: [String: Int64] = [:]
         var summaries: [String] = []
         var findings: [String] = []
+        var lists: [String: [Any]] = ["walletFaults": [], "awaitedShards": []]
         var isClean = true
         for member in found {
             guard let client = member.client else { continue }
@@ -160,12 +161,14 @@ struct ClusterAudit {
             let report = try AuditCommand.checked(answer, of: client)
             for (key, value) in report.body as? [String: Any] ?? [:] {
                 if let number = value as? NSNumber { sums[key, default: 0] += number.int64Value }
+                if let list = value as? [Any] { lists[key]?.append(contentsOf: list) }
             }
             isClean = isClean && report.integer("clean") == 1
             summaries.append("\(member.name): \(report.string("summary") ?? "")")
             findings += (report["findings"] as? [String] ?? []).map { "\(member.name): \($0)" }
         }
         var document: [String: Any] = sums
+        for (key, list) in lists { document[key] = list }
         document["clean"] = NSNumber(value: isClean)
         document["summary"] = summaries.joined(separator: "\n")
         document["findings"] = findings

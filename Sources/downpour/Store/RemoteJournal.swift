@@ -14,6 +14,8 @@ final class RemoteJournal {
     private(set) var committed: [ShardID: UInt64] = [:]
     /// Up to where the node's snapshots hold each shard.
     private(set) var snapshots = ShardSequences()
+    /// The node's time when the last copy began; nil for a release that does not tell it.
+    private(set) var nowMs: UnixMs?
     private let base: String
 
     /// Whether `--data` names a node's admin API: a URL, or `HOST:PORT` where no directory is.
@@ -60,6 +62,7 @@ final class RemoteJournal {
             Console.note("downpour: \(base) is no journal")
             throw Exit.unreachable
         }
+        nowMs = (document?["now"] as? NSNumber)?.int64Value
         for told in document?["committed"] as? [[NSNumber]] ?? [] where told.count == 2 {
             committed[ShardID(truncating: told[0])] = told[1].uint64Value
         }

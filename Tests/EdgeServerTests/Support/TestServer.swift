@@ -1,3 +1,4 @@
+import EdgeMachine
 import EdgeMemory
 import EdgeServer
 import EdgeTypes
@@ -15,6 +16,8 @@ final class TestServer: Sendable {
     static var settings: ServerShared.Settings {
         var settings = ServerShared.Settings(profile: NodeProfile(name: "n1", version: "9.9.9"))
         settings.acceptsUserHeader = true
+        // A test that wants a deadline to pass runs the sweeps itself.
+        settings.limits.requestTimeout = RequestTimeout(ms: RequestTimeout.rangeMs.upperBound)
         return settings
     }
 

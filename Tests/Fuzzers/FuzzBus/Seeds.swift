@@ -75,7 +75,8 @@ enum Seeds {
             .reply(id: 1, reply, nil), .reply(id: 2, reply, value),
             .entries(9, epoch: 1, first: 2),
             .copy(9, BusCopy(epoch: 1, last: 2, offset: 8, totalBytes: 64)), .beacon(number: 1),
-            .beaconAnswer(number: 1), .ping, .pong,
+            .beaconAnswer(number: 1), .ping, .pong, .probe(padding: 16),
+            .links(LinkReport(nodes: 5, unreached: [1, 3], isSteady: true, isSidelined: false)),
         ]
         messages += payloads.map { .command(id: 3, hops: 1, reserve, $0) }
         messages += frames.map { .frame(9, $0) }

@@ -29,6 +29,10 @@ extension VirtualDisk {
         }
     }
 
+    public func leads(_ path: String, to descriptor: Int32) -> Bool {
+        file(at: path).map { $0 === file(descriptor) } ?? false
+    }
+
     public func remove(_ path: String) -> Int32 {
         guard begin() else { return -EIO }
         guard let (folder, name) = split(path) else { return missing(path) }

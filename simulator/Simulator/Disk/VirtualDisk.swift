@@ -205,7 +205,7 @@ public final class VirtualDisk: FileSystem, @unchecked Sendable {
         return true
     }
 
-    private func file(_ descriptor: Int32, toWrite: Bool = false) -> VirtualFile? {
+    func file(_ descriptor: Int32, toWrite: Bool = false) -> VirtualFile? {
         guard let entry = opened[descriptor], entry.canWrite || !toWrite,
             case .file(let file) = entry.node
         else { return nil }

@@ -19,6 +19,9 @@ final class DomainDriver {
 
     unowned let world: World
     private(set) var workloads: [any DomainWorkload] = []
+    private var dueTimes: DueTimeWorkload?
+    /// Nil in a run without wallets.
+    private(set) var books: BooksOperator?
     /// Counts new primaries.
     var takeovers = 0
     /// By number.
@@ -27,15 +30,20 @@ final class DomainDriver {
 
     init(_ world: World, _ names: [String]) {
         self.world = world
+        if names.contains(WalletWorkload.name) { books = BooksOperator(self) }
         for type in DomainWorkloads.all where names.contains(type.name) {
             workloads.append(type.init(self))
         }
+        dueTimes = world.trueTime.map { DueTimeWorkload(self, $0) }
     }
 
     var nowNs: UInt64 { world.nowNs }
     /// True while clients begin new work.
     var isBusy: Bool { nowNs < max(world.scenario.crowdEndNs, world.scenario.faultsEndNs) }
-    var isFinished: Bool { workloads.allSatisfy(\.isFinished) }
+    var isFinished: Bool {
+        workloads.allSatisfy(\.isFinished) && dueTimes?.isFinished != false
+            && books?.isIdle != false
+    }
 
     func below(_ bound: UInt64) -> UInt64 {
         draws += 1

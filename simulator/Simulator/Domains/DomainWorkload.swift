@@ -51,9 +51,7 @@ public enum DomainWorkloads {
         if scenario.hasWallets, scenario.rooms != nil {
             return "wallets cannot be combined with rooms"
         }
-        let jumps = scenario.allows(.clockForward) || scenario.allows(.clockBack)
-        return domains.contains(TimerWorkload.name) && jumps
-            ? "timers need faults without clockForward and clockBack" : nil
+        return nil
     }
 
     /// The machines of a simulated core. `faulty` names the domain that gets a bug.

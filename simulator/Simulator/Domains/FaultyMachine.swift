@@ -16,6 +16,8 @@ struct FaultyMachine<Inner: ShardStateMachine & ~Copyable>: ShardStateMachine, ~
         case missedGrants
         /// The machine does not learn that an order was paid or refunded.
         case missedOrders
+        /// The command is acknowledged with 0, and not executed.
+        case ignoredCommand(verb: UInt8)
     }
 
     var inner: Inner
@@ -32,6 +34,9 @@ struct FaultyMachine<Inner: ShardStateMachine & ~Copyable>: ShardStateMachine, ~
     var waitingTickets: [Ticket] { inner.waitingTickets }
 
     mutating func execute(_ command: Command, _ step: inout ShardStep) {
+        if defect == .ignoredCommand(verb: command.verb) {
+            return step.reply(command.ticket, .integer(0))
+        }
         distort(&step)
         inner.execute(command, &step)
     }
@@ -45,6 +50,11 @@ struct FaultyMachine<Inner: ShardStateMachine & ~Copyable>: ShardStateMachine, ~
     mutating func roleChanged(to role: ShardRole, _ step: inout ShardStep) {
         distort(&step)
         inner.roleChanged(to: role, &step)
+    }
+
+    mutating func timeWasSetBack(_ step: inout ShardStep) {
+        distort(&step)
+        inner.timeWasSetBack(&step)
     }
 
     mutating func apply(_ record: DomainRecord, _ step: inout ShardStep) -> Bool {

@@ -39,6 +39,17 @@ public enum FaultKind: String, Sendable, CaseIterable, Codable {
     case clockBack
     /// The clocks run fast or slow by `magnitude` parts per million, together with others.
     case clockDrift
+    // With the scenario's key `clocks`. The first four end with a correction of the clock.
+    /// The wall clock is stepped by `magnitude` seconds while the process runs.
+    case wrongClock
+    /// The same, and an operator accepts it.
+    case wrongClockAccepted
+    /// The machine loses power, and comes back with a clock that is off by `magnitude` seconds.
+    case wrongClockAtStart
+    /// The wall clock gains `magnitude` parts per million on the monotonic one.
+    case wallClockDrift
+    /// The machine stands still, and so does its monotonic clock.
+    case suspension
     // Network: a share `magnitude` of messages, or a multiple.
     case requestLoss
     case replyLoss
@@ -66,6 +77,10 @@ public enum FaultKind: String, Sendable, CaseIterable, Codable {
     case busBroken
     /// Messages between it and others take `magnitude` times as long.
     case busSlow
+    /// Long messages to and from the node are dropped. Only `Scenario.halfFailureNs` brings it.
+    case busSmallOnly
+    /// The node drops all packets from node `magnitude`. Likewise.
+    case busOneWay
     // The arbiter.
     /// It refuses everything.
     case arbiterDown
@@ -143,6 +158,8 @@ extension FaultKind {
 
     var isBetweenNodes: Bool { self == .busCut || self == .busBroken || self == .busSlow }
 
+    var isHalfFailure: Bool { self == .busSmallOnly || self == .busOneWay }
+
     var isOfArbiter: Bool {
         switch self {
         case .arbiterDown, .arbiterAnswerLost, .arbiterStalled, .arbiterRestored: true
@@ -172,6 +189,12 @@ extension FaultKind {
     var isWrongDisk: Bool {
         self == .wrongDisk || self == .wrongDiskOfLastMember || self == .wrongDiskAfterBlackout
             || self == .journalCut
+    }
+
+    /// Whether it needs the scenario's key `clocks`.
+    public var isWrongClock: Bool {
+        self == .wrongClock || self == .wrongClockAccepted || self == .wrongClockAtStart
+            || self == .wallClockDrift || self == .suspension
     }
 
     /// Whether it takes all members of some shards.

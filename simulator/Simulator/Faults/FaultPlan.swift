@@ -17,7 +17,7 @@ public struct FaultPlan: Sendable, Hashable, Codable {
             let entity = kind.number
             // What a single node cannot survive ends most of what a run could find.
             let share = kind.isFatalAlone ? inclusion / 8 : inclusion
-            guard random.happens(share, .plan, entity) else { continue }
+            guard kind == .wrongClock || random.happens(share, .plan, entity) else { continue }
             let times = 1 + random.below(scenario.mostFaultsPerKind, .plan, entity, 1)
             for time in 0..<times {
                 faults.append(one(kind, entity << 16 | time, window, scenario, random))
@@ -30,6 +30,8 @@ public struct FaultPlan: Sendable, Hashable, Codable {
             faults.removeLast(faults.count - most)
         }
         faults += rollingUpgrade(window, scenario)
+        faults += outage(window, scenario, random)
+        faults += halfFailures(window, scenario, random)
         faults.sort { ($0.startNs, $0.id) < ($1.startNs, $1.id) }
         return FaultPlan(faults)
     }
@@ -66,6 +68,27 @@ public struct FaultPlan: Sendable, Hashable, Codable {
         }
     }
 
+    /// One half-failure of each kind, each near the start of its half of the window.
+    private static func halfFailures(
+        _ window: Range<UInt64>, _ scenario: Scenario, _ random: RandomSource
+    ) -> [Fault] {
+        guard let lengthNs = scenario.halfFailureNs else { return [] }
+        var kinds: [FaultKind] = [.busSmallOnly, .busOneWay]
+        if random.happens(0.5, .plan, FaultKind.busOneWay.number) { kinds.reverse() }
+        let halfNs = (window.upperBound - window.lowerBound) / 2
+        let nodes = UInt64(scenario.nodes)
+        return kinds.enumerated().map { (turn: Int, kind: FaultKind) -> Fault in
+            let id = kind.number << 16
+            let delayNs = random.below(1_000_000_000, .faultTimes, id)
+            let startNs = window.lowerBound + halfNs * UInt64(turn) + delayNs
+            let node = random.below(nodes, .faultTargets, id)
+            let source = (node + 1 + random.below(nodes - 1, .faultTargets, id, 1)) % nodes
+            return Fault(
+                kind: kind, startNs: startNs, endNs: min(startNs + lengthNs, window.upperBound),
+                node: Int(node), magnitude: kind == .busOneWay ? Double(source) : 1, id: id)
+        }
+    }
+
     /// Names the restarts of an upgrade in draws: no kind of faults has this number.
     private static let upgrade: UInt64 = 1 << 26
 
@@ -86,7 +109,9 @@ public struct FaultPlan: Sendable, Hashable, Codable {
         let longest = Double(length) / 2
         let duration = UInt64(2_000_000 + longest * unit * unit * unit)
         let end = min(start + duration, window.upperBound)
-        let node = Int(random.below(UInt64(scenario.nodes), .faultTargets, id))
+        // All wrong clocks of a run are one machine's.
+        let target = kind.isWrongClock ? FaultKind.wrongClock.number : id
+        let node = Int(random.below(UInt64(scenario.nodes), .faultTargets, target))
         let draw = RandomSource.unit(random.word(.faultTargets, id, 1))
         return Fault(
             kind: kind, startNs: start, endNs: end, node: node,
@@ -100,6 +125,8 @@ public struct FaultPlan: Sendable, Hashable, Codable {
         case .diskStuck: 1_000 + 9_000 * unit
         case .clockForward, .clockBack: 1 + 5_000 * unit * unit
         case .clockDrift: -500 + 1_000 * unit
+        case .wrongClock, .wrongClockAccepted, .wrongClockAtStart: WrongClocks.stepSeconds(unit)
+        case .wallClockDrift: -900_000 + 1_800_000 * unit
         case .requestLoss, .replyLoss, .duplication: 0.02 + 0.4 * unit * unit
         case .reordering: 5 + 200 * unit
         case .bandwidth: 2_000 + 200_000 * unit * unit

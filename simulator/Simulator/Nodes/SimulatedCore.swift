@@ -12,6 +12,8 @@ final class SimulatedCore {
     var batch = RequestBatch(capacity: 64)
     /// What the core was told last that all nodes speak.
     var spoken: UInt16?
+    /// The last verdict on the node's time that the core was given.
+    var time: TimeVerdict?
     var effects = EffectBuffer(capacity: 64)
     let writer: SteppedWriter
     /// Submitted and not yet written.
@@ -29,6 +31,9 @@ final class SimulatedCore {
     var forwardsInFlight = 0
     /// So much waits to be written that no connection is read.
     var isHeldBack = false
+    var stalls = StallWatch()
+    /// A stalled disk ends the wait of clients: their requests are rejected.
+    var holdsClients: Bool { isHeldBack && !stalls.isDiskStalled }
     var unread: [Arrival] = []
 
     /// The server's limits, small enough to be reached by small worlds.

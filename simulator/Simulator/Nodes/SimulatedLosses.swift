@@ -32,6 +32,7 @@ final class SimulatedLosses: LossKeeper {
         case .reported(let report):
             world.probe(report.isAccepted ? .lossAccepted : .lossReported)
             world.shortLogs.reported(world, node, report)
+            world.domains?.books?.reported(report, by: node)
         case .dropped: world.probe(.logDropped)
         case .fileCut: world.probe(.journalCut)
         case .acceptsLoss, .damageRejected, .setAside, .notSaved: break

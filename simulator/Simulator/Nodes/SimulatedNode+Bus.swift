@@ -137,6 +137,10 @@ extension SimulatedNode {
         case .rooms:
             world.rooms?.receive(attached, at: self, core: core)
             return
+        case .probe: return
+        case .links(let report):
+            world.linkChecks?.receive(report, at: self, from: peer)
+            return
         case .ping, .pong, .closing: world.fail("bus", "a message that nobody sends here")
         }
         scheduleTick(core)

@@ -79,8 +79,11 @@ extension SimulatedNode {
         let opening = shell.keeper.update { $0.open(shell.facts, wasClean: wasClean) }
         shell.keeper.save()
         for core in cores {
+            for shard in opening.reported { core.node.mayHaveLost(shard) }
             for shard in opening.fenced { core.node.fence(shard, into: &core.effects) }
-            core.node.finishRecovery(cleanStop: opening.isClean, now: now, into: &core.effects)
+            core.time = verdict
+            core.node.finishRecovery(
+                cleanStop: opening.isClean, now: now, time: verdict, into: &core.effects)
         }
         return opening
     }

@@ -149,7 +149,7 @@ extension SimulatedNode {
     private func tidy(_ directory: JournalDirectory) throws {
         try directory.snapshots.removeOld()
         let beforeMs = now.wallMs - 2_000
-        try directory.compressSegments(sealedBeforeMs: beforeMs)
+        try directory.compressSegments(sealedBeforeMs: beforeMs, nowMs: now.wallMs)
         var stored = ShardSequences()
         for shard in status.watermarks.shards {
             // What a backup lacks is younger than its operator's retention time.
@@ -158,6 +158,7 @@ extension SimulatedNode {
                 store.oldestBackup(of: shard) ?? .max)
         }
         let covered = try directory.snapshots.coveredSequences().lowered(to: stored)
-        try directory.removeSegments(coveredBy: covered, sealedBeforeMs: beforeMs)
+        try directory.removeSegments(
+            coveredBy: covered, sealedBeforeMs: beforeMs, nowMs: now.wallMs)
     }
 }

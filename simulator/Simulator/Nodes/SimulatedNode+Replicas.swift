@@ -77,6 +77,7 @@ extension SimulatedNode {
         guard isRunning, !isHalted else { return }
         scheduleAgent()
         replicas?.agent.seeksCopies = cores[0].node.spoken >= ProtocolVersion.formerCopies
+        replicas?.agent.reportsDiscards = cores[0].node.spoken >= ProtocolVersion.progress
         tickLosses()
         var outputs: [AgentOutput] = []
         replicas?.agent.tick(nowNs: now.monotonicNs, into: &outputs)
@@ -140,8 +141,8 @@ extension SimulatedNode {
     private func execute(_ outputs: [AgentOutput]) {
         for output in outputs {
             switch output {
-            case .beacon(let number, let to): send(.beacon(number: number), 0, to)
-            case .beaconAnswer(let number, let to): send(.beaconAnswer(number: number), 0, to)
+            case .beacon(let number, let to): sendHeartbeat(.beacon(number: number), to)
+            case .beaconAnswer(let number, let to): sendHeartbeat(.beaconAnswer(number: number), to)
             case .send(let shard, let message, let to): send(.replica(shard, message), shard, to)
             case .adopt(let told):
                 if world.mutant == .ownersForgotten {
@@ -168,6 +169,7 @@ extension SimulatedNode {
             case .quarantine(let shard): tell(.lostEntries(shard), shard)
             case .mayHaveLost(let row, let reason, let isAccepted):
                 report(row, reason, isAccepted: isAccepted)
+                if !isAccepted { tell(.mayHaveLost(row.shard), row.shard) }
             case .restore(let shard): losses?.restores.append((shard, nil))
             case .decided(let change, let outcome):
                 tell(.decided(change, outcome), change.next.shard)
@@ -221,6 +223,11 @@ extension SimulatedNode {
 
     private func send(_ message: BusMessage, _ core: Int, _ to: ReplicaID) {
         send(message, core, to, 0)
+    }
+
+    private func sendHeartbeat(_ message: BusMessage, _ to: ReplicaID) {
+        guard let checks = world.linkChecks else { return send(message, 0, to) }
+        if id(ofPeer: Int(to.node)) == to { checks.send(message, from: self, to: Int(to.node)) }
     }
 
     private func peerCores(_ other: ReplicaID) -> Int { world.nodes[Int(other.node)].coreCount }

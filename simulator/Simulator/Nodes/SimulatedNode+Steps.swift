@@ -30,7 +30,7 @@ extension SimulatedNode {
                 UInt64(attempt)))
         let arrival = SimulatedCore.Arrival(
             slot: slot, generation: generations[slot], operation: operation, attempt: attempt)
-        if cores[core].isHeldBack {
+        if cores[core].holdsClients {
             // It waits in the kernel, as long as there is room.
             if cores[core].unread.count < Self.mostBacklog {
                 cores[core].unread.append(arrival)
@@ -52,6 +52,7 @@ extension SimulatedNode {
         let ticket = Ticket(
             core: UInt16(core), generation: arrival.generation, connection: UInt32(slot),
             position: 0)
+        connections[slot]?.started = (ticket, world.nowNs)
         let bytes = world.bytes(of: operation)
         var arguments = RESPArguments()
         let decoded = RESPDecoder().decode(bytes.span.bytes, from: 0, into: &arguments)
@@ -127,6 +128,7 @@ extension SimulatedNode {
         if shell.batch.storageIsFull { world.probe(.steppedWithFullDisk) }
         shell.batch.isCaughtUp = shell.gate.isCaughtUp
         shell.batch.laneEnd = shell.submitted
+        prepareTime(shell)
         shell.node.step(shell.batch, now: now, into: &shell.effects)
         if shell.node.counters.doorRefusals > 0 { world.probe(.refusedAtDoor) }
         shell.batch.removeAll()

@@ -99,6 +99,7 @@ extension SimulatedNode {
             return abort("\(error)")
         }
         if stoppedCleanly { world.probe(.cleanStop) }
+        if let nodeClock { notes.clock = nodeClock.memory }
         loseProcess()
         disk.processCrash()
         state = .down(nil)

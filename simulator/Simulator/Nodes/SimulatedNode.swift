@@ -2,6 +2,7 @@ import EdgeCluster
 import EdgeCore
 import EdgeJournal
 import EdgeLedger
+import EdgeMachine
 import EdgeMemory
 import EdgeReconciler
 import EdgeRecovery
@@ -37,6 +38,9 @@ final class SimulatedNode {
         var operation: Int
         var attempt: Int
         var generation: UInt16
+        /// Nil until a loop has read the request.
+        var started: (ticket: Ticket, atNs: UInt64)?
+        var deadlines = RequestDeadlines()
     }
 
     let index: Int
@@ -45,7 +49,11 @@ final class SimulatedNode {
     let store: StoreModel
     /// Behind the store; nil: there is none.
     let redis: RedisModel?
+    var machineClock: SimulatedClock
+    /// The time by which the node serves, with the machine's monotonic clock.
     var clock: SimulatedClock
+    /// Decides that time. Nil while no process runs, and in a release that follows its wall clock.
+    var nodeClock: NodeClock?
     var state = State.down(nil)
     /// Counts the starts of the process.
     var boot = 0
@@ -78,6 +86,8 @@ final class SimulatedNode {
     var askedStore = BusLedger<AskedStore>()
     /// What came while the process stood still.
     var backlog: [Happening] = []
+    /// When the last pause ended.
+    private(set) var resumedNs: UInt64 = 0
     var maintenance = Maintenance()
     /// Of a world with replicas.
     var replicas: ReplicaShell?
@@ -123,6 +133,7 @@ final class SimulatedNode {
         self.redis = redis
         clock = SimulatedClock(
             baseMs: World.startMs, startsNs: 1 + world.random.below(1 << 40, .clocks, id))
+        machineClock = clock
         let draw = Int(world.random.below(3, .plan, 2_000 + id))
         let asked = world.scenario.segmentBytes
         segmentBytes = asked > 0 ? asked : [16 << 10, 32 << 10, 128 << 10][draw]
@@ -163,6 +174,7 @@ final class SimulatedNode {
             directory = nil
             reconciler = nil
             losses = nil
+            nodeClock = nil
             disk.processCrash()
             state = .down("\(error)")
             world.startRefused(self, "\(error)")
@@ -172,6 +184,7 @@ final class SimulatedNode {
         world.rooms?.started(self)
         if boot > 1 { world.probe(.restarted) }
         for oracle in world.oracles { oracle.restarted(world, self) }
+        world.trueTime?.decides(world, self)
         for core in cores.indices { execute(core) }
         if replicas != nil {
             scheduleAgent()
@@ -187,6 +200,7 @@ final class SimulatedNode {
         scheduleReconciler(afterNs: 0)
         scheduleFollower(afterNs: 0)
         scheduleMaintenance(afterNs: world.scenario.maintenanceNs)
+        scheduleSweep()
         reopen(opening)
     }
 
@@ -263,6 +277,7 @@ final class SimulatedNode {
         }
         recovered = report.sequences
         cores = made.reversed()
+        startClock()
         snapshotted = try directory.snapshots.coveredSequences(keeping: 1)
         openReconciler(directory, number)
         openFollower()
@@ -353,6 +368,7 @@ final class SimulatedNode {
         follower = SimulatedFollower()
         replicas = nil
         losses = nil
+        nodeClock = nil
         backlog = []
         maintenance = Maintenance()
         stop = .none
@@ -379,8 +395,9 @@ final class SimulatedNode {
     }
 
     func resume() {
-        guard case .paused = state else { return }
+        guard case .paused = state, !machineClock.isSuspended else { return }
         state = .running
+        resumedNs = world.nowNs
         let waiting = backlog
         backlog = []
         for happening in waiting { world.schedule(world.nowNs, happening) }

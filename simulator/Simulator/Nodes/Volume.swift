@@ -1,3 +1,4 @@
+import EdgeCluster
 import EdgeJournal
 import EdgeRecovery
 import EdgeTypes
@@ -10,6 +11,8 @@ struct Volume {
     struct Notes {
         /// What a server keeps in `losses.json`.
         var losses = LossFile()
+        /// What a server keeps about its time.
+        var clock: ClockMemory?
 
         // The truth, for the oracle only.
         /// The processes that have run on the directory.

@@ -19,6 +19,8 @@ final class HoldsOracle: Oracle {
     /// When a reservation was first asked for.
     private var askedNs: [Request: UInt64] = [:]
     private let operators: OperatorLog
+    /// The shards whose time was set back. It is never iterated.
+    private var setBack: Set<ShardID> = []
 
     init(_ operators: OperatorLog) { self.operators = operators }
 
@@ -57,6 +59,11 @@ final class HoldsOracle: Oracle {
         let history = world.histories[node]
         let id: OrderID
         switch entry {
+        case .record where entry.setsTimeBack:
+            setBack.insert(header.shard)
+            return
+        case .orderExtended(let extended) where extended.requestHash == 0:
+            return shortened(world, history, header, extended)
         case .orderExpired(let order): id = order
         case .orderCancelled(let order): id = order
         case .orderPaid(let paid) where !paid.late: id = paid.order
@@ -90,11 +97,33 @@ final class HoldsOracle: Oracle {
         }
     }
 
+    /// Only a shard whose time was set back shortens a hold, and leaves it its whole length from now.
+    private func shortened(
+        _ world: World, _ history: NodeHistory, _ header: EntryHeader, _ entry: OrderExtended
+    ) {
+        guard let order = history.live.orders[entry.order],
+            let holdMs = history.live.definitions[order.key.pool]?.holdMs
+        else { return }
+        let addedMs = order.extensions.filter { $0.requestHash != 0 }
+            .reduce(Int64(0)) { $0 + (order.addedMs(by: $1.requestHash) ?? 0) }
+        if setBack.contains(header.shard), order.state == .reserved,
+            entry.expiresMs < order.expiresMs, entry.expiresMs >= header.timeMs + holdMs + addedMs
+        {
+            return
+        }
+        world.fail(
+            name,
+            "order \(entry.order.text): shortened from \(order.expiresMs) to \(entry.expiresMs) "
+                + "at \(header.timeMs)")
+    }
+
     /// Since when the process has run without a break.
     private func ranNs(_ world: World, _ node: Int) -> UInt64 {
         var since = world.histories[node].resumedNs(node)
         for fault in world.plan.faults
-        where fault.node == node && fault.kind == .pause && fault.startNs <= world.nowNs {
+        where fault.node == node && [.pause, .suspension].contains(fault.kind)
+            && fault.startNs <= world.nowNs
+        {
             since = max(since, min(fault.endNs, world.nowNs))
         }
         return since

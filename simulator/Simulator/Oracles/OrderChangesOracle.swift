@@ -27,7 +27,8 @@ final class OrderChangesOracle: Oracle {
         guard world.scenario.followsOrders else { return }
         let id: OrderID
         switch entry {
-        case .orderExtended(let extended): id = extended.order
+        // `HoldsOracle` judges one that shortens a hold.
+        case .orderExtended(let extended) where extended.requestHash != 0: id = extended.order
         case .orderRefunded(let refund): id = refund.order
         default: return
         }
@@ -52,7 +53,7 @@ final class OrderChangesOracle: Oracle {
         _ entry: OrderExtended, _ order: NodeBooks.Order, _ asked: [Operation]
     ) -> String? {
         if order.state != .reserved { return "it has no hold" }
-        if order.extensions.count >= Limits.extensionsPerOrder { return "too many extensions" }
+        if order.extensionCount >= Limits.extensionsPerOrder { return "too many extensions" }
         if order.addedMs(by: entry.requestHash) != nil { return "extended twice by one request" }
         let isAsked = asked.contains {
             $0.kind == .extend && $0.requestHash == entry.requestHash
@@ -148,7 +149,7 @@ final class OrderChangesOracle: Oracle {
 
 extension NodeBooks.Order {
     /// What a request has added to the hold; nil if it has not been applied.
-    fileprivate func addedMs(by requestHash: UInt64) -> Int64? {
+    func addedMs(by requestHash: UInt64) -> Int64? {
         extensions.firstIndex { $0.requestHash == requestHash }.map { index in
             extensions[index].expiresMs
                 - (index == 0 ? firstExpiresMs : extensions[index - 1].expiresMs)

@@ -125,7 +125,7 @@ final class RefusalsOracle: Oracle {
         case "FULL":
             let states = world.histories[operation.node].order(operation.order, since: sentNs)
             if operation.kind == .extend,
-                states.contains(where: { $0.extensions.count == Limits.extensionsPerOrder })
+                states.contains(where: { $0.extensionCount == Limits.extensionsPerOrder })
             {
                 world.probe(.extendedTooOften)
                 return true

@@ -53,6 +53,8 @@ final class ShortLogsOracle: Oracle {
     var isDiskSuspect = false
     /// True once acknowledged entries are gone.
     private(set) var hasLostEntries = false
+    /// True once such entries are gone without a report.
+    private(set) var hasUnnoticedLoss = false
     /// True once more is gone than a quarantine makes up for: entries that other shards have acted on,
     /// or entries of a shard that was served again without a quarantine of all its pools.
     private(set) var hasLostMore = false
@@ -190,6 +192,7 @@ final class ShortLogsOracle: Oracle {
         world.note("shard \(shard) loses \(gone.map(\.entry)), and gains \(frames.count - kept)")
         world.probe(.entriesLost)
         hasLostEntries = true
+        if !state.isReported { hasUnnoticedLoss = true }
         let isInStore = gone.contains { $0.header.sequence <= history.stored(shard) }
         if !state.isQuarantined || isInStore || kept < frames.count
             || gone.contains(where: { !Self.isLocal($0.entry) })

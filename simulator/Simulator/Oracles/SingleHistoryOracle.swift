@@ -1,8 +1,8 @@
 import EdgeTypes
 
 /// A shard has one history: its sequences have no gaps, what was committed never changes, and
-/// every entry follows from those before. Its time is the later of the entry before and the wall
-/// clock.
+/// every entry follows from those before. Its time is the later of the entry before and the node's
+/// time. Only `TimeSetBack.record` lowers it, to the node's time or to the floor of the node's verdict.
 final class SingleHistoryOracle: Oracle {
     let name = "single history"
 
@@ -20,7 +20,13 @@ final class SingleHistoryOracle: Oracle {
     func wrote(_ world: World, _ node: Int, _ header: EntryHeader, _ entry: Entry) {
         let before = world.histories[node].live.timesMs[Int(header.shard)]
         let wallMs = world.nodes[node].now.wallMs
-        if header.timeMs != max(before, wallMs) {
+        let floorMs = world.nodes[node].verdict?.floorMs ?? .max
+        let isRight =
+            entry.setsTimeBack
+            ? header.timeMs == max(wallMs, floorMs)
+                && header.timeMs < before - TimeVerdict.toleranceMs
+            : header.timeMs == max(before, wallMs)
+        if !isRight {
             world.fail(
                 name,
                 "node \(node), shard \(header.shard), sequence \(header.sequence): at "

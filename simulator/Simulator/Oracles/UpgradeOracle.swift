@@ -15,6 +15,8 @@ final class UpgradeOracle: Oracle {
 
     private static func version(of entry: Entry) -> UInt16? {
         switch entry {
+        case .record where entry.setsTimeBack: ProtocolVersion.clocks
+        case .orderExtended(let extended) where extended.requestHash == 0: ProtocolVersion.clocks
         case .record: ProtocolVersion.envelopes
         case .stockWithdrawn, .orderExtended: ProtocolVersion.wallets
         case .poolControlled(_, let control, _, _, _) where control.offer != nil:

@@ -106,6 +106,7 @@ public struct RunBundle: Sendable, Codable {
         if let problem = scenario.topology?.problem(scenario) { return "topology: \(problem)" }
         if let problem = DomainWorkloads.problem(scenario) { return problem }
         if let problem = scenario.rooms?.problem(scenario) { return problem }
+        if let problem = scenario.clocks?.problem(scenario) { return problem }
         guard users.allSatisfy({ $0 >= 0 && $0 < 1 << 32 }) else { return "a user is no number" }
         for fault in plan.faults {
             guard (0..<scenario.nodes).contains(fault.node), fault.startNs <= fault.endNs,

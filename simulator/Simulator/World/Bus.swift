@@ -127,10 +127,12 @@ extension World {
         // Whoever starts calls.
         if nodes[a].isDown || nodes[b].isDown || bus.isUp(a, b) { return }
         guard nodes[a].isRunning, nodes[b].isRunning, !nodes[a].isHalted, !nodes[b].isHalted,
-            bus.passes(a, b)
+            bus.passes(a, b), linkChecks?.connects(a, b) != false
         else { return retryLink(a, b) }
         bus.up(a, b)
         probe(.linked)
+        linkChecks?.heard(a, at: nodes[b])
+        linkChecks?.heard(b, at: nodes[a])
         nodes[a].linked(b)
         nodes[b].linked(a)
     }
@@ -163,6 +165,7 @@ extension World {
         isNews: (UInt64) -> Bool = { _ in true }
     ) {
         guard bus.isUp(node.index, other), !bus.isDoomed(node.index, other) else { return }
+        guard linkChecks?.delivers(bytes.count, node.index, other) != false else { return }
         let to = Happening.Place(node: other, boot: nodes[other].boot, core: place)
         let arrivalNs = bus.arrivalNs(node.index, core, other, nowNs: nowNs)
         if arrivalNs - nowNs >= Bus.slowestNs {
@@ -182,6 +185,7 @@ extension World {
             return loseLink(from, to.node, generation)
         }
         guard !bus.isDoomed(from, to.node), let node = alive(to.node, to.boot) else { return }
+        linkChecks?.heard(from, at: node)
         node.receive(from, to.core, bytes)
     }
 

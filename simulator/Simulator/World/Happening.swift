@@ -59,8 +59,14 @@ enum Happening {
     /// Consumers of events, and operators, come to a Redis.
     case consume(server: Int)
     case rooms(RoomStep)
+    /// A node, or `DeadlineOracle`, looks for requests that are out of time.
+    case sweep(() -> Void)
+    /// A witness's message, an operator's `clock accept`, or a look of `TrueTimeOracle`.
+    case clocks(() -> Void)
     /// A step of a domain's client.
     case domains(() -> Void)
+    /// A step of `LinkChecks` or of its oracle.
+    case links(node: Int, () -> Void)
 
     /// A core in one life of its process.
     struct Place {
@@ -115,6 +121,9 @@ enum Happening {
         case .leaves(let node, let boot): return pack(33, node, boot)
         case .rooms(let step): return pack(34, step.subject, step.name.utf8CodeUnitCount)
         case .domains: return pack(36, 0)
+        case .clocks: return pack(57, 0)
+        case .sweep: return pack(56, 0)
+        case .links(let node, _): return pack(45, node)
         case .wrongDisk(let fault, let step): return pack(35, fault, step.rawValue)
         case .resend(let place): return pack(20, place.node, place.boot, place.core)
         }
@@ -157,6 +166,9 @@ enum Happening {
         case .restart(let node, _): "restart of \(node)"
         case .rooms(let step): "\(step.name) (\(step.subject))"
         case .domains: "a step of a domain's client"
+        case .links(let node, _): "links of \(node)"
+        case .clocks: "a step about clocks"
+        case .sweep: "a sweep of requests"
         case .progress: "progress?"
         case .decideMove: "another topology is applied"
         case .follow(let node, _): "follower of \(node)"

@@ -47,6 +47,8 @@ extension NodeBooks.Order {
     }
 
     var expiresMs: UnixMs { extensions.last?.expiresMs ?? firstExpiresMs }
+    /// Without the entries that shorten the hold after the shard's time was set back.
+    var extensionCount: Int { extensions.count { $0.requestHash != 0 } }
     var totalFen: Fen { priceFen * quantity }
     var refundedFen: Fen { returnedFen(of: nil) }
     var restocked: Int64 { refunds.reduce(0) { $0 + $1.restock } }

@@ -39,6 +39,7 @@ struct NodeBooks {
 
     struct Slice {
         var control: PoolControl
+        var shard: ShardID = 0
         var totals = SliceTotals()
         /// What all its packets amount to.
         var creditedFen: Fen = 0
@@ -144,6 +145,15 @@ struct NodeBooks {
             .orderExtended,
             .orderRefunded, .paymentRefused:
             applyOrder(entry, ns: ns)
+        case .record where entry.setsTimeBack:
+            // What happened at a time that is still to come is at least as old as this entry.
+            slices = slices.mapValues { slice in
+                guard slice.shard == header.shard else { return slice }
+                var slice = slice
+                slice.sealedMs = min(slice.sealedMs, header.timeMs)
+                slice.touchedMs = min(slice.touchedMs, header.timeMs)
+                return slice
+            }
         case .orderNumbersSkipped, .record: break
         case .poolCreated, .poolControlled, .poolFunded, .stockWithdrawn, .poolLeased,
             .poolTookBack, .poolClosed,
@@ -263,7 +273,8 @@ struct NodeBooks {
         case .sliceOpened(let definition, let slice, let control):
             let key = SliceKey(pool: learn(definition), slice: slice)
             if slices[key] == nil {
-                slices[key] = Slice(control: control, firstEntry: header.sequence)
+                slices[key] = Slice(
+                    control: control, shard: header.shard, firstEntry: header.sequence)
             }
             touched.slice = key
         case .sliceControlled(let pool, let slice, let control):

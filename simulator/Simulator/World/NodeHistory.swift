@@ -52,7 +52,6 @@ final class NodeHistory {
     private var homes: [PoolKey: Timeline<NodeBooks.Home>] = [:]
     private var slices: [NodeBooks.SliceKey: Timeline<NodeBooks.Slice>] = [:]
     private var units: [NodeBooks.UserKey: Timeline<Int64>] = [:]
-    /// Empty unless the scenario follows orders.
     private var orders: [OrderID: Timeline<NodeBooks.Order>] = [:]
     private var timesMs: [Timeline<UnixMs>]
     /// When operators' decisions about a pool were journaled, and slices put out of play and back
@@ -183,7 +182,7 @@ final class NodeHistory {
         if let key = live.touched.home { markHome(key) }
         if let key = live.touched.slice { markSlice(key) }
         if let key = live.touched.user { markUser(key) }
-        if let key = live.touched.order, world.scenario.followsOrders { markOrder(key) }
+        if let key = live.touched.order { markOrder(key) }
         noteDecisions(entry)
         guard case .claim(let claim) = entry else { return }
         let key = NodeBooks.UserKey(pool: claim.pool, user: claim.simulatedUser)

@@ -1,4 +1,5 @@
 import EdgeCluster
+import EdgeMachine
 import EdgeTypes
 
 /// What a run simulates: sizes, times and which faults may come. Everything else follows from it
@@ -39,6 +40,8 @@ public struct Scenario: Sendable, Hashable, Codable {
     public var absenceNs: UInt64 = 0
     /// Likewise closed SKUs.
     public var archiveOrdersAfterNs: UInt64 = 0
+    /// How long each of two half-failures of links lasts; nil if there are none. Of replicas only.
+    public var halfFailureNs: UInt64?
     /// Most rains have one slice; they are packed after every step, and retire when archived.
     public var retiresRains = false
     var isArchiving: Bool { archiveAfterNs > 0 || archiveOrdersAfterNs > 0 }
@@ -68,20 +71,31 @@ public struct Scenario: Sendable, Hashable, Codable {
     public var topology: ScenarioTopology?
     /// What clients send besides their usual requests.
     public var extras: [Extra]?
+    /// Nodes reply to every request of the pools' clients within this time; nil: they have no limit.
+    public var requestTimeoutMs: Int64?
+    var requestTimeout: RequestTimeout? { requestTimeoutMs.map { RequestTimeout(ms: $0) } }
+    /// For so long the arbiter and one node are both down; nil: there is no such outage.
+    public var outageNs: UInt64?
     /// Nil if the run has no rooms.
     public var rooms: RoomWorkload?
     /// The domains whose workloads run beside the pools: see `DomainWorkloads`.
     public var domains: [String]?
+    /// Nil if the run has no wrong clocks beyond small steps and drift.
+    public var clocks: WrongClocks?
     var hasWallets: Bool { domains?.contains(WalletWorkload.name) ?? false }
 
     public init() {}
 
     /// Whether faults of a kind may come.
     public func allows(_ kind: FaultKind) -> Bool {
+        if kind.isHalfFailure { return false }
         if kind.isBetweenNodes || kind == .blackout, !isCluster { return false }
         if kind.isOfArbiter || kind == .shardPowerLoss, replicas == 1 { return false }
         if kind.isWrongDisk, replicas == 1 { return false }
         if kind.isOfRedis, !hasRedis { return false }
+        if kind.isWrongClock, clocks == nil { return false }
+        // These steps are never corrected, so the run could not be judged by the true time.
+        if kind == .clockForward || kind == .clockBack, clocks != nil { return false }
         // What a node cannot recover from by itself would end the whole cluster's run.
         if kind.isFatalAlone, isCluster { return false }
         if kind == .storeRestored, replicas > 1 { return false }

@@ -1,7 +1,7 @@
 import EdgeTypes
 
 /// The two clocks of a machine, as functions of virtual time: they drift together, and the wall
-/// clock may be set. What they showed at any time before can be asked for.
+/// clock may be set or slewed. What they showed at any time before can be asked for.
 struct SimulatedClock {
     /// From one change of rate or setting to the next.
     private struct Span {
@@ -11,8 +11,20 @@ struct SimulatedClock {
         /// Parts per million that it runs fast.
         var driftPpm: Double = 0
         var offsetMs: Int64 = 0
+        /// Parts per million that the wall clock gains on the monotonic one.
+        var slewPpm: Double = 0
+        /// The monotonic clock stands still, and the wall clock goes on.
+        var isSuspended = false
+        var isFrozen = false
+        /// The part of `offsetMs` that earlier suspensions have added.
+        var suspendedMs: Int64 = 0
+
+        func offsetMs(at nowNs: UInt64) -> Int64 {
+            offsetMs + Int64(Double(nowNs - sinceNs) * (isSuspended ? 1e6 : slewPpm) / 1e12)
+        }
 
         func monotonicNs(_ nowNs: UInt64) -> UInt64 {
+            if isSuspended || isFrozen { return localNs }
             let passed = nowNs - sinceNs
             let drift = Int64(Double(passed) * driftPpm / 1_000_000)
             return localNs &+ UInt64(Int64(passed) + drift)
@@ -32,6 +44,16 @@ struct SimulatedClock {
 
     private var current: Span { spans[spans.count - 1] }
 
+    var isSuspended: Bool { current.isSuspended }
+
+    /// What all steps and slews add up to.
+    func errorMs(at nowNs: UInt64) -> Int64 { current.offsetMs(at: nowNs) - suspendedMs(nowNs) }
+
+    private func suspendedMs(_ nowNs: UInt64) -> Int64 {
+        current.suspendedMs
+            + (current.isSuspended ? current.offsetMs(at: nowNs) - current.offsetMs : 0)
+    }
+
     /// What the clocks show now.
     ///
     /// - Precondition: nothing was set after `nowNs`.
@@ -41,21 +63,32 @@ struct SimulatedClock {
     }
 
     private func wallMs(_ span: Span, _ ns: UInt64) -> UnixMs {
-        baseMs + Int64((span.monotonicNs(ns) - startsNs) / 1_000_000) + span.offsetMs
+        baseMs + Int64((span.monotonicNs(ns) - startsNs) / 1_000_000) + span.offsetMs(at: ns)
     }
 
-    mutating func drift(_ ppm: Double, at nowNs: UInt64) {
-        spans.append(
-            Span(
-                sinceNs: nowNs, localNs: current.monotonicNs(nowNs), driftPpm: ppm,
-                offsetMs: current.offsetMs))
+    mutating func drift(_ ppm: Double, at nowNs: UInt64) { change(at: nowNs) { $0.driftPpm = ppm } }
+
+    mutating func step(_ ms: Int64, at nowNs: UInt64) { change(at: nowNs) { $0.offsetMs += ms } }
+
+    mutating func slew(_ ppm: Double, at nowNs: UInt64) { change(at: nowNs) { $0.slewPpm = ppm } }
+
+    mutating func setSuspended(_ isSuspended: Bool, at nowNs: UInt64) {
+        change(at: nowNs) { $0.isSuspended = isSuspended }
     }
 
-    mutating func step(_ ms: Int64, at nowNs: UInt64) {
-        spans.append(
-            Span(
-                sinceNs: nowNs, localNs: current.monotonicNs(nowNs), driftPpm: current.driftPpm,
-                offsetMs: current.offsetMs + ms))
+    /// Stops both clocks, or starts them again.
+    mutating func setFrozen(_ isFrozen: Bool, at nowNs: UInt64) {
+        change(at: nowNs) { $0.isFrozen = isFrozen }
+    }
+
+    private mutating func change(at nowNs: UInt64, _ edit: (inout Span) -> Void) {
+        var next = current
+        next.sinceNs = nowNs
+        next.localNs = current.monotonicNs(nowNs)
+        next.offsetMs = current.offsetMs(at: nowNs)
+        next.suspendedMs = suspendedMs(nowNs)
+        edit(&next)
+        spans.append(next)
     }
 
     // MARK: Looking back

@@ -49,17 +49,24 @@ extension World {
             shortLogs.isDiskSuspect = true
             node.disk.faults.misdirectsBy = 4_096
         case .pause: node.pause()
-        case .clockForward: node.clock.step(Int64(fault.magnitude), at: nowNs)
+        case .clockForward:
+            node.machineClock.step(Int64(fault.magnitude), at: nowNs)
+            node.observeClock()
         case .clockBack:
-            node.clock.step(-Int64(fault.magnitude), at: nowNs)
+            node.machineClock.step(-Int64(fault.magnitude), at: nowNs)
+            node.observeClock()
             probe(.clockWentBack)
-        case .clockDrift: node.clock.drift(driftPpm(node), at: nowNs)
+        case .clockDrift: drift(node)
+        case .wrongClock, .wrongClockAccepted, .wrongClockAtStart, .wallClockDrift, .suspension:
+            beginWrongClock(fault)
         case .arbiterDown: arbiter.isDown = true
         case .arbiterAnswerLost: arbiter.losesAnswers = true
         case .arbiterStalled:
             arbiter.stalledUntilNs = max(arbiter.stalledUntilNs, fault.endNs)
         case .arbiterRestored: arbiter.backUp(fault.id)
         case .busCut: bus.cut(node.index)
+        // `LinkChecks` looks at the active faults.
+        case .busSmallOnly, .busOneWay: break
         case .busBroken: breakLinks(of: node.index, afterNs: 0)
         case .busSlow: bus.slow(node.index, by: fault.magnitude)
         case .brokenConnections: node.breakConnections()
@@ -116,8 +123,11 @@ extension World {
         case .arbiterAnswerLost: arbiter.losesAnswers = isActive(.arbiterAnswerLost)
         case .arbiterRestored: restoreArbiter(fault)
         case .busCut: bus.mend(node.index)
+        case .busSmallOnly, .busOneWay: break
         case .busSlow: if !isActive(.busSlow, node) { bus.slow(node.index, by: 1) }
-        case .clockDrift: node.clock.drift(driftPpm(node), at: nowNs)
+        case .clockDrift: drift(node)
+        case .wrongClock, .wrongClockAccepted, .wrongClockAtStart, .wallClockDrift, .suspension:
+            endWrongClock(fault)
         case .storeDown: node.store.faults.isDown = isActive(.storeDown, node.store)
         case .storeCommitLost:
             node.store.faults.losesAnswers = isActive(.storeCommitLost, node.store)
@@ -164,6 +174,11 @@ extension World {
         }
     }
 
+    private func drift(_ node: SimulatedNode) {
+        node.machineClock.drift(driftPpm(node), at: nowNs)
+        node.clock.drift(driftPpm(node), at: nowNs)
+    }
+
     /// All drifts that are active, together.
     private func driftPpm(_ node: SimulatedNode) -> Double {
         plan.faults.indices.reduce(0) { sum, index in
@@ -177,7 +192,7 @@ extension World {
         plan.faults.indices.contains { active[$0] && plan.faults[$0].kind == kind }
     }
 
-    private func isActive(_ kind: FaultKind, _ node: SimulatedNode) -> Bool {
+    func isActive(_ kind: FaultKind, _ node: SimulatedNode) -> Bool {
         plan.faults.indices.contains {
             active[$0] && plan.faults[$0].kind == kind && plan.faults[$0].node == node.index
         }

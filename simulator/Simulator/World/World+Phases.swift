@@ -7,7 +7,7 @@ extension World {
     /// Looks whether the run may go on to its next phase; at the end, asks every oracle.
     func advance() {
         schedule(nowNs + 250_000_000, .progress)
-        if waitsForBrokenPool {
+        if waitsForBrokenPool, domains?.books?.close() ?? true {
             probe(.poolBroken)
             return enter(.over)
         }

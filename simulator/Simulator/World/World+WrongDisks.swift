@@ -82,6 +82,7 @@ extension World {
     /// The oracles whose guarantees do not depend on the shards of a pool agreeing with each other.
     private static let everHolding: Set = [
         "short logs", "single history", "bounds", "protocol", "restart", "liveness",
+        RepairOracle.name,
     ]
 
     /// Whether an oracle's guarantee has gone with entries that were lost on a wrong disk.

@@ -28,6 +28,10 @@ public final class World {
     public var walletDefect: WalletDefect?
     /// A bug to wrap around every core's pools. Set it before `run`.
     public var poolDefect: PoolDefect?
+    /// A bug in every node's deadlines. Set it before `run`.
+    public var deadlineDefect: DeadlineDefect?
+    /// The requests that have run out of time.
+    public internal(set) var requestTimeouts = 0
     /// A bug to wrap around every room core. Set it before `run`.
     public var roomDefect: RoomDefect?
     /// Nil if the scenario has no rooms.
@@ -40,6 +44,9 @@ public final class World {
     let oracles: [any Oracle]
     var network: Network
     var bus: Bus
+    /// Nil unless the scenario has half-failures.
+    var linkChecks: LinkChecks?
+    private var progressOracle: ProgressOracle?
     var arbiter: ArbiterModel
     /// To another topology, in mid-run.
     var move: TopologyMove?
@@ -58,6 +65,12 @@ public final class World {
     var wrongDisks: [Int: WrongDisk] = [:]
     /// One of `oracles`.
     let shortLogs: ShortLogsOracle
+    /// One of `oracles`, if the scenario has wrong clocks.
+    let trueTime: TrueTimeOracle?
+    /// A bug in the way that nodes keep time. Set it before `run`.
+    public var clockDefect: ClockDefect?
+    /// The number of the next tick of the nodes' clocks.
+    var clockTicks: UInt64 = 0
     let waitingWallets = WaitingWallets()
     /// Nodes believe their disks: a bug for the oracle to find. Set it before `run`.
     public var withholdsEvidence = false
@@ -134,7 +147,11 @@ public final class World {
         struck = active
         let shortLogs = ShortLogsOracle(shards: scenario.shards)
         self.shortLogs = shortLogs
-        oracles = Oracles.all() + [shortLogs]
+        let trueTime = scenario.clocks.map { _ in TrueTimeOracle(nodes: scenario.nodes) }
+        self.trueTime = trueTime
+        var oracles = Oracles.all() + [shortLogs]
+        if let trueTime { oracles.append(trueTime) }
+        self.oracles = oracles
         for node in 0..<scenario.nodes {
             let isAlone = !scenario.isCluster || node == 0
             nodes.append(
@@ -155,6 +172,10 @@ public final class World {
         }
         if let topology = scenario.topology, let wanted = topology.move {
             move = TopologyMove(from: topology.members, to: wanted.members)
+        }
+        if scenario.halfFailureNs != nil {
+            linkChecks = LinkChecks(self)
+            progressOracle = ProgressOracle(self)
         }
         clients = Clients(world: self, users: users ?? Array(0..<scenario.users))
         // Gifts need room cores that open their rooms, but no viewers.
@@ -185,9 +206,15 @@ public final class World {
             schedule(fault.endNs, .faultEnds(index))
         }
         clients.start()
+        DeadlineOracle.watch(self)
+        linkChecks?.start()
+        progressOracle?.start()
         if scenario.rooms != nil { rooms?.start() }
-        // Rooms reach the pools through a driver too.
-        domains = (scenario.domains ?? (rooms == nil ? nil : [])).map { DomainDriver(self, $0) }
+        // Rooms and the client of due times use a driver too.
+        if scenario.domains != nil || rooms != nil || trueTime != nil {
+            domains = DomainDriver(self, scenario.domains ?? [])
+        }
+        trueTime?.watch(self)
         for consumer in consumers { consumer.start() }
         if let wanted = scenario.topology?.move { schedule(wanted.atNs, .decideMove) }
         schedule(scenario.crowdEndNs, .progress)
@@ -200,6 +227,7 @@ public final class World {
             happenings[slot] = nil
             freeHappenings.append(Int32(slot))
             note(happening)
+            tickClocks()
             handle(happening)
             if events - lastProgressEvents > mostIdleEvents {
                 fail("liveness", "\(mostIdleEvents) events bring nothing", kind: .liveness)
@@ -293,12 +321,13 @@ public final class World {
         case .wrongDisk(let fault, let step): continueWrongDisk(fault, step)
         case .restart(let node, let stops): restart(nodes[node], stops)
         case .progress: advance()
+        case .sweep(let action), .clocks(let action): action()
         case .decideMove: decideMove()
         case .follow(let node, let boot): alive(node, boot)?.follow()
         case .redisCommand(let server, let number):
             nodes[server].redis?.executeLate(number)
         case .consume(let server): consumers(of: server)?.turn()
-        case .domains(let action): action()
+        case .domains(let action), .links(_, let action): action()
         case .rooms(let step): if rooms?.isFinished == false { step.action() }
         }
     }

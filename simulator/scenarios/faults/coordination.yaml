@@ -13,4 +13,4 @@ crowd: 18s
 patience: 120s
 snapshots: 2500ms
 domains: [locks, timers, rates]
-faults: {from: 1ms, until: 20s, most: 3, without: [clockForward, clockBack]}
+faults: {from: 1ms, until: 20s, most: 3}

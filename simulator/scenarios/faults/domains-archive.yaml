@@ -15,4 +15,4 @@ snapshots: 700ms
 archive: 400ms
 archive-orders: 300ms
 domains: [wallets, locks, timers]
-faults: {from: 1ms, until: 14s, most: 2, without: [clockForward, clockBack]}
+faults: {from: 1ms, until: 14s, most: 2}

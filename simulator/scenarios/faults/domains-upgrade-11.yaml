@@ -15,4 +15,4 @@ patience: 120s
 snapshots: 2500ms
 upgrade: 11
 domains: [wallets, locks, timers]
-faults: {from: 500ms, until: 16s, most: 2, without: [clockForward, clockBack]}
+faults: {from: 500ms, until: 16s, most: 2}

@@ -14,4 +14,4 @@ patience: 120s
 snapshots: 2500ms
 upgrade: 16
 domains: [wallets, locks, timers]
-faults: {from: 1ms, until: 16s, most: 2, without: [clockForward, clockBack]}
+faults: {from: 1ms, until: 16s, most: 2}

@@ -12,4 +12,4 @@ opens: 1s
 crowd: 12s
 domains: [locks, timers, rates]
 extras: [interventions]
-faults: {from: 1ms, until: 14s, most: 3, without: [clockForward, clockBack]}
+faults: {from: 1ms, until: 14s, most: 3}

@@ -48,6 +48,21 @@ tests:
           - exp_labels: {severity: warning, job: downpour, node: n3}
             exp_annotations: {summary: "Some nodes cannot reach n3."}
 
+  - name: DownpourLinkBroken
+    interval: 30s
+    input_series:
+      - series: 'downpour_member_link_broken{job="other",instance="n1",node="n3"}'
+        values: 0x30
+      - series: 'downpour_member_link_broken{job="downpour",instance="n2",node="n3"}'
+        values: 1x30
+    alert_rule_test:
+      - {alertname: DownpourLinkBroken, eval_time: 45s, exp_alerts: []}
+      - alertname: DownpourLinkBroken
+        eval_time: 3m
+        exp_alerts:
+          - exp_labels: {severity: warning, job: downpour, instance: n2, node: n3}
+            exp_annotations: {summary: "The link from n2 to n3 carries no data."}
+
   - name: DownpourShardsShort
     interval: 30s
     input_series:
@@ -62,6 +77,36 @@ tests:
         exp_alerts:
           - exp_labels: {severity: warning, job: downpour}
             exp_annotations: {summary: "Some shards have too few copies."}
+
+  - name: DownpourShardsUnserved
+    interval: 30s
+    input_series:
+      - series: 'downpour_unserved_shards{job="other",instance="n1"}'
+        values: 0x30
+      - series: 'downpour_unserved_shards{job="downpour",instance="n2"}'
+        values: 43x30
+    alert_rule_test:
+      - {alertname: DownpourShardsUnserved, eval_time: 45s, exp_alerts: []}
+      - alertname: DownpourShardsUnserved
+        eval_time: 3m
+        exp_alerts:
+          - exp_labels: {severity: critical, job: downpour}
+            exp_annotations: {summary: "Some shards are not served."}
+
+  - name: DownpourRequestsTimeOut
+    interval: 30s
+    input_series:
+      - series: 'downpour_request_timeouts_total{job="other",instance="n1",listener="client"}'
+        values: 7x30
+      - series: 'downpour_request_timeouts_total{job="downpour",instance="n2",listener="client"}'
+        values: 0x4 28x25
+    alert_rule_test:
+      - {alertname: DownpourRequestsTimeOut, eval_time: 2m, exp_alerts: []}
+      - alertname: DownpourRequestsTimeOut
+        eval_time: 4m
+        exp_alerts:
+          - exp_labels: {severity: warning, job: downpour, instance: n2}
+            exp_annotations: {summary: "Requests to n2 run out of time."}
 
   - name: DownpourShardsWaiting
     interval: 30s
@@ -91,6 +136,66 @@ tests:
         exp_alerts:
           - exp_labels: {severity: critical, job: downpour, instance: n2}
             exp_annotations: {summary: "n2 may have lost acknowledged entries."}
+
+  - name: DownpourClockWrong
+    interval: 30s
+    input_series:
+      - series: 'downpour_clock_offset_seconds{job="other",instance="n1"}'
+        values: 1.5x30
+      - series: 'downpour_clock_offset_seconds{job="downpour",instance="n2"}'
+        values: -28800x30
+    alert_rule_test:
+      - {alertname: DownpourClockWrong, eval_time: 45s, exp_alerts: []}
+      - alertname: DownpourClockWrong
+        eval_time: 2m
+        exp_alerts:
+          - exp_labels: {severity: warning, job: downpour, instance: n2}
+            exp_annotations: {summary: "The clock of n2 differs from the time that it serves by."}
+
+  - name: DownpourClockStepPending
+    interval: 30s
+    input_series:
+      - series: 'downpour_clock_problem{job="other",instance="n1",problem="wrong_clock"}'
+        values: 1x30
+      - series: 'downpour_clock_problem{job="downpour",instance="n2",problem="pending_step"}'
+        values: 0 0 1x28
+    alert_rule_test:
+      - {alertname: DownpourClockStepPending, eval_time: 45s, exp_alerts: []}
+      - alertname: DownpourClockStepPending
+        eval_time: 1m
+        exp_alerts:
+          - exp_labels: {severity: critical, job: downpour, instance: n2, problem: pending_step}
+            exp_annotations: {summary: "The clock of n2 has stepped forwards, and the node will follow."}
+
+  - name: DownpourClocksDisagree
+    interval: 30s
+    input_series:
+      - series: 'downpour_clock_witness_offset_seconds{job="other",instance="n1",witness="n3"}'
+        values: 0.5x30
+      - series: 'downpour_clock_witness_offset_seconds{job="downpour",instance="n1",witness="n2"}'
+        values: -9x30
+    alert_rule_test:
+      - {alertname: DownpourClocksDisagree, eval_time: 285s, exp_alerts: []}
+      - alertname: DownpourClocksDisagree
+        eval_time: 6m
+        exp_alerts:
+          - exp_labels: {severity: warning, job: downpour, witness: n2}
+            exp_annotations: {summary: "The clock of n2 differs from the time of a node."}
+
+  - name: DownpourShardsInFuture
+    interval: 30s
+    input_series:
+      - series: 'downpour_clock_shards_ahead{job="other",instance="n1"}'
+        values: 3 0x29
+      - series: 'downpour_clock_shards_ahead{job="downpour",instance="n2"}'
+        values: 21x30
+    alert_rule_test:
+      - {alertname: DownpourShardsInFuture, eval_time: 45s, exp_alerts: []}
+      - alertname: DownpourShardsInFuture
+        eval_time: 2m
+        exp_alerts:
+          - exp_labels: {severity: critical, job: downpour, instance: n2}
+            exp_annotations: {summary: "Shards of n2 are ahead of its time."}
 
   - name: DownpourJournalFull
     interval: 30s
@@ -312,14 +417,35 @@ tests:
   - name: DownpourMoneyStuckInTransit
     interval: 30s
     input_series:
+      # Transfers flow in both clusters. In one of them a credit waits from the first minute on.
+      - series: 'downpour_wallet_transit_fen{job="other",instance="n1"}'
+        values: 100+7x30
+      - series: 'downpour_wallet_transit_age_seconds{job="other",instance="n1"}'
+        values: 0.2 0 0.4 8 0 0.1x25
+      - series: 'downpour_wallet_transit_fen{job="downpour",instance="n2"}'
+        values: 100+7x30
+      - series: 'downpour_wallet_transit_age_seconds{job="downpour",instance="n2"}'
+        values: 0.2 0.1 0+30x10 0.2x17
+    alert_rule_test:
+      - {alertname: DownpourMoneyStuckInTransit, eval_time: 3m, exp_alerts: []}
+      - alertname: DownpourMoneyStuckInTransit
+        eval_time: 5m
+        exp_alerts:
+          - exp_labels: {severity: critical, job: downpour}
+            exp_annotations: {summary: "Money has left some wallets and does not arrive."}
+      - {alertname: DownpourMoneyStuckInTransit, eval_time: 8m, exp_alerts: []}
+
+  - name: DownpourBooksDoNotAddUp
+    interval: 30s
+    input_series:
       - series: 'downpour_wallet_transit_fen{job="other",instance="n1"}'
         values: 100+7x30
       - series: 'downpour_wallet_transit_fen{job="downpour",instance="n2"}'
         values: 100x30
     alert_rule_test:
-      - {alertname: DownpourMoneyStuckInTransit, eval_time: 285s, exp_alerts: []}
-      - alertname: DownpourMoneyStuckInTransit
+      - {alertname: DownpourBooksDoNotAddUp, eval_time: 285s, exp_alerts: []}
+      - alertname: DownpourBooksDoNotAddUp
         eval_time: 7m
         exp_alerts:
           - exp_labels: {severity: critical, job: downpour}
-            exp_annotations: {summary: "Money has left some wallets and does not arrive."}
+            exp_annotations: {summary: "No money moves, and the wallets do not add up to zero."}

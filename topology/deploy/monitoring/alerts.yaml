@@ -24,12 +24,32 @@ groups:
         annotations:
           summary: "Some nodes cannot reach {{ $labels.node }}."
 
+      - alert: DownpourLinkBroken
+        expr: downpour_member_link_broken == 1
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: "The link from {{ $labels.instance }} to {{ $labels.node }} carries no data."
+
       - alert: DownpourShardsShort
         expr: max by (job) (downpour_short_shards) > 0
         for: 10m
         labels: {severity: warning}
         annotations:
           summary: "Some shards have too few copies."
+
+      - alert: DownpourShardsUnserved
+        expr: max by (job) (downpour_unserved_shards) > 0
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "Some shards are not served."
+
+      - alert: DownpourRequestsTimeOut
+        expr: sum by (job, instance) (increase(downpour_request_timeouts_total[5m])) > 0
+        labels: {severity: warning}
+        annotations:
+          summary: "Requests to {{ $labels.instance }} run out of time."
 
       - alert: DownpourShardsWaiting
         expr: downpour_shards_waiting > 0
@@ -43,6 +63,33 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "{{ $labels.instance }} may have lost acknowledged entries."
+
+      - alert: DownpourClockWrong
+        expr: abs(downpour_clock_offset_seconds) > 2
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: "The clock of {{ $labels.instance }} differs from the time that it serves by."
+
+      - alert: DownpourClockStepPending
+        expr: downpour_clock_problem{problem="pending_step"} == 1
+        labels: {severity: critical}
+        annotations:
+          summary: "The clock of {{ $labels.instance }} has stepped forwards, and the node will follow."
+
+      - alert: DownpourClocksDisagree
+        expr: max by (job, witness) (abs(downpour_clock_witness_offset_seconds)) > 2
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "The clock of {{ $labels.witness }} differs from the time of a node."
+
+      - alert: DownpourShardsInFuture
+        expr: downpour_clock_shards_ahead > 0
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "Shards of {{ $labels.instance }} are ahead of its time."
 
       - alert: DownpourJournalFull
         expr: max by (job, instance) (downpour_journal_full) == 1
@@ -141,6 +188,14 @@ groups:
           summary: "Chat that {{ $labels.instance }} accepted is missing from the history."
 
       - alert: DownpourMoneyStuckInTransit
+        expr: max by (job) (downpour_wallet_transit_age_seconds) > 60
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "Money has left some wallets and does not arrive."
+
+      # A credit that a loss has dropped or doubled has no age. It shows only without traffic.
+      - alert: DownpourBooksDoNotAddUp
         expr: |-
           max by (job) (
             abs(downpour_wallet_transit_fen) * (changes(downpour_wallet_transit_fen[5m]) == bool 0)
@@ -148,4 +203,4 @@ groups:
         for: 5m
         labels: {severity: critical}
         annotations:
-          summary: "Money has left some wallets and does not arrive."
+          summary: "No money moves, and the wallets do not add up to zero."

@@ -102,7 +102,7 @@ struct Archive: ~Copyable {
         guard log.shards[local].isServing, log.isLeased(log.shards[local].id),
             stored[local] >= sealedAt
         else { return false }
-        return max(log.shards[local].timeMs, log.now.wallMs) - sealedMs >= settings.archiveAfterMs
+        return log.ageMs(ofStampMs: sealedMs, local) >= settings.archiveAfterMs
     }
 
     // MARK: Deadlines
@@ -126,10 +126,10 @@ struct Archive: ~Copyable {
         dueMs = isOver ? .max : now.wallMs + Int64(waitNs / 1_000_000) + 1
     }
 
-    /// Corrects `dueMs` if the wall clock has stepped past it. No work may be due yet.
+    /// Corrects `dueMs` if the wall clock has stepped past it, or back. No work may be due yet.
     mutating func followWallClock(_ now: Instant) {
-        guard now.wallMs >= dueMs else { return }
-        dueMs = now.wallMs + Int64((dueNs - now.monotonicNs) / 1_000_000) + 1
+        let rightMs = now.wallMs + Int64((dueNs - now.monotonicNs) / 1_000_000) + 1
+        if now.wallMs >= dueMs || dueMs > rightMs + TimeVerdict.toleranceMs { dueMs = rightMs }
     }
 
     // MARK: Rains
@@ -182,9 +182,7 @@ struct Archive: ~Copyable {
             slices[slot].unacknowledgedReturn == nil || pools[slices[slot].poolIndex].isClosed,
             stored[local] >= slices[slot].sealedAt || settings.has(.archivedUnstored)
         else { return false }
-        // The shard's time is the later of its last entry and the clock.
-        let sinceMs = max(log.shards[local].timeMs, log.now.wallMs) - slices[slot].sealedMs
-        return sinceMs >= settings.archiveAfterMs
+        return log.ageMs(ofStampMs: slices[slot].sealedMs, local) >= settings.archiveAfterMs
     }
 
     /// Applies `sliceArchived` by dropping the slice's claims.

@@ -21,6 +21,8 @@ extension PoolMachine {
             archive.releaseSome()
             if let local = archive.compactSome(&books, &log) {
                 winners.forgetStock(local)
+                // The orders have moved.
+                if holdScans.contains(where: { $0.local == local }) { pullHoldsBack(local, log) }
                 holdsChanged = true
             }
             if archive.isScanDue(log.now) {

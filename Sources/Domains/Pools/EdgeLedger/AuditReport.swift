@@ -66,6 +66,10 @@ public enum FindingKind: UInt8, Sendable, CaseIterable {
     case walletDiffers
     case walletOverdrawn
     case rainMoney
+    case moneyStuck
+    case moneyMissing
+    case moneyDoubled
+    case walletsUnchecked
 
     /// The kind in words.
     public var title: String {
@@ -120,6 +124,10 @@ public enum FindingKind: UInt8, Sendable, CaseIterable {
         case .walletDiffers: "wallets that differ from their postings or holds"
         case .walletOverdrawn: "wallets below zero"
         case .rainMoney: "rains whose payouts and refund differ from their grants or funding"
+        case .moneyStuck: "credits that are stuck in transit"
+        case .moneyMissing: "credits that are missing"
+        case .moneyDoubled: "credits that are doubled, or whose debit is lost"
+        case .walletsUnchecked: "parts of the wallets' books that could not be checked"
         }
     }
 }
@@ -159,8 +167,16 @@ public struct AuditReport: Hashable, Sendable {
     public var wallets: Int64 = 0
     public var postings: Int64 = 0
     public var transitFen: Fen = 0
-    /// True if credits were on their way, so that wallets could not be compared with their postings.
     public var hasCreditsInTransit = false
+    /// Credits on their way whose debit is in the store.
+    public var awaitedFen: Fen = 0
+    /// Credits in the store whose debit has yet to reach it.
+    public var earlyFen: Fen = 0
+    /// The shards whose further entries will complete those two.
+    public var awaitedShards: [ShardID] = []
+    /// The first `WalletFault.limit` wallets whose money is wrong, and the number of all.
+    public private(set) var walletFaults: [WalletFault] = []
+    public private(set) var walletFaultCount: Int64 = 0
     /// Rains with money whose escrow is empty, and whose payouts were compared with their grants.
     public var settledRains: Int64 = 0
     public var entries: Int64 = 0
@@ -210,6 +226,12 @@ public struct AuditReport: Hashable, Sendable {
             found: first?.found ?? "")
     }
 
+    /// Lists a wallet that a finding has counted.
+    public mutating func name(_ fault: WalletFault) {
+        walletFaultCount += 1
+        if walletFaults.count < WalletFault.limit { walletFaults.append(fault) }
+    }
+
     /// Adds what another report found.
     public mutating func merge(_ other: AuditReport) {
         mirroredPools += other.mirroredPools
@@ -239,6 +261,15 @@ extension AuditReport: CustomStringConvertible {
             + "not in the store yet: running nodes bring what was acknowledged of them"
     }
 
+    /// The credits that are in transit and not stuck, in words; nil if there are none.
+    private var transit: String? {
+        guard !awaitedShards.isEmpty else { return nil }
+        let shards = awaitedShards.prefix(8).map { "\($0)" }.joined(separator: ", ")
+        let others = awaitedShards.count > 8 ? " and \(awaitedShards.count - 8) more" : ""
+        return "accounted for \(awaitedFen) fen debited and not yet credited, and \(earlyFen) fen "
+            + "credited before the store has the debit; the rest is due from shards \(shards)\(others)"
+    }
+
     public var description: String {
         var lines = [
             "compared \(claims) claims of \(claimsFen) fen, \(orders) orders, \(payments) "
@@ -252,10 +283,7 @@ extension AuditReport: CustomStringConvertible {
                 "added up \(wallets) wallets, \(postings) postings, \(transitFen) fen in transit "
                     + "and \(settledRains) settled rains with money")
         }
-        if hasCreditsInTransit {
-            lines.append(
-                "credits are on their way, so wallets were not compared with their postings")
-        }
+        if let transit { lines.append(transit) }
         if let older { lines.append(older) }
         if let missing { lines.append(missing) }
         if mirroredPools > 0 {
@@ -267,6 +295,10 @@ extension AuditReport: CustomStringConvertible {
             lines.append("clean: no difference" + (unstored > 0 ? " in what the store has" : ""))
         }
         lines += findings.map(\.description)
+        lines += walletFaults.map { "  \($0)" }
+        if walletFaultCount > walletFaults.count {
+            lines.append("  and \(walletFaultCount - Int64(walletFaults.count)) more")
+        }
         return lines.joined(separator: "\n")
     }
 }

@@ -186,7 +186,9 @@ public struct EntryBatch: Sendable {
     ) throws(WatermarkRefusal) -> Admission {
         if case .claim(let claim) = entry { return try append(header, claim: claim) }
         let follows = header.follows(marks[header.shard].sequence, with: entry)
-        let admission = try admit(header, weight: Self.weight(of: entry), mayLeaveGap: follows)
+        let admission = try admit(
+            header, weight: Self.weight(of: entry), mayLeaveGap: follows,
+            setsTimeBack: entry.setsTimeBack)
         if case .taken = admission {
             others.append(Other(header: header, entry: entry, claimsBefore: claims.count))
         }
@@ -195,7 +197,8 @@ public struct EntryBatch: Sendable {
 
     @inline(__always)
     private mutating func admit(
-        _ header: EntryHeader, weight: Int, mayLeaveGap isLoss: Bool = false
+        _ header: EntryHeader, weight: Int, mayLeaveGap isLoss: Bool = false,
+        setsTimeBack: Bool = false
     ) throws(WatermarkRefusal) -> Admission {
         let shard = Int(header.shard)
         precondition(shard < Limits.shards)
@@ -223,7 +226,7 @@ public struct EntryBatch: Sendable {
             }
             try WatermarkRule.check(header, follows: mark, afterLoss: isLoss)
         } else {
-            try WatermarkRule.check(header, follows: mark)
+            try WatermarkRule.check(header, follows: mark, setsTimeBack: setsTimeBack)
         }
         known[shard] = true
         let reached = Watermark(

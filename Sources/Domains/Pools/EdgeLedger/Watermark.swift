@@ -42,7 +42,7 @@ public enum WatermarkRefusal: Error, Hashable, Sendable {
     case gap(shard: ShardID, expected: UInt64, found: UInt64)
     /// A deposed primary's entries: epochs only grow.
     case epochWentBack(shard: ShardID, sequence: UInt64, known: UInt32, found: UInt32)
-    /// A shard's time never goes back.
+    /// A shard's time goes back only with `TimeSetBack.record`.
     case timeWentBack(shard: ShardID, sequence: UInt64, known: UnixMs, found: UnixMs)
     /// The entry at the store's watermark is not the one the store has applied.
     case otherHistory(shard: ShardID, store: Watermark, found: Watermark)
@@ -95,9 +95,11 @@ public enum WatermarkRule {
     /// Whether `header` is the entry that follows `mark`.
     ///
     /// - Parameter afterLoss: whether it rightly leaves out sequences.
+    /// - Parameter setsTimeBack: as `Entry.setsTimeBack`.
     @inlinable
     public static func check(
-        _ header: EntryHeader, follows mark: Watermark, afterLoss: Bool = false
+        _ header: EntryHeader, follows mark: Watermark, afterLoss: Bool = false,
+        setsTimeBack: Bool = false
     ) throws(WatermarkRefusal) {
         guard afterLoss || header.sequence == mark.sequence &+ 1 else {
             throw .gap(
@@ -108,7 +110,8 @@ public enum WatermarkRule {
                 shard: header.shard, sequence: header.sequence, known: mark.epoch,
                 found: header.epoch)
         }
-        guard header.timeMs >= mark.timeMs else {
+        // The store may have lost entries, with times that the shard never saw.
+        guard header.timeMs >= mark.timeMs || setsTimeBack || afterLoss else {
             throw .timeWentBack(
                 shard: header.shard, sequence: header.sequence, known: mark.timeMs,
                 found: header.timeMs)

@@ -59,6 +59,7 @@ extension PoolMachine {
         for local in 0..<log.shards.count where !log.shards[local].isFenced {
             if log.isLocal(log.shards[local].id) {
                 skipOrdersAfterRestore(local, &log, into: &effects)
+                pullHoldsBack(local, log)
             }
             sealWhatCloses(local, &log, into: &effects)
         }
@@ -67,7 +68,7 @@ extension PoolMachine {
         // Set the timer now, because no request may arrive before the first deadline.
         deadlineMs = earliestDeadlineMs(log)
         effects.nextDeadlineMs = has(.restartSleeps) ? .max : deadlineMs
-        if archive.hasRemains {
+        if archive.hasRemains || !holdScans.isEmpty {
             effects.nextDeadlineMs = min(effects.nextDeadlineMs, log.now.wallMs)
         }
     }

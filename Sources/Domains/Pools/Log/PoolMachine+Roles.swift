@@ -16,6 +16,7 @@ extension PoolMachine {
         winners.awaitEarlierFilters(local, &queues, pools, books, log)
         takeUp(local, lost, &log, into: &effects)
         skipOrdersAfterRestore(local, &log, into: &effects)
+        pullHoldsBack(local, log)
     }
 
     /// Stops serving a shard as its primary. Waiting requests are forwarded or rejected.

@@ -26,7 +26,7 @@ extension PoolMachine {
         return true
     }
 
-    /// The time that the shard's next journal entry gets, which never goes back.
+    /// The time that the shard's next journal entry gets.
     func nextEntryTimeMs(_ shard: ShardID, _ log: borrowing ShardLog) -> UnixMs {
         max(log.now.wallMs, log.shards[placement.localIndex(of: shard)].timeMs)
     }

@@ -48,23 +48,26 @@ extension StockBook {
             ?? (extensions.count < Limits.extendedOrdersPerShard)
     }
 
-    /// Applies an extension.
+    /// Applies an extension, or what `decideShortening` has decided.
     ///
     /// - Returns: false if the entry is inconsistent with the book, which is then unchanged.
     @usableFromInline
     mutating func apply(_ entry: OrderExtended, _ header: EntryHeader) -> Bool {
-        guard let position = position(entry.order), orders[position].state == .reserved,
-            hasRoom(toExtend: entry.order.number)
+        guard let position = position(entry.order), orders[position].state == .reserved
         else { return false }
         let formerMs = orders[position].expiresMs
         let (addedMs, overflow) = entry.expiresMs.subtractingReportingOverflow(formerMs)
-        guard !overflow, Offer.holdsMs.contains(addedMs) else { return false }
+        let isExtension = Offer.holdsMs.contains(addedMs) && hasRoom(toExtend: entry.order.number)
+        let isShortening = addedMs < 0 && entry.requestHash == 0 && entry.expiresMs > header.timeMs
+        guard !overflow, isExtension || isShortening else { return false }
 
         note(Int(orders[position].slot), header)
         willChange(position)
         for copy in copies { copy.before?.keep(expiresMs: formerMs, of: position) }
-        extensions[entry.order.number, default: []].append(
-            HoldExtension(requestHash: entry.requestHash, addedMs: addedMs))
+        if isExtension {
+            extensions[entry.order.number, default: []].append(
+                HoldExtension(requestHash: entry.requestHash, addedMs: addedMs))
+        }
         moveHold(position, toMs: entry.expiresMs)
         return true
     }

@@ -135,7 +135,8 @@ struct RoomHome {
     ) {
         if isSlowed(sender) { slowed[sender.user.key] = context.nowMs + state.slowMs }
         // The low bits keep the ids of two homes apart, even if their clocks disagree.
-        let first = (UInt64(clamping: context.wallMs) << 20) | (context.place.boot & 0xff)
+        let idMs = context.setBacks[shard]?.sortableMs(context.wallMs) ?? context.wallMs
+        let first = (UInt64(clamping: idMs) << 20) | (context.place.boot & 0xff)
         chatNumber = max(chatNumber + 0x100, first)
         let chat = ChatRecord(
             room: id, id: sortableID((chatNumber, ChatRecord.idDigits)), user: sender.user,

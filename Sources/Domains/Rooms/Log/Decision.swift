@@ -37,6 +37,20 @@ struct Decision {
         }
     }
 
+    /// Shortens the mutes and bans that were counted from a time that has been undone.
+    init(pullingBack room: RoomState, _ setBack: TimeSetBack, nowMs: UnixMs) {
+        for mute in room.mutes.pulledBack(setBack, nowMs: nowMs) {
+            let untilMs = mute.untilMs == 0 ? nil : mute.untilMs
+            let told = event(untilMs == nil ? "unmute" : "mute", mute.user, untilMs: untilMs)
+            changes.append((.muted(mute.user, untilMs: mute.untilMs), told))
+        }
+        for ban in room.bans.pulledBack(setBack, nowMs: nowMs) {
+            let untilMs = ban.untilMs == 0 ? nil : ban.untilMs
+            let told = event(untilMs == nil ? "unban" : "ban", ban.user, untilMs: untilMs)
+            changes.append((.banned(ban.user, untilMs: ban.untilMs), told))
+        }
+    }
+
     private mutating func reply(
         _ result: RoomResult, _ caller: Caller, _ room: RoomState, _ step: ShardStep
     ) {
@@ -60,7 +74,7 @@ struct Decision {
     ) -> RoomResult {
         let key = request == 0 ? 0 : room.name.requestKey(request)
         let payloadHash = data.withUnsafeBytes { Hash64.bytes($0) }
-        if key != 0, let known = requests.find(key) {
+        if key != 0, let known = requests.find(key, step) {
             guard known.payloadHash == payloadHash else { return .mismatch }
             return .published(offset: UInt64(known.result), isRepeat: true)
         }
@@ -113,17 +127,18 @@ struct Decision {
         }
     }
 
+    private func event(_ type: String, _ user: RoomUser, untilMs: UnixMs? = nil) -> [UInt8] {
+        JSONObject.make {
+            $0.add("type", type)
+            $0.add("user", text: user.bytes)
+            if let untilMs { $0.add("until", untilMs) }
+        }
+    }
+
     /// Moderation goes on while the disk is full: the journal keeps a reserve for it.
     private mutating func edit(_ edit: RoomEdit, _ room: RoomState, _ step: ShardStep) -> RoomResult
     {
         let nowMs = step.timeMs
-        func event(_ type: String, _ user: RoomUser, untilMs: UnixMs? = nil) -> [UInt8] {
-            JSONObject.make {
-                $0.add("type", type)
-                $0.add("user", text: user.bytes)
-                if let untilMs { $0.add("until", untilMs) }
-            }
-        }
         switch edit {
         case .open(let host, let title, let cover):
             return open(

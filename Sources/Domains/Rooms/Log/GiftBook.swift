@@ -151,7 +151,8 @@ struct GiftBook: ~Copyable {
             return
         }
         if due.isEmpty { due.start(atMs: step.timeMs) }
-        due.insert(UInt32(slot), deadlineMs: rooms[slot].lastEventMs + RoomGifts.eventMs)
+        let lastMs = step.origin(ofStampMs: rooms[slot].lastEventMs)
+        due.insert(UInt32(slot), deadlineMs: lastMs + RoomGifts.eventMs)
     }
 
     mutating func roleChanged(isPrimary: Bool, _ step: ShardStep) {

@@ -21,13 +21,17 @@ public struct RoomMachine: ShardStateMachine, ~Copyable {
     private var unwrittenChat: [ChatRecord] = []
     private var unwrittenBytes = 0
     private var chatRetryMs = Int64.max
+    /// Runs after the shard's time was set back. `shortening` has the rooms that it has reached.
+    private var scan = TableScan()
+    private var shortening: [RoomID] = []
 
     public init() {}
 
     public var status: MachineStatus {
         var status = MachineStatus(
             items: rooms.count, timeMs: gifts.due.nextDeadlineMs,
-            monotonicMs: min(idleness.nextDeadlineMs, chatRetryMs))
+            monotonicMs: shortening.isEmpty
+                ? min(idleness.nextDeadlineMs, chatRetryMs, scan.dueMs) : 0)
         status.bytes = rooms.bytes + list.rows.bytes + gifts.rooms.bytes
         return status
     }
@@ -92,25 +96,35 @@ public struct RoomMachine: ShardStateMachine, ~Copyable {
         let decision = Decision(
             action, known.map { rooms[$0] } ?? RoomState(name, epoch: epoch), requests, step)
         let position = known.map { rooms[$0].position } ?? StreamPosition(epoch: epoch, offset: 0)
-        var offset = position.offset
-        for (change, event) in decision.changes {
-            if !event.isEmpty { offset += 1 }
-            let record = RoomRecord(
-                room: name, epoch: position.epoch, offset: offset, event: event, change: change)
-            commit(RoomRecordType.changed.rawValue, &step, write: record.write)
-            if case .deleted(let id) = change {
-                unwrittenChat.removeAll { $0.id == id && $0.room == name }
-            }
-        }
+        commit(decision.changes[...], to: name, after: position, &step)
         if let (signal, time) = decision.signal { step.signal(signal, when: time) }
         guard case .load(let token) = action else { return }
         guard let slot = rooms.find(name) else {
             // There is no space for the room. Viewers can chat in it all the same.
             let unstored = RoomState(name, epoch: position.epoch)
-            return step.signal(RoomSignal.loaded(unstored, token: token))
+            return step.signal(RoomSignal.loaded(unstored, token: token, step.setBack))
         }
         touch(slot, step)
-        step.signal(RoomSignal.loaded(rooms[slot], token: token))
+        step.signal(RoomSignal.loaded(rooms[slot], token: token, step.setBack))
+    }
+
+    private mutating func commit(
+        _ changes: ArraySlice<(change: RoomRecord.Change, event: [UInt8])>, to name: RoomID,
+        after position: StreamPosition, _ step: inout ShardStep
+    ) {
+        var offset = position.offset
+        for (change, event) in changes {
+            if !event.isEmpty { offset += 1 }
+            var record = RoomRecord(
+                room: name, epoch: position.epoch, offset: offset, event: event, change: change)
+            if change.isSanction, step.spoken >= ProtocolVersion.clocks {
+                record.sinceMs = max(1, step.timeMs)
+            }
+            commit(RoomRecordType.changed.rawValue, &step, write: record.write)
+            if case .deleted(let id) = change {
+                unwrittenChat.removeAll { $0.id == id && $0.room == name }
+            }
+        }
     }
 
     private mutating func writeChat(_ step: inout ShardStep) {
@@ -152,7 +166,37 @@ public struct RoomMachine: ShardStateMachine, ~Copyable {
         }
     }
 
+    public mutating func timeWasSetBack(_ step: inout ShardStep) {
+        gifts.roleChanged(isPrimary: true, step)
+        scan.start()
+        step.signal(RoomSignal.timeWasSetBack(step.setBack), when: .now)
+    }
+
+    /// Shortens at most `idlingsPerTick` mutes and bans.
+    private mutating func shortenSanctions(_ step: inout ShardStep) {
+        guard let setBack = step.setBack else { return }
+        if shortening.isEmpty { shortening = scan.take(from: rooms, step).map { rooms[$0].name } }
+        var left = Self.idlingsPerTick
+        while left > 0, let name = shortening.popLast() {
+            guard let slot = rooms.find(name) else { continue }
+            let changes = Decision(pullingBack: rooms[slot], setBack, nowMs: step.timeMs).changes
+            if changes.count > left { shortening.append(name) }
+            let position = rooms[slot].position
+            commit(changes.prefix(left), to: name, after: position, &step)
+            left -= changes.count
+        }
+    }
+
+    private mutating func forgetRequests(_ step: inout ShardStep) {
+        guard requests.hasOld(step), step.mayForget(retentionMs: RecentRequests.keptMs),
+            step.spoken >= ProtocolVersion.clocks
+        else { return }
+        commit(RoomRecordType.requestsForgotten.rawValue, &step) { _ in }
+    }
+
     public mutating func tick(_ step: inout ShardStep) {
+        shortenSanctions(&step)
+        forgetRequests(&step)
         showGifts(&step)
         if step.monotonicMs >= chatRetryMs { writeChat(&step) }
         for _ in 0..<Self.idlingsPerTick {
@@ -178,6 +222,7 @@ public struct RoomMachine: ShardStateMachine, ~Copyable {
             step.signal(RoomSignal.chatUnstored(unwrittenChat.count), when: .now)
         }
         (unwrittenChat, unwrittenBytes, chatRetryMs) = ([], 0, .max)
+        (scan, shortening) = (TableScan(), [])
         guard case .primary(let lost) = role else {
             return gifts.roleChanged(isPrimary: false, step)
         }
@@ -198,6 +243,7 @@ public struct RoomMachine: ShardStateMachine, ~Copyable {
         switch RoomRecordType(rawValue: record.type) {
         case .changed: return RoomRecord(record).map { apply($0, &step) } ?? false
         case .chat: break
+        case .requestsForgotten: requests.forgetOld(step)
         case .renewed:
             let salt = reader.bits()
             guard reader.isComplete else { return false }
@@ -260,7 +306,6 @@ public struct RoomMachine: ShardStateMachine, ~Copyable {
             step.send(RoomRecordType.unlisted.make { $0.put(record.room) }, to: LiveList.shard)
             tellHost(.closed, record.room, broadcast.host, &step)
         case .idled:
-            requests.forgetOld(nowMs: timeMs)
             guard !rooms[slot].isKept else { return true }
             rooms.remove(slot)
             gifts.apply(record, isRemoved: true, timeMs: timeMs)

@@ -16,6 +16,8 @@ enum RoomRecordType: UInt8 {
     case unlisted
     /// From the givers' shards: `GiftNote`s. It is `GiftNote.recordType`.
     case gifts
+    /// Empty: the request ids that are past their time are forgotten. It needs `ProtocolVersion.clocks`.
+    case requestsForgotten
 
     static let domain = GiftNote.domain
 
@@ -94,6 +96,13 @@ struct RoomRecord: Sendable {
         case idled
         /// The event counts all gifts that were waiting.
         case giftsShown
+
+        var isSanction: Bool {
+            switch self {
+            case .muted, .banned: true
+            default: false
+            }
+        }
     }
 
     var room: RoomID
@@ -103,6 +112,9 @@ struct RoomRecord: Sendable {
     /// What subscribers get in the event lane, or empty.
     var event: [UInt8]
     var change: Change
+    /// For a mute or a ban: the time from which its length counts. It is 0, and is not written, before
+    /// `ProtocolVersion.clocks`.
+    var sinceMs: UnixMs = 0
 
     func write(to fields: inout FieldWriter) {
         fields.put(room)
@@ -123,6 +135,7 @@ struct RoomRecord: Sendable {
         case .muted(let user, let untilMs), .banned(let user, let untilMs):
             fields.put(user)
             fields.put(untilMs)
+            if sinceMs != 0 { fields.put(sinceMs) }
         case .deleted(let id): fields.put(blob: Array(id.utf8))
         case .opened(let broadcast), .retitled(let broadcast), .closed(let broadcast):
             broadcast.write(to: &fields)
@@ -153,8 +166,10 @@ extension RoomRecord {
         var reader = FieldReader(record.bytes)
         let (room, epoch) = (reader.room(), reader.bits())
         let (offset, event) = (UInt64(reader.integer()), reader.blob())
-        guard let room, let change = Self.change(&reader), reader.isComplete else { return nil }
+        guard let room, let change = Self.change(&reader) else { return nil }
         self.init(room: room, epoch: epoch, offset: offset, event: event, change: change)
+        if change.isSanction, reader.hasMore { sinceMs = reader.integer() }
+        guard reader.isComplete else { return nil }
     }
 
     private static func change(_ reader: inout FieldReader) -> Change? {

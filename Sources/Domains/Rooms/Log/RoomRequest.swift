@@ -33,7 +33,9 @@ enum RoomRequest: Sendable {
 
 /// The body of a `Signal` from a `RoomMachine`.
 enum RoomSignal: Sendable {
-    case loaded(RoomState, token: UInt64)
+    case loaded(RoomState, token: UInt64, TimeSetBack?)
+    /// The homes of the shard's rooms need it for the ids of chat messages.
+    case timeWasSetBack(TimeSetBack?)
     /// The record follows the room's version `after`.
     case changed(RoomRecord, after: Int64, timeMs: UnixMs, sequence: Int64)
     /// All rooms of the shard have new epochs.

@@ -50,9 +50,10 @@ struct RoomState: NamedRow {
             pools.removeAll { $0.state == .closed }
         case .detached(let told): pools.removeAll { $0.pool == told.pool }
         case .configured(let slowMs, let rate): (self.slowMs, self.rate) = (slowMs, rate)
-        case .muted(let user, let untilMs): mutes.set(user, untilMs: untilMs, nowMs: timeMs)
+        case .muted(let user, let untilMs):
+            mutes.set(user, untilMs: untilMs, sinceMs: record.sinceMs, nowMs: timeMs)
         case .banned(let user, let untilMs):
-            bans.set(user, untilMs: untilMs, nowMs: timeMs)
+            bans.set(user, untilMs: untilMs, sinceMs: record.sinceMs, nowMs: timeMs)
             bansVersion = bans.isEmpty ? 0 : sequence
         case .deleted: deletedAt = sequence
         case .opened(let broadcast), .retitled(let broadcast):
@@ -113,6 +114,8 @@ public struct Sanctions: Hashable, Sendable {
         var user: RoomUser
         /// `UnixMs.max` for ever.
         var untilMs: UnixMs
+        /// As `RoomRecord.sinceMs`. Other nodes' copies of the bans lack it.
+        var sinceMs: UnixMs = 0
     }
 
     /// Sorted by user.
@@ -142,9 +145,24 @@ public struct Sanctions: Hashable, Sendable {
         entries.count { $0.untilMs > nowMs } >= RoomLimits.sanctionsPerRoom
     }
 
-    mutating func set(_ user: RoomUser, untilMs: UnixMs, nowMs: UnixMs) {
+    /// Those that were counted from a time that has been undone, each with its new end.
+    ///
+    /// One that had ended by that time is lifted, with an end of 0. One whose beginning is unknown
+    /// keeps the length that it had left.
+    func pulledBack(_ setBack: TimeSetBack, nowMs: UnixMs) -> [Entry] {
+        entries.compactMap { entry -> Entry? in
+            guard entry.untilMs != .max, entry.untilMs > nowMs,
+                entry.sinceMs == 0 || entry.sinceMs > nowMs
+            else { return nil }
+            let lengthMs = entry.untilMs - (entry.sinceMs == 0 ? setBack.fromMs : entry.sinceMs)
+            let untilMs = entry.untilMs <= setBack.fromMs ? 0 : setBack.toMs + lengthMs
+            return Entry(user: entry.user, untilMs: untilMs)
+        }
+    }
+
+    mutating func set(_ user: RoomUser, untilMs: UnixMs, sinceMs: UnixMs, nowMs: UnixMs) {
         entries.removeAll { $0.user == user }
-        entries.insert(Entry(user: user, untilMs: untilMs), at: place(of: user))
+        entries.insert(Entry(user: user, untilMs: untilMs, sinceMs: sinceMs), at: place(of: user))
         removeEnded(nowMs: nowMs)
     }
 
@@ -154,7 +172,7 @@ public struct Sanctions: Hashable, Sendable {
     }
 
     private mutating func recount() {
-        encodedBytes = entries.reduce(8) { $0 + $1.user.encodedBytes + 8 }
+        encodedBytes = entries.reduce(8) { $0 + $1.user.encodedBytes + ($1.sinceMs == 0 ? 8 : 16) }
     }
 
     private func place(of user: RoomUser) -> Int {
@@ -170,6 +188,8 @@ public struct Sanctions: Hashable, Sendable {
         fields.put(Int64(entries.count))
         for entry in entries {
             fields.put(entry.user)
+            // A beginning is negative, which no end is.
+            if entry.sinceMs != 0 { fields.put(-entry.sinceMs) }
             fields.put(entry.untilMs)
         }
     }
@@ -178,7 +198,9 @@ public struct Sanctions: Hashable, Sendable {
         var entries: [Entry] = []
         for _ in 0..<reader.integer(in: 0...Int64(RoomLimits.sanctionsPerRoom)) {
             guard let user = reader.user() else { return nil }
-            entries.append(Entry(user: user, untilMs: reader.integer(in: 0 ... .max)))
+            let first = reader.integer(in: (-EntryHeader.latestMs)...Int64.max)
+            let untilMs = first < 0 ? reader.integer(in: 0 ... .max) : first
+            entries.append(Entry(user: user, untilMs: untilMs, sinceMs: max(0, -first)))
         }
         self.init(entries)
     }

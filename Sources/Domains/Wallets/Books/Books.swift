@@ -39,4 +39,7 @@ enum PostingKind: String {
     case rainReturn = "rain_return"
     /// The funding of a rain that could not be created, on its way back.
     case rainCancelled = "rain_cancelled"
+    /// What a loss of entries did to a wallet, and what its repair did.
+    case loss
+    case repair
 }

@@ -59,7 +59,20 @@ enum Parcel: Sendable {
     }
 
     init(reading reader: inout FieldReader) {
-        let (tag, wallet, fen) = (reader.byte(), reader.wallet(), reader.fen())
+        let tag = reader.byte()
+        self.init(tag: tag, &reader)
+    }
+
+    /// The next parcel of a record; nil at its end, and where its `SentReceipts` begin.
+    init?(next reader: inout FieldReader) {
+        guard reader.hasMore, case let tag = reader.byte(), tag != SentReceipts.tag else {
+            return nil
+        }
+        self.init(tag: tag, &reader)
+    }
+
+    private init(tag: UInt8, _ reader: inout FieldReader) {
+        let (wallet, fen) = (reader.wallet(), reader.fen())
         switch tag {
         case 2: self = .payout(escrow: wallet, user: reader.wallet(), fen)
         case 3: self = .sealed(escrow: wallet, quarantinedFen: fen)

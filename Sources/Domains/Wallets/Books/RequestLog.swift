@@ -3,7 +3,7 @@ import EdgeMemory
 import EdgeTypes
 
 /// A request id as a shard remembers it.
-struct RequestMark: Equatable, Sendable {
+struct RequestMark: Hashable, Sendable {
     /// A hash of the paying wallet and the id.
     var key: UInt64
     /// A hash of the wallet and the request's values. Two ids whose keys collide differ in it, so the

@@ -9,12 +9,13 @@ import RoomTypes
 /// each of them, however many transfers there were.
 struct Transit: Sendable {
     /// This many of the largest items fit into a record.
-    private static let itemsPerRecord = 100
+    static let itemsPerRecord = 100
     /// How many of a record's last parcels are searched for a credit to the same wallet.
     private static let mergeWindow = 4
 
     private var parcels: [Parcel] = []
     private var gifts: [GiftNote] = []
+    var receipts = PendingReceipts()
 
     var count: Int { parcels.count + gifts.count }
 
@@ -24,6 +25,11 @@ struct Transit: Sendable {
 
     mutating func add(_ parcel: Parcel) { parcels.append(parcel) }
     mutating func add(_ gift: GiftNote) { gifts.append(gift) }
+
+    /// Lets an encoded `Receipt` travel with the parcel that was added last.
+    mutating func add(receipt: ArraySlice<UInt8>, sequence: UInt64) {
+        receipts.add(receipt, of: parcels.count - 1, sequence: sequence)
+    }
 
     /// Moves everything into the outbox, in order for each shard. O(count · log count).
     mutating func flush(_ step: inout ShardStep) {
@@ -37,7 +43,9 @@ struct Transit: Sendable {
                 for parcel in merged[start...].prefix(Self.itemsPerRecord) {
                     parcel.write(to: &fields)
                 }
-                step.send(WalletRecordType.parcels.record(fields.bytes.map(\.self)), to: shard)
+                // A shard's own log has every debit whose credit it has.
+                let hasReceipts = shard != step.shard && start + Self.itemsPerRecord >= merged.count
+                receipts.send(fields.bytes, with: hasReceipts ? places : [], to: shard, &step)
             }
         }
         Self.group(gifts.map { $0.room.shard(of: step.shards) }) { shard, places in
@@ -47,6 +55,7 @@ struct Transit: Sendable {
             }
         }
         parcels.removeAll(keepingCapacity: parcels.capacity <= 4_096)
+        receipts.removeAll()
         gifts = []
     }
 

@@ -100,27 +100,48 @@ extension HoldEnd: RecordBody {
 
 /// A hold in memory. An ended one is kept for a while, so that a retry gets its reply.
 struct HoldRow: NamedRow, RecordBody {
+    /// The first byte of a row.
+    private enum Form: UInt8 {
+        case open = 0
+        case ended
+        /// Open, and followed by `startedMs`. It needs `ProtocolVersion.clocks`.
+        case shortened
+    }
+
     let hold: Hold
+    /// The time from which an open hold's length counts: when it was made, or when the shard's time
+    /// was set back to before that.
+    let startedMs: UnixMs
     var end: (how: HoldEnd, timeMs: UnixMs)?
 
     var name: Int64 { Int64(bitPattern: hold.request.key) }
 
-    init(_ hold: Hold) { self.hold = hold }
+    init(_ hold: Hold, startedMs: UnixMs? = nil) {
+        self.hold = hold
+        self.startedMs = startedMs ?? hold.createdMs
+    }
 
     init(reading reader: inout FieldReader) {
-        guard reader.flag() else {
-            hold = Hold(reading: &reader)
-            return
+        let form: Form = reader.choice(or: .open)
+        if form == .ended {
+            let how = HoldEnd(reading: &reader)
+            self.init(how.hold)
+            end = (how, reader.integer())
+        } else {
+            let hold = Hold(reading: &reader)
+            self.init(hold, startedMs: form == .shortened ? reader.integer() : nil)
         }
-        let how = HoldEnd(reading: &reader)
-        hold = how.hold
-        end = (how, reader.integer())
     }
 
     func write(to fields: inout FieldWriter) {
-        fields.put(flag: end != nil)
-        guard let end else { return hold.write(to: &fields) }
-        end.how.write(to: &fields)
-        fields.put(end.timeMs)
+        let form: Form = end != nil ? .ended : startedMs == hold.createdMs ? .open : .shortened
+        fields.put(byte: form.rawValue)
+        if let end {
+            end.how.write(to: &fields)
+            fields.put(end.timeMs)
+        } else {
+            hold.write(to: &fields)
+            if form == .shortened { fields.put(startedMs) }
+        }
     }
 }

@@ -9,6 +9,13 @@ struct Transfer {
     var fen: Fen
     var memo: [UInt8]
 
+    var receipt: Receipt { Receipt(request: request, from: from, to: to, fen: fen) }
+
+    /// The bytes of `receipt` in this transfer's record.
+    func receiptBytes(in record: DomainRecord) -> ArraySlice<UInt8> {
+        record.bytes[..<(record.bytes.count - 2 - memo.count)]
+    }
+
     func enter(in books: inout some Books) {
         books.change(from, balance: -fen, held: 0)
         books.pay(fen, from: from, to: to, .transfer, memo: memo)

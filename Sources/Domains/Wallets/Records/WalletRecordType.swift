@@ -34,6 +34,14 @@ enum WalletRecordType: UInt8 {
     case chargeEnded
     /// An `EscrowReturn`.
     case escrowReturned
+    /// A `Transfer` whose credit carries a `Receipt`.
+    case transferredWithReceipt
+    /// A `LossState`.
+    case lossChanged
+    /// A `Correction`.
+    case corrected
+    /// An open `HoldRow` that ends earlier, because the shard's time was set back.
+    case holdShortened = 32
 
     static let domain = DomainID(rawValue: 6)
 
@@ -79,7 +87,7 @@ struct Parcels {
     init?(_ record: DomainRecord) {
         var reader = FieldReader(record.bytes)
         items.reserveCapacity(record.bytes.count / 25)
-        while reader.hasMore { items.append(Parcel(reading: &reader)) }
-        guard reader.isComplete else { return nil }
+        while let parcel = Parcel(next: &reader) { items.append(parcel) }
+        guard reader.isIntact else { return nil }
     }
 }

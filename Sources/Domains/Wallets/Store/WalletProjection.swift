@@ -79,18 +79,20 @@ private struct WalletRows: Books {
         guard let type = WalletRecordType(rawValue: record.type) else { return false }
         let added: Void? =
             switch type {
-            case .transferred: Transfer(record)?.enter(in: &self)
+            case .transferred, .transferredWithReceipt: Transfer(record)?.enter(in: &self)
+            case .corrected: Correction(record)?.enter(in: &self)
             case .parcels:
                 Parcels(record).map { for parcel in $0.items { parcel.enter(in: &self) } }
             case .held: Hold(record).map { add($0) }
             case .holdEnded: HoldEnd(record).map { add($0) }
+            case .holdShortened: HoldRow(record).map { addRow($0.hold, nil) }
             case .giftPaid: PaidGift(record).map { add($0) }
             case .paymentTaken: ProviderPayment(record).map { add($0) }
             case .chargeDecided, .chargeAnswered, .chargeAbandoned, .chargeEnded:
                 Charge(record).map { add($0, step: type) }
             case .escrowReturned: EscrowReturn(record)?.enter(in: &self)
             case .flushed, .requestsForgotten, .holdForgotten, .giftSet, .paymentForgotten,
-                .chargeBegun, .chargeAsked:
+                .lossChanged, .chargeBegun, .chargeAsked:
                 ()
             }
         return added != nil

@@ -63,7 +63,7 @@ extension ReplicaAgent {
 
     /// What a shard needs next, by whoever leads it; nil: nothing.
     private func step(_ row: ShardConfiguration, _ nowNs: UInt64) -> AgentOutput? {
-        if isLeaving(me.node) { return give(row, nowNs) }
+        if isLeaving(me.node) || isSidelined(me.node) { return give(row, nowNs) }
         let goes = row.members.first { isLeaving($0.node) }
         if let goes { return .drop(row.shard, goes) }
         let isShort = row.members.count { alive(Int($0.node), nowNs) == $0 } < plan.replicas
@@ -79,6 +79,12 @@ extension ReplicaAgent {
         if isShort {
             guard waitedNs >= Self.substituteNs, !isFrozen else { return nil }
             return stranger(to: row, nowNs).map { .invite(row.shard, $0) }
+        }
+        // A sidelined backup stays as long as its copy is needed. The shard keeps its primary
+        // meanwhile, since another one might not reach that backup.
+        if let sidelined = row.members.first(where: { isSidelined($0.node) }) {
+            let rest = row.members.count { $0 != sidelined && alive(Int($0.node), nowNs) == $0 }
+            return rest >= plan.replicas ? .drop(row.shard, sidelined) : nil
         }
         guard waitedNs >= Self.settleNs, !stays else { return nil }
         let first = row.members.first { $0.node == UInt64(wanted[wanted.startIndex]) }
@@ -99,7 +105,7 @@ extension ReplicaAgent {
         return extra.map { .drop(row.shard, $0) }
     }
 
-    /// This node goes: another member leads; where there is none, somebody learns first.
+    /// This node goes or is sidelined: another member leads; where there is none, somebody learns first.
     private func give(_ row: ShardConfiguration, _ nowNs: UInt64) -> AgentOutput? {
         let heir = row.members.first { $0 != me && taker(Int($0.node), nowNs) == $0 }
         if let heir { return .handOver(row.shard, to: heir) }

@@ -31,6 +31,9 @@ extension ReplicaAgent {
         var isComplete: Bool
         var logEpoch: UInt32
         var last: UInt64
+        /// The log is empty because the node discarded it while it was no member. The arbiter
+        /// admitted it only afterwards, so it has served nothing that the other members lack.
+        var hasDiscarded = false
 
         /// Of two that hold the same the one that led also knows what it granted for `memory` pools.
         func isGreater(than other: Claim, primary: UInt64) -> Bool {
@@ -52,7 +55,8 @@ extension ReplicaAgent {
         return Orphan(
             mine: Claim(
                 node: me.node, boot: me.boot, isComplete: isSound && cleanBoot == member.boot,
-                logEpoch: doubt == nil ? held.logEpoch : 0, last: held.last),
+                logEpoch: doubt == nil ? held.logEpoch : 0, last: held.last,
+                hasDiscarded: holding == nil && doubt == nil && evidence != nil),
             log: held, doubt: doubt)
     }
 
@@ -124,13 +128,13 @@ extension ReplicaAgent {
     /// Another process tells what its disk holds.
     public mutating func holding(
         _ shard: ShardID, epoch: UInt32, logEpoch: UInt32, last: UInt64, isComplete: Bool,
-        from other: ReplicaID
+        hasDiscarded: Bool = false, from other: ReplicaID
     ) {
         guard Int(shard) < rows.count, let row = rows[Int(shard)], row.epoch == epoch
         else { return }
         let claim = Claim(
             node: other.node, boot: other.boot, isComplete: isComplete, logEpoch: logEpoch,
-            last: last)
+            last: last, hasDiscarded: hasDiscarded)
         if row.members.contains(where: { $0.node == other.node && $0.boot < other.boot }) {
             orphans[Int(shard)]?.others.removeAll { $0.node == other.node }
             orphans[Int(shard)]?.others.append(claim)
@@ -160,7 +164,8 @@ extension ReplicaAgent {
                         row.shard,
                         .holding(
                             epoch: row.epoch, logEpoch: orphan.mine.logEpoch,
-                            last: orphan.mine.last, isComplete: orphan.mine.isComplete), to: life))
+                            last: orphan.mine.last, isComplete: orphan.mine.isComplete,
+                            hasDiscarded: orphan.mine.hasDiscarded && reportsDiscards), to: life))
                 let told = orphan.others.first { $0.node == life.node && $0.boot == life.boot }
                 guard let told else {
                     if !isEnough { hasAll = false }

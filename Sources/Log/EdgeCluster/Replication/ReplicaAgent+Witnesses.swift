@@ -138,12 +138,13 @@ extension ReplicaAgent {
             return
         }
         // A log without an entry of the row's epoch may end before a leadership transfer. Any member
-        // may then have been the last to serve.
+        // may then have been the last to serve, except one that had discarded its copy.
         let mayBeTransfer = orphan.mine.logEpoch < row.epoch && !wasLastToServe(row)
         let hasLostPrimary =
             !orphan.mine.isComplete
             && orphan.others.contains {
-                $0.logEpoch == 0 && ($0.node == row.primary.node || mayBeTransfer)
+                $0.logEpoch == 0
+                    && ($0.node == row.primary.node || (mayBeTransfer && !$0.hasDiscarded))
             }
         if orphan.isAccepted || isBehind || hasLostPrimary {
             outputs.append(
@@ -233,10 +234,10 @@ extension ReplicaAgent {
         into outputs: inout [AgentOutput]
     ) {
         switch message {
-        case .holding(let epoch, let logEpoch, let last, let isComplete):
+        case .holding(let epoch, let logEpoch, let last, let isComplete, let hasDiscarded):
             holding(
                 shard, epoch: epoch, logEpoch: logEpoch, last: last, isComplete: isComplete,
-                from: other)
+                hasDiscarded: hasDiscarded, from: other)
         case .seekCopy(let epoch):
             guard isSoleSuccessor(other, shard, epoch) else { return }
             let copy = formerCopy(shard) ?? Held(logEpoch: 0, last: 0)

@@ -106,6 +106,10 @@ public struct ReplicaAgent: Sendable {
     var isDirectoryOld = false
     /// True once all nodes speak `ProtocolVersion.formerCopies`.
     public var seeksCopies = false
+    /// True once all nodes speak `ProtocolVersion.progress`.
+    public var reportsDiscards = false
+    /// Which nodes should lead no shard because of their links, and to which this one yields.
+    public var links = LinkVerdict()
     /// The arbiter was read once: what the disk holds is resumed or forgotten.
     var hasBegun = false
     let times: LeaseTimes
@@ -201,6 +205,12 @@ public struct ReplicaAgent: Sendable {
         Int(node) < leaving.count && leaving[Int(node)]
     }
 
+    func isSidelined(_ node: UInt64) -> Bool { links.sidelined.contains(Int(node)) }
+
+    /// Whether this node sends and acknowledges no heartbeats of a node, so that the other takes the
+    /// shards that they share. To the protocol, that is the same as lost heartbeats.
+    private func yields(to node: Int) -> Bool { links.yieldsTo.contains(node) }
+
     /// By node number: whether some shard's configuration names it. O(shards).
     public var members: [Bool] {
         var isMember = Array(repeating: false, count: pairs.count)
@@ -228,8 +238,10 @@ public struct ReplicaAgent: Sendable {
     /// has not promised anything yet: whoever leads with it would have no lease.
     func taker(_ node: Int, _ nowNs: UInt64) -> ReplicaID? {
         guard pairs.indices.contains(node), !leaving[node],
-            pairs[node]?.lease.leaseUntilNs ?? 0 > nowNs
+            pairs[node]?.lease.leaseUntilNs ?? 0 > nowNs, !yields(to: node)
         else { return nil }
+        // For the shards of a node that stops, a sidelined node is better than none.
+        guard !isSidelined(UInt64(node)) || isLeaving(me.node) else { return nil }
         return alive(node, nowNs)
     }
 
@@ -408,7 +420,7 @@ public struct ReplicaAgent: Sendable {
         guard let place = know(other, nowNs) else { return }
         findPartners(nowNs)
         pairs[place]?.lease.heard(nowNs: nowNs)
-        guard let pair = pairs[place] else { return }
+        guard let pair = pairs[place], !yields(to: place) else { return }
         for shard in pair.taken {
             if let row = rows[Int(shard)] { outputs.append(.send(shard, .stale(row), to: other)) }
         }
@@ -491,7 +503,7 @@ public struct ReplicaAgent: Sendable {
         if isBeaconDue {
             nextBeaconNs = nowNs + times.beaconNs
             for place in pairs.indices where pairs[place]?.isPartner == true {
-                guard let number = pairs[place]?.lease.send(nowNs: nowNs),
+                guard !yields(to: place), let number = pairs[place]?.lease.send(nowNs: nowNs),
                     let id = pairs[place]?.id
                 else { continue }
                 outputs.append(.beacon(number: number, to: id))

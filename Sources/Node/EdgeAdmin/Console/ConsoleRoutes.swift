@@ -16,7 +16,9 @@ enum ConsoleRoutes {
         router.get("v1/access") { request, _ in access(request, runner) }
         router.get("v1/cluster/metrics") { request, _ in try await metrics(request, scraper) }
         router.get("v1/rains/:id/amounts") { request, context in
-            try await amounts(request, context, runner)
+            // The store reads every claim of the rain.
+            AdminDeadline.allow(waitMs: 10_000)
+            return try await amounts(request, context, runner)
         }
         router.get("v1/dead-letters") { request, _ in try await deadLetters(request, runner) }
     }

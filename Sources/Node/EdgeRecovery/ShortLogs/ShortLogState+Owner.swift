@@ -13,6 +13,8 @@ package struct ShardOpening: Equatable, Sendable {
     /// The cores get `ReplicaInput.lostEntries` for these shards. Once that step is durable, the shell
     /// calls `ShortLogState.quarantined`.
     package var accepted: [ShardID] = []
+    /// These shards continue with a report. The cores get `EdgeNode.mayHaveLost` first.
+    package var reported: [ShardID] = []
 }
 
 /// Short logs on a node without replicas, whose only witness is the store.
@@ -31,12 +33,13 @@ extension ShortLogState {
         for one in short where isAccepted(one) && !wasAccepted.contains(one.shard) {
             report(facts.describe(one.shard, one.reason, isAccepted: true))
         }
-        if short.isEmpty, facts.marks == nil { serveWithoutStore(facts) }
+        let reported = short.isEmpty && facts.marks == nil ? serveWithoutStore(facts) : []
         let accepted = short.filter(isAccepted).map(\.shard)
         // A shard that was fenced has missed the quarantine of its `memory` rains after a crash.
         return ShardOpening(
             fenced: short.map(\.shard), isClean: wasClean && atStart.waiting.isEmpty,
-            restored: accepted.filter { facts.stored($0).sequence > 0 }, accepted: accepted)
+            restored: accepted.filter { facts.stored($0).sequence > 0 }, accepted: accepted,
+            reported: reported)
     }
 
     /// One short log shows that the directory is not the one that was written last. The other shards
@@ -65,7 +68,10 @@ extension ShortLogState {
 
     /// No witness vouches for the logs. The store is asked when it is back, and a journal that was cut
     /// off is reported.
-    private mutating func serveWithoutStore(_ facts: LogFacts) {
+    ///
+    /// - Returns: the reported shards.
+    private mutating func serveWithoutStore(_ facts: LogFacts) -> [ShardID] {
+        var reported: [ShardID] = []
         for shard in facts.setup.ownShards {
             let end = facts.ends[Int(shard)]
             serveUnverified(
@@ -74,6 +80,8 @@ extension ShortLogState {
             var cut = facts.describe(shard, .journalCut)
             cut.add(pools: pools)
             report(cut)
+            reported.append(shard)
         }
+        return reported
     }
 }

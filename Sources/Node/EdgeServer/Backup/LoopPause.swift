@@ -1,4 +1,5 @@
 import Dispatch
+import EdgeStores
 import NIOCore
 import Synchronization
 
@@ -18,8 +19,8 @@ final class LoopPause: Sendable {
     }
 
     private let state: Mutex<State>
-    private let arrivals = DispatchSemaphore(value: 0)
-    private let gate = DispatchSemaphore(value: 0)
+    private let arrivals = MonotonicSemaphore()
+    private let gate = MonotonicSemaphore()
     private let count: Int
     private let deadline = DispatchTime.now() + .milliseconds(LoopPause.limitMs)
 

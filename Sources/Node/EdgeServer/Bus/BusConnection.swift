@@ -24,6 +24,10 @@ public final class BusConnection: ChannelInboundHandler, RemovableChannelHandler
         /// Dialed.
         case awaitsReply(BusHandshake.Half)
         case awaitsListener
+        /// Both sides agree, and this one waits for the other's large record.
+        case awaitsTrial
+        /// Accepted: waits for the dialer to confirm that the large record has arrived.
+        case awaitsConfirmation
         case up
         case over
     }
@@ -63,7 +67,9 @@ public final class BusConnection: ChannelInboundHandler, RemovableChannelHandler
     private var out = ByteBuffer()
 
     private var isCounted = false
-    private var isReadingPaused = false
+    private(set) var isReadingPaused = false
+    /// The padding of the last probe that arrived.
+    private var probePadding = 0
     private var begun = NIODeadline.uptimeNanoseconds(0)
     private var heard = NIODeadline.uptimeNanoseconds(0)
     private var probed = NIODeadline.uptimeNanoseconds(0)
@@ -210,6 +216,31 @@ public final class BusConnection: ChannelInboundHandler, RemovableChannelHandler
 
     public func close() { end(.stopped) }
 
+    // MARK: Progress
+
+    /// For how long no byte has arrived, in ns. It is 0 while this side does not read, and for a
+    /// peer that sends no probes.
+    var silenceNs: UInt64 {
+        guard version >= ProtocolVersion.progress, !isReadingPaused, let eventLoop else { return 0 }
+        return UInt64(max(0, (eventLoop.now - heard).nanoseconds))
+    }
+
+    /// Gives the other side something to receive, unless output is waiting already.
+    ///
+    /// - Parameter padding: for a dialed connection. An accepted one follows the dialer's choice.
+    func probe(padding: Int) {
+        guard version >= ProtocolVersion.progress, blocked == nil else { return }
+        let bytes = isDialed ? padding : probePadding
+        append { BusCodec.encodeProbe(padding: bytes, into: &$0) }
+        flush()
+    }
+
+    func closeAsStuck() {
+        guard isUp else { return }
+        node.count { $0.stuck += 1 }
+        end(.stuck)
+    }
+
     // MARK: Channel
 
     public func handlerAdded(context: ChannelHandlerContext) {
@@ -223,7 +254,9 @@ public final class BusConnection: ChannelInboundHandler, RemovableChannelHandler
     public func channelInactive(context: ChannelHandlerContext) {
         switch state {
         case .awaitsReply: end(.rejected)
-        case .idle, .awaitsOpening, .awaitsHello, .awaitsListener, .up, .over: end(.closed)
+        case .idle, .awaitsOpening, .awaitsHello, .awaitsListener, .awaitsTrial,
+            .awaitsConfirmation, .up, .over:
+            end(.closed)
         }
     }
 
@@ -294,6 +327,7 @@ public final class BusConnection: ChannelInboundHandler, RemovableChannelHandler
             case .awaitsOpening: if !takeOpening(context) { return }
             case .awaitsReply(let half): if !takeReply(half) { return }
             case .awaitsHello, .awaitsListener: if !takeHello(context) { return }
+            case .awaitsTrial, .awaitsConfirmation: if !takeTrial(context) { return }
             case .up:
                 takeRecords()
                 if isUp { readIsOver(context) }
@@ -397,11 +431,48 @@ public final class BusConnection: ChannelInboundHandler, RemovableChannelHandler
         leaveBeginning()
         peer = hello
         version = min(hello.versions.newest, node.hello.versions.newest)
+        if purpose == .work, version >= ProtocolVersion.progress {
+            state = .awaitsTrial
+            if isDialed { writeZeros(BusHandshake.trialBytes, context) }
+        } else {
+            comeUp()
+        }
+        return true
+    }
+
+    private func takeTrial(_ context: ChannelHandlerContext) -> Bool {
+        guard let size = nextRecord(limit: BusHandshake.trialBytes) else { return false }
+        guard openRecord(size) != nil else {
+            node.count { $0.damaged += 1 }
+            end(.damaged)
+            return false
+        }
+        input.consume(4 + size)
+        if !isDialed, case .awaitsTrial = state {
+            state = .awaitsConfirmation
+            writeZeros(BusHandshake.trialBytes, context)
+            return true
+        }
+        if isDialed { writeZeros(8, context) }
+        // The write may have failed, and ended the connection.
+        if case .over = state { return false }
+        comeUp()
+        return true
+    }
+
+    private func writeZeros(_ count: Int, _ context: ChannelHandlerContext) {
+        var buffer = ByteBuffer()
+        [UInt8](repeating: 0, count: count).withUnsafeBytes {
+            Self.seal($0, with: sealing, into: &buffer)
+        }
+        context.writeAndFlush(wrapOutboundOut(buffer), promise: nil)
+    }
+
+    private func comeUp() {
         state = .up
         node.count { $0.agreed += 1 }
         link?.isUp(self)
         owner.linkUp(self)
-        return true
     }
 
     /// Opens all records that are there, and hands their messages on.
@@ -417,6 +488,7 @@ public final class BusConnection: ChannelInboundHandler, RemovableChannelHandler
                     switch message {
                     case .ping: append { BusCodec.encodePong(into: &$0) }
                     case .pong: answered()
+                    case .probe(let padding): probePadding = min(padding, BusHandshake.trialBytes)
                     default: owner.received(message, reader.attached, on: self)
                     }
                 }
@@ -498,7 +570,8 @@ public final class BusConnection: ChannelInboundHandler, RemovableChannelHandler
         swept = now
         switch state {
         case .idle, .over: return
-        case .awaitsOpening, .awaitsHello, .awaitsReply, .awaitsListener:
+        case .awaitsOpening, .awaitsHello, .awaitsReply, .awaitsListener, .awaitsTrial,
+            .awaitsConfirmation:
             if now - begun >= .milliseconds(limits.handshakeMs) {
                 node.count { $0.timeouts += 1 }
                 end(.timeout)
@@ -554,7 +627,9 @@ public final class BusConnection: ChannelInboundHandler, RemovableChannelHandler
         switch state {
         case .over: return
         case .up: wasUp = true
-        case .idle, .awaitsOpening, .awaitsHello, .awaitsReply, .awaitsListener: wasUp = false
+        case .idle, .awaitsOpening, .awaitsHello, .awaitsReply, .awaitsListener, .awaitsTrial,
+            .awaitsConfirmation:
+            wasUp = false
         }
         state = .over
         timer?.cancel()

@@ -14,6 +14,10 @@ import EdgeMemory
 /// the number of the record as the nonce. So both prove that they know a key of the ring, now;
 /// nothing that was sent once is genuine on another connection, at another place, or back.
 ///
+/// From protocol 17 on, a data link then shows that it carries full-size packets both ways. The
+/// dialer sends a record of `trialBytes` zeros, the listener replies with another, and the dialer
+/// confirms with a short one. As without the trial, the dialer's end is up before the listener's.
+///
 /// The opening's proof is there to tell strangers from replays, and to answer no stranger.
 enum BusHandshake {
     /// "DPB1", read as a number.
@@ -21,6 +25,8 @@ enum BusHandshake {
     static let openingBytes = 64
     static let replyBytes = 48
     static let randomBytes = 32
+    /// More than a jumbo frame holds.
+    static let trialBytes = 10_240
     private static let proofBytes = 16
     private static let open = Array("downpour bus open".utf8)
 

@@ -153,6 +153,8 @@ public enum BusEnd: Hashable, Sendable, CustomStringConvertible {
     case timeout
     /// Nothing came any more.
     case silent
+    /// Nothing came any more, although the other node is running.
+    case stuck
     /// It did not read any more.
     case stalled
     /// More waited to be sent than may.
@@ -178,6 +180,7 @@ public enum BusEnd: Hashable, Sendable, CustomStringConvertible {
         case .refused(let refusal): "refused: \(refusal)"
         case .timeout: "no agreement in time"
         case .silent: "silent for too long"
+        case .stuck: "delivers nothing although the node is running"
         case .stalled: "does not read"
         case .overflow: "too much waits to be sent"
         case .tooLong: "a record is too long"

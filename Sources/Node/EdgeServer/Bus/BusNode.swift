@@ -42,6 +42,8 @@ public struct BusCounters: Sendable, Hashable {
     public var crowded: UInt64 = 0
     public var silent: UInt64 = 0
     public var stalled: UInt64 = 0
+    /// Data links that were closed because they delivered nothing from a running node.
+    public var stuck: UInt64 = 0
     public var overflows: UInt64 = 0
     /// Records too long, with a wrong tag, or with messages that are none.
     public var damaged: UInt64 = 0

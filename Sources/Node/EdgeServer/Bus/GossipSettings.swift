@@ -96,6 +96,8 @@ public struct GossipCounters: Sendable, Hashable {
     public var streamsRefused: UInt64 = 0
     /// Times that no seed's name meant anything.
     public var unresolved: UInt64 = 0
+    /// Times that an error closed the UDP socket.
+    public var socketLosses: UInt64 = 0
 
     public init() {}
 }

@@ -13,6 +13,8 @@ public protocol GossipOwner: AnyObject, Sendable {
     func gossip(_ rejection: MembershipRejection)
     /// This node takes part no more: it has left, or another process bears its name.
     func gossipStopped()
+    /// An error has closed the UDP socket, which is being opened again.
+    func gossipLostSocket()
 }
 
 /// A member as this node sees it.
@@ -34,7 +36,7 @@ public final class GossipSocket: @unchecked Sendable {
     let settings: GossipSettings
     private let node: BusNode
     private let owner: any GossipOwner
-    private let channel: any Channel
+    private let udp: DatagramSocket
     private let boot: BootID
 
     private var membership: Membership
@@ -61,20 +63,22 @@ public final class GossipSocket: @unchecked Sendable {
     private var timerNs = UInt64.max
     private var resolver: Scheduled<Void>?
     private var joinedBy: Set<MemberAddress> = []
+    private var clocks: PeerClocks?
+    private var clockTimer: RepeatedTask?
     private var hasStarted = false
     private var hasStopped = false
     private let stopPromise: EventLoopPromise<Void>
 
     private init(
-        _ channel: any Channel, _ address: SocketAddress, record: MemberRecord, node: BusNode,
-        settings: GossipSettings, owner: any GossipOwner
+        _ udp: DatagramSocket, record: MemberRecord, node: BusNode, settings: GossipSettings,
+        owner: any GossipOwner
     ) {
-        self.channel = channel
-        self.address = address
+        self.udp = udp
+        address = udp.address
         self.node = node
         self.settings = settings
         self.owner = owner
-        eventLoop = channel.eventLoop
+        eventLoop = udp.eventLoop
         boot = record.boot
         sealer = GossipSealer(node: node, boot: boot)
         stopPromise = eventLoop.makePromise()
@@ -96,20 +100,15 @@ public final class GossipSocket: @unchecked Sendable {
         on eventLoop: any EventLoop, host: String, port: Int, record: MemberRecord, node: BusNode,
         settings: GossipSettings, owner: any GossipOwner
     ) async throws -> GossipSocket {
-        // A longer datagram is cut, and its tag is wrong then.
-        let allocator = FixedSizeRecvByteBufferAllocator(capacity: 2_048)
-        let channel = try await DatagramBootstrap(group: eventLoop)
-            .channelOption(.recvAllocator, value: allocator)
-            // Thousands of members may speak while this process stands still for a moment.
-            .channelOption(.socketOption(.so_rcvbuf), value: 1 << 20)
-            .bind(host: host, port: port).naming(host, port).get()
-        guard let address = channel.localAddress else {
-            preconditionFailure("a socket without an address")
-        }
-        let socket = GossipSocket(
-            channel, address, record: record, node: node, settings: settings, owner: owner)
+        let udp = try await DatagramSocket(on: eventLoop, host: host, port: port)
+        let socket = GossipSocket(udp, record: record, node: node, settings: settings, owner: owner)
         try await eventLoop.submit {
-            try channel.pipeline.syncOperations.addHandler(GossipDatagrams(socket: socket))
+            udp.start(
+                onDatagram: { socket.received($0) },
+                onLoss: {
+                    socket.count { $0.socketLosses += 1 }
+                    owner.gossipLostSocket()
+                })
             socket.resolve(sinceMs: 0)
         }.get()
         return socket
@@ -257,7 +256,7 @@ public final class GossipSocket: @unchecked Sendable {
 
     private func carryOut() {
         for index in 0..<effects.datagrams.count { send(effects.datagrams[index]) }
-        if effects.datagrams.count > 0 { channel.flush() }
+        if effects.datagrams.count > 0 { udp.flush() }
         for index in 0..<effects.streams.count { carryOut(effects.streams[index]) }
         // An owner may call back: its events are handed over once everything else is done.
         var events: [(MemberEvent, MemberRecord?)] = []
@@ -296,7 +295,7 @@ public final class GossipSocket: @unchecked Sendable {
         count { $0.datagramsSent += 1 }
         let envelope = AddressedEnvelope(
             remoteAddress: address, data: ByteBuffer(bytes: sealed.bytes))
-        channel.write(envelope, promise: nil)
+        udp.write(envelope)
     }
 
     private func carryOut(_ out: OutboundStream) {
@@ -335,6 +334,10 @@ public final class GossipSocket: @unchecked Sendable {
                 count { $0.replays += 1 }
                 return false
             }
+            if let clocks, let datagram = ClockDatagram(plain) {
+                send(clocks.receive(datagram), to: envelope.remoteAddress)
+                return false
+            }
             guard
                 let datagram = try? GossipCodec.decode(
                     datagram: plain, updates: &updates, records: &records),
@@ -349,6 +352,33 @@ public final class GossipSocket: @unchecked Sendable {
             return true
         }
         if isTaken { carryOut() }
+    }
+
+    // MARK: Clocks
+
+    /// Begins to ask members for their wall clocks, and to reply to them. On the event loop.
+    func exchange(_ clocks: PeerClocks) {
+        self.clocks = clocks
+        let interval = TimeAmount.milliseconds(NodeClock.queryIntervalMs)
+        clockTimer = eventLoop.scheduleRepeatedTask(
+            initialDelay: .milliseconds(100), delay: interval
+        ) {
+            [weak self] _ in
+            guard let self else { return }
+            let able = members.filter {
+                ($0.state == .alive || $0.state == .suspect)
+                    && $0.record.versions.newest >= ProtocolVersion.clocks
+            }
+            for peer in clocks.choose(able, name: { "\($0.record.name)" }) {
+                guard let address = SocketAddress(peer.record.address) else { continue }
+                send([clocks.query()], to: address)
+            }
+        }
+    }
+
+    private func send(_ datagrams: [ClockDatagram], to address: SocketAddress) {
+        for datagram in datagrams { udp.write(sealer.envelope(datagram, to: address)) }
+        udp.flush()
     }
 
     // MARK: Streams
@@ -451,26 +481,12 @@ public final class GossipSocket: @unchecked Sendable {
         hasStopped = true
         timer?.cancel()
         resolver?.cancel()
+        clockTimer?.cancel()
         for id in streams.keys.sorted() { streams[id]?.handler.end() }
-        channel.close(promise: nil)
+        udp.close()
         owner.gossipStopped()
         stopPromise.succeed()
     }
-}
-
-/// Hands datagrams to the socket.
-private final class GossipDatagrams: ChannelInboundHandler {
-    typealias InboundIn = AddressedEnvelope<ByteBuffer>
-    private let socket: GossipSocket
-
-    init(socket: GossipSocket) { self.socket = socket }
-
-    func channelRead(context: ChannelHandlerContext, data: NIOAny) {
-        socket.received(unwrapInboundIn(data))
-    }
-
-    /// One datagram could not be sent or read: the rest goes on.
-    func errorCaught(context: ChannelHandlerContext, error: any Error) {}
 }
 
 extension MemberAddress {

@@ -14,6 +14,7 @@ public final class ClusterService: Sendable {
     private let gossip: GossipSocket
     private let loops: [NodeLoop]
     package let view: ClusterView
+    private let links: LinkMonitor
     /// nil: a cluster without an arbiter.
     package let replicas: ReplicaService?
 
@@ -22,8 +23,10 @@ public final class ClusterService: Sendable {
 
     private init(
         _ node: BusNode, _ listener: BusListener, _ gossip: GossipSocket,
-        _ loops: [NodeLoop], _ view: ClusterView, _ replicas: ReplicaService?
+        _ loops: [NodeLoop], _ view: ClusterView, _ links: LinkMonitor,
+        _ replicas: ReplicaService?
     ) {
+        self.links = links
         self.replicas = replicas
         self.node = node
         self.listener = listener
@@ -38,7 +41,7 @@ public final class ClusterService: Sendable {
     /// Listens, dials and gossips.
     ///
     /// - Parameter clients: the ports of the client and admin listeners, for others to know.
-    /// - Throws: where the port cannot be bound, or this node's host means nothing.
+    /// - Throws: where the port cannot be bound, or this node's host does not resolve.
     static func start(
         _ plan: ClusterPlan, keys: ClusterKeys, boot: BootID, bind: ClientListeners.Address,
         seeds: [GossipSeed], shards: Int, group: MultiThreadedEventLoopGroup, loops: [NodeLoop],
@@ -49,7 +52,8 @@ public final class ClusterService: Sendable {
             name: Text64(own.name), boot: boot, cluster: Text64(plan.name),
             shards: UInt32(shards), versions: view.ownVersions, owners: plan.ownersKey)
         let node = BusNode(hello, keys: keys)
-        let buses = loops.map { LoopBus($0, plan, node, view, log) }
+        let links = LinkMonitor(view, loops: loops.count, log)
+        let buses = loops.map { LoopBus($0, plan, node, view, links, log) }
         // Before anybody can connect: what comes must find its way back.
         for (place, loop) in loops.enumerated() {
             try await loop.eventLoop.submit {
@@ -73,9 +77,7 @@ public final class ClusterService: Sendable {
         let places = try await BackgroundThread.run {
             GossipSeed(host: own.host, port: port).resolve()
         }
-        guard let place = places.first else {
-            throw ClusterError(description: "\(own.host): this node's own host means nothing")
-        }
+        guard let place = places.first else { throw UnresolvedHost(host: own.host) }
         let record = MemberRecord(
             name: Text64(own.name), region: Text64(own.region), zone: Text64(own.zone),
             boot: boot, address: place, httpPort: UInt16(own.http), respPort: UInt16(own.resp),
@@ -95,7 +97,12 @@ public final class ClusterService: Sendable {
             view.replicas.withLock { $0 = replicas }
             try await loops[0].eventLoop.submit { replicas.start(gossip) }.get()
         }
-        return ClusterService(node, listener, gossip, loops, view, replicas)
+        return ClusterService(node, listener, gossip, loops, view, links, replicas)
+    }
+
+    /// Makes the peers witnesses of this node's time, and this node a witness of theirs.
+    func exchange(_ clocks: PeerClocks) {
+        gossip.eventLoop.execute { [gossip] in gossip.exchange(clocks) }
     }
 
     /// Says goodbye to the others; links stay.
@@ -127,6 +134,9 @@ public final class ClusterService: Sendable {
         package var isRebalancingFrozen = false
         /// 0 in good health.
         package var localHealth = 0
+        /// The nodes to which this one's link is broken.
+        package var brokenLinks: [Int] = []
+        package var isSidelined = false
     }
 
     package func numbers() async throws -> Numbers {
@@ -142,6 +152,9 @@ public final class ClusterService: Sendable {
         (numbers.isRebalancingFrozen, numbers.localHealth) = try await gossip.eventLoop.submit {
             [gossip] in (gossip.isRebalancingFrozen, gossip.localHealth)
         }.get()
+        let (verdict, own) = (links.verdict, plan.own)
+        numbers.brokenLinks = verdict.broken.compactMap { $0.peer(of: own) }
+        numbers.isSidelined = verdict.sidelined.contains(own)
         return numbers
     }
 
@@ -151,6 +164,14 @@ public final class ClusterService: Sendable {
         return view.copies.contains { holders in
             holders.first.map { $0 == plan.own || reach[$0] == loops.count } ?? false
         }
+    }
+
+    /// The shards whose requests fail when they are sent to this node.
+    ///
+    /// - Parameter reach: as `Numbers.reach`.
+    package func unservedShards(reach: [Int]) -> Int {
+        let own = plan.own
+        return view.unservedShards { $0 == own || reach[$0] == loops.count }
     }
 
     /// Whether another node does not speak with this one: it has another key, or is of another cluster.
@@ -180,11 +201,12 @@ public final class ClusterService: Sendable {
         let wanted = view.wantedCopies
         let short = held.count { $0.count < wanted }
         let isLinked = reach.indices.map { $0 == plan.own || reach[$0] == loops.count }
-        let unserved = held.count { $0.first.map { !isLinked[$0] } ?? true }
+        let unserved = unservedShards(reach: reach)
         // Those that are no longer wanted are told of as long as they are there.
         let told = plan.nodes.indices.filter { number in
             !view.isRetired(number) || copies[number] > 0 || view.state(number) == .alive
         }
+        let sidelined = links.verdict.sidelined
         let members = told.map { number in
             Value.map(
                 view.fields(number) + [
@@ -192,6 +214,7 @@ public final class ClusterService: Sendable {
                     .init("copies", .integer(Int64(copies[number]))),
                     .init("epoch", newest[number].map { .integer(Int64($0)) } ?? .null),
                     .init("linked", .boolean(isLinked[number])),
+                    .init("sidelined", .boolean(sidelined.contains(number))),
                 ])
         }
         return .map([
@@ -203,6 +226,7 @@ public final class ClusterService: Sendable {
             .init("unserved", .integer(Int64(unserved))),
             .init("protocol", .integer(Int64(view.spoken))),
             .init("nodes", .array(members)),
+            .init("brokenLinks", links.brokenLinks),
         ])
     }
 }

@@ -21,12 +21,16 @@ package final class ClusterView: GossipOwner {
         var wantedCopies = 1
         /// By shard: who holds it, whoever serves it first.
         var holders: [[Int]]
+        /// By shard: the nodes that it needs for a commit, the primary first; empty if one of them
+        /// is silent or has restarted.
+        var committers: [[Int]] = []
         var versions: SpokenVersions
         /// By node: whether it holds something, or should; empty: not known yet.
         var isMember: [Bool] = []
     }
 
     private let log: Logger
+    private let socketWarnings = LogPacer()
     private let known: Mutex<Known>
     /// Who must know of those that go.
     let replicas = Mutex<ReplicaService?>(nil)
@@ -46,6 +50,7 @@ package final class ClusterView: GossipOwner {
                 ? Array(repeating: [], count: plan.shards) : plan.owners.map { [Int($0)] },
             versions: SpokenVersions(
                 own: plan.own, newest: newest, nodes: plan.nodes.count, remembered: remembered))
+        known.committers = known.holders
         known.states[plan.nodes[plan.own].name] = .alive
         known.wantedCopies = plan.replicas?.replicas ?? 1
         self.known = Mutex(known)
@@ -75,8 +80,10 @@ package final class ClusterView: GossipOwner {
     /// - Parameters:
     ///   - copies: by shard, who holds it and is heard.
     ///   - isMember: by node, whether a shard's configuration names it, heard or not.
-    func hold(_ copies: [[Int]], isMember: [Bool]) {
+    ///   - memberCounts: by shard, how many members its configuration has, heard or not.
+    func hold(_ copies: [[Int]], isMember: [Bool], memberCounts: [Int]) {
         known.withLock { known in
+            known.committers = zip(copies, memberCounts).map { $0.count == $1 ? $0 : [] }
             known.isMember = isMember
             let isGone = known.plan.nodes.map { node in
                 known.states[node.name] == .dead || known.states[node.name] == .left
@@ -85,6 +92,32 @@ package final class ClusterView: GossipOwner {
                 guard let first = holders.first, !isGone[first] else { return [] }
                 return holders.filter { !isGone[$0] }
             }
+        }
+    }
+
+    /// The shards that have no primary which this node reaches, or whose primary cannot commit
+    /// because a backup is gone and has not been dropped yet. Complexity: O(shards).
+    func unservedShards(isLinked: (Int) -> Bool) -> Int {
+        known.withLock { known in
+            known.holders.indices.count {
+                known.holders[$0].isEmpty || !Self.commits($0, known, isLinked)
+            }
+        }
+    }
+
+    /// True if a request for some shard can be served. A node that drains still counts.
+    func servesAnyShard(isLinked: (Int) -> Bool) -> Bool {
+        known.withLock { known in
+            known.committers.indices.contains { Self.commits($0, known, isLinked) }
+        }
+    }
+
+    private static func commits(_ shard: Int, _ known: Known, _ isLinked: (Int) -> Bool) -> Bool {
+        guard let primary = known.committers[shard].first, isLinked(primary) else { return false }
+        // Of a node that gets no heartbeats from this one, only gossip knows.
+        return known.committers[shard].dropFirst().allSatisfy { backup in
+            let state = known.states[known.plan.nodes[backup].name]
+            return isLinked(backup) || (state != .dead && state != .left)
         }
     }
 
@@ -219,4 +252,10 @@ package final class ClusterView: GossipOwner {
     }
 
     package func gossipStopped() { log.info("gossip has stopped") }
+
+    package func gossipLostSocket() {
+        let nowMs = Int64(SystemClock.now().monotonicNs / 1_000_000)
+        guard socketWarnings.admits(nowMs: nowMs) else { return }
+        log.warning("a network error closed the gossip socket; opening it again")
+    }
 }

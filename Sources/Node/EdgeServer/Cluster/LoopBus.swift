@@ -1,3 +1,4 @@
+import EdgeCluster
 import EdgeCore
 import EdgeMemory
 import EdgeTypes
@@ -16,15 +17,17 @@ final class LoopBus: BusOwner, @unchecked Sendable {
     unowned let loop: ServerLoop
     private(set) var plan: ClusterPlan
     private let node: BusNode
-    private let view: ClusterView
+    let view: ClusterView
+    let monitor: LinkMonitor
+    private var linkTimer: RepeatedTask?
     let log: Logger
     /// By node's number; nil for this one.
     private(set) var links: [BusLink?] = []
-    /// The same for beacons, on the first loop of a node with replicas: what else waits between two
+    /// The same for beacons and link reports, on the first loop: what else waits between two
     /// nodes, and a disk that is behind, must not make them look dead.
     private(set) var beaconLinks: [BusLink?] = []
     /// All that are up, dialed and accepted.
-    private var connections: [BusConnection] = []
+    private(set) var connections: [BusConnection] = []
     private var dirty: [BusConnection] = []
     /// What was logged last, by the address that was dialed; empty: of those who dialed.
     private(set) var refusals: [String: (end: BusEnd, at: NIODeadline)] = [:]
@@ -62,12 +65,14 @@ final class LoopBus: BusOwner, @unchecked Sendable {
     }
 
     init(
-        _ loop: ServerLoop, _ plan: ClusterPlan, _ node: BusNode, _ view: ClusterView, _ log: Logger
+        _ loop: ServerLoop, _ plan: ClusterPlan, _ node: BusNode, _ view: ClusterView,
+        _ monitor: LinkMonitor, _ log: Logger
     ) {
         self.loop = loop
         self.plan = plan
         self.node = node
         self.view = view
+        self.monitor = monitor
         self.log = log
         makeLinks()
     }
@@ -75,7 +80,7 @@ final class LoopBus: BusOwner, @unchecked Sendable {
     /// Makes what is missing, and replaces what leads to another address now.
     private func makeLinks() {
         makeLinks(&links, .work)
-        if plan.replicas != nil, loop.index == 0 { makeLinks(&beaconLinks, .beacons) }
+        if loop.index == 0 { makeLinks(&beaconLinks, .beacons) }
     }
 
     private func makeLinks(_ links: inout [BusLink?], _ purpose: BusPurpose) {
@@ -100,6 +105,13 @@ final class LoopBus: BusOwner, @unchecked Sendable {
         for link in links + beaconLinks { link?.start() }
         loop.batch.regions = plan.regions
         speak()
+        let regions = plan.regions.ofNode
+        monitor.withHealth { health, _ in health.grow(regions: regions) }
+        guard linkTimer == nil else { return }
+        let interval = TimeAmount.nanoseconds(Int64(LinkHealth.tickNs))
+        linkTimer = loop.eventLoop.scheduleRepeatedTask(initialDelay: interval, delay: interval) {
+            [weak self] _ in self?.checkLinks()
+        }
     }
 
     /// There are more nodes, or some have other addresses. On the loop.
@@ -148,6 +160,7 @@ final class LoopBus: BusOwner, @unchecked Sendable {
     /// Ends all links for good. On the loop.
     func stop() {
         isClosing = true
+        linkTimer?.cancel()
         for link in links + beaconLinks { link?.close() }
         for connection in connections { connection.close() }
     }
@@ -169,7 +182,7 @@ final class LoopBus: BusOwner, @unchecked Sendable {
             return
         }
         guard let number = number(of: connection) else { return connection.close() }
-        guard connection.purpose == .work else { return connection.peerNumber = number }
+        guard connection.purpose == .work else { return }
         loop.batch.linked.append(UInt16(number))
         replicas?.linkUp(connection, number)
         loop.scheduleTick()
@@ -178,6 +191,7 @@ final class LoopBus: BusOwner, @unchecked Sendable {
     /// What all nodes speak may be another version now.
     private func hear(_ connection: BusConnection) {
         guard let hello = connection.peer, let number = plan.number(of: hello.name) else { return }
+        connection.peerNumber = number
         let before = view.spoken
         view.hear(number, hello.versions)
         guard view.spoken != before else { return }
@@ -364,7 +378,8 @@ final class LoopBus: BusOwner, @unchecked Sendable {
         case .rooms(let key):
             if !loop.rooms.received(attached, key: key) { statistics.unknown &+= 1 }
         case .closing: fallSilent(connection)
-        case .ping, .pong: statistics.unknown &+= 1
+        case .links(let report): return received(report, on: connection)
+        case .ping, .pong, .probe: statistics.unknown &+= 1
         }
         loop.scheduleTick()
     }
@@ -476,7 +491,7 @@ extension BusMessage {
         switch self {
         case .request, .command: true
         case .reply, .frame, .replica, .entries, .copy, .beacon, .beaconAnswer, .ping, .pong,
-            .closing, .rooms:
+            .closing, .rooms, .probe, .links:
             false
         }
     }

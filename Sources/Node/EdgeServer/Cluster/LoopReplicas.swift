@@ -261,7 +261,7 @@ final class LoopReplicas: @unchecked Sendable {
             receive(piece, of: shard, attached, from, connection)
         case .beacon(let number): service.beacon(number, from)
         case .beaconAnswer(let number): service.beaconAnswered(number, from)
-        case .request, .command, .reply, .frame, .ping, .pong, .closing, .rooms:
+        case .request, .command, .reply, .frame, .ping, .pong, .closing, .rooms, .probe, .links:
             preconditionFailure("not about replicas")
         }
     }

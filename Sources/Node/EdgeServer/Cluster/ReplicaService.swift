@@ -94,6 +94,7 @@ package final class ReplicaService: @unchecked Sendable {
             evidence: losses.evidence(start.lives, heldAtStart),
             nowNs: SystemClock.now().monotonicNs)
         agent.follow(agent.plan, isPaused: decided.isPaused, atOnce: decided.shardsAtOnce)
+        agent.reportsDiscards = view.spoken >= ProtocolVersion.progress
         view.want(decided)
         arbiterThread.start()
     }
@@ -140,7 +141,7 @@ package final class ReplicaService: @unchecked Sendable {
             let now = nowNs
             view.hold(
                 agent.plan.candidates.indices.map { agent.holders(ShardID($0), nowNs: now) },
-                isMember: agent.members)
+                isMember: agent.members, memberCounts: agent.rows.map { $0?.members.count ?? 0 })
             speak()
             setCopyRate()
             losses.follow(agent, shipping)
@@ -155,6 +156,7 @@ package final class ReplicaService: @unchecked Sendable {
         guard told != spoken else { return }
         spoken = told
         agent.seeksCopies = told >= ProtocolVersion.formerCopies
+        agent.reportsDiscards = told >= ProtocolVersion.progress
         for loop in loops { loop.eventLoop.execute { loop.bus?.speak() } }
     }
 
@@ -198,6 +200,12 @@ package final class ReplicaService: @unchecked Sendable {
             loop.tell(.stored(shard, marks[shard].sequence), shard)
         }
     }
+
+    /// Takes the verdict on the cluster's links. On the first loop.
+    func heed(_ verdict: LinkVerdict) { agent.links = verdict }
+
+    /// The nodes that lead the shards, whether they can be reached or not. On the first loop.
+    var primaries: [Int] { agent.rows.compactMap { $0.map { Int($0.primary.node) } } }
 
     // MARK: Who should hold what
 
@@ -432,6 +440,7 @@ package final class ReplicaService: @unchecked Sendable {
                 row.shard)
         case .mayHaveLost(let row, let reason, let isAccepted):
             losses.report(row, reason, isAccepted: isAccepted)
+            if !isAccepted { loop.tell(.mayHaveLost(row.shard), row.shard) }
         case .restore(let shard):
             losses.restore(shard) { [self] log in
                 onLoop { $0.agent.restored(shard, to: log, nowNs: $0.nowNs) }

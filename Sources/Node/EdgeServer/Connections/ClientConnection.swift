@@ -1,3 +1,4 @@
+import EdgeMachine
 import EdgeMemory
 import EdgeTypes
 import NIOCore
@@ -6,7 +7,8 @@ import NIOCore
 ///
 /// Requests are numbered in the order of their arrival. Answers leave in that order whatever the
 /// order they come in: the next one due goes straight to the output, others wait in a ring.
-/// Output that has to wait for the journal is marked with the position it waits for.
+/// Output that has to wait for the journal is marked with the position it waits for. If its commit
+/// fails or takes too long, it is replaced with errors.
 class ClientConnection {
     /// A cycle until the connection closes: a weak or unowned reference costs at every use.
     final let loop: ServerLoop
@@ -27,6 +29,7 @@ class ClientConnection {
     /// The number of the first answer that may not leave yet.
     final private(set) var released: UInt32 = 0
     final var times = RequestTimes()
+    private final var deadlines = RequestDeadlines()
     /// In the order of their positions. Empty for most connections.
     final var watched: [WatchedRequest] = []
 
@@ -58,6 +61,8 @@ class ClientConnection {
     final var unparsedBytes = 0
     final var bucket: TokenBucket
 
+    /// Consecutive replies in `out`. Unless `needs` is `.now`, they all come from a core and wait
+    /// for that commit, so they can be replaced without touching any other reply.
     private struct Mark {
         var end: Int
         /// The number of the first answer after `end`.
@@ -119,6 +124,11 @@ class ClientConnection {
     /// Writes an answer, whose turn it is.
     func encode(_ reply: Reply, body: Value?, to sink: inout ByteSink) {
         preconditionFailure("no protocol")
+    }
+
+    /// Writes an error in place of a reply that `encode` has written, and that has not left.
+    func encodeAgain(_ reply: Reply, body: Value?, to sink: inout ByteSink) {
+        encode(reply, body: body, to: &sink)
     }
 
     /// Takes input from the gate, whose `context` leads to this connection's decoder.
@@ -233,12 +243,14 @@ class ClientConnection {
         if let last = marks.last {
             let isCovered =
                 isFree
-                || (needs.stream == last.needs.stream && needs.position <= last.needs.position)
+                ? last.needs.position == 0
+                : needs.stream == last.needs.stream && needs.position <= last.needs.position
             if isCovered {
                 marks[marks.count - 1] = Mark(
                     end: out.readableBytes, next: nextOut, needs: last.needs)
             } else {
-                marks.append(Mark(end: out.readableBytes, next: nextOut, needs: needs))
+                marks.append(
+                    Mark(end: out.readableBytes, next: nextOut, needs: isFree ? .now : needs))
             }
         } else if isFree {
             (releasable, released) = (out.readableBytes, nextOut)
@@ -384,6 +396,92 @@ class ClientConnection {
         }
     }
 
+    // MARK: replies without a result
+
+    /// Lengthens the deadline of the request that is about to take the position `nextIn`.
+    final func allow(waitMs: Int64) {
+        guard waitMs > 0 else { return }
+        deadlines.allow(waitMs: waitMs, for: nextIn, replied: released, loop.limits.requestTimeout)
+    }
+
+    /// Gives `UNKNOWN` to the requests that have run out of time. Call it once in each sweep, and
+    /// then `ServerLoop.releaseHeld`.
+    ///
+    /// - Returns: the number of those requests.
+    final func expireRequests() -> Int {
+        let timeout = loop.limits.requestTimeout
+        guard let end = deadlines.sweep(replied: released, next: nextIn, timeout) else { return 0 }
+        func isDue(_ position: UInt32) -> Bool { Int32(bitPattern: position &- end) < 0 }
+        let text = Value.text(timeout.detail)
+        var count = 0
+        // A reply that comes later is behind `nextOut`, where `deliver` drops it.
+        while isDue(nextOut), context != nil {
+            deliver(unknown(at: nextOut), body: text, needs: .now)
+            count += 1
+        }
+        loop.closeRun()
+        return count + replaceHeld(with: text) { isDue($0) && !loop.mayLeave($1) }
+    }
+
+    /// Gives `UNKNOWN` to the requests whose replies wait on one of these streams. The loop's run
+    /// must be closed, and `ServerLoop.releaseHeld` must follow.
+    final func fail(on streams: UInt64, _ text: Value) {
+        _ = replaceHeld(with: text) { $1.isAmong(streams) }
+        guard parked > 0 else { return }
+        for index in ring.indices {
+            guard case .reply(let lost, _, let needs) = ring[index], needs.position > 0,
+                needs.isAmong(streams)
+            else { continue }
+            let reply = unknown(at: lost.ticket.position)
+            noteResult(of: reply)
+            ring[index] = .reply(reply, text, needs: .now)
+        }
+    }
+
+    private final func unknown(at position: UInt32) -> Reply {
+        var ticket = ticket
+        ticket.position = position
+        return Reply(ticket: ticket, shape: .error, error: .unknown)
+    }
+
+    /// Replaces held replies with `UNKNOWN`, and keeps all others. Complexity: O(output).
+    ///
+    /// - Parameter isLost: is given the first position of a mark, and what the mark waits for.
+    /// - Returns: the number of replies replaced.
+    private final func replaceHeld(with text: Value, where isLost: (UInt32, Release) -> Bool) -> Int
+    {
+        guard !marks.isEmpty, !hasOverflowed else { return 0 }
+        var rebuilt = ByteSink(capacity: 256)
+        var (copied, start, position, count) = (0, releasable, released, 0)
+        func keep(upTo end: Int) {
+            out.withUnsafeReadableBytes {
+                rebuilt.append(UnsafeRawBufferPointer(rebasing: $0[copied..<end]))
+            }
+        }
+        for index in marks.indices {
+            let mark = marks[index]
+            if mark.needs.position > 0, isLost(position, mark.needs) {
+                keep(upTo: start)
+                copied = mark.end
+                while position != mark.next {
+                    noteResult(of: unknown(at: position))
+                    encodeAgain(unknown(at: position), body: text, to: &rebuilt)
+                    position &+= 1
+                    count += 1
+                }
+                marks[index].needs = .now
+            }
+            marks[index].end = rebuilt.count + mark.end - copied
+            (start, position) = (mark.end, mark.next)
+        }
+        guard count > 0 else { return 0 }
+        keep(upTo: out.readableBytes)
+        out.clear()
+        out.writeBytes(rebuilt.bytes)
+        scheduleFlush()
+        return count
+    }
+
     // MARK: reading
 
     final func pause(_ reason: Pauses) {
@@ -471,21 +569,6 @@ class ClientConnection {
             pauses = []
             setReading(true)
         }
-    }
-
-    /// What was waited for on one of these streams may be lost.
-    final func fail(on streams: UInt64) {
-        let waits = marks.contains { $0.needs.isAmong(streams) }
-        let isParked =
-            parked > 0
-            && ring.contains { answer in
-                if case .reply(_, _, let needs) = answer, needs.position > 0 {
-                    needs.isAmong(streams)
-                } else {
-                    false
-                }
-            }
-        if waits || isParked { closeNow() }
     }
 
     final func closeNow() { context?.close(promise: nil) }

@@ -1,6 +1,5 @@
 public import EdgeMemory
 public import EdgeTypes
-import Glibc
 
 /// The deterministic core that a server loop drives: one call a tick.
 public protocol SteppingCore: ~Copyable {
@@ -57,20 +56,5 @@ public struct NodeProfile: Sendable {
         precondition(!name.isEmpty && name.utf8.count <= 64)
         self.name = name
         self.version = version
-    }
-}
-
-/// Reads both clocks.
-public enum SystemClock {
-    public static func now() -> Instant {
-        Instant(
-            wallMs: read(CLOCK_REALTIME) / 1_000_000, monotonicNs: UInt64(read(CLOCK_MONOTONIC)))
-    }
-
-    private static func read(_ clock: clockid_t) -> Int64 {
-        var time = timespec()
-        let result = clock_gettime(clock, &time)
-        precondition(result == 0)
-        return Int64(time.tv_sec) * 1_000_000_000 + Int64(time.tv_nsec)
     }
 }

@@ -1,3 +1,4 @@
+public import EdgeMachine
 public import EdgeTypes
 public import EdgeWire
 
@@ -44,6 +45,8 @@ public struct ServerLimits: Sendable {
     public var forwardsPerLoop = 65_536
     /// Requests of one step. A tick that has read more steps more than once.
     public var requestsPerStep = 1_024
+    /// Within this time every request gets a reply, on every listener.
+    public var requestTimeout = RequestTimeout()
     /// How long a RESP connection may say nothing. 0: for ever.
     public var respIdleMs: Int64 = 0
     /// How long an HTTP connection may say nothing between requests.

@@ -169,7 +169,10 @@ extension ServerLoop {
 
     /// Runs one tick though no request came: at start, so that the core can name its deadline.
     public func start() -> EventLoopFuture<Void> {
-        eventLoop.submit { [unowned self] in forceStep() }
+        eventLoop.submit { [unowned self] in
+            startSweeping()
+            forceStep()
+        }
     }
 
     /// From any thread.

@@ -24,6 +24,9 @@ public class ServerLoop: @unchecked Sendable {
     final var batch = RequestBatch()
     final var effects = EffectBuffer()
     final var now = Instant(wallMs: 0)
+    private final let time: NodeTime
+    /// `NodeTime.verdictCount` when the core was last given the verdict.
+    private final var verdictCount: UInt64 = 0
     /// Commands are decoded into it, one at a time.
     final var arguments = RESPArguments()
     final let signatures = SignatureGate()
@@ -58,6 +61,10 @@ public class ServerLoop: @unchecked Sendable {
     final var emptied: EventLoopPromise<Void>?
 
     private final var gate: CommitGate
+    final var commitGate: CommitGate { gate }
+    final var stalls = StallWatch()
+    /// `stalls.isDiskStalled`, for other loops.
+    final let diskStall = Atomic<Bool>(false)
     /// What the journal must hold for everything that the core has done.
     final var lastPosition: UInt64 { gate.submitted }
     final var committed: UInt64 { gate.committed }
@@ -123,6 +130,7 @@ public class ServerLoop: @unchecked Sendable {
         self.eventLoop = eventLoop
         self.shared = shared
         self.journal = journal
+        time = shared.time
         limits = shared.settings.limits
         poolActivity = PoolActivity(isOn: shared.settings.telemetry?.options.topCount ?? 0 > 0)
         writeBatch = shared.settings.limits.usesIOUring ? WriteBatch() : nil
@@ -222,7 +230,21 @@ public class ServerLoop: @unchecked Sendable {
         step()
     }
 
+    /// The node's time has stepped, or the verdict on it has changed. From any thread.
+    final func timeChanged() {
+        eventLoop.execute { [self] in
+            forceStep()
+            if !isHalted { armTimer() }
+        }
+    }
+
     private final func step() {
+        if time.verdictCount != verdictCount {
+            verdictCount = time.verdictCount
+            batch.time = time.verdict
+            // A verdict must not be applied to an earlier time.
+            now = shared.settings.clock()
+        }
         batch.storageIsFull = journal?.isFull ?? false
         batch.isCaughtUp = journal == nil || gate.isCaughtUp
         batch.laneEnd = gate.submitted
@@ -254,18 +276,22 @@ public class ServerLoop: @unchecked Sendable {
 
     /// What a step says of replicas: before its answers wait with others.
     private final func executeReplicas() {
+        // Before the gate moves: it lets the replies of a lost shard pass, too.
+        closeRun()
         gate.noteReplicas(effects)
         if effects.wantsDisk {
             diskAwaited = gate.submitted
             tellDisk()
         }
+        var lost: UInt64 = 0
         for output in effects.replicas {
             if case .stops(let shard, let streams) = output, streams != 0 {
-                failHeld(streams)
+                lost |= streams
                 startedRooms?.signals.lose(shard)
             }
             if case .serves(let shard, _, _, isNew: true, _) = output { rooms.tookOver(shard) }
         }
+        if lost != 0 { failHeld(lost) }
         bus?.replicas?.execute(effects.replicas)
     }
 
@@ -510,7 +536,7 @@ public class ServerLoop: @unchecked Sendable {
     final func mayLeave(_ needs: Release) -> Bool { gate.mayLeave(needs.position, needs.stream) }
 
     /// Lets go what the journal or the replicas hold now.
-    private final func releaseHeld() {
+    final func releaseHeld() {
         var connections: [ClientConnection] = []
         swap(&connections, &waiting)
         closeRun()
@@ -527,11 +553,10 @@ public class ServerLoop: @unchecked Sendable {
         if waiting.isEmpty { swap(&connections, &waiting) }
     }
 
-    /// A shard has gone: what waits on its streams may be lost, and nobody knows. Clients lose
-    /// their connection: the answer is among others that are encoded already.
+    /// A shard has gone: what waits on its streams may be lost, so its clients get `UNKNOWN`.
     private final func failHeld(_ streams: UInt64) {
         closeRun()
-        for connection in table { connection?.fail(on: streams) }
+        for connection in table { connection?.fail(on: streams, Self.movedText) }
         tracer?.didFail(streams)
         failMail(streams)
         failAnswers(streams)
@@ -541,13 +566,14 @@ public class ServerLoop: @unchecked Sendable {
     /// The disk takes nothing, and others go on without this node: nobody is to wait for it.
     final func failAll() {
         closeRun()
-        for connection in table { connection?.fail(on: .max) }
+        for connection in table { connection?.fail(on: .max, .text("the disk is stalled")) }
         tracer?.didFail(.max)
         failReplies(.max)
         failAnswers(.max)
         startedRooms?.signals.lose(nil)
-        startedRooms?.releaseSignals(gate)
         bus?.fail(.max)
+        releaseHeld()
+        scheduleTick()
     }
 
     /// From any thread.
@@ -574,7 +600,7 @@ public class ServerLoop: @unchecked Sendable {
         guard !isHeldBack else { return }
         heldBackNs.store(max(1, now.monotonicNs), ordering: .relaxed)
         statistics.holds &+= 1
-        for connection in table { connection?.hold() }
+        if holdsClients { for connection in table { connection?.hold() } }
     }
 
     // MARK: connections
@@ -596,7 +622,7 @@ public class ServerLoop: @unchecked Sendable {
         live += 1
         statistics.accepted &+= 1
         startSweeping()
-        if isHeldBack { connection.hold() }
+        if holdsClients { connection.hold() }
     }
 
     final func remove(_ connection: ClientConnection) {
@@ -611,13 +637,14 @@ public class ServerLoop: @unchecked Sendable {
         }
     }
 
-    private final func startSweeping() {
+    final func startSweeping() {
         guard sweepTimer == nil else { return }
-        sweepTimer = eventLoop.scheduleRepeatedTask(
-            initialDelay: .milliseconds(500), delay: .milliseconds(500)
-        ) { [unowned self] _ in
+        let interval = TimeAmount.milliseconds(RequestTimeout.sweepMs)
+        sweepTimer = eventLoop.scheduleRepeatedTask(initialDelay: interval, delay: interval) {
+            [unowned self] _ in
             now = shared.settings.clock()
             let nowMs = Int64(now.monotonicNs / 1_000_000)
+            sweepDeadlines()
             for connection in table { connection?.sweep(nowMs: nowMs) }
             enforceBufferBudget()
             if shared.isClosingNow { finishIdle() }

@@ -28,6 +28,8 @@ public final class ServerShared: Sendable {
         public var archive: ArchiveReader?
         /// Runs the `EVENTS` commands; nil if there is no store.
         public var events: EventFeed?
+        public var time = NodeTime()
+        /// Reads `time`, unless a test has put a clock of its own here.
         public var clock: @Sendable () -> Instant = SystemClock.now
         /// Where requests that are traced are told of; nil: nowhere.
         public var log: Logger?
@@ -58,6 +60,9 @@ public final class ServerShared: Sendable {
     package let adminConnections = Atomic<Int>(0)
     package let rejectedClients = Atomic<UInt64>(0)
     package let rejectedAdmins = Atomic<UInt64>(0)
+    /// Requests that got an error because they ran out of time.
+    package let clientTimeouts = Atomic<UInt64>(0)
+    package let adminTimeouts = Atomic<UInt64>(0)
     package let failedLogins = FailedLogins()
     let shedLog = LogPacer()
     private let rejectionLog = LogPacer()
@@ -67,6 +72,8 @@ public final class ServerShared: Sendable {
     let isReady = Atomic<Bool>(true)
     /// This node serves no shard, and reaches nobody who does.
     let isCutOff = Atomic<Bool>(false)
+    /// True while broken links make another node the better choice for clients.
+    let isBadlyLinked = Atomic<Bool>(false)
     let isClosing = Atomic<Bool>(false)
     private let nextConnectionID = Atomic<UInt64>(1)
 
@@ -81,6 +88,9 @@ public final class ServerShared: Sendable {
                 metadata: ["entry": "\(entry)"])
         }
     }
+
+    /// The node's time.
+    public var time: NodeTime { settings.time }
 
     /// Milliseconds of the monotonic clock.
     package var nowMs: Int64 { Int64(settings.clock().monotonicNs / 1_000_000) }
@@ -101,8 +111,11 @@ public final class ServerShared: Sendable {
 
     func setCutOff(_ isCutOff: Bool) { self.isCutOff.store(isCutOff, ordering: .relaxed) }
 
+    func setBadlyLinked(_ isBad: Bool) { isBadlyLinked.store(isBad, ordering: .relaxed) }
+
     package var isReadyNow: Bool {
         isReady.load(ordering: .relaxed) && !isCutOff.load(ordering: .relaxed)
+            && !isBadlyLinked.load(ordering: .relaxed)
             && settings.losses?.counts.waiting ?? 0 == 0
     }
     var isClosingNow: Bool { isClosing.load(ordering: .relaxed) }

@@ -26,6 +26,7 @@ extension RESPConnection {
                 let (request, payload) = try command.request(arguments, ticket)
                 loop.batch.append(request, command: payload)
             }
+            if command.mayWait { allow(waitMs: arguments.waitMs) }
             sent()
         } catch {
             refuse(RESPRefusal("BADARG", error.description))

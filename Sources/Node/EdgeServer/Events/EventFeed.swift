@@ -19,6 +19,7 @@ public final class EventFeed: @unchecked Sendable {
     private static let queueTimeout = Duration.seconds(2)
 
     private let store: StoreURL
+    private let time: NodeTime
     private let thread = NIOThreadPool(numberOfThreads: 1)
     private let commandCount = Atomic(0)
     private let isStopping = Atomic(false)
@@ -26,7 +27,8 @@ public final class EventFeed: @unchecked Sendable {
     /// Opened at the first command, and again after an error.
     private var groups: EventGroups?
 
-    public init(_ store: StoreURL) {
+    public init(_ store: StoreURL, time: NodeTime) {
+        self.time = time
         self.store = store
         thread.start()
     }
@@ -78,7 +80,7 @@ public final class EventFeed: @unchecked Sendable {
                     group, count: Int(given.number("count") ?? 100),
                     leaseMs: Int64(given.number("lease") ?? 30_000),
                     skipsHistory: given.text("start") == "next",
-                    nowMs: UnixMs(Date().timeIntervalSince1970 * 1_000))
+                    nowMs: self.time.now().wallMs)
             }
             let left = deadline - ContinuousClock.now
             guard deliveries.isEmpty, left > .zero, !isStopping.load(ordering: .relaxed) else {

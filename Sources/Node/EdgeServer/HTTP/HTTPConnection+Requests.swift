@@ -113,6 +113,9 @@ extension HTTPConnection {
                     .ok, "ready\nwarning: shards may have lost entries; see `downpour loss show`\n")
             }
             return reply(.ok, "ready\n")
+        case .serving:
+            guard let text = loop.notServingText else { return reply(.ok, "serving\n") }
+            return refuse(.init(.unavailable, "not-serving", text, retryAfterSeconds: 1))
         case .webSocket: return upgrade()
         case .payment(let provider): return takePayment(from: provider, body)
         default: break
@@ -214,7 +217,7 @@ extension HTTPConnection {
         case .rooms: return listRooms()
         case .wallet: return readWallet(.info, of: caller)
         case .walletHistory: return readWallet(.history, of: caller)
-        case .health, .ready, .webSocket, .payment, .unknown, .badID:
+        case .health, .ready, .serving, .webSocket, .payment, .unknown, .badID:
             preconditionFailure("served before")
         }
         guard let name = caller.text, let text = UserText(name) else { return send(request) }

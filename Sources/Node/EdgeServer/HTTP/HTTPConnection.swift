@@ -31,8 +31,8 @@ final class HTTPConnection: ClientConnection, ChannelInboundHandler, RemovableCh
     /// As long as a node that ends waits for the next request of whoever has sent one.
     static let recentMs: Int64 = 1_000
 
-    /// Requests that wait for their answers, by number modulo the size (a power of two).
-    private var exchanges = [HTTPExchange](repeating: HTTPExchange(), count: 4)
+    /// The requests whose replies have not been released.
+    private var exchanges = PositionRing<HTTPExchange>()
 
     var lastToken = LastToken()
 
@@ -72,7 +72,7 @@ final class HTTPConnection: ClientConnection, ChannelInboundHandler, RemovableCh
     func channelInactive(context: ChannelHandlerContext) {
         closed()
         bodyBytes = []
-        exchanges = [HTTPExchange()]
+        exchanges = PositionRing()
     }
 
     func channelWritabilityChanged(context: ChannelHandlerContext) {
@@ -179,19 +179,6 @@ final class HTTPConnection: ClientConnection, ChannelInboundHandler, RemovableCh
 
     // MARK: requests under way
 
-    /// Remembers what the next request's answer depends on.
-    func remember(_ exchange: HTTPExchange) {
-        if Int(outstanding) >= exchanges.count {
-            var larger = [HTTPExchange](repeating: HTTPExchange(), count: exchanges.count * 2)
-            for offset in 0..<outstanding {
-                let position = Int(nextOut &+ offset)
-                larger[position & (larger.count - 1)] = exchanges[position & (exchanges.count - 1)]
-            }
-            exchanges = larger
-        }
-        exchanges[Int(nextIn) & (exchanges.count - 1)] = exchange
-    }
-
     func send(_ request: Request, _ payload: Payload? = nil) {
         if let payload {
             loop.batch.append(request, payload: payload)
@@ -204,7 +191,7 @@ final class HTTPConnection: ClientConnection, ChannelInboundHandler, RemovableCh
 
     /// Notes that the reply to the current request will come by its ticket.
     func awaitReply() {
-        remember(current)
+        exchanges.set(current, at: nextIn, oldest: released)
         nextIn &+= 1
         if !current.keepsAlive { finish() }
         loop.scheduleTick()
@@ -247,16 +234,28 @@ final class HTTPConnection: ClientConnection, ChannelInboundHandler, RemovableCh
     // MARK: answers
 
     override func encode(_ reply: Reply, body: Value?, to sink: inout ByteSink) {
-        var exchange = exchanges[Int(nextOut) & (exchanges.count - 1)]
         if loop.shared.isClosingNow, outstanding == 1, !isReading {
-            exchange.keepsAlive = false
+            exchanges[nextOut].keepsAlive = false
         }
-        write(reply, body, exchange, to: &sink)
-        if !exchange.keepsAlive { finish() }
         if awaitsContinue, outstanding == 1 {
             awaitsContinue = false
-            sink.append("HTTP/1.1 100 Continue\r\n\r\n")
+            exchanges[nextOut].isFollowedByContinue = true
         }
+        let exchange = exchanges[nextOut]
+        writeWithContinue(reply, body, exchange, to: &sink)
+        if !exchange.keepsAlive { finish() }
+    }
+
+    override func encodeAgain(_ reply: Reply, body: Value?, to sink: inout ByteSink) {
+        writeWithContinue(reply, body, exchanges[reply.ticket.position], to: &sink)
+    }
+
+    @inline(__always)
+    private func writeWithContinue(
+        _ reply: Reply, _ body: Value?, _ exchange: HTTPExchange, to sink: inout ByteSink
+    ) {
+        write(reply, body, exchange, to: &sink)
+        if exchange.isFollowedByContinue { sink.append("HTTP/1.1 100 Continue\r\n\r\n") }
     }
 
     /// Who asked a moment ago is about to ask again, and hears `Connection: close` then.
@@ -301,6 +300,8 @@ struct HTTPExchange {
     var isOld = false
     /// A body was announced and the client waits for a word before it sends it.
     var expectsContinue = false
+    /// True if the `100 Continue` of the next request was written behind this one's reply.
+    var isFollowedByContinue = false
     /// True if `origin` is listed by name, which lets its pages send credentials.
     var isListed = false
     /// The browser's origin, where it may read the answer.

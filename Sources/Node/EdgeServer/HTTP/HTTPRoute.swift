@@ -19,6 +19,7 @@ enum HTTPRoute: Hashable {
     case payment(Text64)
     case health
     case ready
+    case serving
     case webSocket
     case unknown
     /// A known path with an id in it that cannot be one.
@@ -34,7 +35,7 @@ enum HTTPRoute: Hashable {
     var method: Method {
         switch self {
         case .grab, .reserve, .cancel, .payment: .post
-        case .rain, .claims, .stock, .orders, .order, .rooms, .health, .ready, .webSocket,
+        case .rain, .claims, .stock, .orders, .order, .rooms, .health, .ready, .serving, .webSocket,
             .wallet, .walletHistory, .unknown, .badID:
             .get
         }
@@ -67,6 +68,8 @@ enum HTTPRoute: Hashable {
             self = .walletHistory
         } else if let rest = Self.after("/v1/payments/", path) {
             self = Text64(rest).flatMap { PoolDraft.isName($0) ? .payment($0) : nil } ?? .unknown
+        } else if Self.equal(path, "/servingz") {
+            self = .serving
         } else {
             let isSocket = Self.equal(path, "/v1/ws") || Self.equal(path, "/connection/websocket")
             self = isSocket ? .webSocket : .unknown

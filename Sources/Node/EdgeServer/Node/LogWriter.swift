@@ -1,3 +1,4 @@
+import EdgeStores
 import Foundation
 import Synchronization
 
@@ -48,7 +49,7 @@ final class LogWriter: Sendable {
 
     /// Waits until all lines so far are written, two seconds at most: for the end of the process.
     func flush() {
-        let written = DispatchSemaphore(value: 0)
+        let written = MonotonicSemaphore()
         queue.async { written.signal() }
         _ = written.wait(timeout: .now() + .seconds(Self.flushSeconds))
     }

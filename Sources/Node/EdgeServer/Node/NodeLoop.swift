@@ -15,7 +15,8 @@ extension CoreLoop where Core == EdgeNode {
     func finishRecovery(cleanStop: Bool) -> EventLoopFuture<Void> {
         eventLoop.submit { [unowned self] in
             now = shared.settings.clock()
-            core.finishRecovery(cleanStop: cleanStop, now: now, into: &effects)
+            core.finishRecovery(
+                cleanStop: cleanStop, now: now, time: shared.time.verdict, into: &effects)
             execute()
             postMail()
         }
@@ -27,6 +28,10 @@ extension CoreLoop where Core == EdgeNode {
 
     package func readDomainCounters() -> EventLoopFuture<[DomainCounters]> {
         eventLoop.submit { [unowned self] in core.domainCounters }
+    }
+
+    package func readShardTimes() -> EventLoopFuture<ShardTimes> {
+        eventLoop.submit { [unowned self] in core.shardTimes(now: shared.settings.clock()) }
     }
 
     /// The shards that have entries above `saved`.

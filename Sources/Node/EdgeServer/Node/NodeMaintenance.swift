@@ -38,6 +38,8 @@ struct NodeMaintenance: Sendable {
         var isDue = runner.replayedEntries > Self.snapshotAfterEntries
         let pruner = MessagePruner(runner.options, log)
         while !Task.isCancelled {
+            // The journal's writers notice this only when they have something to commit.
+            do { try runner.directory.checkInPlace() } catch { JournalWriter.abortProcess(error) }
             do {
                 pruner.startIfDue()
                 runner.tellStored()
@@ -93,7 +95,8 @@ struct NodeMaintenance: Sendable {
     private static func tidy(_ runner: NodeRunner) throws {
         let directory = runner.directory
         let nowMs = SystemClock.now().wallMs
-        try directory.compressSegments(sealedBeforeMs: nowMs - compressAfterMs, limit: 4)
+        try directory.compressSegments(
+            sealedBeforeMs: nowMs - compressAfterMs, nowMs: nowMs, limit: 4)
         var covered = try directory.snapshots.coveredSequences(keeping: 2)
         if let marks = try watermarks(runner) {
             var stored = ShardSequences()
@@ -101,6 +104,6 @@ struct NodeMaintenance: Sendable {
             covered = covered.lowered(to: stored)
         }
         try directory.removeSegments(
-            coveredBy: covered, sealedBeforeMs: nowMs - runner.options.retentionMs)
+            coveredBy: covered, sealedBeforeMs: nowMs - runner.options.retentionMs, nowMs: nowMs)
     }
 }

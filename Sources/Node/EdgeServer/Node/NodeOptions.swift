@@ -27,6 +27,8 @@ public struct NodeOptions: Sendable {
     public var logFormat = "text"
     public var readyFile: String?
     public var insecure = false
+    /// Warnings about environment variables that are not settings, for the log.
+    public var unknownVariables: [String] = []
     /// Whether a start goes on without shards whose only copy cannot be read.
     public var acceptsLoss = false
     public var tokenKeys: String?

@@ -7,7 +7,9 @@ import Logging
 // Redis behind the store.
 extension NodeRunner {
     /// nil where there is no Redis, or nothing that it could follow.
-    static func follower(_ options: NodeOptions, _ log: Logger) throws -> RedisFollower? {
+    static func follower(_ options: NodeOptions, _ time: NodeTime, _ log: Logger) throws
+        -> RedisFollower?
+    {
         guard let address = options.redis, let store = try storeURL(options) else { return nil }
         let placement = Placement(shards: options.shards, cores: 1)
         var settings = options.redisSettings
@@ -23,6 +25,8 @@ extension NodeRunner {
                 log.info("Redis follows the store again")
             }
         }
-        return RedisFollower(address, settings: settings, openSource: { try store.openRows() })
+        return RedisFollower(
+            address, settings: settings, nowMs: { time.now().wallMs },
+            openSource: { try store.openRows() })
     }
 }

@@ -42,6 +42,7 @@ public final class NodeRunner: Sendable {
     package let losses: LossBook
     package let backups = BackupSlot()
     private let logFacts: LogFacts
+    private let timeKeeper: TimeKeeper
     let log: Logger
     /// Entries that the start replayed from the journal, beyond snapshots.
     package let replayedEntries: UInt64
@@ -78,6 +79,11 @@ public final class NodeRunner: Sendable {
         let boot = try directory.beginBoot()
         try parts?.begin(directory)
         replicas = parts
+        let timeKeeper = TimeKeeper(options, directory, log)
+        self.timeKeeper = timeKeeper
+        let time = timeKeeper.time
+        let newestLogMs = checked.facts.ends.map(\.timeMs).max() ?? 0
+        try await timeKeeper.begin(options, newestLogMs: newestLogMs)
         history = try Self.storeURL(options).map { store in
             HistoryPool(primary: store, replicas: options.storeReadURLs) { replica, problem in
                 if let problem {
@@ -88,8 +94,11 @@ public final class NodeRunner: Sendable {
             }
         }
         archive = history.map { ArchiveReader($0) }
-        eventFeed = try Self.storeURL(options).map { EventFeed($0) }
+        eventFeed = try Self.storeURL(options).map { EventFeed($0, time: time) }
         var settings = try Self.settings(options)
+        settings.time = time
+        settings.clock = { time.now() }
+        settings.profile.startedMs = time.now().wallMs
         settings.tokens = try options.tokenVerifier(log: log)
         settings.archive = archive
         settings.events = eventFeed
@@ -130,21 +139,23 @@ public final class NodeRunner: Sendable {
             for loop in loops { loop.startTracing(to: traces, hasStore: settings.archive != nil) }
         }
         self.loops = loops
-        let follower = try Self.follower(options, log)
+        let follower = try Self.follower(options, time, log)
         self.follower = follower
         reconciler = try Self.reconciler(
-            options, directory, writers, loops, parts?.shipping, losses, log,
+            options, directory, writers, loops, parts?.shipping, losses, time, log,
             follow: {
                 traces?.didStore($0.ranges)
                 follower?.take($0)
             })
         eventFeed?.obeyBreaker(of: reconciler)
-        sinks = try EventSinks(options, reconciler, startedMs: settings.profile.startedMs, log: log)
+        sinks = try EventSinks(
+            options, reconciler, time: time, startedMs: settings.profile.startedMs, log: log)
         let wake = reconciler.map { reconciler in { @Sendable in reconciler.wake() } }
         for core in 0..<options.cores { relays[core].connect(loops[core], wake: wake) }
         snapshotted = SavedSnapshots(try directory.snapshots.coveredSequences(keeping: 1))
         replayedEntries = report.entries
         try await openShards(logFacts, wasClean: report.wasClean)
+        timeKeeper.follow(loops)
         Self.report(report, recovery.snapshots, log)
         follower?.start()
         reconciler?.start()
@@ -208,7 +219,6 @@ public final class NodeRunner: Sendable {
         var profile = NodeProfile(name: options.name, version: version)
         profile.durability = options.durability
         profile.shards = options.shards
-        profile.startedMs = SystemClock.now().wallMs
         profile.isClustered = options.cluster != nil
         profile.replicates = options.cluster?.replicas != nil
         var settings = ServerShared.Settings(profile: profile)
@@ -225,8 +235,8 @@ public final class NodeRunner: Sendable {
 
     private static func reconciler(
         _ options: NodeOptions, _ directory: JournalDirectory, _ writers: [LoopWriter],
-        _ loops: [NodeLoop], _ shipping: ShippingTable?, _ losses: LossBook, _ log: Logger,
-        follow: @escaping @Sendable (StoreChanges) -> Void
+        _ loops: [NodeLoop], _ shipping: ShippingTable?, _ losses: LossBook, _ time: NodeTime,
+        _ log: Logger, follow: @escaping @Sendable (StoreChanges) -> Void
     ) throws -> Reconciler? {
         guard let store = try storeURL(options) else { return nil }
         return Reconciler(
@@ -249,6 +259,7 @@ public final class NodeRunner: Sendable {
             witness: {
                 LogWatch(LoopLogs(loops: loops), losses, isReplicated: shipping != nil).witness()
             },
+            nowMs: { time.now().wallMs },
             report: { problem in
                 if let problem {
                     log.warning("the store does not follow", metadata: ["error": "\(problem)"])
@@ -307,6 +318,7 @@ public final class NodeRunner: Sendable {
                     losses: ReplicaLosses(losses, logFacts, parts, loops, log), log: log,
                     onReady: { [shared] in shared.setReady(true) })
             }, log: log)
+        if let clocks = timeKeeper.peers { service.exchange(clocks) }
         joined.withLock { $0 = service }
         shared.cluster = service.view
     }
@@ -408,6 +420,7 @@ public final class NodeRunner: Sendable {
             try await loops[0].eventLoop.submit { service.stop() }.get()
         }
         for loop in loops { try await loop.halt().get() }
+        await timeKeeper.stop()
         await letAnswersLeave()
         do { try await cluster?.stop() } catch {
             log.warning("could not close the cluster bus", metadata: ["error": "\(error)"])
@@ -598,11 +611,14 @@ extension NodeRunner {
         let writers = writers
         let redis = options.redis
         let losses = losses.file
+        let time = shared.time
         return try await BackgroundThread.run {
             var report = try StoreAudit.run(store: store) { _ in
-                AuditedJournals(
+                var journals = AuditedJournals(
                     try NodeRunner.sources(directory, writers),
                     snapshots: try directory.snapshots.coveredSequences(keeping: 1))
+                journals.runningAtMs = time.now().wallMs
+                return journals
             }
             if let redis { report.merge(try MirrorAudit.run(store: store, redis: redis)) }
             losses.add(to: &report)

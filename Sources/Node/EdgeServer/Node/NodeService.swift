@@ -25,7 +25,10 @@ public enum NodeService {
         defer { handler.writer.flush() }
         let log = Logger(label: options.name) { _ in handler }
         for note in options.tokenNotes() { log.info("\(note)") }
-        for warning in options.secretWarnings() { log.warning("\(warning)") }
+        for warning in options.unknownVariables + options.secretWarnings() {
+            log.warning("\(warning)")
+        }
+        try await OwnHosts.waitUntilResolved(options, log)
         let runner = try await NodeRunner(options, log: log)
         defer { runner.removeReadyFile() }
         let issuerKeys = runner.shared.settings.tokens?.issuerKeys
@@ -47,6 +50,7 @@ public enum NodeService {
         let isWelcome = try await runner.isWelcome()
         runner.shared.setCutOff(!isWelcome)
         let maintenance = Task { await NodeMaintenance(runner: runner, log: log).run() }
+        let reports = Task { await BooksRepair(runner).followReports() }
         let ready: @Sendable () throws -> Void = {
             try writeReadyFile(options, addresses, admin.address, bus: runner.cluster?.address)
         }
@@ -67,6 +71,7 @@ public enum NodeService {
         }
         log.info("draining", metadata: ["milliseconds": "\(options.drainMs)"])
         await runner.drain(ms: options.drainMs)
+        reports.cancel()
         maintenance.cancel()
         await maintenance.value
         await admin.stop()

@@ -36,9 +36,6 @@ struct ReplicaParts: Sendable {
                 description: "the arbiter is with the store, and DOWNPOUR_STORE_URL says none")
         }
         let (sole, lives) = try Self.identity(of: directory, log)
-        // Later than any before, also where the disk is new; and no other node's.
-        let nowMs = UInt64(clamping: SystemClock.now().wallMs)
-        let life = max(sole.boot + 1, nowMs << 16 | UInt64.random(in: 0..<1 << 16))
         let own = cluster.nodes[cluster.own]
         let founding = cluster.founding(plan)
         let (asked, known, isCopy) = try await Self.reach(store, own, founding, options, log)
@@ -50,6 +47,13 @@ struct ReplicaParts: Sendable {
             preconditionFailure("an arbiter that forgets")
         }
         cluster.own = number
+        // Later than any before, and no other node's. A new disk knows of none, and an earlier one
+        // may have been numbered by a clock that was ahead, so the arbiter's rows count too.
+        let members = (try? asked.read(after: 0).configurations.flatMap(\.members)) ?? []
+        let lastLife = members.filter { $0.node == UInt64(number) }.map(\.boot).max() ?? 0
+        let wallMs = UInt64(clamping: SystemClock.now().wallMs)
+        let lifeMs = max(wallMs, (max(lastLife, sole.boot) >> 16) + 1)
+        let life = (lifeMs << 16) | UInt64.random(in: 0..<1 << 16)
         self.cluster = cluster
         self.store = store
         disk = DiskThread(directory, sole, log)

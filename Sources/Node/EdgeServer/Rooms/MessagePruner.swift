@@ -29,8 +29,9 @@ final class MessagePruner: Sendable {
         guard isDue, let store else { return }
         Thread.detachNewThread { [self] in
             do {
-                let nowMs = SystemClock.now().wallMs
-                try MessageRetention.prune(store, retentionMs: retentionMs, nowMs: nowMs)
+                try MessageRetention.prune(store, retentionMs: retentionMs) { _ in
+                    SystemClock.now().wallMs
+                }
             } catch {
                 // The reconciler warns of a store that fails.
                 log.info("expired messages are deleted later", metadata: ["error": "\(error)"])

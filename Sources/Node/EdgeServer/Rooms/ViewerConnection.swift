@@ -18,9 +18,8 @@ final class ViewerConnection: ClientConnection, ChannelInboundHandler {
 
     let format: WireFormat
     private var assembler = WebSocketAssembler(maximumBytes: RoomLimits.frameBytes)
-    /// The command ids of pool calls, oldest first. Those before `answered` have their reply.
-    private var commandIDs: [UInt32] = []
-    private var answered = 0
+    /// The command ids of the pool calls whose replies have not been released.
+    private var commandIDs = PositionRing<UInt32>()
     /// The hub's messages of this turn, which leave in one write.
     private var gathered: ByteBuffer?
     /// The frames of a message whose last frame has not come.
@@ -147,7 +146,7 @@ final class ViewerConnection: ClientConnection, ChannelInboundHandler {
             call.user.bytes.withUnsafeBytes { loop.enqueue(request, user: $0) }
         case .money(let task): loop.serve(task, of: call.user, to: ticket)
         }
-        commandIDs.append(call.commandID)
+        commandIDs.set(call.commandID, at: nextIn, oldest: released)
         nextIn &+= 1
         loop.scheduleTick()
         if outstanding >= UInt32(loop.limits.pipelineDepth) { pause(.depth) }
@@ -169,12 +168,7 @@ final class ViewerConnection: ClientConnection, ChannelInboundHandler {
     }
 
     override func encode(_ reply: Reply, body: Value?, to sink: inout ByteSink) {
-        let id = commandIDs[answered]
-        answered += 1
-        if answered * 2 >= commandIDs.count {
-            commandIDs.removeFirst(answered)
-            answered = 0
-        }
+        let id = commandIDs[reply.ticket.position]
         let rooms = loop.rooms
         rooms.replies.removeAll()
         rooms.replies.begin(format)

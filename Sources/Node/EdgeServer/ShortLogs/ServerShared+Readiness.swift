@@ -1,9 +1,14 @@
+import Synchronization
+
 /// What `/readyz` says, on the client listener and on the admin listener.
 extension ServerShared {
     /// Why the node is not ready.
     package var notReadyText: String {
         let waiting = settings.losses?.counts.waiting ?? 0
         guard waiting > 0 else {
+            if isBadlyLinked.load(ordering: .relaxed) {
+                return "a link from this node to another is broken; see `downpour cluster status`"
+            }
             return "this node is joining, draining or cut off from the others; use another node"
         }
         return "\(waiting) shards are not served because this node's log of them is short; "

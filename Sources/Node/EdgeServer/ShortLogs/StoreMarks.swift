@@ -7,7 +7,7 @@ import Synchronization
 /// The store's watermarks, read in a thread of its own while the node replays its journal.
 final class StoreMarks: Sendable {
     private let marks = Mutex<WatermarkTable?>(nil)
-    private let done = DispatchSemaphore(value: 0)
+    private let done = MonotonicSemaphore()
 
     init(_ store: StoreURL) {
         Thread { [self] in

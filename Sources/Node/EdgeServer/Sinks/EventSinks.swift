@@ -7,7 +7,10 @@ struct EventSinks: Sendable {
     private(set) var workers: [SinkWorker] = []
 
     /// - Parameter startedMs: a time before this process made its first event.
-    init(_ options: NodeOptions, _ reconciler: Reconciler?, startedMs: UnixMs, log: Logger) throws {
+    init(
+        _ options: NodeOptions, _ reconciler: Reconciler?, time: NodeTime, startedMs: UnixMs,
+        log: Logger
+    ) throws {
         guard let url = try NodeRunner.storeURL(options) else { return }
         var sinks: [(name: String, sink: any EventSink, filter: EventFilter)] = []
         if let kafka = options.sinks.kafka {
@@ -15,7 +18,7 @@ struct EventSinks: Sendable {
             sinks.append(("kafka", sink, kafka.filter))
         }
         for webhook in options.sinks.webhooks {
-            let sink = try WebhookSink(webhook, options.sinks)
+            let sink = try WebhookSink(webhook, options.sinks, time: time)
             sinks.append(("webhook:" + webhook.name, sink, webhook.filter))
         }
         for (name, sink, filter) in sinks {
@@ -23,7 +26,7 @@ struct EventSinks: Sendable {
             workers.append(
                 SinkWorker(
                     name: name, sink: sink, filter: filter, store: store, options: options,
-                    startedMs: startedMs, log: log))
+                    time: time, startedMs: startedMs, log: log))
         }
     }
 

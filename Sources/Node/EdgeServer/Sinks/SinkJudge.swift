@@ -28,6 +28,9 @@ struct SinkJudge: Sendable {
     /// Entries that were delivered, while the store does not show it yet. They are not sent again.
     private var delivered: Set<Int64> = []
 
+    /// No retry is scheduled further ahead.
+    var longestWaitMs: Int64 { Int64(rules.longestMs) }
+
     init(_ rules: RetryRules, _ filter: EventFilter) {
         self.rules = rules
         self.filter = filter

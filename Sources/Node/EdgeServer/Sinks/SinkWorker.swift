@@ -21,6 +21,7 @@ actor SinkWorker {
     private let node: String
     private let sink: any EventSink
     private let store: SinkStore
+    private let time: NodeTime
     private let log: Logger
     private let deadLimit: Int
     /// In a cluster, a sender whose breaker has been open this long lets another node try, since
@@ -49,11 +50,12 @@ actor SinkWorker {
 
     init(
         name: String, sink: any EventSink, filter: EventFilter, store: SinkStore,
-        options: NodeOptions, startedMs: UnixMs, log: Logger
+        options: NodeOptions, time: NodeTime, startedMs: UnixMs, log: Logger
     ) {
         self.name = name
         self.sink = sink
         self.store = store
+        self.time = time
         self.log = log
         node = options.name
         deadLimit = options.sinks.deadLimit
@@ -87,7 +89,7 @@ actor SinkWorker {
 
     func interrupt() { sink.interrupt() }
 
-    private static var nowMs: UnixMs { SystemClock.now().wallMs }
+    private nonisolated var nowMs: UnixMs { time.now().wallMs }
 
     /// Ends early at a stop, and when this node gains or loses the lease.
     private func pause(_ ms: Int) async {
@@ -126,7 +128,7 @@ actor SinkWorker {
 
     private func watch() async throws {
         // A sink that was dropped while this node runs starts again from the present.
-        if isRegistered { startMs = Self.nowMs }
+        if isRegistered { startMs = self.nowMs }
         let row = try await store.run { [startMs] in try $0.row(startMs: startMs) }
         isRegistered = true
         health = row.health
@@ -136,7 +138,7 @@ actor SinkWorker {
         if seen?.beat != row.beat { seen = (row.beat, now) }
         let isFree = row.sender == nil || row.sender == node
         guard isFree || now - (seen?.since ?? now) >= Self.leaseTime, now >= claimsFrom,
-            try await store.run({ try $0.claim(row, nowMs: Self.nowMs) })
+            try await store.run({ try $0.claim(row, nowMs: self.nowMs) })
         else { return }
         renewedAt = now
         sender = node
@@ -145,7 +147,7 @@ actor SinkWorker {
     }
 
     private func renew() async throws {
-        health = try await store.run { try $0.measure(nowMs: Self.nowMs) }
+        health = try await store.run { try $0.measure(nowMs: self.nowMs) }
         let now = ContinuousClock.now
         guard let last = renewedAt, now - last >= Self.renewalTime else { return }
         let isKept = try await report(releases: false)
@@ -163,7 +165,7 @@ actor SinkWorker {
         health.failures = judge.breaker.failures
         health.error = judge.error
         return try await store.run { [health] in
-            try $0.report(health, releases: releases, nowMs: Self.nowMs)
+            try $0.report(health, releases: releases, nowMs: self.nowMs)
         }
     }
 
@@ -190,11 +192,14 @@ actor SinkWorker {
     private func sendPage() async -> Int {
         let wasClosed = judge.breaker.state == .closed
         // Any retry can serve as the probe.
-        let dueMs = wasClosed ? Self.nowMs : UnixMs.max
+        let dueMs = wasClosed ? self.nowMs : UnixMs.max
+        let horizonMs = self.nowMs + judge.longestWaitMs + TimeVerdict.toleranceMs
         let page: SinkPage
         do {
             page = try await store.run { [sink] in
-                try $0.page(count: sink.pageCount, dueMs: dueMs, keepsOrder: sink.keepsOrder)
+                try $0.page(
+                    count: sink.pageCount, dueMs: dueMs, horizonMs: horizonMs,
+                    keepsOrder: sink.keepsOrder)
             }
         } catch {
             noteStore(error)
@@ -207,7 +212,7 @@ actor SinkWorker {
             report = await sink.send(events)
             lastSend = ContinuousClock.now
         }
-        let verdict = judge.judge(report, of: events, from: page, nowMs: Self.nowMs)
+        let verdict = judge.judge(report, of: events, from: page, nowMs: self.nowMs)
         deliveredCount += UInt64(verdict.deliveredCount)
         noteBreaker(wasClosed: wasClosed)
         let isStored = await commit(verdict.progress, of: page)
@@ -218,7 +223,7 @@ actor SinkWorker {
         if progress.isEmpty { return true }
         do {
             let buried = try await store.run { [deadLimit] in
-                try $0.commit(progress, of: page, deadLimit: deadLimit, nowMs: Self.nowMs)
+                try $0.commit(progress, of: page, deadLimit: deadLimit, nowMs: self.nowMs)
             }
             guard let buried else { return false }
             judge.stored(progress, of: page)

@@ -13,8 +13,10 @@ struct WebhookSink: EventSink {
     private let webhook: Webhook
     private let concurrency: Int
     private let poster: HTTPPoster
+    private let time: NodeTime
 
-    init(_ webhook: Webhook, _ options: SinkOptions) throws {
+    init(_ webhook: Webhook, _ options: SinkOptions, time: NodeTime) throws {
+        self.time = time
         self.webhook = webhook
         concurrency = options.webhookConcurrency
         poster = try HTTPPoster(webhook.url, timeoutMs: options.timeoutMs, replyLimitBytes: 8 << 10)
@@ -56,7 +58,7 @@ struct WebhookSink: EventSink {
 
     private func post(_ event: SinkEvent) async -> SinkReport {
         let body = Array(event.json.utf8)
-        let nowSeconds = SystemClock.now().wallMs / 1_000
+        let nowSeconds = time.now().wallMs / 1_000
         let headers = webhook.headers(id: event.id, body: body, nowSeconds: nowSeconds)
         var report = SinkReport(count: 1)
         let reply: HTTPPoster.Reply
@@ -73,7 +75,7 @@ struct WebhookSink: EventSink {
         case 300..<400, 401, 403, 405, 408, 410, 429, 502...504:
             report.outcomes = [.deferred(text)]
             report.outage = text
-            report.retryAfterMs = reply.header("Retry-After").flatMap { Self.waitMs($0) }
+            report.retryAfterMs = reply.header("Retry-After").flatMap { waitMs($0) }
         default:
             report.outcomes = [.failed(text + excerpt(of: reply))]
             report.failure = text
@@ -94,16 +96,18 @@ struct WebhookSink: EventSink {
     }
 
     /// Reads `Retry-After`, which is a number of seconds or a date (RFC 9110, 10.2.3).
-    private static func waitMs(_ text: String) -> Int? {
+    private func waitMs(_ text: String) -> Int? {
         var seconds = UInt64(text).map { Double($0) }
         if seconds == nil {
             let format = DateFormatter()
             format.locale = Locale(identifier: "en_US_POSIX")
             format.timeZone = TimeZone(secondsFromGMT: 0)
             format.dateFormat = "EEE, dd MMM yyyy HH:mm:ss 'GMT'"
-            seconds = format.date(from: text)?.timeIntervalSinceNow
+            seconds = format.date(from: text).map {
+                $0.timeIntervalSince1970 - Double(time.now().wallMs) / 1_000
+            }
         }
         guard let seconds, seconds > 0 else { return nil }
-        return Int(min(seconds, longestRetryAfterSeconds) * 1_000)
+        return Int(min(seconds, Self.longestRetryAfterSeconds) * 1_000)
     }
 }

@@ -61,6 +61,19 @@ extension NodeRunner {
         return Array(rooms.sorted(by: RoomGauges.isLarger).prefix(count))
     }
 
+    /// The age of the oldest credit that this node has sent and that is not acknowledged.
+    package func oldestCreditMs() async throws -> Int64 {
+        var oldestMs: Int64 = 0
+        for loop in loops {
+            let ageMs = loop.eventLoop.submit {
+                loop.core.oldestCreditMs(
+                    monotonicMs: Int64(SystemClock.now().monotonicNs / 1_000_000))
+            }
+            oldestMs = max(oldestMs, try await ageMs.get())
+        }
+        return oldestMs
+    }
+
     /// See `WalletTransit`. A node without wallets does not query the store.
     package func walletTransitFen() async throws -> Fen? {
         // Without an arbiter each node may have a store of its own, whose sum is not zero at rest.

@@ -251,6 +251,11 @@ extension RedisCycle {
     /// Redis which lost it need not get it again. What is a dead letter waits for its operator, and
     /// is there for a Redis that loses it.
     mutating func clean(_ connection: any RedisLink, _ nowMs: Int64) throws {
+        var nowMs = nowMs
+        if let timeMs = settings.forgettingTimeMs {
+            guard let trustedMs = timeMs(settings.retentionMs) else { return }
+            nowMs = trustedMs
+        }
         let source = try opened()
         let trimmed = try EventTrimmer.trimmed(connection)
         var kept = try EventTrimmer.kept(connection)[...]

@@ -23,6 +23,9 @@ public struct RedisSettings: Sendable {
     public var retries = RetryRules()
     /// Events stay in the outbox so long after they happened, even if everybody has them.
     public var retentionMs: Int64 = 86_400_000
+    /// Gives the node's time, or nil while data with this retention may not be deleted. Without it, the
+    /// time of the step counts.
+    public var forgettingTimeMs: (@Sendable (_ retentionMs: Int64) -> Int64?)?
     /// How often the outbox is looked through for older ones.
     public var cleanMs = 60_000
     /// From the first invalidation of a key to the second.

@@ -23,7 +23,7 @@ extension AuditPass {
     private static let additive = Set(ProjectedTables.declared.filter(\.isAdditive).map(\.name))
 
     func compareProjections(_ progress: (Int64) -> Void) throws {
-        let horizons = try MessageRetention.horizons(engine)
+        let horizons = try StoredTimes(engine)
         let parts = 1 + records / options.projectedAtOnce
         for part in 0..<parts {
             func isInPart(_ key: RowKey) -> Bool {
@@ -42,7 +42,11 @@ extension AuditPass {
             }
             for case (let key, let row?) in expected {
                 // A table whose rows expire has their time in its last column.
-                if let timeMs = row.lastNumber, timeMs < horizons[key.table] ?? .min { continue }
+                if let timeMs = row.lastNumber,
+                    horizons.mayHaveDeleted(from: key.table, timeMs: timeMs)
+                {
+                    continue
+                }
                 report.add(.rowMissing, key.words, "row", expected: "one", found: "none")
             }
         }

@@ -1,21 +1,66 @@
 import EdgeLedger
+import EdgeMemory
 import EdgeTypes
 import Wallets
 
 /// The books of wallets. These checks read only the store, so they also cover what is older than the
-/// journals. Sums wrap, so that a damaged row cannot stop the audit.
+/// journals, which only tell whether a shard has more than the store. Sums wrap, so that a damaged
+/// row cannot stop the audit.
 extension AuditPass {
-    func checkWallets() throws {
-        var checksum: Int64 = 0
-        try engine.read("SELECT fen, checksum FROM wallet_transit", []) { row in
-            report.transitFen &+= row.integer(0)
-            checksum &+= row.integer(1) % TransitChecksum.modulus
-        }
-        report.hasCreditsInTransit =
-            report.transitFen != 0 || checksum % TransitChecksum.modulus != 0
+    func checkWallets(evidence: (ShardID) -> ShardEvidence) throws {
+        try checkSum()
         try checkTransfers()
-        try checkBalances()
-        if !report.hasCreditsInTransit { try checkRains() }
+        let transit = StoredTransit(engine: engine, marks: marks, options: options)
+        var (awaited, absent): (Set<ShardID>, Set<ShardID>) = ([], [])
+        try transit.judge(shards: nil, evidence: evidence) { part, verdict in
+            try checkBalances(part, verdict)
+            guard let verdict else {
+                return report.add(
+                    .walletsUnchecked, "1 in \(part.count) wallets", "credits in transit",
+                    expected: "at most \(options.creditsAtOnce)", found: "more")
+            }
+            for discrepancy in verdict.discrepancies { add(discrepancy) }
+            report.awaitedFen &+= verdict.awaitedFen
+            report.earlyFen &+= verdict.earlyFen
+            awaited.formUnion(verdict.awaitedShards)
+            absent.formUnion(verdict.absentShards)
+            try checkRains(part, verdict)
+        }
+        report.awaitedShards = awaited.sorted()
+        report.hasCreditsInTransit = !awaited.isEmpty || report[.moneyStuck] != nil
+        for shard in absent.sorted() {
+            report.add(
+                .walletsUnchecked, "credits to and from shard \(shard)", "its entries",
+                expected: "in the same store as those of the other shards", found: "none")
+        }
+    }
+
+    private func add(_ discrepancy: WalletDiscrepancy) {
+        let kind: FindingKind =
+            switch discrepancy.kind {
+            case .stuck: .moneyStuck
+            case .missing: .moneyMissing
+            case .doubled: .moneyDoubled
+            }
+        let fault = WalletFault(
+            discrepancy.wallet.description, kind: discrepancy.kind.rawValue, fen: discrepancy.fen,
+            shards: discrepancy.sender, discrepancy.receiver)
+        report.add(
+            kind, "wallet \(fault.wallet.debugDescription)",
+            "credits from shard \(discrepancy.sender)", expected: "each once", found: fault.amount)
+        report.name(fault)
+    }
+
+    private func checkSum() throws {
+        try engine.read("SELECT fen FROM wallet_transit", []) {
+            report.transitFen &+= $0.integer(0)
+        }
+        var sum = report.transitFen
+        try engine.read("SELECT balance, held FROM wallets", []) { row in
+            sum &+= row.integer(0) &+ row.integer(1)
+        }
+        guard sum != 0 else { return }
+        report.add(.moneySum, "all wallets", "sum", expected: "0 fen", found: "\(sum) fen")
     }
 
     private func checkTransfers() throws {
@@ -32,14 +77,24 @@ extension AuditPass {
 
     private struct Totals {
         var wallet: [UInt8] = []
+        var postings: Int64 = 0
         var postedFen: Fen = 0
         var balanceFen: Fen = 0
         var heldFen: Fen = 0
         var openHoldsFen: Fen = 0
     }
 
-    private func checkBalances() throws {
-        var (totals, sum) = (Totals(), report.transitFen)
+    private func checkBalances(_ part: TransitAudit.Part, _ verdict: TransitVerdict?) throws {
+        var totals = Totals()
+        var unarrived = verdict?.unarrivedFen
+        func finish() {
+            guard !totals.wallet.isEmpty else { return }
+            let wallet = totals.wallet.withUnsafeBytes { WalletName($0) }
+            // A row whose name is damaged is checked with an arbitrary part.
+            guard part.contains(wallet ?? WalletName(user: 0)) else { return }
+            let fen = wallet.flatMap { unarrived?.removeValue(forKey: $0) }
+            check(totals, unarrivedFen: verdict == nil ? nil : fen ?? 0)
+        }
         try engine.read(
             "SELECT wallet, fen, 0, 0, 0 FROM postings "
                 + "UNION ALL SELECT wallet, 0, balance, held, 0 FROM wallets "
@@ -47,27 +102,28 @@ extension AuditPass {
             []
         ) { row in
             if !row.bytes(0).elementsEqual(totals.wallet) {
-                check(totals)
+                finish()
                 totals = Totals(wallet: Array(row.bytes(0)))
             }
-            if row.integer(1) != 0 { report.postings += 1 }
+            if row.integer(1) != 0 { totals.postings += 1 }
             totals.postedFen &+= row.integer(1)
             totals.balanceFen &+= row.integer(2)
             totals.heldFen &+= row.integer(3)
             totals.openHoldsFen &+= row.integer(4)
-            sum &+= row.integer(2) &+ row.integer(3)
         }
-        check(totals)
-        guard sum != 0 else { return }
-        report.add(.moneySum, "all wallets", "sum", expected: "0 fen", found: "\(sum) fen")
+        finish()
+        // These have a credit in the log, and no row at all.
+        for (wallet, fen) in unarrived ?? [:] {
+            check(Totals(wallet: Array(wallet.description.utf8)), unarrivedFen: fen)
+        }
     }
 
-    private func check(_ totals: Totals) {
-        guard !totals.wallet.isEmpty else { return }
+    /// - Parameter unarrivedFen: what the log says that the wallet lacks; nil if that is not known.
+    private func check(_ totals: Totals, unarrivedFen: Fen?) {
         report.wallets += 1
-        var name: String {
-            "wallet " + String(decoding: totals.wallet, as: UTF8.self).debugDescription
-        }
+        report.postings += totals.postings
+        var wallet: String { String(decoding: totals.wallet, as: UTF8.self) }
+        var name: String { "wallet " + wallet.debugDescription }
         if totals.balanceFen < 0, !totals.wallet.starts(with: "external:".utf8) {
             report.add(
                 .walletOverdrawn, name, "balance", expected: "at least 0",
@@ -78,53 +134,74 @@ extension AuditPass {
                 .walletDiffers, name, "held", expected: "its open holds' \(totals.openHoldsFen)",
                 found: "\(totals.heldFen)")
         }
-        let ownFen = totals.balanceFen &+ totals.heldFen
-        if !report.hasCreditsInTransit, ownFen != totals.postedFen {
-            report.add(
-                .walletDiffers, name, "balance and held",
-                expected: "its postings' \(totals.postedFen)", found: "\(ownFen)")
-        }
+        guard let unarrivedFen else { return }
+        let (ownFen, dueFen) = (
+            totals.balanceFen &+ totals.heldFen, totals.postedFen &- unarrivedFen
+        )
+        guard ownFen != dueFen else { return }
+        report.add(
+            .walletDiffers, name, "balance and held",
+            expected: "its postings' \(totals.postedFen)"
+                + (unarrivedFen == 0 ? "" : " less \(unarrivedFen) that have not arrived"),
+            found: "\(ownFen)")
+        report.name(WalletFault(wallet, kind: "differs", fen: dueFen &- ownFen))
     }
 
     /// Once a rain is closed and its escrow is empty, its grants were paid out and the rest refunded.
-    private func checkRains() throws {
-        var rains: [String: [String: Fen]] = [:]
-        try engine.read(
-            "SELECT p.wallet, p.kind, sum(p.fen) FROM wallets w JOIN postings p ON p.wallet = w.wallet "
-                + "WHERE w.wallet > 'escrow:' AND w.wallet < 'escrow;' AND w.balance = 0 "
-                + "GROUP BY p.wallet, p.kind", []
-        ) { row in
-            let rain = String(row.text(0).dropFirst("escrow:".count))
-            rains[rain, default: [:]][row.text(1)] = row.integer(2)
-        }
-        guard !rains.isEmpty else { return }
-        try engine.read(
-            "SELECT r.pool, r.amount, sum(s.granted_amount) FROM rains r "
-                + "JOIN pools p ON p.family = 'rain' AND p.name = r.pool "
-                + "JOIN slices s ON s.pool_key = p.`key` WHERE r.state = 'closed' "
-                + "GROUP BY r.pool, r.amount, r.slices HAVING sum(s.sealed) = r.slices ORDER BY r.pool",
-            []
-        ) { row in
-            guard let posted = rains[row.text(0)] else { return }
-            let fundedFen = (posted["rain_funding"] ?? 0) &+ (posted["rain_cancelled"] ?? 0)
-            // A creation that failed has left the name to a rain without money.
-            guard fundedFen != 0 else { return }
-            report.settledRains += 1
-            let grantedFen = row.integer(2)
-            let (paidFen, refundedFen) = (
-                0 &- (posted["rain_payout"] ?? 0), 0 &- (posted["rain_return"] ?? 0)
-            )
-            if paidFen != grantedFen {
-                report.add(
-                    .rainMoney, "rain \(row.text(0))", "payouts",
-                    expected: "its grants' \(grantedFen)",
-                    found: "\(paidFen)")
-            } else if paidFen &+ refundedFen != fundedFen || fundedFen != row.integer(1) {
-                report.add(
-                    .rainMoney, "rain \(row.text(0))", "payouts and refund",
-                    expected: "its funding of \(row.integer(1))",
-                    found: "\(paidFen &+ refundedFen)")
+    private func checkRains(_ part: TransitAudit.Part, _ verdict: TransitVerdict) throws {
+        var after = "escrow:"
+        while true {
+            var escrows: [String] = []
+            try engine.read(
+                "SELECT wallet FROM wallets WHERE wallet > ? AND wallet < 'escrow;' AND balance = 0 "
+                    + "ORDER BY wallet LIMIT 256", [.text(after)]
+            ) { escrows.append($0.text(0)) }
+            guard let last = escrows.last else { return }
+            for escrow in escrows {
+                // While its funding is in transit, the escrow's postings are not all in the cut.
+                guard let wallet = WalletName(escrow), part.contains(wallet),
+                    verdict.unarrivedFen[wallet] == nil
+                else { continue }
+                try checkRain(String(escrow.dropFirst("escrow:".count)))
             }
+            after = last
+        }
+    }
+
+    private func checkRain(_ rain: String) throws {
+        var totals: (amountFen: Fen, grantedFen: Fen)?
+        try engine.read(
+            "SELECT r.amount, sum(s.granted_amount) FROM rains r "
+                + "JOIN slices s ON s.pool_key = ? "
+                + "WHERE r.pool = ? AND r.state = 'closed' "
+                + "GROUP BY r.amount, r.slices HAVING sum(s.sealed) = r.slices",
+            [
+                .integer(
+                    Int64(bitPattern: PoolKey.of(.rain, Text64(rain.utf8) ?? Text64()).rawValue)),
+                .text(rain),
+            ]
+        ) { totals = ($0.integer(0), $0.integer(1)) }
+        guard let (amountFen, grantedFen) = totals else { return }
+        var posted: [String: Fen] = [:]
+        try engine.read(
+            "SELECT kind, sum(fen) FROM postings WHERE wallet = ? GROUP BY kind",
+            [.text("escrow:" + rain)]
+        ) { posted[$0.text(0)] = $0.integer(1) }
+        let fundedFen = (posted["rain_funding"] ?? 0) &+ (posted["rain_cancelled"] ?? 0)
+        // A creation that failed has left the name to a rain without money.
+        guard fundedFen != 0 else { return }
+        report.settledRains += 1
+        let (paidFen, refundedFen) = (
+            0 &- (posted["rain_payout"] ?? 0), 0 &- (posted["rain_return"] ?? 0)
+        )
+        if paidFen != grantedFen {
+            report.add(
+                .rainMoney, "rain \(rain)", "payouts", expected: "its grants' \(grantedFen)",
+                found: "\(paidFen)")
+        } else if paidFen &+ refundedFen != fundedFen || fundedFen != amountFen {
+            report.add(
+                .rainMoney, "rain \(rain)", "payouts and refund",
+                expected: "its funding of \(amountFen)", found: "\(paidFen &+ refundedFen)")
         }
     }
 }

@@ -2,8 +2,9 @@ public import EdgeLedger
 import EdgeMemory
 import EdgeReconciler
 import EdgeTypes
+import Wallets
 
-/// How an audit spends memory.
+/// How an audit spends memory, and how long it lets a credit travel.
 public struct AuditOptions: Sendable {
     /// Orders folded at a time: some 250 bytes each. More are taken in further passes over the
     /// journal.
@@ -18,6 +19,10 @@ public struct AuditOptions: Sendable {
     public var sketchBytes = 1 << 27
     /// Users counted exactly at a time: some 60 bytes each.
     public var usersAtOnce = 2_000_000
+    /// Credits in transit held at a time: up to some 300 bytes each. More take further passes.
+    public var creditsAtOnce = 500_000
+    /// A credit that has been in transit for longer is stuck.
+    public var stuckAfterMs = TransitAudit.stuckAfterMs
 
     public init() {}
 }
@@ -146,7 +151,7 @@ final class AuditPass {
         try compareSlices()
         if !isComplete { try compareTotals() }
         try checkUsers()
-        try checkWallets()
+        try checkWallets { evidence(of: $0, reached) }
         try compareProjections(progress)
         report.merge(fold.checkEnd())
         return report
@@ -170,6 +175,14 @@ final class AuditPass {
             let end = max(marks[shard].sequence, reached[shard].sequence)
             if journals.snapshot(of: shard) > end { missing(shard, after: end) }
         }
+    }
+
+    /// The journals were read after the store, so a shard that has no more in them had no more then.
+    private func evidence(of shard: ShardID, _ reached: WatermarkTable) -> ShardEvidence {
+        let (mark, end) = (marks[shard], max(reached[shard].sequence, journals.snapshot(of: shard)))
+        guard end == mark.sequence else { return ShardEvidence(.partial, untilMs: mark.timeMs) }
+        return ShardEvidence(
+            end == 0 ? .absent : .complete, untilMs: max(mark.timeMs, journals.runningAtMs ?? 0))
     }
 
     private func missing(_ shard: ShardID, after sequence: UInt64) {

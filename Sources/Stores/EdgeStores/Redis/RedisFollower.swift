@@ -23,14 +23,19 @@ public final class RedisFollower: Sendable {
     private let address: RedisAddress
     private let settings: RedisSettings
     private let openSource: @Sendable () throws -> any RowsSource
+    private let clock: (@Sendable () -> Int64)?
     private let shared = Mutex(Shared())
     private let signal = ReconcilerSignal()
 
-    /// - Parameter openSource: called in the follower's thread, again after the store has failed.
+    /// - Parameters:
+    ///   - nowMs: the node's time; nil for the wall clock.
+    ///   - openSource: called in the follower's thread, again after the store has failed.
     public init(
         _ address: RedisAddress, settings: RedisSettings = RedisSettings(),
+        nowMs: (@Sendable () -> Int64)? = nil,
         openSource: @escaping @Sendable () throws -> any RowsSource
     ) {
+        clock = nowMs
         self.address = address
         self.settings = settings
         self.openSource = openSource
@@ -38,7 +43,7 @@ public final class RedisFollower: Sendable {
 
     /// As of now, what waits included.
     public var status: RedisStatus {
-        let nowMs = Self.nowMs()
+        let nowMs = timeMs()
         return shared.withLock { shared in
             var status = shared.status
             status.lagEntries &+= shared.changes.entries
@@ -49,11 +54,11 @@ public final class RedisFollower: Sendable {
         }
     }
 
-    private static func nowMs() -> Int64 { Int64(Date().timeIntervalSince1970 * 1_000) }
+    private func timeMs() -> Int64 { clock?() ?? Int64(Date().timeIntervalSince1970 * 1_000) }
 
     /// Takes what the store has just committed. Any thread; O(rows), and nothing but a short lock.
     public func take(_ changes: StoreChanges) {
-        let nowMs = Self.nowMs()
+        let nowMs = timeMs()
         shared.withLock { shared in
             shared.changes.add(changes, nowMs: nowMs, limit: settings.waitingRows)
         }
@@ -85,7 +90,7 @@ public final class RedisFollower: Sendable {
         let pollMs = min(
             Self.pollMs, settings.lookMs, settings.sweepMs, max(1, settings.invalidationDelayMs))
         running: while true {
-            let turn = cycle.step(nowMs: Self.nowMs()) {
+            let turn = cycle.step(nowMs: timeMs()) {
                 shared.withLock { shared in
                     defer { shared.changes = GatheredChanges() }
                     return shared.changes

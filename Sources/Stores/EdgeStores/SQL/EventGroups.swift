@@ -35,6 +35,9 @@ public final class EventGroups {
             "event_deliveries", schema: 13, keyColumns: 2,
             [("name", .id), ("entry_id", .integer), ("due_at", .integer)]),
     ]
+    /// No lease lasts beyond an hour. One that ends later than this was given by a wrong clock, and is
+    /// over.
+    private static let leaseHorizonMs: Int64 = 61 * 60_000
     private static let groups = SQLTable(StoreTable(tables[0]), .refuse)
     private static let positions = SQLTable(StoreTable(tables[1]), .replace)
     private static let deliveries = SQLTable(StoreTable(tables[2]), .replace)
@@ -196,9 +199,13 @@ public final class EventGroups {
     private func overdue(_ group: String, limit: Int, nowMs: UnixMs) throws -> [Int64] {
         try engine.integers(
             """
-            SELECT entry_id FROM event_deliveries WHERE name = ? AND due_at <= ?
+            SELECT entry_id FROM event_deliveries WHERE name = ? AND (due_at <= ? OR due_at > ?)
             ORDER BY due_at, entry_id LIMIT ?
-            """, [.text(group), .integer(nowMs), .integer(Int64(limit))])
+            """,
+            [
+                .text(group), .integer(nowMs), .integer(nowMs + Self.leaseHorizonMs),
+                .integer(Int64(limit)),
+            ])
     }
 
     /// How many more unacknowledged events the group may have.

@@ -82,8 +82,9 @@ struct LedgerReader {
             ]
         ) { row in last = row.integer(0) }
         guard let last else { return 0 }
+        // An event that precedes an old one is old too, even if a wrong clock has stamped it.
         return try engine.run(
-            "DELETE FROM outbox WHERE entry_id > ? AND entry_id <= ? AND time < ?",
-            [.integer(first), .integer(last), .integer(olderThanMs)])
+            "DELETE FROM outbox WHERE entry_id > ? AND entry_id <= ?",
+            [.integer(first), .integer(last)])
     }
 }

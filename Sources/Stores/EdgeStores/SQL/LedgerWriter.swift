@@ -41,6 +41,7 @@ final class LedgerWriter {
         try writeSlices()
         try ProjectedTables.write(books, to: engine)
         try StoredLog.write(batch, to: engine)
+        try StoredTimes.write(batch, to: engine)
         try move(batch)
         return books.changes(of: batch)
     }

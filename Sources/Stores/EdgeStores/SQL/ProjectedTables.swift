@@ -8,7 +8,7 @@ enum ProjectedTables {
     static let declared = Projection.all.flatMap(\.tables)
     /// Downpour's own tables of the same form. They have no view, and no records write to them.
     private static let bookkeeping =
-        [MessageRetention.horizons] + EventGroups.tables + SinkTables.declared
+        [StoredTimes.table] + EventGroups.tables + SinkTables.declared
     private static let writers = declared.map {
         SQLTable(StoreTable($0), $0.isAdditive ? .add : .replace)
     }

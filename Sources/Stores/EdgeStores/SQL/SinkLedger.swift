@@ -113,11 +113,14 @@ package final class SinkLedger {
     /// - Parameters:
     ///   - count: the most fresh events.
     ///   - dueMs: retries that are due by this time are included.
+    ///   - horizonMs: so are those that are due after this one, which a wrong clock has scheduled.
     ///   - keepsOrder: a shard gives no fresh events while one of its events waits for a retry.
-    package func page(count: Int, dueMs: UnixMs, keepsOrder: Bool) throws -> SinkPage {
+    package func page(count: Int, dueMs: UnixMs, horizonMs: UnixMs = .max, keepsOrder: Bool) throws
+        -> SinkPage
+    {
         try engine.transaction(.snapshot) {
             var page = SinkPage()
-            page.retries = try retries(dueMs: dueMs)
+            page.retries = try retries(dueMs: dueMs, horizonMs: horizonMs)
             page.positions = try scanner.positions(of: name, in: SinkTables.positions)
             var shards = try scanner.backlog(behind: page.positions)
             if shards.isEmpty { return page }
@@ -153,13 +156,18 @@ package final class SinkLedger {
         return events
     }
 
-    private func retries(dueMs: UnixMs) throws -> [SinkEvent] {
+    private func retries(dueMs: UnixMs, horizonMs: UnixMs) throws -> [SinkEvent] {
         var events: [SinkEvent] = []
         try engine.read(
             """
             SELECT entry_id, type, subject, happened_at, body, attempts, rejections
-            FROM sink_retries WHERE name = ? AND due_at <= ? ORDER BY due_at, entry_id LIMIT ?
-            """, [.text(name), .integer(dueMs), .integer(Int64(Self.retriesPerPage))]
+            FROM sink_retries WHERE name = ? AND (due_at <= ? OR due_at > ?)
+            ORDER BY due_at, entry_id LIMIT ?
+            """,
+            [
+                .text(name), .integer(dueMs), .integer(horizonMs),
+                .integer(Int64(Self.retriesPerPage)),
+            ]
         ) { row in
             events.append(
                 SinkEvent(

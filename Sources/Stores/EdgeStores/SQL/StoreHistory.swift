@@ -190,14 +190,20 @@ public final class StoreHistory {
     /// A rain's claims above a grant id, in order, at most `limit`.
     ///
     /// O(log n + the claims of its shards from a day before it was created to a day after it was closed):
-    /// the clocks of the nodes that have made them may differ by so much.
+    /// the clocks of the nodes that have made them may differ by so much. Once a shard's time was set
+    /// back, times say nothing about places, and all claims of the rain's shards are read.
     public func claims(
         ofPool pool: String, after grantID: Int64, limit: Int = 10_000
     ) throws(StoreError) -> [ClaimRow] {
         let times = try fetch(
             "SELECT created_at, closed_at FROM rains WHERE pool = ?", [.text(pool)]
         ) { row in (first: row.integerOrNil(0), last: row.integerOrNil(1)) }
-        guard let time = times.first else { return [] }
+        guard var time = times.first else { return [] }
+        let setBacks = try fetch(
+            "SELECT 1 FROM \(StoredTimes.table.name) WHERE name = ?",
+            [.text(StoredTimes.Name.setBack.text)]
+        ) { _ in true }
+        if !setBacks.isEmpty { time = (nil, nil) }
         let shards = try fetch(
             """
             SELECT DISTINCT s.shard FROM pools p JOIN slices s ON s.pool_key = p.`key`
@@ -224,7 +230,7 @@ public final class StoreHistory {
     private static let clockSkewMs: Int64 = 86_400_000
     private static let pastSequences: UInt64 = (1 << 48) - 1
 
-    /// Where the claims of a shard begin that were made at a time or later: a shard's times never fall.
+    /// Where the claims of a shard begin that were made at a time or later, if its times never fall.
     func firstClaim(of shard: ShardID, at timeMs: UnixMs) throws(StoreError) -> Int64 {
         var first = EntryID.of(shard: shard, sequence: 0)
         let last = try fetch(

@@ -22,8 +22,13 @@ public final class StoredLog {
     /// The last entry of each shard when the log was opened.
     public let ends: WatermarkTable
 
-    public init(_ store: StoreURL) throws {
-        engine = try store.openForReading()
+    public convenience init(_ store: StoreURL) throws {
+        try self.init(owning: store.openForReading())
+    }
+
+    /// The log closes the connection when it is released.
+    init(owning engine: any SQLEngine) throws {
+        self.engine = engine
         ends = try LedgerReader(engine: engine).watermarks()
     }
 
@@ -89,7 +94,7 @@ public final class StoredLog {
         let end = ends[shard]
         var entries: [StoredEntry] = []
         var last = sequence
-        let others = try others(shard, after: sequence)
+        let others = try Self.others(shard, after: sequence, upTo: end.sequence, in: engine)
         for other in others {
             if other.header.sequence > last + 1 {
                 let claims = try claims(
@@ -109,12 +114,14 @@ public final class StoredLog {
     }
 
     /// The next entries that are not claims: those of up to 16 rows.
-    private func others(_ shard: ShardID, after sequence: UInt64) throws -> [StoredEntry] {
+    static func others(
+        _ shard: ShardID, after sequence: UInt64, upTo end: UInt64, in engine: any SQLEngine
+    ) throws -> [StoredEntry] {
         var entries: [StoredEntry] = []
         try engine.read(
             "SELECT last_id, entries FROM log_entries WHERE last_id > ? AND last_id <= ? "
                 + "ORDER BY last_id LIMIT 16",
-            [Self.id(shard, sequence), Self.id(shard, ends[shard].sequence)]
+            [Self.id(shard, sequence), Self.id(shard, end)]
         ) { row in
             let damaged = StoreError.badRow("log_entries, last_id \(row.integer(0))")
             guard let data = Data(base64Encoded: Data(row.bytes(1))) else { throw damaged }

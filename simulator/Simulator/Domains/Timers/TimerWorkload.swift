@@ -81,7 +81,9 @@ final class TimerWorkload: DomainWorkload {
             guard info["data"] != .null else {
                 return driver.world.fail(Self.name, "\(watched.name) was set, and is gone")
             }
-            guard info["next"] == .null else {
+            // A cron timer that ended under a clock that was ahead goes on after the correction.
+            let isTimeRight = driver.world.trueTime.map { $0.healedSinceNs != nil } ?? true
+            guard info["next"] == .null, isTimeRight else {
                 return driver.after(ms: 2_000) { [unowned self] in watch(watched) }
             }
             var timer = watched

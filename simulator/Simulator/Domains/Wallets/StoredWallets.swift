@@ -63,6 +63,27 @@ struct StoredWallets {
         }
     }
 
+    /// Each wallet's rows, added up.
+    var totals: [WalletName: StoredWallet] {
+        var totals: [WalletName: StoredWallet] = [:]
+        func change(_ text: String, _ body: (inout StoredWallet) -> Void) {
+            guard let wallet = WalletName(text) else {
+                preconditionFailure("not a wallet: \(text)")
+            }
+            body(&totals[wallet, default: StoredWallet()])
+        }
+        for (wallet, fen) in postedFen { change(wallet) { $0.postedFen = fen } }
+        for row in wallets {
+            change(row.text("wallet")) {
+                ($0.balanceFen, $0.heldFen) = (row.number("balance"), row.number("held"))
+            }
+        }
+        for row in holds where row.text("state") == "held" {
+            change(row.text("wallet")) { $0.openHoldsFen += row.number("fen") }
+        }
+        return totals
+    }
+
     func credits(_ kind: String) -> [Posting] { credits[kind] ?? [] }
 
     /// The sum of the postings of a kind that match.

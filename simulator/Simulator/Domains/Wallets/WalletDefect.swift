@@ -17,6 +17,8 @@ public enum WalletDefect: CaseIterable, Sendable {
     case forgottenRequest
     /// Each attempt of a viewer's red packet gets another id.
     case redPacketPaidTwice
+    /// A repair is acknowledged, and corrects nothing.
+    case ignoredRepair
 
     /// The type of the record that carries credits to another shard.
     private static let credits: UInt8 = 3
@@ -45,6 +47,7 @@ public enum WalletDefect: CaseIterable, Sendable {
         case .doubledGift: rooms(.doubledMessages(type: GiftNote.recordType))
         case .unpaidGrant: wallets(.missedGrants)
         case .unpaidOrder: wallets(.missedOrders)
+        case .ignoredRepair: wallets(.ignoredCommand(verb: WalletCommand.repair.rawValue))
         case .forgottenRequest: forgetful()
         case .redPacketPaidTwice: domain
         }

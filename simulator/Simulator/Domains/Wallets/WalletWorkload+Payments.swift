@@ -42,7 +42,10 @@ extension WalletWorkload {
             ) {
                 $0.credits("transfer").filter { $0.memo == id }.map(\.timeMs)
             })
-        request.inspect = { [unowned self] in checkBalance($0[1], of: from) }
+        request.inspect = { [unowned self] reply in
+            checkBalance(reply[1], of: from)
+            if reply[0] == .text("transferred") { driver.books?.paid(by: from) }
+        }
         submit(["wallet.transfer", from, to, "\(fen)", id, "memo", id], request)
     }
 
@@ -69,9 +72,8 @@ extension WalletWorkload {
         }
     }
 
-    /// An ended hold leaves memory within a run only if the scenario archives.
     private var errorsOfEndedHolds: [ErrorCode] {
-        driver.world.scenario.isArchiving ? [.noHold] : []
+        driver.world.scenario.mayForgetRequests ? [.noHold] : []
     }
 
     private func capture(_ hold: String, _ held: WalletRequest.Move) {

@@ -218,9 +218,12 @@ final class WalletWorkload: DomainWorkload {
     }
 
     private func problem(in store: StoredWallets) -> String? {
-        WalletOracle(
-            requests: requests, users: Self.users, store: store,
-            retentionMs: driver.world.scenario.walletSettings.retentionMs, memory: memory
+        let scenario = driver.world.scenario
+        // A step of the clock must not pass for the end of a retention.
+        let retentionMs = scenario.mayForgetRequests ? scenario.walletSettings.retentionMs : .max
+        return WalletOracle(
+            requests: requests, users: Self.users, store: store, retentionMs: retentionMs,
+            memory: memory
         ).problem
     }
 

@@ -9,7 +9,8 @@ const COUNT = "downpour_command_duration_seconds_count";
 const PREFIXES = [
   "downpour_grabs_total", "downpour_order_commands_total",
   "downpour_store_lag_", "downpour_connections{", "downpour_room_connections", "downpour_ready",
-  "downpour_journal_full", "downpour_breaker_open", BUCKET, COUNT,
+  "downpour_journal_full", "downpour_breaker_open", "downpour_clock_problem", "downpour_clock_shards_ahead",
+  BUCKET, COUNT,
 ].join(",");
 
 /** By node: its last counters, from which the next rates are computed. */
@@ -81,6 +82,8 @@ export async function sample() {
       viewers: total(samples, "downpour_room_connections"),
       isReady: total(samples, "downpour_ready") === 1,
       isFull: total(samples, "downpour_journal_full") > 0,
+      hasWrongClock: total(samples, "downpour_clock_problem") > 0,
+      shardsAhead: total(samples, "downpour_clock_shards_ahead"),
       openBreakers: [...samples.values()]
         .filter(({ name, value }) => name === "downpour_breaker_open" && value).map(({ labels }) => labels.target),
     });

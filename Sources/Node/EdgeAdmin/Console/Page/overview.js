@@ -44,11 +44,16 @@ function warnings({ scrape, status, cluster }) {
   const link = (view, text) => h("a", { href: `#/${view}` }, text);
   add(cluster?.unserved, "bad", `${format.plural(cluster?.unserved, "shard")} cannot be reached. `, link("cluster", "See the shards"));
   add(cluster?.short, "warn", `Too few copies of ${format.plural(cluster?.short, "shard")}. `, link("cluster", "See the shards"));
+  for (const ends of cluster?.brokenLinks ?? []) {
+    add(true, "bad", `The link between ${ends.join(" and ")} is broken. Check firewalls, routes and the MTU.`);
+  }
   const down = cluster?.nodes.filter((node) => node.state !== "alive") ?? [];
   add(down.length, "warn", `Not alive: ${down.map((node) => `${node.name} (${node.state})`).join(", ")}. `, link("cluster", "See the nodes"));
   for (const [name, node] of points.at(-1).nodes) {
     add(node.isFull, "bad", `The disk of ${name} is full, and it rejects grants. Free some space.`);
     add(node.openBreakers.length, "bad", `After repeated failures, ${name} has paused its calls to: ${node.openBreakers.join(", ")}. `, link("events", "See the delivery"));
+    add(node.hasWrongClock, "bad", `The clock of ${name} may be wrong. Run `, code("downpour clock show"), ".");
+    add(node.shardsAhead, "bad", `Shards of ${name} are in the future. Run `, code("downpour clock show"), ".");
     add(!node.isReady, "warn", `${name} takes no traffic. Its `, code("/readyz"), " gives the reason.");
   }
   for (const { name, error } of scrape.nodes) add(error, "warn", `The charts leave out ${name}: ${error}.`);

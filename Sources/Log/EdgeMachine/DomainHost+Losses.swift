@@ -1,0 +1,124 @@
+import EdgeCluster
+import EdgeMemory
+import EdgeTypes
+
+/// What the domain that holds money is served when its shard's log may have lost its end.
+public enum LossNotice: Sendable {
+    /// Send now what surviving entries owe to other shards. The outbox then treats it as records
+    /// that may have been delivered before.
+    case flush
+    /// Entries after this time may be lost. It is served only with `ProtocolVersion.repairs`.
+    case lost(sinceMs: UnixMs)
+}
+
+/// What a command may ask of its shard's outbox. It is done when the command's call has ended.
+public enum OutboxRequest: Sendable {
+    /// Bring the numbering in step with the other shards again, as after a loss.
+    case resynchronize
+    /// Reply with an array of these values, followed by `ShardOutbox.summary`.
+    case reply(Ticket, [Value])
+}
+
+/// A loss that a shard's log does not record yet.
+struct UnrecordedLoss {
+    var local: Int
+    var sinceMs: UnixMs
+    /// True once this core has begun to serve the shard.
+    var isServed = false
+}
+
+/// Shards that continue although their log may have lost its end.
+///
+/// The outbox holds new records back from the first moment. The loss is then recorded in the log,
+/// so that later primaries know of it. That needs `ProtocolVersion.repairs`, and a node on an empty
+/// directory may serve before it knows the cluster's protocol.
+extension DomainHost {
+    /// The shards served here whose debits wait for an operator. O(local shards).
+    public func suspendedShards(_ log: borrowing ShardLog) -> [ShardID] {
+        guard let place = moneyPlace else { return [] }
+        var shards: [ShardID] = []
+        for local in outboxes.indices {
+            guard let machine = machines[index(local, place)], machine.isPrimary,
+                machine.counted.isSuspended
+            else { continue }
+            shards.append(log.shards[local].id)
+        }
+        return shards
+    }
+
+    /// A shard that is about to be served may lack entries after its last one.
+    public mutating func expectLoss(_ local: Int, _ log: borrowing ShardLog) {
+        guard !losses.contains(where: { $0.local == local }) else { return }
+        losses.append(UnrecordedLoss(local: local, sinceMs: log.shards[local].timeMs))
+    }
+
+    /// The shard does not continue from this core's log after all.
+    public mutating func forgetLoss(_ local: Int) {
+        losses.removeAll { $0.local == local }
+        outboxes[local].forgetUnrecordedLoss()
+    }
+
+    /// Begins to serve a shard for which `expectLoss` was called. Call it before its machines start.
+    mutating func beginAfterLoss(
+        _ local: Int, _ log: inout ShardLog, into effects: inout EffectBuffer
+    ) {
+        guard let found = losses.firstIndex(where: { $0.local == local }) else { return }
+        losses[found].isServed = true
+        // Notices of new entries come first in the log, and what they send must not count as old.
+        let hasNotices = log.notices.contains { $0.local == local }
+        if !hasNotices, let place = moneyPlace, let machine = machines[index(local, place)] {
+            begin(local, place, log)
+            machine.serve(LossNotice.flush, &step)
+            finish(machine, local, place, &log, into: &effects)
+        }
+        outboxes[local].holdNewRecords()
+    }
+
+    /// Records the losses of served shards, once the cluster's protocol is known.
+    @inline(__always)
+    public mutating func recordLosses(_ log: inout ShardLog, into effects: inout EffectBuffer) {
+        guard !losses.isEmpty, log.spoken >= ProtocolVersion.envelopes else { return }
+        recordServedLosses(&log, into: &effects)
+    }
+
+    private mutating func recordServedLosses(
+        _ log: inout ShardLog, into effects: inout EffectBuffer
+    ) {
+        let served = losses.filter(\.isServed)
+        losses.removeAll(where: \.isServed)
+        guard log.spoken >= ProtocolVersion.repairs else { return }
+        for loss in served {
+            takeNotices(&log, into: &effects)
+            resynchronize(loss.local, &log, into: &effects)
+            guard let place = moneyPlace else { continue }
+            let machine = machine(loss.local, place)
+            begin(loss.local, place, log)
+            machine.serve(LossNotice.lost(sinceMs: loss.sinceMs), &step)
+            finish(machine, loss.local, place, &log, into: &effects)
+            if !machine.isPrimary {
+                start(machine, loss.local, place, .nothing, &log, into: &effects)
+            }
+        }
+    }
+
+    private mutating func resynchronize(
+        _ local: Int, _ log: inout ShardLog, into effects: inout EffectBuffer
+    ) {
+        let shard = log.shards[local].id
+        for record in outboxes[local].lossRecords(of: shard) where outboxes[local].apply(record) {
+            log.append(.record(record), to: shard, into: &effects)
+        }
+    }
+
+    mutating func perform(
+        _ request: OutboxRequest, _ local: Int, _ log: inout ShardLog,
+        into effects: inout EffectBuffer
+    ) {
+        switch request {
+        case .resynchronize: resynchronize(local, &log, into: &effects)
+        case .reply(let ticket, let values):
+            let stream = log.shards[local].stream | CommitStream.andDisk
+            effects.answer(ticket, .array(values + outboxes[local].summary), stream: stream)
+        }
+    }
+}

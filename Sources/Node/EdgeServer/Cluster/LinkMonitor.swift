@@ -1,0 +1,63 @@
+import EdgeCluster
+import EdgeTypes
+import Logging
+import Synchronization
+
+/// A node's `LinkHealth`, which all event loops share, and its log lines. Guards itself.
+final class LinkMonitor: Sendable {
+    private let health: Mutex<LinkHealth>
+    private let view: ClusterView
+    private let log: Logger
+
+    init(_ view: ClusterView, loops: Int, _ log: Logger) {
+        self.view = view
+        self.log = log
+        let plan = view.plan
+        health = Mutex(
+            LinkHealth(
+                me: plan.own, regions: plan.regions.ofNode, lanes: loops,
+                nowNs: SystemClock.now().monotonicNs))
+    }
+
+    var verdict: LinkVerdict { health.withLock { $0.verdict } }
+
+    /// Calls `body` with the current time, which is read under the lock so that it never goes back.
+    func withHealth<Result: Sendable>(_ body: (inout LinkHealth, UInt64) -> Result) -> Result {
+        health.withLock { body(&$0, SystemClock.now().monotonicNs) }
+    }
+
+    /// Renews the verdict, and logs what has changed.
+    ///
+    /// - Returns: the report for the other nodes.
+    func tick() -> LinkReport {
+        let before = verdict
+        let (report, me) = withHealth { ($0.tick(nowNs: $1), $0.me) }
+        let after = verdict
+        guard after != before else { return report }
+        // The two ends log a link; all other nodes would only repeat them.
+        let old = before.broken.compactMap { $0.peer(of: me) }
+        let new = after.broken.compactMap { $0.peer(of: me) }
+        for peer in new where !old.contains(peer) {
+            log.warning(
+                "the link to a running node carries no data; check firewalls, routes and the MTU",
+                metadata: ["peer": "\(view.name(peer))"])
+        }
+        for peer in old where !new.contains(peer) {
+            log.info(
+                "the link to a node no longer counts as broken",
+                metadata: ["peer": "\(view.name(peer))"])
+        }
+        if report.isSidelined, !before.sidelined.contains(me) {
+            log.error("this node is sidelined because of its links; other nodes take its traffic")
+        } else if !report.isSidelined, before.sidelined.contains(me) {
+            log.info("this node is no longer sidelined")
+        }
+        return report
+    }
+
+    /// The broken links, for `/v1/cluster`: each is a pair of names.
+    var brokenLinks: Value {
+        .array(
+            verdict.broken.map { .array([.text(view.name($0.low)), .text(view.name($0.high))]) })
+    }
+}

@@ -1,0 +1,131 @@
+public import EdgeLedger
+import EdgeReconciler
+public import EdgeTypes
+public import Wallets
+
+/// The credits that did not arrive exactly once, as of one read of the store.
+public struct WalletCut: Sendable {
+    /// How far the store had each shard.
+    public var marks: WatermarkTable
+    public var discrepancies: [WalletDiscrepancy] = []
+    /// The shards on whose further entries it depends whether the credits in transit are sound. If
+    /// it is empty, `discrepancies` is all that is wrong.
+    public var awaitedShards: Set<ShardID> = []
+    /// False if some credits could not be judged: the store lacks shards, or too many are in transit.
+    public var isChecked = true
+}
+
+extension StoreAudit {
+    /// Finds the money that is stuck, missing or doubled, from the store alone. O(the store's log).
+    ///
+    /// - Parameters:
+    ///   - shards: the cluster's number of shards; nil to find it from the store.
+    ///   - ends: called once the moment of the read is fixed. It returns the last sequence of each
+    ///     shard for which that is known. Without it, the last credits between two shards count as
+    ///     in transit until the shards' logs show otherwise.
+    /// - Throws: `StoreError`, and what `ends` throws.
+    public static func walletDiscrepancies(
+        store: StoreURL, shards: Int? = nil, options: AuditOptions = AuditOptions(),
+        ends: () throws -> [ShardID: UInt64] = { [:] }
+    ) throws -> WalletCut {
+        let engine = try store.openForReading()
+        defer { engine.close() }
+        return try engine.transaction(.snapshot) {
+            let marks = try LedgerReader(engine: engine).watermarks()
+            let lastSequences = try ends()
+            func evidence(_ shard: ShardID) -> ShardEvidence {
+                let isComplete = lastSequences[shard] == marks[shard].sequence
+                return ShardEvidence(
+                    isComplete ? .complete : .partial, untilMs: marks[shard].timeMs)
+            }
+            var cut = WalletCut(marks: marks)
+            let transit = StoredTransit(engine: engine, marks: marks, options: options)
+            try transit.judge(shards: shards, evidence: evidence) { _, verdict in
+                cut.discrepancies += verdict?.discrepancies ?? []
+                cut.awaitedShards.formUnion(verdict?.awaitedShards ?? [])
+                if verdict == nil { cut.isChecked = false }
+            }
+            return cut
+        }
+    }
+}
+
+/// Runs a `TransitAudit` over the store's copy of the logs, inside the caller's transaction.
+///
+/// That copy has every record of the wallets, whichever release wrote the store.
+struct StoredTransit {
+    /// A shard waits while its backlog exceeds the smallest by more than this.
+    private static let lead = 256
+    private static let mostParts: UInt64 = 64
+
+    let engine: any SQLEngine
+    let marks: WatermarkTable
+    let options: AuditOptions
+
+    /// Calls `body` for each part of the wallets. There are several only if much is in transit. The
+    /// verdict is nil for a part that does not fit into memory.
+    func judge(
+        shards: Int?, evidence: (ShardID) -> ShardEvidence,
+        _ body: (TransitAudit.Part, TransitVerdict?) throws -> Void
+    ) throws {
+        guard try hasWallets() else { return }
+        let shards = try shards ?? countShards()
+        var parts = [TransitAudit.Part.all]
+        while let part = parts.popLast() {
+            let audit = try follow(part, shards: shards)
+            if audit == nil, part.count < Self.mostParts {
+                parts += part.halves
+                continue
+            }
+            try body(part, audit?.verdict(stuckAfterMs: options.stuckAfterMs, evidence: evidence))
+        }
+    }
+
+    private func hasWallets() throws -> Bool {
+        var hasRows = false
+        for table in ["wallets", "postings", "holds", "wallet_transit"] {
+            try engine.read("SELECT 1 FROM \(table) LIMIT 1", []) { _ in hasRows = true }
+        }
+        return hasRows
+    }
+
+    private func countShards() throws -> Int {
+        var count = ShardCount(highest: marks.shards.max() ?? 0)
+        for shard in marks.shards.sorted(by: >) {
+            var sequence: UInt64 = 0
+            while !count.isCertain {
+                let entries = try entries(of: shard, after: sequence)
+                guard let last = entries.last else { break }
+                for stored in entries { count.enter(stored.header, stored.entry) }
+                sequence = last.header.sequence
+            }
+        }
+        return count.value
+    }
+
+    /// Nil if more amounts wait than the options allow.
+    private func follow(_ part: TransitAudit.Part, shards: Int) throws -> TransitAudit? {
+        var audit = TransitAudit(shards: shards, part: part)
+        var open = marks.shards
+        var positions: [ShardID: UInt64] = [:]
+        while let least = open.map({ audit.backlog(of: $0) }).min() {
+            var ended: Set<ShardID> = []
+            for shard in open where audit.backlog(of: shard) <= least + Self.lead {
+                let entries = try entries(of: shard, after: positions[shard] ?? 0)
+                for stored in entries where !audit.enter(stored.header, stored.entry) {
+                    throw StoreError.badRow(
+                        "log_entries, shard \(shard), sequence \(stored.header.sequence)")
+                }
+                guard audit.count <= options.creditsAtOnce else { return nil }
+                positions[shard] = entries.last?.header.sequence
+                if entries.isEmpty { ended.insert(shard) }
+            }
+            open.removeAll { ended.contains($0) }
+        }
+        return audit
+    }
+
+    private func entries(of shard: ShardID, after sequence: UInt64) throws -> [StoredEntry] {
+        try StoredLog.others(shard, after: sequence, upTo: marks[shard].sequence, in: engine)
+    }
+}

@@ -1,0 +1,68 @@
+import EdgeLedger
+import EdgeReconciler
+import EdgeTypes
+import Wallets
+
+/// The store as a repair of the wallets' books reads it.
+public struct StoredBooks: RepairStore {
+    private let engine: any SQLEngine
+    private let log: StoredLog
+
+    /// Makes the plan for a cut, in one transaction that changes nothing. Blocks.
+    ///
+    /// - Throws: `RepairError`, `StoreError`.
+    public static func plan(_ cut: BooksCut, store: StoreURL) throws -> RepairPlan {
+        let engine = try store.openForReading()
+        // It closes the connection, which must outlast the transaction.
+        var log: StoredLog?
+        defer { withExtendedLifetime(log) {} }
+        return try engine.transaction(.snapshot) {
+            let opened = try StoredLog(owning: engine)
+            log = opened
+            return try RepairPlan(cut, StoredBooks(engine: engine, log: opened))
+        }
+    }
+
+    public func end(of shard: ShardID) -> UInt64 { log.ends[shard].sequence }
+
+    public func read(_ shard: ShardID, after sequence: UInt64, limit: Int) throws -> [StoredEntry] {
+        try log.read(shard, after: sequence, limit: limit)
+    }
+
+    /// Sums wrap, so that a damaged row cannot stop the node.
+    public func differingWallets() throws -> [WalletName: StoredWallet] {
+        var found: [WalletName: StoredWallet] = [:]
+        var (name, totals) = ([UInt8](), StoredWallet())
+        func finish() {
+            guard let wallet = name.withUnsafeBytes({ WalletName($0) }), !totals.addsUp(wallet)
+            else { return }
+            found[wallet] = totals
+        }
+        try engine.read(
+            "SELECT wallet, fen, 0, 0, 0 FROM postings "
+                + "UNION ALL SELECT wallet, 0, balance, held, 0 FROM wallets "
+                + "UNION ALL SELECT wallet, 0, 0, 0, fen FROM holds WHERE state = 'held' ORDER BY 1",
+            []
+        ) { row in
+            if !row.bytes(0).elementsEqual(name) {
+                finish()
+                (name, totals) = (Array(row.bytes(0)), StoredWallet())
+            }
+            totals.postedFen &+= row.integer(1)
+            totals.balanceFen &+= row.integer(2)
+            totals.heldFen &+= row.integer(3)
+            totals.openHoldsFen &+= row.integer(4)
+        }
+        finish()
+        return found
+    }
+
+    public func balance(of wallet: WalletName) throws -> Fen {
+        var fen: Fen = 0
+        try engine.read("SELECT balance FROM wallets WHERE wallet = ?", [.text(wallet.description)])
+        {
+            fen = $0.integer(0)
+        }
+        return fen
+    }
+}

@@ -1,0 +1,116 @@
+import Foundation
+import Quantities
+
+/// A node's reply to `GET /v1/clock`.
+struct ClockReading: Sendable {
+    struct Witness: Decodable, Sendable {
+        let name: String
+        let offsetMs: Int64
+        let agrees: Bool
+    }
+
+    struct PendingStep: Decodable, Sendable {
+        let followsInMs: Int64?
+    }
+
+    struct Fields: Decodable, Sendable {
+        let node: String
+        let timeMs: Int64
+        let wallMs: Int64
+        let offsetMs: Int64
+        let source: String
+        let confirmed: Bool
+        let problem: String?
+        let witnesses: [Witness]
+        let pendingStep: PendingStep?
+        let logAheadMs: Int64
+        let shardsAhead: Int
+        let shardsAheadMs: Int64
+        let canSetShardsBack: Bool
+    }
+
+    let fields: Fields
+    /// The node's wall clock minus that of this machine.
+    let aheadOfHereMs: Int64
+    private let json: Data
+
+    /// Nil if the JSON is something else. Call it as soon as the reply has arrived.
+    init?(_ object: Any?) {
+        guard let object = object as? [String: Any],
+            let json = try? JSONSerialization.data(withJSONObject: object),
+            let fields = try? JSONDecoder().decode(Fields.self, from: json)
+        else { return nil }
+        self.fields = fields
+        self.json = json
+        aheadOfHereMs = fields.wallMs - Readable.nowMs
+    }
+
+    /// The reply as it came, for a JSON document.
+    var object: Any { (try? JSONSerialization.jsonObject(with: json)) ?? NSNull() }
+
+    var isContradicted: Bool { fields.problem == "wrong_clock" || fields.problem == "disagreement" }
+    var isRight: Bool { fields.problem == nil && fields.shardsAhead == 0 }
+
+    // MARK: Text
+
+    /// `8h`, or `1m30s`: rounded to seconds, since an offset of 7h59m59s999ms is 8 hours.
+    static func length(_ ms: Int64) -> String {
+        let size = Int64(clamping: min(ms.magnitude, 1 << 60))
+        return Durations.text(ms: size < 2_500 ? size : (size + 500) / 1_000 * 1_000, parts: 3)
+    }
+
+    /// `8h ahead of`, or `3s behind`.
+    static func relation(_ ms: Int64) -> String { length(ms) + (ms < 0 ? " behind" : " ahead of") }
+
+    /// What is wrong with the clocks of these nodes or of their witnesses, and what to do.
+    static func findings(_ readings: [ClockReading]) -> [String] {
+        var lines = readings.flatMap(\.findings)
+        var named = Set(readings.map(\.fields.node))
+        for fields in readings.map(\.fields) where fields.confirmed {
+            for witness in fields.witnesses where !witness.agrees {
+                guard named.insert(witness.name).inserted else { continue }
+                lines.append(
+                    "the clock of \(witness.name) is wrong: it is \(relation(witness.offsetMs)) "
+                        + "the majority, as \(fields.node) sees it; check NTP there")
+            }
+        }
+        return lines
+    }
+
+    private var findings: [String] {
+        var lines: [String] = []
+        if let problem = fields.problem { lines.append(text(of: problem)) }
+        guard fields.shardsAhead > 0 else { return lines }
+        let remedy: String =
+            fields.canSetShardsBack
+            ? "if its clock is right, run `downpour clock accept`"
+            : "they cannot go back before every node runs this release, without --protocol"
+        lines.append(
+            "\(fields.shardsAhead) shards of \(fields.node) are up to "
+                + "\(Self.length(fields.shardsAheadMs)) in the future; \(remedy)")
+        return lines
+    }
+
+    private func text(of problem: String) -> String {
+        let clock = "the clock of \(fields.node)"
+        let choice = "correct it, or run `downpour clock accept` if it is right"
+        switch problem {
+        case "wrong_clock":
+            return "\(clock) is wrong: it is \(Self.relation(fields.offsetMs)) its witnesses, "
+                + "so the node does not use it; check NTP there"
+        case "disagreement":
+            let others: [String] = fields.witnesses.filter { !$0.agrees }.map {
+                "\(Self.relation(-$0.offsetMs)) \($0.name)"
+            }
+            return "\(clock) is \(others.joined(separator: " and ")), and no majority decides; "
+                + "correct the one that is wrong"
+        case "pending_step":
+            let wait = Self.length(fields.pendingStep?.followsInMs ?? 0)
+            return "\(clock) has stepped \(Self.length(fields.offsetMs)) forwards, and the node "
+                + "follows in \(wait); \(choice)"
+        case "log_ahead":
+            return "\(clock) is \(Self.length(fields.logAheadMs)) behind the node's log; \(choice)"
+        default: return "\(clock) has the problem \(problem)"
+        }
+    }
+}

@@ -1,0 +1,100 @@
+import ArgumentParser
+import EdgeServer
+import Foundation
+
+/// The clocks of the nodes of a cluster, or of a single node.
+struct ClockSurvey {
+    struct Node: Sendable {
+        let client: AdminClient
+        /// Whether the full admin token may be sent there.
+        let mayBeChanged: Bool
+        var reading: ClockReading
+
+        var name: String { reading.fields.node }
+    }
+
+    /// Sorted by name.
+    var nodes: [Node]
+    /// The members that did not reply, or whose release has no such route.
+    var silent: [String]
+
+    private static let timeoutSeconds = 5.0
+
+    /// Asks the given node, and every other member that it knows.
+    init(_ client: AdminClient) async throws {
+        let reply = try await client.require("GET", "/v1/clock")
+        guard let own = ClockReading(reply.body) else {
+            Console.note("downpour: the reply of \(client.base) is not that of a node")
+            throw Exit.unreachable
+        }
+        var cluster = try await client.send("GET", "/v1/cluster")
+        if cluster.status != 404 { cluster = try client.checked(cluster) }
+        let scheme = client.base.hasPrefix("https:") ? "https://" : "http://"
+        var peers: [String: AdminClient] = [:]
+        for member in cluster["nodes"] as? [[String: Any]] ?? [] {
+            guard let name = member["name"] as? String, name != own.fields.node else { continue }
+            peers[name] = AdminClient(base: scheme + (member["admin"] as? String ?? ""))
+        }
+        let others = await Self.ask(peers)
+        let all = others + [Node(client: client, mayBeChanged: true, reading: own)]
+        nodes = all.sorted { $0.name < $1.name }
+        silent = Set(peers.keys).subtracting(others.map(\.name)).sorted()
+    }
+
+    private static func ask(_ peers: [String: AdminClient]) async -> [Node] {
+        await withTaskGroup(of: Node?.self) { group -> [Node] in
+            for (name, client) in peers {
+                group.addTask { await Self.ask(name, client) }
+            }
+            var nodes: [Node] = []
+            for await node in group {
+                if let node { nodes.append(node) }
+            }
+            return nodes
+        }
+    }
+
+    private static func ask(_ name: String, _ client: AdminClient) async -> Node? {
+        let reply = await client.ask("/v1/clock", timeoutSeconds: timeoutSeconds)
+        guard let reading = ClockReading(reply?.body), reading.fields.node == name else {
+            return nil
+        }
+        let isLocal = NodeOptions.isLoopback(URL(string: client.base)?.host ?? "")
+        return Node(
+            client: client, mayBeChanged: isLocal || client.base.hasPrefix("https:"),
+            reading: reading)
+    }
+
+    /// What is wrong, and what to do; empty if every node replied and every clock is right.
+    var findings: [String] {
+        let lines = ClockReading.findings(nodes.map(\.reading))
+        guard !silent.isEmpty else { return lines }
+        let names = silent.joined(separator: ", ")
+        return lines + ["no reply from \(names): ask there with --admin, once the node runs"]
+    }
+
+    func json(adding extra: [String: Any] = [:]) throws -> String {
+        var document = extra
+        document["nodes"] = nodes.map { $0.reading.object }
+        document["silent"] = silent
+        document["findings"] = findings
+        let data = try JSONSerialization.data(
+            withJSONObject: document, options: [.sortedKeys, .withoutEscapingSlashes])
+        return String(decoding: data, as: UTF8.self)
+    }
+
+    var table: [String] {
+        let header = ["node", "time", "clock offset", "source", "shards ahead", "witnesses"]
+        return BreakerTable.aligned([header] + nodes.map { Self.row($0.reading.fields) })
+    }
+
+    private static func row(_ fields: ClockReading.Fields) -> [String] {
+        func signed(_ ms: Int64) -> String { (ms < 0 ? "-" : "+") + ClockReading.length(ms) }
+        let witnesses: [String] = fields.witnesses.map { "\($0.name) \(signed($0.offsetMs))" }
+        return [
+            fields.node, Readable.localTime(fields.timeMs / 1_000 * 1_000), signed(fields.offsetMs),
+            fields.source, "\(fields.shardsAhead)",
+            witnesses.isEmpty ? "none" : witnesses.joined(separator: ", "),
+        ]
+    }
+}

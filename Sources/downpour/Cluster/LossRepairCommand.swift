@@ -1,0 +1,109 @@
+import ArgumentParser
+import Foundation
+import Quantities
+
+/// `downpour loss repair`.
+struct LossRepairCommand: AsyncParsableCommand {
+    static let configuration = CommandConfiguration(
+        commandName: "repair",
+        abstract: "Show, and then journal, the corrections that make the wallets' books add up.",
+        discussion: """
+            Nothing changes until you confirm the plan: at the prompt, with --confirm or with --yes. \
+            Debits that wait after a loss then go on. It is safe to interrupt, and to run again.
+
+            Exit code 0: the books add up; 1: the plan was only shown, or has changed; 75: it cannot \
+            be known yet, because the store lags or a shard is not served.
+            """)
+
+    /// A plan reads every posting.
+    private static let timeoutSeconds = 3_600.0
+    private static let path = "/v1/losses/repair"
+
+    @Option(
+        help: ArgumentHelp(
+            "Journal the plan with this id, if it still holds.", valueName: "plan"))
+    var confirm: String?
+    @Flag(help: "Journal the plan that is shown, without asking.") var yes = false
+    @OptionGroup var options: AdminOptions
+
+    func validate() throws {
+        if yes, confirm != nil { throw ValidationError("give either --yes or --confirm") }
+    }
+
+    func run() async throws {
+        if let confirm { return try await journal(confirm, isShown: false) }
+        let plan = try await options.client.require(
+            "GET", Self.path, timeoutSeconds: Self.timeoutSeconds)
+        let (id, lines) = (plan.string("plan") ?? "", Self.lines(plan))
+        guard !lines.isEmpty else { return sayResult(plan) }
+        if !options.json { for line in lines { Console.say(line) } }
+        if yes || isConfirmed() { return try await journal(id, isShown: true) }
+        let advice = "nothing was changed; to journal this: downpour loss repair --confirm \(id)"
+        Console.say(options.json ? plan.text : advice)
+        throw Exit.failed
+    }
+
+    private func isConfirmed() -> Bool {
+        guard !options.json, isatty(0) == 1, Console.isTerminal else { return false }
+        Console.note("Type yes to journal these corrections.")
+        return readLine()?.trimmingCharacters(in: .whitespaces).lowercased() == "yes"
+    }
+
+    private func journal(_ id: String, isShown: Bool) async throws {
+        let result = try await options.client.require(
+            "POST", Self.path, ["plan": id], timeoutSeconds: Self.timeoutSeconds)
+        if !isShown, !options.json { for line in Self.lines(result) { Console.say(line) } }
+        sayResult(result)
+    }
+
+    private func sayResult(_ result: AdminClient.Answer) {
+        guard !options.json else { return Console.say(result.text) }
+        guard result["journaled"] as? Bool == true else {
+            return Console.say("the books add up: there is nothing to repair")
+        }
+        let count = (result["corrections"] as? [Any] ?? []).count
+        Console.say("journaled \(count) corrections; the books add up, and debits go on")
+        Console.say("`downpour loss dismiss` clears the reports, once their pools are dealt with")
+    }
+
+    /// The plan for people; empty if it has nothing to journal.
+    private static func lines(_ plan: AdminClient.Answer) -> [String] {
+        let corrections = plan["corrections"] as? [[String: Any]] ?? []
+        let shards = (plan["shards"] as? [Any] ?? []).count
+        guard !corrections.isEmpty || shards > 0 else { return [] }
+        var lines = [
+            "plan \(plan.string("plan") ?? ""): \(corrections.count) corrections, after a loss on "
+                + "\(shards) shards"
+        ]
+        guard !corrections.isEmpty else { return lines }
+        let rows = [["WALLET", "BALANCE", "LOSS", "REASON"]] + corrections.map(row)
+        let widths = (0..<3).map { column in rows.map { $0[column].count }.max() ?? 0 }
+        for row in rows {
+            let gaps = (0..<3).map { String(repeating: " ", count: widths[$0] - row[$0].count) }
+            lines.append("\(row[0])\(gaps[0])  \(gaps[1])\(row[1])  \(gaps[2])\(row[2])  \(row[3])")
+        }
+        let lossFen = plan.integer("lossFen") ?? 0
+        return lines + ["\(plan.string("lossWallet") ?? "") pays \(Money.text(lossFen)) in all"]
+    }
+
+    private static func row(_ correction: [String: Any]) -> [String] {
+        func amount(_ key: String) -> String {
+            let fen = (correction[key] as? NSNumber)?.int64Value ?? 0
+            return (fen > 0 ? "+" : "") + Money.text(fen)
+        }
+        // Users choose the ids of wallets, which may hold control characters.
+        func name(_ key: String) -> String {
+            String((correction[key] as? String ?? "").debugDescription.dropFirst().dropLast())
+        }
+        let reason = correction["reason"] as? String ?? ""
+        let explanations: [String: String] = [
+            "missing_credit": "a credit was lost, and its debit survived",
+            "lost_debit": "its transfer to \(name("peer")) was lost, and the credit survived",
+            "doubled_credit": "a transfer from \(name("peer")) was credited twice",
+            "unbacked_credit": "it keeps credits whose debits were lost",
+            "overdrawn": "it has paid more than it has",
+            "held_amount": "its held amount changes by \(amount("heldFen")), to that of its holds",
+        ]
+        return [name("wallet"), amount("fen"), amount("lossFen"), explanations[reason] ?? reason]
+    }
+}

@@ -1,0 +1,62 @@
+/// Finds `DOWNPOUR_…` variables that nothing reads. A misspelt one would leave a setting at its
+/// default without a word, such as a token check that is off.
+enum UnknownVariables {
+    private static let prefix = "DOWNPOUR_"
+
+    private static let settings: [String] = Setting.all.flatMap { setting in
+        let hasFile = setting.isSecret || setting.name == "token-public-keys"
+        return hasFile ? [setting.variable, setting.variable + "_FILE"] : [setting.variable]
+    }
+
+    /// Read by other commands and scripts, which often share a node's environment.
+    private static let others: Set = ["RESP_USER", "RESP_USER_FILE", "BINARY", "IMAGE"]
+
+    /// One warning for each unknown variable. Values are left out, since they may be secrets.
+    static func warnings(_ environment: [String: String]) -> [String] {
+        environment.keys.sorted().compactMap { variable in
+            guard variable.hasPrefix(prefix), !settings.contains(variable) else { return nil }
+            let name = String(variable.dropFirst(prefix.count))
+            if others.contains(name) || name.hasPrefix("MARKET_") { return nil }
+            if isFromKubernetes(name, value: environment[variable] ?? "") { return nil }
+            return
+                "\(variable) is not a setting and is ignored; the nearest is \(nearest(variable))"
+        }
+    }
+
+    /// Kubernetes describes each service in variables: for one named `downpour-bus`, in
+    /// `DOWNPOUR_BUS_PORT=tcp://…`, `…_PORT_7602_TCP…`, `…_SERVICE_HOST` and `…_SERVICE_PORT…`.
+    private static func isFromKubernetes(_ name: String, value: String) -> Bool {
+        let words = name.split(separator: "_")
+        if words.last == "PORT", value.contains("://") { return true }
+        return zip(words, words.dropFirst()).contains { word, next in
+            word == "SERVICE" && (next == "HOST" || next == "PORT")
+                || word == "PORT" && UInt16(next) != nil
+        }
+    }
+
+    /// A missing or an extra last word counts as less than two wrong letters, but more than one.
+    private static func nearest(_ variable: String) -> String {
+        let given = variable.uppercased()
+        let stem = { (name: String) in name.split(separator: "_").dropLast().joined(separator: "_")
+        }
+        let ranked: [(Int, String)] = settings.map { setting in
+            let differsByWord = stem(setting) == given || setting == stem(given)
+            return (differsByWord ? 3 : 2 * distance(given, setting), setting)
+        }
+        return ranked.min { $0 < $1 }?.1 ?? prefix
+    }
+
+    /// The number of bytes to insert, delete or replace to turn one text into the other.
+    private static func distance(_ one: String, _ other: String) -> Int {
+        var row = Array(0...other.utf8.count)
+        for byte in one.utf8 {
+            var next = [row[0] + 1]
+            for (index, otherByte) in other.utf8.enumerated() {
+                let replaced = row[index] + (byte == otherByte ? 0 : 1)
+                next.append(min(replaced, row[index + 1] + 1, next[index] + 1))
+            }
+            row = next
+        }
+        return row[row.count - 1]
+    }
+}

@@ -1,0 +1,106 @@
+import EdgeCore
+import EdgeMachine
+import EdgeMemory
+import EdgeTypes
+import Testing
+import Wallets
+
+/// Losses of a log's end, and their repair.
+extension DomainCore {
+    /// Restarts without the entries that some shards had after the first `count` of the journal.
+    ///
+    /// - Parameter spoken: the cluster's protocol as the new process knows it at first.
+    func lose(_ shards: [ShardID], after count: Int, spoken: UInt16? = nil) throws {
+        journal = journal[..<count] + journal[count...].filter { !shards.contains($0.header.shard) }
+        messages = []
+        now.wallMs += 1_000
+        try restart(fromSnapshots: false, mayHaveLost: shards)
+        step { $0.spoken = spoken }
+    }
+
+    /// The reply to a command about losses.
+    func ask(_ call: RepairCall) throws -> Value { try ask(call.words.joined(separator: " ")) }
+
+    /// Takes a cut, and makes its plan.
+    ///
+    /// - Parameter meanwhile: runs before each shard is asked, and before the store is read.
+    func plan(meanwhile: () throws -> Void = {}) throws -> RepairPlan {
+        var survey = BooksSurvey()
+        for _ in 0..<20 {
+            let round = try node.shardIDs.map { shard in
+                try meanwhile()
+                return try #require(ShardBooks(try ask(.cut(shard))))
+            }
+            if let cut = survey.take(round) {
+                try meanwhile()
+                return try RepairPlan(cut, JournalBooks(journal))
+            }
+            settle()
+        }
+        throw RepairError("no cut")
+    }
+
+    /// Journals a plan, or its first commands.
+    ///
+    /// - Returns: false if a shard has rejected one.
+    @discardableResult
+    func carryOut(_ plan: RepairPlan, commands: Int = .max) throws -> Bool {
+        var (steps, left) = (plan.journal, commands)
+        while left > 0, let call = steps.next {
+            let reply = try ask(call)
+            guard case .integer = reply else { return false }
+            steps.advance(reply)
+            left -= 1
+        }
+        settle()
+        return true
+    }
+}
+
+/// A store that has a whole journal.
+struct JournalBooks: RepairStore {
+    private let entries: [StoredEntry]
+    private(set) var wallets: [WalletName: StoredWallet] = [:]
+
+    init(_ journal: [(header: EntryHeader, entry: Entry)]) {
+        entries = journal.map { StoredEntry($0.header, $0.entry) }
+        var holds: [String: [Projection.Cell]] = [:]
+        for (header, entry) in journal {
+            guard case .record(let record) = entry, record.domain == Projection.wallets.domain
+            else { continue }
+            for row in Projection.wallets.project(record, header)?.rows ?? [] {
+                let (key, cells) = (row.key[0].text ?? "", row.cells ?? [])
+                if row.table == "holds" { holds[key] = cells }
+                guard let wallet = WalletName(key) else { continue }
+                var totals = wallets[wallet] ?? StoredWallet()
+                if row.table == "postings" {
+                    totals.postedFen += cells[1].number ?? 0
+                } else {
+                    totals.balanceFen += cells[0].number ?? 0
+                    totals.heldFen += cells[1].number ?? 0
+                }
+                wallets[wallet] = totals
+            }
+        }
+        for cells in holds.values where cells[3].text == "held" {
+            guard let wallet = WalletName(cells[0].text ?? "") else { continue }
+            wallets[wallet, default: StoredWallet()].openHoldsFen += cells[2].number ?? 0
+        }
+    }
+
+    func end(of shard: ShardID) -> UInt64 {
+        entries.last { $0.header.shard == shard }?.header.sequence ?? 0
+    }
+
+    func read(_ shard: ShardID, after sequence: UInt64, limit: Int) -> [StoredEntry] {
+        Array(
+            entries.filter { $0.header.shard == shard && $0.header.sequence > sequence }
+                .prefix(limit))
+    }
+
+    func differingWallets() -> [WalletName: StoredWallet] {
+        wallets.filter { !$0.value.addsUp($0.key) }
+    }
+
+    func balance(of wallet: WalletName) -> Fen { wallets[wallet]?.balanceFen ?? 0 }
+}

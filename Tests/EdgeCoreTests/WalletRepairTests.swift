@@ -1,0 +1,246 @@
+import EdgeCore
+import EdgeMachine
+import EdgeMemory
+import EdgeTypes
+import Testing
+import Wallets
+
+@Suite("Wallets after a loss")
+struct WalletRepairTests {
+    private static let shards = 4
+    private static let bank = name("external:bank", on: 0)
+    private static let ann = name("user:ann", on: 1)
+    private static let shop = name("merchant:shop", on: 2)
+    private static let bob = name("user:bob", on: 3)
+
+    private let bank = Self.bank
+    private let ann = Self.ann
+    private let shop = Self.shop
+    private let bob = Self.bob
+    private let core = DomainCore(shards: Self.shards)
+    private var payment: String { "wallet.transfer \(ann) \(shop) 100 pay" }
+    /// The journal's length once Ann has 1,000 fen.
+    private let funded: Int
+
+    init() throws {
+        _ = try core.settled("wallet.transfer \(Self.bank) \(Self.ann) 1000 fund")
+        funded = core.journal.count
+    }
+
+    private static func name(_ prefix: String, on shard: ShardID) -> String {
+        var number = 0
+        while WalletName("\(prefix)\(number)")?.shard(of: shards) != shard { number += 1 }
+        return "\(prefix)\(number)"
+    }
+
+    private func balances(_ wallets: String...) throws -> [Fen] {
+        try wallets.map { try core.money($0)[0] }
+    }
+
+    private func outcome(_ line: String) throws -> Value {
+        let reply = try core.settled(line)
+        return reply.parts.first ?? reply
+    }
+
+    /// Repairs, checks that the books add up, and gives the reasons of the corrections.
+    private func repair() throws -> [Correction.Reason] {
+        let plan = try core.plan()
+        #expect(try core.carryOut(plan))
+        let books = JournalBooks(core.journal)
+        #expect(books.differingWallets().isEmpty)
+        #expect(books.wallets.values.reduce(0) { $0 + $1.balanceFen + $1.heldFen } == 0)
+        for (wallet, row) in books.wallets {
+            #expect(try core.money("\(wallet)") == [row.balanceFen, row.heldFen])
+        }
+        #expect(try core.plan().isEmpty)
+        var audit = TransitAudit(shards: Self.shards)
+        for (header, entry) in core.journal { _ = audit.enter(header, entry) }
+        let verdict = audit.verdict { _ in ShardEvidence(.complete, untilMs: core.now.wallMs) }
+        #expect(verdict.discrepancies.isEmpty && verdict.unarrivedFen.values.allSatisfy { $0 == 0 })
+        return plan.corrections.map(\.reason)
+    }
+
+    @Test("debits wait through restarts, while reads, credits and other shards go on")
+    func debitsWait() throws {
+        let hold = try core.settled("wallet.hold \(ann) \(shop) 10 h ttl 60").parts[1]
+        guard case .text(let id) = hold else { throw CancellationError() }
+        try core.lose([1], after: core.journal.count)
+        for fromSnapshots in [false, true] {
+            try core.restart(fromSnapshots: fromSnapshots)
+            for line in [payment, "wallet.hold \(ann) \(bob) 1 i ttl 9", "wallet.capture \(id)"] {
+                #expect(try outcome(line) == .text("tryAgain"))
+            }
+        }
+        #expect(core.node.suspendedShards == [1])
+        #expect(try outcome("wallet.transfer \(bank) \(ann) 5 more") == .text("transferred"))
+        #expect(try core.money(ann) == [995, 10])
+        _ = try core.ask(.resume(1))
+        #expect(try outcome(payment) == .text("transferred"))
+    }
+
+    @Test("a loss is recorded once the cluster's protocol is known, and never for an older one")
+    func waitsForProtocol() throws {
+        try core.lose([1], after: funded, spoken: ProtocolVersion.oldest)
+        #expect(core.node.suspendedShards.isEmpty)
+        core.step { $0.spoken = ProtocolVersion.repairs }
+        #expect(core.node.suspendedShards == [1])
+        try core.lose([2], after: core.journal.count, spoken: ProtocolVersion.wallets)
+        #expect(core.node.suspendedShards == [1])
+        #expect(try core.ask(.cut(0)) == .text("tryAgain"))
+    }
+
+    @Test("a report stops debits once, however often it is sent")
+    func reportCountsOnce() throws {
+        let report = RepairCall.suspend(1, logEnd: core.node.sequence(of: 1), sinceMs: 0)
+        _ = try core.ask(report)
+        #expect(core.node.suspendedShards == [1])
+        #expect(try repair().isEmpty)
+        _ = try core.ask(report)
+        #expect(core.node.suspendedShards.isEmpty)
+    }
+
+    @Test("a credit that its shard has lost is paid")
+    func missingCredit() throws {
+        _ = try outcome(payment)
+        try core.lose([2], after: funded)
+        #expect(try repair() == [.missingCredit])
+        #expect(try outcome(payment) == .text("repeat"))
+        #expect(try balances(ann, shop, "external:loss") == [900, 100, 0])
+    }
+
+    @Test("a lost transfer whose credit survived is restored, with its request id")
+    func lostDebit() throws {
+        _ = try outcome(payment)
+        try core.lose([1], after: funded)
+        #expect(try repair() == [.lostDebit])
+        #expect(try outcome(payment) == .text("repeat"))
+        #expect(try balances(ann, shop, "external:loss") == [900, 100, 0])
+    }
+
+    @Test(
+        "a credit that a retry has doubled is taken back, as far as it is not spent",
+        arguments: [0, 170] as [Fen])
+    func doubledCredit(spentFen: Fen) throws {
+        _ = try outcome(payment)
+        try core.lose([1], after: funded)
+        _ = try core.ask(.resume(1))
+        #expect(try outcome(payment) == .text("transferred"))
+        if spentFen > 0 { _ = try outcome("wallet.transfer \(shop) \(bob) \(spentFen) spend") }
+        #expect(try repair() == [.doubledCredit])
+        let expected: [Fen] = spentFen == 0 ? [900, 100, 0] : [900, 0, -70]
+        #expect(try balances(ann, shop, "external:loss") == expected)
+    }
+
+    @Test("the loss wallet pays for a credit that nothing explains")
+    func unbackedCredit() throws {
+        let hold = try core.settled("wallet.hold \(ann) \(shop) 100 h ttl 60").parts[1]
+        guard case .text(let id) = hold else { throw CancellationError() }
+        _ = try outcome("wallet.capture \(id)")
+        try core.lose([1], after: funded)
+        #expect(try repair() == [.unbackedCredit])
+        #expect(try balances(ann, shop, "external:loss") == [1_000, 100, -100])
+    }
+
+    @Test("the loss wallet pays for a restored transfer whose payer has spent the money again")
+    func overdrawn() throws {
+        _ = try outcome(payment)
+        try core.lose([1], after: funded)
+        _ = try core.ask(.resume(1))
+        _ = try outcome("wallet.transfer \(ann) \(bob) 960 other")
+        #expect(try repair() == [.overdrawn, .lostDebit])
+        #expect(try balances(ann, shop, bob, "external:loss") == [0, 100, 960, -60])
+    }
+
+    @Test("wherever two logs end, each retried transfer counts once", arguments: [true, false])
+    func everyCut(repairsFirst: Bool) throws {
+        let lines = (1...3).map { "wallet.transfer \(ann) \(shop) \($0) pay-\($0)" }
+        let start = core.now
+        // The last two are in one record.
+        _ = try outcome(lines[0])
+        for line in lines[1...] { _ = try core.ask(line) }
+        core.settle()
+        let whole = core.journal
+        for (lost, count) in [[1], [2], [1, 2]].flatMap({ (shards: [ShardID]) in
+            (funded...whole.count).map { (shards, $0) }
+        }) {
+            (core.journal, core.now.wallMs) = (whole, start.wallMs + 1_000)
+            try core.lose(lost, after: count)
+            if repairsFirst { _ = try repair() }
+            for shard in lost { _ = try core.ask(.resume(shard)) }
+            for line in lines { _ = try outcome(line) }
+            _ = try repair()
+            #expect(try balances(ann, shop, "external:loss") == [994, 6, 0], "\(lost), \(count)")
+        }
+    }
+
+    @Test("a credit whose debit survived arrives once without any repair")
+    func survivorArrivesOnce() throws {
+        _ = try outcome(payment)
+        let whole = core.journal
+        for count in (funded + 1)...whole.count {
+            core.journal = whole
+            try core.lose([1], after: count)
+            _ = try core.ask(.resume(1))
+            _ = try outcome("wallet.transfer \(ann) \(shop) 7 new")
+            #expect(try balances(ann, shop) == [893, 107], "\(count)")
+        }
+    }
+
+    @Test("money that moves during a cut is no difference")
+    func cutUnderLoad() throws {
+        var number: UInt64 = 0
+        let plan = try core.plan {
+            number += 1
+            _ = try core.ask(
+                "wallet.transfer \(bank) \([ann, shop, bob][Int(number % 3)]) 9 \(number)")
+            core.pass(ms: Int64(Hash64.keyed(number, salt: 1) % 20))
+            guard Hash64.keyed(number, salt: 2) % 2 == 0 else { return }
+            let frames = core.messages
+            core.messages = []
+            core.step { $0.frames = frames }
+        }
+        #expect(plan.isEmpty)
+    }
+
+    @Test("a repair can stop after any command, and a plan is journaled only once")
+    func interrupted() throws {
+        _ = try outcome(payment)
+        _ = try outcome("wallet.transfer \(bank) \(bob) 50 bob")
+        try core.lose([1, 3], after: funded)
+        let damaged = core.journal
+        for commands in 1...4 {
+            core.journal = damaged
+            try core.restart(fromSnapshots: false)
+            let plan = try core.plan()
+            #expect(try core.plan().id == plan.id)
+            try core.carryOut(plan, commands: commands)
+            #expect(try !core.carryOut(plan))
+            try core.restart(fromSnapshots: true)
+            _ = try repair()
+            #expect(try balances(ann, shop, bob) == [900, 100, 50])
+            #expect(core.node.suspendedShards.isEmpty)
+        }
+    }
+
+    @Test("a plan is rejected once a client has retried the transfer that it restores")
+    func overtaken() throws {
+        _ = try outcome(payment)
+        try core.lose([1], after: funded)
+        _ = try core.ask(.resume(1))
+        let plan = try core.plan()
+        _ = try outcome(payment)
+        #expect(try !core.carryOut(plan))
+        #expect(try repair() == [.doubledCredit])
+    }
+
+    @Test("receipts survive a snapshot, and need more records if they are many")
+    func manyReceipts() throws {
+        for number in 0..<700 { _ = try core.ask("wallet.transfer \(ann) \(shop) 1 p\(number)") }
+        try core.restart(fromSnapshots: true)
+        core.settle()
+        #expect(core.records.compactMap(SentReceipts.init).flatMap(\.items).count == 701)
+        try core.lose([1], after: funded)
+        #expect(try repair().count == 700)
+        #expect(try balances(ann, shop) == [300, 700])
+    }
+}

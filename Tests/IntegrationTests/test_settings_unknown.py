@@ -1,0 +1,36 @@
+"""Environment variables that look like settings and are none."""
+
+import pytest
+
+from node import downpour
+
+
+def check(directory, variables):
+    return downpour("node", "--data", directory / "data", "--check-config", env=variables)
+
+
+@pytest.mark.parametrize(("given", "nearest"), [
+    ("TOKEN_AUDIANCE", "TOKEN_AUDIENCE"), ("STORE", "STORE_URL"), ("TLS_CERT_FILE", "TLS_CERT"),
+    ("HTTP_PORT", "HTTP"), ("cores", "CORES"), ("ADMIN_TOKNE_FILE", "ADMIN_TOKEN_FILE")])
+def test_a_check_warns_with_the_nearest_name_and_hides_the_value(directory, given, nearest):
+    result = check(directory, {f"DOWNPOUR_{given}": "hunter2"})
+    assert result.returncode == 0
+    assert (f"warning: DOWNPOUR_{given} is not a setting and is ignored; "
+            f"the nearest is DOWNPOUR_{nearest}\n") in result.stderr
+    assert "hunter2" not in result.stderr + result.stdout
+
+
+def test_variables_of_kubernetes_and_of_other_commands_get_no_warning(directory):
+    result = check(directory, {
+        "DOWNPOUR_PORT": "tcp://10.0.0.1:7600", "DOWNPOUR_BUS_PORT": "udp://10.0.0.1:7602",
+        "DOWNPOUR_PORT_7600_TCP_PORT": "7600", "DOWNPOUR_N1_PORT_7600_TCP_ADDR": "10.0.0.1",
+        "DOWNPOUR_SERVICE_HOST": "10.0.0.1", "DOWNPOUR_EDGE_SERVICE_PORT_HTTP": "7600",
+        "DOWNPOUR_RESP_USER": "a:b", "DOWNPOUR_MARKET_EDGE": "127.0.0.1:7601"})
+    assert result.returncode == 0
+    assert "not a setting" not in result.stderr
+
+
+def test_a_start_logs_the_warning(start_node):
+    node = start_node(env={"DOWNPOUR_STORE": "none"})
+    assert node.stop() == 0
+    assert "the nearest is DOWNPOUR_STORE_URL" in node.log()

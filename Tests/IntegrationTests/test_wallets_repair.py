@@ -1,0 +1,120 @@
+"""`downpour loss repair`, and the debits that wait for it."""
+
+import json
+import shutil
+from concurrent.futures import ThreadPoolExecutor
+
+import pytest
+
+import wallets
+from coordination import pipeline, store_rows
+from lost_books import MERCHANTS, PAID, PAYMENTS, PRICE, LostBooks
+from node import downpour
+from resp import Failure
+from rooms import command, wait_for
+
+
+@pytest.fixture
+def books(directory, make_node):
+    return LostBooks(directory, make_node)
+
+
+def waiting(node, commands):
+    """The commands that get the error which names the remedy."""
+    return [words for words, reply in zip(commands, pipeline(node, commands), strict=True)
+            if isinstance(reply, Failure) and reply.code == "TRYAGAIN"
+            and "downpour loss repair" in str(reply)]
+
+
+def shown_plan(books):
+    shown = books.operate("loss", "repair", "--json")
+    assert shown.returncode == 1, shown.stderr
+    return json.loads(shown.stdout)
+
+
+def reasons(plan):
+    return {correction["reason"] for correction in plan["corrections"]}
+
+
+def assert_sound(books):
+    wallets.await_balances(books.node, PAID | {"external:loss": 0})
+    assert "nothing to repair" in books.operate("loss", "repair").stdout
+    assert store_rows(books.node, "SELECT sum(balance + held) FROM v1_wallets") == [(0,)]
+    audit = books.operate("audit")
+    assert audit.returncode == 0, audit.stdout + audit.stderr
+
+
+def test_a_repair_lets_every_retried_payment_count_once(books):
+    assert 0 < len(waiting(books.node, PAYMENTS)) < len(PAYMENTS)
+    assert "downpour loss repair" in books.operate("loss", "show").stdout
+    before = books.balances()
+    plan = shown_plan(books)
+    assert reasons(plan) == {"missing_credit", "lost_debit"} and not plan["journaled"]
+    stale = books.operate("loss", "repair", "--confirm", "0" * 16)
+    assert stale.returncode == 1 and plan["plan"] in stale.stderr
+    assert books.balances() == before
+
+    # From two machines at once. One of them may find that the other has changed the plan.
+    with ThreadPoolExecutor(2) as pool:
+        list(pool.map(
+            lambda name: books.operate("loss", "repair", "--confirm", plan["plan"], name=name),
+            ["n1", "n3"]))
+    assert books.operate("loss", "repair", "--yes").returncode == 0
+    for correction in plan["corrections"]:
+        before[correction["wallet"]] += correction["fen"]
+    assert books.balances() == before
+
+    outcomes = {reply[0] for reply in wallets.retried(books.node, PAYMENTS)}
+    assert outcomes <= {"transferred", "repeat"}
+    books.dismiss()
+    assert_sound(books)
+    merchant = next(one["wallet"] for one in plan["corrections"] if one["wallet"] in MERCHANTS)
+    history = command(books.node, "WALLET.HISTORY", merchant)[1]
+    assert [(one["kind"], one["fen"]) for one in history] == [
+        ("repair", PRICE), ("loss", -PRICE), ("transfer", PRICE)]
+
+
+@pytest.mark.long
+def test_a_repair_after_a_dismissal_takes_back_what_retries_have_doubled(books):
+    books.dismiss()
+    assert not waiting(books.node, PAYMENTS)
+    wallets.retried(books.node, PAYMENTS)
+    assert reasons(shown_plan(books)) == {"missing_credit", "doubled_credit"}
+    assert {books.balances()[merchant] for merchant in MERCHANTS} == {0, PRICE, 2 * PRICE}
+    assert books.operate("audit").returncode == 1
+    repaired = books.operate("loss", "repair", "--yes")
+    assert repaired.returncode == 0 and "was credited twice" in repaired.stdout
+    assert_sound(books)
+
+
+@pytest.mark.long
+def test_debits_wait_through_a_failover_and_a_repair_needs_the_store(books):
+    held = waiting(books.node, PAYMENTS)
+    books.cluster.nodes["n1"].kill()
+    wait_for(lambda: waiting(books.node, PAYMENTS), held, "the debits that wait")
+    books.cluster.wait_settled(["n2", "n3"])
+    with books.lagging_store():
+        pipeline(books.node, [["WALLET.TRANSFER", merchant, "platform:fees", 1, "fee"]
+                              for merchant in MERCHANTS])
+        early = downpour("loss", "repair", "--yes", "--admin", books.node.ready["admin"])
+    assert early.returncode == 75 and "the store has not caught up" in early.stderr
+    assert books.operate("loss", "repair", "--yes").returncode == 0
+    assert not waiting(books.node, PAYMENTS)
+
+
+def test_a_single_node_waits_through_a_restart(directory, make_node):
+    node = make_node("--cores", "1", env={"DOWNPOUR_STORE_URL": f"sqlite:{directory}/store.sqlite"})
+    wallets.fund(node.start(), PRICE, "user:ann")
+    wait_for(lambda: store_rows(node, "SELECT count(*) FROM v1_wallets"), [(2,)], "the wallets")
+    assert node.stop() == 0
+    shutil.rmtree(node.data)
+    node.options.append("--accept-loss")
+    assert node.start().stop() == 0
+    node.options.remove("--accept-loss")
+    payment = ["WALLET.TRANSFER", "user:ann", "user:bob", 100, "pay"]
+    assert waiting(node.start(), [payment]) and wallets.info(node, "user:ann") == (PRICE, 0)
+    repaired = downpour("loss", "repair", "--yes", "--admin", node.ready["admin"])
+    assert repaired.returncode == 0 and "journaled 0 corrections" in repaired.stdout
+    # The report is still there, and must not stop the debits again.
+    assert node.stop() == 0
+    assert command(node.start(), *payment) == ["transferred", PRICE - 100]

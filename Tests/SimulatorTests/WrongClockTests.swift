@@ -1,0 +1,76 @@
+import EdgeTypes
+import Testing
+
+@testable import Simulator
+
+@Suite("Wrong clocks in simulated worlds")
+struct WrongClockTests {
+    private static let second: UInt64 = 1_000_000_000
+    private static let year = 31_536_000.0
+
+    /// The first node's clock is a year ahead from the third second to the seventh.
+    private func run(_ kind: FaultKind, nodes: Int, defect: ClockDefect?) -> World {
+        var scenario = Scenario()
+        scenario.isCluster = true
+        scenario.nodes = nodes
+        scenario.mostCores = 1
+        scenario.shards = 4
+        scenario.users = 1
+        scenario.poolsPerNode = 1
+        scenario.crowdEndNs = 7 * Self.second
+        scenario.faultsEndNs = 7 * Self.second
+        scenario.clocks = WrongClocks(isStoreWitness: nodes > 1)
+        let fault = Fault(
+            kind: kind, startNs: 3 * Self.second, endNs: 7 * Self.second, node: 0,
+            magnitude: Self.year, id: 1)
+        let world = World(scenario, seed: 1, plan: FaultPlan([fault]))
+        world.clockDefect = defect
+        world.run()
+        return world
+    }
+
+    @Test(
+        "with witnesses, a clock that is a year ahead decides nothing",
+        arguments: [FaultKind.wrongClock, .wrongClockAtStart])
+    func outvoted(kind: FaultKind) {
+        let world = run(kind, nodes: 2, defect: nil)
+        #expect(world.failure == nil)
+        #expect(world.trueTime?.isTimeRight(since: 0) == true)
+    }
+
+    @Test(
+        "a single node that has served by a wrong clock is right again after the correction",
+        arguments: [FaultKind.wrongClockAtStart, .wrongClockAccepted])
+    func corrected(kind: FaultKind) {
+        let world = run(kind, nodes: 1, defect: nil)
+        #expect(world.failure == nil)
+        #expect(world.trueTime?.isTimeRight(since: 0) == false)
+    }
+
+    @Test(
+        "the oracles find a node that keeps its time badly",
+        arguments: [
+            (ClockDefect.followsWallClock, FaultKind.wrongClock, 1, "ahead, without an excuse"),
+            (.leadsAtOnce, .wrongClockAtStart, 2, "ahead, without an excuse"),
+            (.floorNeverDrops, .wrongClockAtStart, 1, "ahead, after the correction"),
+            (.forgetsAtOnce, .wrongClockAtStart, 1, "a second payment"),
+        ])
+    func finds(defect: ClockDefect, kind: FaultKind, nodes: Int, detail: String) throws {
+        let failure = try #require(run(kind, nodes: nodes, defect: defect).failure)
+        #expect(failure.detail.contains(detail), "\(failure)")
+    }
+
+    @Test("a suspension stops only the monotonic clock, and a slew moves only the wall clock")
+    func machineClock() {
+        var clock = SimulatedClock(baseMs: 1_000_000, startsNs: 0)
+        clock.setSuspended(true, at: Self.second)
+        clock.setSuspended(false, at: 3 * Self.second)
+        #expect(clock.read(4 * Self.second).wallMs == 1_004_000)
+        #expect(clock.read(4 * Self.second).monotonicNs == 2 * Self.second)
+        #expect(clock.errorMs(at: 4 * Self.second) == 0)
+        clock.slew(500_000, at: 4 * Self.second)
+        #expect(clock.read(6 * Self.second).wallMs == 1_007_000)
+        #expect(clock.read(6 * Self.second).monotonicNs == 4 * Self.second)
+        #expect(clock.errorMs(at: 6 * Self.second) == 1_000)
+    }
+}

@@ -1,0 +1,70 @@
+import EdgeCore
+import EdgeMachine
+import EdgeTypes
+import Wallets
+
+/// After a repair the books add up, and a transfer of which any log has a trace has taken effect once.
+///
+/// It holds after any loss, also where `WalletOracle` does not. Only the claim about single transfers
+/// needs a loss that was noticed. Each check returns what does not hold, or nil.
+struct RepairOracle {
+    static let name = "repairs"
+
+    private let world: World
+
+    init(_ world: World) { self.world = world }
+
+    /// - Parameter isLast: true if every reported loss has had its repair.
+    func problem(with plan: RepairPlan, isLast: Bool) -> String? {
+        // Charges and rains that were under way at the loss can end badly after its repair.
+        let late: [Correction.Reason] = [.overdrawn, .heldAmount]
+        let unexpected = plan.corrections.first {
+            !world.shortLogs.hasLostEntries
+                || (isLast && !world.shortLogs.hasUnnoticedLoss && !late.contains($0.reason))
+        }
+        return unexpected.map { "a plan corrects \($0.wallet) (\($0.reason.name)) without a cause" }
+    }
+
+    /// Judges the store, which must have all entries, while no money moves.
+    var problem: String? {
+        let store = StoredWallets(world.nodes[0].store)
+        let totals = store.totals.sorted { $0.key.description < $1.key.description }
+        if let (wallet, row) = totals.first(where: { !$0.value.addsUp($0.key) }) {
+            return "\(wallet) does not add up after a repair: \(row)"
+        }
+        let sum = totals.reduce(0) { $0 + $1.value.balanceFen + $1.value.heldFen }
+        guard sum == 0 else { return "the balances and holds add up to \(sum) after a repair" }
+        for node in world.nodes where node.isRunning {
+            guard let shard = node.cores.flatMap({ $0.node.suspendedShards }).first else {
+                continue
+            }
+            return "the debits of shard \(shard) still wait after a repair"
+        }
+        return world.shortLogs.hasUnnoticedLoss ? nil : transferProblem(store)
+    }
+
+    /// Amounts identify transfers. Each one's credits, less those taken back, must be its postings.
+    private func transferProblem(_ store: StoredWallets) -> String? {
+        var credits: [Fen: Int] = [:]
+        for stored in world.nodes[0].store.log.shards.joined() {
+            guard case .record(let record) = stored.entry else { continue }
+            for receipt in SentReceipts(record)?.items ?? [] {
+                credits[receipt.fen, default: 0] += 1
+            }
+        }
+        for posting in store.credits("loss") where posting.memo == "doubled_credit" {
+            credits[posting.fen, default: 0] -= 1
+        }
+        let posted = Dictionary(grouping: store.credits("transfer"), by: \.fen)
+        for fen in Set(credits.keys).union(posted.keys).sorted() {
+            let count = posted[fen]?.count ?? 0
+            // Where the scenario archives, request ids are forgotten and a late retry pays again.
+            guard count < credits[fen] ?? 0 || (count > 1 && !world.scenario.isArchiving) else {
+                continue
+            }
+            return
+                "the transfer of \(fen) fen has \(count) postings and \(credits[fen] ?? 0) credits"
+        }
+        return nil
+    }
+}
