@@ -87,8 +87,12 @@ struct RepairEvidence {
             try store.scan(ShardID(shard), after: starts[shard]) { record, header in
                 guard let origin = record.origin,
                     let period = cut.at[Int(origin.shard)].loss.period,
-                    !cut.isLate(origin, on: header.shard), let sent = SentReceipts(record)
+                    let sent = SentReceipts(record)
                 else { return }
+                // A sender forgets the numbers of the records that it loses. What had arrived
+                // before any shard was cut is not late, whatever its number.
+                let mayBeLate = header.sequence > cut.before[shard].sequence
+                if mayBeLate, cut.isLate(origin, on: header.shard) { return }
                 let isSuspect = period.contains(sent.sentMs)
                 if isSuspect {
                     let sender = Int(origin.shard)
