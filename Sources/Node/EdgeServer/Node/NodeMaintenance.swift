@@ -36,7 +36,7 @@ struct NodeMaintenance: Sendable {
         var wasCutOff = runner.shared.isCutOff.load(ordering: .relaxed)
         // A long journal was replayed: let the next start be shorter.
         var isDue = runner.replayedEntries > Self.snapshotAfterEntries
-        let pruner = MessagePruner(runner.options, log)
+        let pruner = MessagePruner(runner.options, runner.shared.time, log)
         while !Task.isCancelled {
             // The journal's writers notice this only when they have something to commit.
             do { try runner.directory.checkInPlace() } catch { JournalWriter.abortProcess(error) }
@@ -94,9 +94,11 @@ struct NodeMaintenance: Sendable {
 
     private static func tidy(_ runner: NodeRunner) throws {
         let directory = runner.directory
-        let nowMs = SystemClock.now().wallMs
+        let (time, retentionMs) = (runner.shared.time, runner.options.retentionMs)
+        let timeMs = time.now().wallMs
         try directory.compressSegments(
-            sealedBeforeMs: nowMs - compressAfterMs, nowMs: nowMs, limit: 4)
+            sealedBeforeMs: timeMs - compressAfterMs, nowMs: timeMs, limit: 4)
+        guard let nowMs = time.forgettingTimeMs(retentionMs: retentionMs) else { return }
         var covered = try directory.snapshots.coveredSequences(keeping: 2)
         if let marks = try watermarks(runner) {
             var stored = ShardSequences()
@@ -104,6 +106,6 @@ struct NodeMaintenance: Sendable {
             covered = covered.lowered(to: stored)
         }
         try directory.removeSegments(
-            coveredBy: covered, sealedBeforeMs: nowMs - runner.options.retentionMs, nowMs: nowMs)
+            coveredBy: covered, sealedBeforeMs: nowMs - retentionMs, nowMs: nowMs)
     }
 }

@@ -18,6 +18,7 @@ extension NodeRunner {
             "downpour-"
             + String(options.name.map { $0.isASCII && ($0.isLetter || $0.isNumber) ? $0 : "-" })
         settings.home = { placement.home(of: $0) }
+        settings.forgettingTimeMs = { time.forgettingTimeMs(retentionMs: $0) }
         settings.report = { problem in
             if let problem {
                 log.warning("Redis does not follow the store", metadata: ["error": "\(problem)"])

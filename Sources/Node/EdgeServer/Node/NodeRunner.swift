@@ -55,8 +55,9 @@ public final class NodeRunner: Sendable {
         var configuration = JournalConfiguration()
         configuration.segmentBytes = Self.segmentBytes(options)
         configuration.isReplicated = options.cluster?.replicas != nil
+        let time = NodeTime()
         let directory = try Self.open(
-            log,
+            log, time,
             path: options.dataDirectory,
             identity: JournalIdentity(
                 cluster: options.cluster?.ownersKey ?? 0, node: options.cluster?.nodeKey ?? 0),
@@ -79,9 +80,8 @@ public final class NodeRunner: Sendable {
         let boot = try directory.beginBoot()
         try parts?.begin(directory)
         replicas = parts
-        let timeKeeper = TimeKeeper(options, directory, log)
+        let timeKeeper = TimeKeeper(options, directory, time, log)
         self.timeKeeper = timeKeeper
-        let time = timeKeeper.time
         let newestLogMs = checked.facts.ends.map(\.timeMs).max() ?? 0
         try await timeKeeper.begin(options, newestLogMs: newestLogMs)
         history = try Self.storeURL(options).map { store in
@@ -169,11 +169,13 @@ public final class NodeRunner: Sendable {
     }
 
     private static func open(
-        _ log: Logger, path: String, identity: JournalIdentity, configuration: JournalConfiguration
+        _ log: Logger, _ time: NodeTime, path: String, identity: JournalIdentity,
+        configuration: JournalConfiguration
     ) throws -> JournalDirectory {
         do throws(JournalError) {
             return try JournalDirectory(
-                path: path, identity: identity, configuration: configuration)
+                path: path, identity: identity, configuration: configuration,
+                system: ClockedFileSystem { time.now().wallMs })
         } catch {
             NodeStart.logRemedy(forIdentity: error, log)
             guard case .foreign = error else { throw error }

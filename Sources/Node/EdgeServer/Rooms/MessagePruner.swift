@@ -12,14 +12,16 @@ final class MessagePruner: Sendable {
     private let store: StoreURL?
     private let retentionMs: Int64
     private let pause: Duration
+    private let time: NodeTime
     private let log: Logger
     /// Nil while a run is under way.
     private let due: Mutex<ContinuousClock.Instant?>
 
-    init(_ options: NodeOptions, _ log: Logger) {
+    init(_ options: NodeOptions, _ time: NodeTime, _ log: Logger) {
         store = try? NodeRunner.storeURL(options)
         retentionMs = options.rooms.messageRetentionMs
         pause = .milliseconds(min(60_000, retentionMs / 2))
+        self.time = time
         self.log = log
         due = Mutex(.now + pause)
     }
@@ -29,8 +31,8 @@ final class MessagePruner: Sendable {
         guard isDue, let store else { return }
         Thread.detachNewThread { [self] in
             do {
-                try MessageRetention.prune(store, retentionMs: retentionMs) { _ in
-                    SystemClock.now().wallMs
+                try MessageRetention.prune(store, retentionMs: retentionMs) { keptMs in
+                    time.forgettingTimeMs(retentionMs: keptMs)
                 }
             } catch {
                 // The reconciler warns of a store that fails.

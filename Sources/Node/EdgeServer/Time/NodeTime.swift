@@ -33,6 +33,14 @@ public final class NodeTime: Sendable {
 
     public var verdict: TimeVerdict { clock.withLock { $0.verdict } }
 
+    /// The time by which to delete data that has this retention; nil while none may be deleted. See
+    /// `TimeVerdict.mayForget`.
+    func forgettingTimeMs(retentionMs: Int64) -> UnixMs? {
+        let now = now()
+        let mayForget = verdict.mayForget(retentionMs: retentionMs, monotonicNs: now.monotonicNs)
+        return mayForget ? now.wallMs : nil
+    }
+
     /// See `NodeClock.accept`. The cores act on it within a moment.
     @discardableResult
     public func accept() -> ClockAcceptance { update { clock, raw in clock.accept(raw) } }

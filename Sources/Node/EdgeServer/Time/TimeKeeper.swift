@@ -10,7 +10,7 @@ import Synchronization
 /// Keeps a node's `NodeTime` going: it reads the wall clock, asks the store, writes the clock file
 /// and the log lines, and wakes the loops when the time or the verdict has changed.
 final class TimeKeeper: Sendable {
-    let time = NodeTime()
+    let time: NodeTime
     /// Nil if the node has no peers, or speaks a protocol without clocks.
     let peers: PeerClocks?
     private let directory: JournalDirectory
@@ -23,7 +23,8 @@ final class TimeKeeper: Sendable {
     /// A larger cluster has witnesses enough, and spares the database a connection from each node.
     private static let mostNodesThatAskStore = 4
 
-    init(_ options: NodeOptions, _ directory: JournalDirectory, _ log: Logger) {
+    init(_ options: NodeOptions, _ directory: JournalDirectory, _ time: NodeTime, _ log: Logger) {
+        self.time = time
         self.directory = directory
         self.log = log
         let hasPeers = options.cluster != nil && options.newestProtocol >= ProtocolVersion.clocks
