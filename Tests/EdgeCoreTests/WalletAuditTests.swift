@@ -162,15 +162,17 @@ struct WalletAuditTests {
 
     // MARK: Real logs
 
-    /// A core of three shards that has moved money in every way, with several credits at a time.
+    /// A core of four shards that has moved money in every way, with several credits at a time.
     private func trade() throws -> DomainCore {
-        let core = DomainCore(shards: 3)
+        let core = DomainCore(shards: 4)
         _ = try core.settled("payment.take bank p 90000 wallet user:1")
         _ = try core.settled("gift.set rose price 10 share 3333")
         _ = try core.create(.equal, "rain", fen: 1_000, slices: 3, funder: "user:1")
         _ = try core.create(.stock, "sku", fen: 100)
         // More than two records of credits for each shard in one flush.
-        for user in 2..<800 { _ = try core.send("wallet.transfer user:1 user:\(user) 7 t\(user)") }
+        for user in 2..<1_100 {
+            _ = try core.send("wallet.transfer user:1 user:\(user) 7 t\(user)")
+        }
         for user: UserID in 1...6 {
             _ = core.send(DomainCore.request(.grab, .rain, "rain", user: user))
             _ = try core.send("gift.pay user:1 hall rose g\(user) 2 host 2")
@@ -188,20 +190,20 @@ struct WalletAuditTests {
     @Test("every cut of sound logs accounts for every wallet, in one pass or in several")
     func cuts() throws {
         let core = try trade()
-        let logs = (0..<3).map { shard in core.journal.filter { Int($0.header.shard) == shard } }
+        let logs = (0..<4).map { shard in core.journal.filter { Int($0.header.shard) == shard } }
         var count = ShardCount(highest: 0)
         for (header, entry) in core.journal { count.enter(header, entry) }
-        #expect(count.isCertain && count.value == 3)
+        #expect(count.isCertain && count.value == 4)
 
         var seen = (awaited: 0, early: 0)
         for round in 0..<60 {
             // Most of the kinds of records come after the transfers.
-            let cut = zip(logs, [7, 11, 13]).flatMap { log, stride in
+            let cut = zip(logs, [7, 11, 13, 17]).flatMap { log, stride in
                 log.dropLast(round * stride % min(log.count, round < 50 ? 60 : .max))
             }
             var unarrived = Self.unarrived(in: cut)
             for part in round % 2 == 0 ? [TransitAudit.Part.all] : TransitAudit.Part.all.halves {
-                var audit = TransitAudit(shards: 3, part: part)
+                var audit = TransitAudit(shards: 4, part: part)
                 let isRead = cut.allSatisfy { audit.enter($0.header, $0.entry) }
                 let verdict = audit.verdict { _ in ShardEvidence(.partial, untilMs: 0) }
                 #expect(isRead && verdict.discrepancies.isEmpty, "round \(round)")
