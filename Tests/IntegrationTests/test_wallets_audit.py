@@ -24,7 +24,7 @@ PRICE_FEN = 10_000
 
 
 def started(directory, make_node, **options):
-    cluster = Cluster(directory, make_node, cores=1, shards=12, env=wallets.SETTINGS, **options)
+    cluster = Cluster(directory, make_node, cores=1, shards=16, env=wallets.SETTINGS, **options)
     wallets.fund(cluster.start().nodes["n3"], 100 * PRICE_FEN, *PAYERS)
     return cluster
 
