@@ -158,6 +158,26 @@ struct NodeClockAloneTests {
         #expect(node.errorMs == (hours < 24 ? -8 * hour : -5_000))
     }
 
+    @Test("a time that has run for a day does not follow a step back", arguments: [23, 25])
+    func settlesWhileRunning(_ hours: Int64) {
+        var node = ClockMachine()
+        node.run(hours * hour, everyMs: 5 * minute)
+        node.step(to: -8 * hour)
+        #expect(node.errorMs == (hours < 24 ? -8 * hour : 0))
+        #expect(node.problem == (hours < 24 ? nil : .logAhead))
+    }
+
+    @Test("an error that comes back long after its correction waits like any other step")
+    func errorReturns() {
+        var node = ClockMachine(wall: 8 * hour)
+        node.run(1_000)
+        node.step(to: 0)
+        node.run(11 * minute)
+        node.step(to: 8 * hour)
+        #expect(node.errorMs == 0)
+        #expect(node.problem == .pendingStep)
+    }
+
     @Test("a log that an earlier release left ahead waits for accept, also across restarts")
     func spoiledLog() {
         var node = ClockMachine(logMs: ClockMachine.firstMs + 8 * hour)

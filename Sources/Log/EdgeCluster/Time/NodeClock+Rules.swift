@@ -70,11 +70,17 @@ extension NodeClock {
     }
 
     private mutating func decideAlone() {
+        // Much later, a step to the time that the node has left is more likely the old error again.
+        if elapsedMs(since: unconfirmedSinceNs ?? nowNs) >= Self.stepWaitMs {
+            abandonedBaseMs = nil
+        }
         if isWallRefuted { return hold() }
         if Self.agree(wallBaseMs, baseMs) { return followWallClock() }
         let follows: Bool
         if offsetMs < 0 {
-            follows = monotonicMs + wallBaseMs >= earliestMs - TimeVerdict.toleranceMs
+            let isSettled = monotonicMs - steadySinceMs >= Self.settleMs
+            let lowestMs = isSettled ? max(earliestMs, nowMs - Self.smallStepMs) : earliestMs
+            follows = monotonicMs + wallBaseMs >= lowestMs - TimeVerdict.toleranceMs
         } else {
             // A node that started with a reset clock has only a lower bound for the time.
             follows =
