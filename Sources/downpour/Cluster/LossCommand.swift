@@ -50,6 +50,11 @@ struct LossCommand: AsyncParsableCommand {
                 let answer = try await node.client.require("POST", "/v1/losses/dismiss")
                 count += answer.integer("dismissed") ?? 0
             }
+            if survey.nodes.contains(where: { !$0.suspended.isEmpty }) {
+                Console.note(
+                    "downpour: wallets pay again without a repair, so a retried transfer may be "
+                        + "credited twice; if you use wallets, run `downpour loss repair` now")
+            }
             Console.say(options.json ? "{\"dismissed\":\(count)}" : "dismissed \(count) reports")
         }
     }

@@ -95,7 +95,8 @@ struct LossSurvey {
             lines += Self.lines(node.reports, verb: "possibly lost since")
             lines.append(
                 "  compare these pools with your payment records, resolve quarantined units "
-                    + "(`downpour pool resolve`), then run `downpour loss dismiss`")
+                    + "(`downpour pool resolve`), repair the wallets (`downpour loss repair`), "
+                    + "then run `downpour loss dismiss`")
         }
         let suspended = nodes.flatMap(\.suspended).count
         if suspended > 0 {
