@@ -25,8 +25,8 @@ final class TimerWorkload: DomainWorkload {
         var skips: Bool
         /// The first time for which it was certainly set.
         var firstMs: UnixMs
-        /// What `TIMER.INFO` said in the end.
-        var fired: Int64
+        /// What `TIMER.INFO` said in the end; nil if the timer had been removed by then.
+        var fired: Int64?
     }
 
     private unowned let driver: DomainDriver
@@ -51,7 +51,7 @@ final class TimerWorkload: DomainWorkload {
     private func set(_ number: Int) {
         let timer = Watched(
             name: "timer-\(number)", isCron: number % 2 == 0, skips: number % 3 == 0, firstMs: 0,
-            fired: 0)
+            fired: nil)
         let atMs = World.startMs + Int64(driver.below(22_000))
         let words =
             [
@@ -76,10 +76,18 @@ final class TimerWorkload: DomainWorkload {
         }
     }
 
+    /// True if a node has served by a wrong time that it could not recognise.
+    private var wasTimeWrong: Bool { driver.world.trueTime?.isTimeRight(since: 0) == false }
+
     private func watch(_ watched: Watched) {
         driver.insist(["timer.info", watched.name]) { [unowned self] info in
             guard info["data"] != .null else {
-                return driver.world.fail(Self.name, "\(watched.name) was set, and is gone")
+                // A wrong clock that an operator has accepted ends a finished timer's retention.
+                guard wasTimeWrong, driver.world.scenario.mayForgetRequests else {
+                    return driver.world.fail(Self.name, "\(watched.name) was set, and is gone")
+                }
+                finished.append(watched)
+                return open -= 1
             }
             // A cron timer that ended under a clock that was ahead goes on after the correction.
             let isTimeRight = driver.world.trueTime.map { $0.healedSinceNs != nil } ?? true
@@ -125,24 +133,26 @@ final class TimerWorkload: DomainWorkload {
         }
         for timer in finished {
             let own = events.filter { $0.subject.description == timer.name }
-            if let problem = Self.problem(timer, own) {
-                driver.world.fail(Self.name, "\(timer.name) \(problem)")
+            if let text = problem(timer, own) {
+                driver.world.fail(Self.name, "\(timer.name) \(text)")
             }
         }
     }
 
-    private static func problem(_ timer: Watched, _ events: [EventRow]) -> String? {
-        guard Int64(events.count) == timer.fired else {
-            return "has fired \(timer.fired) times, and has \(events.count) events"
+    private func problem(_ timer: Watched, _ events: [EventRow]) -> String? {
+        if let fired = timer.fired, Int64(events.count) != fired {
+            return "has fired \(fired) times, and has \(events.count) events"
         }
         let times = events.map { Int64($0.data.drop { !$0.isNumber }.prefix { $0.isNumber }) ?? 0 }
-        guard zip(times, times.dropFirst()).allSatisfy({ $0 < $1 }),
+        // After a set-back, a cron timer also fires for earlier times, but still once for each.
+        let ordered = wasTimeWrong ? times.sorted() : times
+        guard zip(ordered, ordered.dropFirst()).allSatisfy({ $0 < $1 }),
             zip(times, events).allSatisfy({ $0 <= $1.timeMs })
         else { return "has fired twice, out of order or early: \(times)" }
         if timer.skips { return nil }
         guard timer.isCron else { return times == [timer.firstMs] ? nil : "has fired at \(times)" }
         // A firing may be missing only if it was due before an earlier one fired, after an outage.
-        for dueMs in stride(from: timer.firstMs, through: lastFiringMs, by: 2_000)
+        for dueMs in stride(from: timer.firstMs, through: Self.lastFiringMs, by: 2_000)
         where !zip(times, events).contains(where: { $0 <= dueMs && dueMs <= $1.timeMs }) {
             return "has not fired for \(dueMs)"
         }
