@@ -64,7 +64,9 @@ class MariaDB(Server):
             make = ([ORACLE, "--no-defaults", "--initialize-insecure"] if ORACLE else
                     [program("mariadb-install-db"), "--no-defaults", "--skip-test-db",
                      "--auth-root-authentication-method=normal"])
-            subprocess.run([*make, *self.as_user(), f"--datadir={self.directory}/data"],
+            # A starting server deletes the temporary tables of all others in its tmpdir.
+            subprocess.run([*make, *self.as_user(), f"--datadir={self.directory}/data",
+                            f"--tmpdir={self.directory}"],
                            check=True, capture_output=True, timeout=60)
         self.launch(
             ORACLE or program("mariadbd"), "--no-defaults", *self.as_user(),
