@@ -25,10 +25,15 @@ struct HalfFailureTests {
     }
 
     @Test(
-        "the shards serve while the fault lasts, and the oracle objects if agents ignore the links",
+        "the shards serve while the fault lasts",
         arguments: [FaultKind.busSmallOnly, .busOneWay])
     func serving(kind: FaultKind) {
         #expect(run(kind, withholdsVerdicts: false).failure == nil)
-        #expect(run(kind, withholdsVerdicts: true).failure?.oracle == "progress")
+    }
+
+    /// A link that drops everything also stops heartbeats, which agents notice without a verdict.
+    @Test("the oracle objects if agents ignore a link that passes only small messages")
+    func ignored() {
+        #expect(run(.busSmallOnly, withholdsVerdicts: true).failure?.oracle == "progress")
     }
 }

@@ -9,7 +9,8 @@ struct WrongClockTests {
     private static let year = 31_536_000.0
 
     /// The first node's clock is a year ahead from the third second to the seventh.
-    private func run(_ kind: FaultKind, nodes: Int, defect: ClockDefect?) -> World {
+    private func run(_ kind: FaultKind, nodes: Int, defect: ClockDefect?, seed: UInt64 = 1) -> World
+    {
         var scenario = Scenario()
         scenario.isCluster = true
         scenario.nodes = nodes
@@ -23,7 +24,7 @@ struct WrongClockTests {
         let fault = Fault(
             kind: kind, startNs: 3 * Self.second, endNs: 7 * Self.second, node: 0,
             magnitude: Self.year, id: 1)
-        let world = World(scenario, seed: 1, plan: FaultPlan([fault]))
+        let world = World(scenario, seed: seed, plan: FaultPlan([fault]))
         world.clockDefect = defect
         world.run()
         return world
@@ -55,9 +56,17 @@ struct WrongClockTests {
             (.floorNeverDrops, .wrongClockAtStart, 1, "ahead, after the correction"),
             (.forgetsAtOnce, .wrongClockAtStart, 1, "a second payment"),
         ])
-    func finds(defect: ClockDefect, kind: FaultKind, nodes: Int, detail: String) throws {
-        let failure = try #require(run(kind, nodes: nodes, defect: defect).failure)
-        #expect(failure.detail.contains(detail), "\(failure)")
+    func finds(defect: ClockDefect, kind: FaultKind, nodes: Int, detail: String) {
+        // Some defects show only if a client retries while the clock is wrong.
+        var details: [String] = []
+        for seed in 1...12 as ClosedRange<UInt64> {
+            guard let failure = run(kind, nodes: nodes, defect: defect, seed: seed).failure else {
+                continue
+            }
+            if failure.detail.contains(detail) { return }
+            details.append(failure.detail)
+        }
+        Issue.record("no seed finds it; other failures: \(details)")
     }
 
     @Test("a suspension stops only the monotonic clock, and a slew moves only the wall clock")
