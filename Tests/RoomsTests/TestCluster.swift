@@ -103,6 +103,14 @@ final class TestCluster {
             var sink = ByteSink()
             outbound.message.encode(into: &sink)
             let decoded = try? RoomMessage(decoding: sink.bytes)
+            if case .bans? = decoded, let decoded {
+                // Other nodes are not told when a ban began.
+                var again = ByteSink()
+                decoded.encode(into: &again)
+                precondition(Array(again.bytes) == Array(sink.bytes))
+                nodes[Int(outbound.node)].core.receive(decoded)
+                continue
+            }
             precondition(decoded == outbound.message)
             nodes[Int(outbound.node)].core.receive(outbound.message)
         }

@@ -8,9 +8,12 @@ struct WrongClockTests {
     private static let second: UInt64 = 1_000_000_000
     private static let year = 31_536_000.0
 
-    /// The first node's clock is a year ahead from the third second to the seventh.
-    private func run(_ kind: FaultKind, nodes: Int, defect: ClockDefect?, seed: UInt64 = 1) -> World
-    {
+    /// The first node's clock is a year ahead for four seconds.
+    private func run(
+        _ kind: FaultKind, nodes: Int, defect: ClockDefect?, seed: UInt64 = 1,
+        fromSecond: UInt64 = 3
+    ) -> World {
+        let endNs = (fromSecond + 4) * Self.second
         var scenario = Scenario()
         scenario.isCluster = true
         scenario.nodes = nodes
@@ -18,11 +21,11 @@ struct WrongClockTests {
         scenario.shards = 4
         scenario.users = 1
         scenario.poolsPerNode = 1
-        scenario.crowdEndNs = 7 * Self.second
-        scenario.faultsEndNs = 7 * Self.second
+        scenario.crowdEndNs = endNs
+        scenario.faultsEndNs = endNs
         scenario.clocks = WrongClocks(isStoreWitness: nodes > 1)
         let fault = Fault(
-            kind: kind, startNs: 3 * Self.second, endNs: 7 * Self.second, node: 0,
+            kind: kind, startNs: fromSecond * Self.second, endNs: endNs, node: 0,
             magnitude: Self.year, id: 1)
         let world = World(scenario, seed: seed, plan: FaultPlan([fault]))
         world.clockDefect = defect
@@ -60,9 +63,8 @@ struct WrongClockTests {
         // Some defects show only if a client retries while the clock is wrong.
         var details: [String] = []
         for seed in 1...12 as ClosedRange<UInt64> {
-            guard let failure = run(kind, nodes: nodes, defect: defect, seed: seed).failure else {
-                continue
-            }
+            let world = run(kind, nodes: nodes, defect: defect, seed: seed, fromSecond: 2 + seed)
+            guard let failure = world.failure else { continue }
             if failure.detail.contains(detail) { return }
             details.append(failure.detail)
         }
