@@ -24,6 +24,8 @@ struct WrongClockTests {
         scenario.crowdEndNs = endNs
         scenario.faultsEndNs = endNs
         scenario.clocks = WrongClocks(isStoreWitness: nodes > 1)
+        // The client retries no transfers in a scenario that allows a wrong clock to be accepted.
+        scenario.faults = [kind]
         let fault = Fault(
             kind: kind, startNs: fromSecond * Self.second, endNs: endNs, node: 0,
             magnitude: Self.year, id: 1)
