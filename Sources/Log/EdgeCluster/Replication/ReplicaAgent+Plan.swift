@@ -105,7 +105,8 @@ extension ReplicaAgent {
         return extra.map { .drop(row.shard, $0) }
     }
 
-    /// This node goes or is sidelined: another member leads; where there is none, somebody learns first.
+    /// Hands a shard to another member, because this node is leaving or its links have failed. If no
+    /// member can take it, a new replica is invited first.
     private func give(_ row: ShardConfiguration, _ nowNs: UInt64) -> AgentOutput? {
         let heir = row.members.first { $0 != me && taker(Int($0.node), nowNs) == $0 }
         if let heir { return .handOver(row.shard, to: heir) }
