@@ -63,7 +63,11 @@ public enum ProtocolVersion {
     public static let progress: UInt16 = 17
     /// Records of a loss and of the repair of the wallets' books, and receipts of transfers.
     public static let repairs: UInt16 = 17
-    public static let newest: UInt16 = 17
+    /// Everything closed leaves memory, the store's log is cut at checkpoints, and users are erased.
+    public static let lifecycle: UInt16 = 18
+    /// The name of a pool, room or wallet may carry a region.
+    public static let regionalNames: UInt16 = 18
+    public static let newest: UInt16 = 18
 }
 
 /// The protocol versions that a member speaks, both ends included.
