@@ -17,8 +17,10 @@ public enum SnapshotVersion {
     public static let corrections: UInt32 = 10
     /// Adds the losses that an outbox and the wallets have recorded, and the receipts of transfers.
     public static let repairs: UInt32 = 11
+    /// Adds the state of cluster protocol 18: retired sales, erased users and regional names.
+    public static let lifecycle: UInt32 = 12
 
-    public static let newest = repairs
+    public static let newest = lifecycle
 }
 
 /// A snapshot's bytes do not hold a shard.
