@@ -317,7 +317,7 @@ if !coreOnly {
             dependencies: [
                 "EdgeReconciler", "EdgeJournal", "EdgeLedger", "EdgeWire", "Pools",
                 "Wallets", "EdgeMachine", "EdgeMemory", "EdgeTypes", "CMariaDB", "CHiredis",
-                "COpenSSL", "CSemaphore", "MySQLErrors",
+                "COpenSSL", "CSemaphore", "MySQLErrors", "CCurl",
                 .product(name: "GRDB", package: "GRDB.swift"),
                 .product(name: "GRDBSQLite", package: "GRDB.swift"),
             ],
