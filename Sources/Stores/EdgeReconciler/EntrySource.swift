@@ -1,4 +1,5 @@
 public import EdgeLedger
+public import EdgeTypes
 
 /// A place in a lane of the journal. Opaque to stores: they keep it beside the watermarks, so that
 /// a restart need not read what has been applied. Nothing depends on it being right: a source that
@@ -73,6 +74,9 @@ public protocol LedgerStore: AnyObject {
     /// How far each shard has been applied.
     func watermarks() throws(StoreError) -> WatermarkTable
 
+    /// The watermarks of at least these shards.
+    func watermarks(of shards: [ShardID]) throws(StoreError) -> WatermarkTable
+
     /// The places kept with the last batches.
     func cursor(lane: String) throws(StoreError) -> SourceCursor?
 
@@ -87,4 +91,10 @@ public protocol LedgerStore: AnyObject {
 
     /// Gives its files back. Idempotent.
     func close()
+}
+
+extension LedgerStore {
+    public func watermarks(of shards: [ShardID]) throws(StoreError) -> WatermarkTable {
+        try watermarks()
+    }
 }

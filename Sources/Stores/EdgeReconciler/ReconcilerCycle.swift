@@ -45,6 +45,8 @@ public struct ReconcilerCycle {
     private var nowMs: Int64 = 0
     /// When the store's watermarks were last seen to be what they should be.
     private var verifiedMs: Int64 = 0
+    /// When the watermarks of all shards were last read.
+    private var verifiedAllMs: Int64 = 0
     /// Shards of which the store lacks what is in no journal here, and where it was with them then.
     private var incomplete: [ShardID: Watermark] = [:]
     /// When it was last asked whether somebody else has brought that.
@@ -190,8 +192,9 @@ public struct ReconcilerCycle {
         let elapsed = nowMs - verifiedMs
         guard let store, !trustsStore, elapsed < 0 || elapsed >= Int64(configuration.verifyMs)
         else { return false }
+        if try verifyServedShards(store) { return false }
         let found = try store.watermarks()
-        verifiedMs = nowMs
+        (verifiedMs, verifiedAllMs) = (nowMs, nowMs)
         try checkHistory(found)
         // Others may have moved shards on; nobody moves one back.
         let isBehind = batch.marks.shards.contains { shard in
@@ -211,6 +214,22 @@ public struct ReconcilerCycle {
         return true
     }
 
+    /// - Returns: true if the shards served here are where this node has left them; false if all
+    ///   watermarks must be read.
+    private mutating func verifyServedShards(_ store: any LedgerStore) throws -> Bool {
+        guard (0..<configuration.verifyAllMs).contains(nowMs - verifiedAllMs) else { return false }
+        let served = journaled()
+        let shards = Set((served + committed() + verified).map(\.shard)).sorted()
+        // A node without shards still has to notice an outage.
+        let found = try store.watermarks(of: shards.isEmpty ? [0] : shards)
+        guard shards.allSatisfy({ found[$0] == batch.marks[$0] }),
+            served.allSatisfy({ found[$0.shard].sequence <= $0.sequence })
+        else { return false }
+        verifiedMs = nowMs
+        compare(found)
+        return true
+    }
+
     /// Rows of two histories must not mix, and nothing may be taken for stored because another history's
     /// entry was.
     private mutating func checkHistory(_ found: WatermarkTable) throws {
@@ -227,7 +246,7 @@ public struct ReconcilerCycle {
         guard let store, !incomplete.isEmpty,
             elapsed < 0 || elapsed >= Int64(configuration.verifyMs)
         else { return false }
-        let found = try store.watermarks()
+        let found = try store.watermarks(of: incomplete.keys.sorted())
         completedMs = nowMs
         return incomplete.contains { found[$0.key] != $0.value }
     }
@@ -280,7 +299,7 @@ public struct ReconcilerCycle {
         }
         guard !isSynchronised else { return }
         let marks = try store.watermarks()
-        verifiedMs = nowMs
+        (verifiedMs, verifiedAllMs) = (nowMs, nowMs)
         try checkHistory(marks)
         setIncomplete(incomplete.filter { marks[$0.key] == $0.value })
         savedCursors = Array(repeating: nil, count: sources.count)

@@ -40,6 +40,8 @@ public struct ReconcilerStatus: Sendable {
     public var incompleteShards: Set<ShardID> = []
     /// Where the store is, as of the last batch.
     public var watermarks = WatermarkTable()
+    /// The database server's connections, counted about once a minute; nil for SQLite.
+    public var connections: StoreConnections?
 
     public init() {}
 }
@@ -58,6 +60,10 @@ public struct ReconcilerConfiguration: Sendable {
     /// Without anything to apply it compares the store's watermarks with its own as often: a store
     /// that was restored, or a replica that was promoted too early, is fed again.
     public var verifyMs = 5_000
+    /// How often that comparison covers all shards. In between it reads only those served here, as long
+    /// as they are where they should be. Clusters raise it, so that their reads do not grow with nodes
+    /// times shards.
+    public var verifyAllMs: Int64 = 0
     /// First and longest wait after a failure; doubled each time, the last half of it random.
     public var firstBackoffMs = 50
     public var longestBackoffMs = 5_000

@@ -1,6 +1,7 @@
 import EdgeLedger
 import EdgeReconciler
 import Foundation
+import MySQLErrors
 
 /// One connection that batches are written through, each in one transaction.
 final class BatchWriter {
@@ -10,6 +11,7 @@ final class BatchWriter {
 
     init(_ engine: any SQLEngine, _ extraEvents: ExtraEvents) {
         self.engine = engine
+        (engine as? MySQLEngine)?.pipelines = true
         self.extraEvents = extraEvents
         writer = LedgerWriter(engine, extraEvents)
     }
@@ -48,6 +50,14 @@ final class BatchWriter {
         } catch {
             // What a failed batch has cached may not be in the store.
             writer = LedgerWriter(engine, extraEvents)
+            if case StoreError.engine(let code, let text) = error,
+                MySQLFailure(code: code) == .duplicateKey,
+                let table = (engine as? MySQLEngine)?.failedTable
+            {
+                throw .badRow(
+                    "table \(table) is ahead of the watermarks, as after a restore while nodes were writing; "
+                        + "set read_only = 1 and restore the backup again (\(text))")
+            }
             throw StoreError.of(error)
         }
     }

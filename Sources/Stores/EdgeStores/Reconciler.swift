@@ -110,8 +110,16 @@ public final class Reconciler: Sendable {
     }
 
     private func run() {
+        weak var store: SQLStore?
+        var countAtMs = 0
         var cycle = ReconcilerCycle(
-            configuration: configuration, openSources: openSources, openStore: openStore,
+            configuration: configuration, openSources: openSources,
+            openStore: { [openStore] in
+                let opened = try openStore()
+                store = opened as? SQLStore
+                countAtMs = 0
+                return opened
+            },
             publish: publish, follow: follow, committed: committed, journaled: journaled,
             witness: witness())
         var reported: String?
@@ -125,6 +133,11 @@ public final class Reconciler: Sendable {
             case .more: continue
             case .idle:
                 if signal.isStopping { break running }
+                if beganMs >= countAtMs {
+                    countAtMs = beganMs + Self.countConnectionsMs
+                    // The next step reports a store that fails.
+                    if let found = try? store?.connections() { publish { $0.connections = found } }
+                }
                 signal.waitForWake(atMostMs: configuration.pollMs)
                 // While a batch was applied, the next one has gathered.
                 let busyMs = ReconcilerSignal.monotonicMs() - beganMs
@@ -145,6 +158,7 @@ public final class Reconciler: Sendable {
         publish { $0.state = .stopped }
     }
 
+    private static let countConnectionsMs = 60_000
     /// Entries of a batch that tell of a crowd.
     private static let crowdEntries: UInt64 = 2_000
 

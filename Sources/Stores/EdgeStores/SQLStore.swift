@@ -1,6 +1,6 @@
 public import EdgeLedger
 public import EdgeReconciler
-import EdgeTypes
+public import EdgeTypes
 
 /// A store that speaks SQL.
 ///
@@ -45,8 +45,8 @@ public final class SQLStore: LedgerStore {
     public convenience init(
         _ address: MySQLAddress, extraEvents: ExtraEvents = []
     ) throws(StoreError) {
-        try MySQLSchema.store.prepare(address)
         let engine = try MySQLEngine(address)
+        try engine.prepare(.store)
         _ = try StoreIdentity.of(engine)
         self.init(engine, extraEvents: extraEvents, writers: address.writers)
     }
@@ -55,6 +55,20 @@ public final class SQLStore: LedgerStore {
     public func weaknesses() throws(StoreError) -> [String] {
         guard let mysql = engine as? MySQLEngine else { return [] }
         return try run { try mysql.weaknesses() }
+    }
+
+    /// Nil for SQLite.
+    func connections() throws -> StoreConnections? {
+        guard engine is MySQLEngine else { return nil }
+        var found = StoreConnections(used: 0, limit: 0)
+        try engine.queueRead("SELECT @@max_connections, @@max_user_connections", []) { row in
+            (found.limit, found.accountLimit) = (Int(row.integer(0)), Int(row.integer(1)))
+        }
+        try engine.queueRead("SHOW GLOBAL STATUS LIKE 'Threads_connected'", []) { row in
+            found.used = Int(row.integer(1))
+        }
+        try engine.flush()
+        return found
     }
 
     deinit { close() }
@@ -66,6 +80,10 @@ public final class SQLStore: LedgerStore {
 
     public func watermarks() throws(StoreError) -> WatermarkTable {
         try run { try reader.watermarks() }
+    }
+
+    public func watermarks(of shards: [ShardID]) throws(StoreError) -> WatermarkTable {
+        try run { try reader.watermarks(of: shards) }
     }
 
     public func cursor(lane: String) throws(StoreError) -> SourceCursor? {

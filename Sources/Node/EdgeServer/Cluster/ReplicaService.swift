@@ -526,7 +526,7 @@ package final class ReplicaService: @unchecked Sendable {
         let version = decided.version
         ask { arbiter in
             Result { () throws in
-                (try arbiter.read(after: revision), try arbiter.target(after: version))
+                try arbiter.poll(after: revision, version: version)
             }
         } _: { service, answer in
             var outputs: [AgentOutput] = []

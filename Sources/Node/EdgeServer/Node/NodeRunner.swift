@@ -241,7 +241,10 @@ public final class NodeRunner: Sendable {
         _ log: Logger, follow: @escaping @Sendable (StoreChanges) -> Void
     ) throws -> Reconciler? {
         guard let store = try storeURL(options) else { return nil }
+        var configuration = ReconcilerConfiguration()
+        if options.cluster != nil { configuration.verifyAllMs = 3_600_000 }
         return Reconciler(
+            configuration: configuration,
             openSources: {
                 let verdict = shipping?.verdicts()
                 return try sources(directory, writers) { header in

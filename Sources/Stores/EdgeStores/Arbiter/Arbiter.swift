@@ -46,6 +46,12 @@ public protocol Arbiter: AnyObject, Sendable {
     /// Who should hold each shard, where that was decided later than `version`; nil: it was not.
     func target(after version: Int64) throws(StoreError) -> PlacementTarget?
 
+    /// `read` and `target` together. Every node calls it each second, so it should cost little while
+    /// nothing changes.
+    func poll(
+        after revision: UInt64, version: Int64
+    ) throws(StoreError) -> (ArbiterNews, PlacementTarget?)
+
     /// Puts a decision in the place of another.
     ///
     /// - Returns: whether it is held now, one version later; not where another one came first.
@@ -62,6 +68,14 @@ public protocol Arbiter: AnyObject, Sendable {
     ///
     /// - Parameter absent: names of nodes that will not come back to tell what they know.
     func accept(without absent: [String]) throws(StoreError) -> ArbiterAcceptance
+}
+
+extension Arbiter {
+    public func poll(
+        after revision: UInt64, version: Int64
+    ) throws(StoreError) -> (ArbiterNews, PlacementTarget?) {
+        (try read(after: revision), try target(after: version))
+    }
 }
 
 /// What the copy of an arbiter that was not accepted says.

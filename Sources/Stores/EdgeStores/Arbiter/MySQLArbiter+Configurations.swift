@@ -5,27 +5,47 @@ import EdgeTypes
 extension MySQLArbiter.Session {
     private static let columns = "shard, epoch, primary_member, members, sealed"
 
-    mutating func read(after revision: Int64) throws -> ArbiterNews {
+    /// By shard; nil within for a row that makes no sense.
+    typealias Held = [ShardID: ShardConfiguration?]
+
+    mutating func read(after revision: Int64, version: Int64) throws -> (ArbiterNews, PlacementTarget?) {
         let engine = engine
-        let news = try ask { state in
-            var rows: [ShardConfiguration] = []
-            try engine.read(
-                """
-                SELECT \(Self.columns) FROM arbiter_configurations WHERE revision > ?
-                ORDER BY shard
-                """, [.integer(revision)]
+        var rows: [ShardConfiguration] = []
+        var nodes: [UInt16: ClusterNode] = [:]
+        var target: PlacementTarget?
+        var found: ArbiterSummary?
+        let state = try ask {
+            (rows, nodes, target) = ([], [:], nil)
+            // Without ORDER BY, which would make the server scan the primary key.
+            try engine.queueRead(
+                "SELECT \(Self.columns) FROM arbiter_configurations WHERE revision > ?",
+                [.integer(revision)]
             ) { rows.append(try Self.configuration($0)) }
-            return ArbiterNews(
-                configurations: rows, nodes: try Self.nodes(after: revision, engine),
-                revision: UInt64(state.revision))
+            try Self.queueNodes(after: revision, engine) { nodes[$0] = $1 }
+            try Self.queueTarget(after: version, engine) { target = $0 }
+            try engine.queueRead(ArbiterSummary.query, []) { found = ArbiterSummary($0) }
         }
-        remember(news.configurations)
-        return news
+        found?.connection = engine.connections
+        summary = state.pinned == state.current ? found : nil
+        rows.sort { $0.shard < $1.shard }
+        remember(rows)
+        return (ArbiterNews(configurations: rows, nodes: nodes, revision: UInt64(state.revision)), target)
+    }
+
+    /// A change that is given the configurations of some shards.
+    private mutating func change<T>(
+        shards: [ShardID], needsAll: Bool, _ body: (Held, inout ArbiterState, Self) throws -> T
+    ) throws -> T {
+        var held = Held()
+        return try change(needsAll: needsAll) { session in
+            try session.queueConfigurations(of: shards) { held[$0] = .some($1) }
+        } _: { state, session in
+            try body(held, &state, session)
+        }
     }
 
     mutating func insert(_ rows: [ShardConfiguration]) throws {
-        try change(needsAll: true) { state, session in
-            let held = try session.configurations(of: rows.map(\.shard))
+        try change(shards: rows.map(\.shard), needsAll: true) { held, state, session in
             let new = rows.filter { held[$0.shard] == nil }
             let revision = try session.nextRevision(&state)
             try session.write(new, revision)
@@ -38,8 +58,8 @@ extension MySQLArbiter.Session {
         guard !changes.isEmpty else { return [] }
         let outcomes: [ConfigurationOutcome]
         do {
-            outcomes = try change(needsAll: true) { state, session in
-                try session.decide(changes, &state)
+            outcomes = try change(shards: changes.map(\.next.shard), needsAll: true) { held, state, session in
+                try session.decide(changes, held, &state)
             }
         } catch StoreError.unknownOutcome {
             outcomes = try readBack(changes)
@@ -56,9 +76,9 @@ extension MySQLArbiter.Session {
 
     /// Each change by itself, against what the ones before it have made.
     private func decide(
-        _ changes: [ConfigurationChange], _ state: inout ArbiterState
+        _ changes: [ConfigurationChange], _ held: Held, _ state: inout ArbiterState
     ) throws -> [ConfigurationOutcome] {
-        var held = try configurations(of: changes.map(\.next.shard))
+        var held = held
         var written: [ShardID: ShardConfiguration] = [:]
         let outcomes = changes.map { change -> ConfigurationOutcome in
             // A damaged row is that shard's trouble alone; so is one that is not there.
@@ -81,31 +101,30 @@ extension MySQLArbiter.Session {
         _ changes: [ConfigurationChange]
     ) throws -> [ConfigurationOutcome] {
         // Its lock waits for whatever the lost connection still does.
-        try change(needsAll: false) { _, session in
-            let held = try session.configurations(of: changes.map(\.next.shard))
-            return changes.map { held[$0.next.shard] == $0.next ? .applied : .unknown }
+        try change(shards: changes.map(\.next.shard), needsAll: false) { held, _, _ in
+            changes.map { held[$0.next.shard] == $0.next ? .applied : .unknown }
         }
     }
 
     // MARK: Rows
 
-    /// By shard; nil within for a row that makes no sense.
-    func configurations(
-        of shards: [ShardID]
-    ) throws -> [ShardID: ShardConfiguration?] {
-        guard !shards.isEmpty else { return [:] }
-        var found: [ShardID: ShardConfiguration?] = [:]
-        let list = Set(shards).sorted().map { String($0) }.joined(separator: ",")
-        try engine.read(
-            """
-            SELECT \(Self.columns) FROM arbiter_configurations\(engine.byKey)
-            WHERE shard IN (\(list)) ORDER BY shard\(engine.forUpdate)
-            """, []
+    func configurations(of shards: [ShardID]) throws -> Held {
+        var found = Held()
+        try queueConfigurations(of: shards) { found[$0] = .some($1) }
+        try engine.flush()
+        return found
+    }
+
+    private func queueConfigurations(
+        of shards: [ShardID], _ take: @escaping (ShardID, ShardConfiguration?) -> Void
+    ) throws {
+        try engine.queueRead(
+            "SELECT \(Self.columns) FROM arbiter_configurations\(engine.byKey) WHERE shard",
+            in: Set(shards).sorted().map { .integer(Int64($0)) }, " ORDER BY shard" + engine.forUpdate
         ) { row in
             guard let shard = ShardID(exactly: row.integer(0)) else { return }
-            found[shard] = .some(try? Self.configuration(row))
+            take(shard, try? Self.configuration(row))
         }
-        return found
     }
 
     func write(_ rows: [ShardConfiguration], _ revision: Int64) throws {

@@ -16,7 +16,12 @@ extension MySQLArbiter {
     public func target(after version: Int64) throws(StoreError) -> PlacementTarget? {
         try use { session in
             let engine = session.engine
-            return try session.ask { _ in try Session.target(after: version, engine) }
+            var target: PlacementTarget?
+            _ = try session.ask {
+                target = nil
+                try Session.queueTarget(after: version, engine) { target = $0 }
+            }
+            return target
         }
     }
 
@@ -49,7 +54,7 @@ extension MySQLArbiter.Session {
             let isKnown = number < nodes.count && nodes[number] == own
             if isKnown {
                 // A process that begins knows nothing that it could tell.
-                try session.engine.run(
+                try session.engine.queue(
                     "UPDATE arbiter_nodes SET generation = ? WHERE number = ?",
                     [.integer(state.generation), .integer(Int64(number))])
             } else {
@@ -94,7 +99,7 @@ extension MySQLArbiter.Session {
             }
             return
         }
-        try engine.run(
+        try engine.queue(
             "INSERT INTO arbiter_cluster (id, name, shards) VALUES (1, ?, ?)",
             [.text(founding.cluster), .integer(Int64(founding.shards))])
         try write(Array(founding.nodes.enumerated()), revision, generation)
@@ -118,7 +123,15 @@ extension MySQLArbiter.Session {
         after revision: Int64, _ engine: MySQLEngine
     ) throws -> [UInt16: ClusterNode] {
         var nodes: [UInt16: ClusterNode] = [:]
-        try engine.read(
+        try queueNodes(after: revision, engine) { nodes[$0] = $1 }
+        try engine.flush()
+        return nodes
+    }
+
+    static func queueNodes(
+        after revision: Int64, _ engine: MySQLEngine, _ take: @escaping (UInt16, ClusterNode) -> Void
+    ) throws {
+        try engine.queueRead(
             """
             SELECT number, name, region, zone, host, http, resp, bus, admin
             FROM arbiter_nodes WHERE revision > ?
@@ -127,12 +140,12 @@ extension MySQLArbiter.Session {
             guard let number = UInt16(exactly: row.integer(0)), number < Limits.nodes else {
                 throw StoreError.badRow("a node: \(row.text(1))")
             }
-            nodes[number] = ClusterNode(
+            let node = ClusterNode(
                 name: row.text(1), region: row.text(2), zone: row.text(3), host: row.text(4),
                 http: Int(row.integer(5)), resp: Int(row.integer(6)), bus: Int(row.integer(7)),
                 admin: Int(row.integer(8)))
+            take(number, node)
         }
-        return nodes
     }
 
     // MARK: Targets
@@ -143,7 +156,15 @@ extension MySQLArbiter.Session {
 
     static func target(after version: Int64, _ engine: MySQLEngine) throws -> PlacementTarget? {
         var target: PlacementTarget?
-        try engine.read(
+        try queueTarget(after: version, engine) { target = $0 }
+        try engine.flush()
+        return target
+    }
+
+    static func queueTarget(
+        after version: Int64, _ engine: MySQLEngine, _ take: @escaping (PlacementTarget) -> Void
+    ) throws {
+        try engine.queueRead(
             """
             SELECT version, paused, shards_at_once, bytes_per_second, members, previous, retired
             FROM arbiter_targets WHERE version > ?
@@ -159,14 +180,13 @@ extension MySQLArbiter.Session {
             held.shardsAtOnce = Int(row.integer(2))
             held.bytesPerSecond = row.integer(3)
             held.retired = retired
-            target = held
+            take(held)
         }
-        return target
     }
 
     /// A decision is held as a version later than the one that it was made for.
     func write(_ next: PlacementTarget) throws {
-        try engine.run("DELETE FROM arbiter_targets", [])
+        try engine.queue("DELETE FROM arbiter_targets", [])
         try engine.write(MySQLArbiterTables.targets, rows: 1) { _, sink in
             sink.put(next.version + 1)
             sink.put(next.isPaused ? 1 : 0)

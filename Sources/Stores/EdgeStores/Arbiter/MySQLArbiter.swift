@@ -15,6 +15,9 @@ import Synchronization
 /// one that was given up and comes back with its old tables: whoever accepts another server takes
 /// the old tables away.
 ///
+/// A read takes one round trip. A change of any number of shards takes two: one locks and reads, the
+/// other writes and commits.
+///
 /// A lost connection is made anew at the next call; a call waits for a few seconds at most.
 public final class MySQLArbiter: Arbiter, Sendable {
     private let session: Mutex<Session>
@@ -38,6 +41,8 @@ public final class MySQLArbiter: Arbiter, Sendable {
         var server = ""
         /// What was read, decided or told, of each shard the latest.
         var known: [ShardID: ShardConfiguration] = [:]
+        /// Of the last read, unless a call has failed since.
+        var summary: ArbiterSummary?
     }
 
     /// Connects, and makes the tables where there are none.
@@ -50,7 +55,6 @@ public final class MySQLArbiter: Arbiter, Sendable {
 
     /// - Parameter mustBeAccepted: false: whoever connects is going to accept it.
     public init(_ address: MySQLAddress, mustBeAccepted: Bool) throws(StoreError) {
-        try MySQLArbiterTables.schema.prepare(address)
         var options = MySQLOptions()
         options.timeoutSeconds = min(address.timeoutSeconds, Self.timeoutSeconds)
         options.lockWaitSeconds = Self.lockWaitSeconds
@@ -59,6 +63,8 @@ public final class MySQLArbiter: Arbiter, Sendable {
         // For a few rows it gains nothing, and a server that refuses it would fail a call.
         options.allowsBulk = false
         let engine = try MySQLEngine(address, options)
+        try engine.prepare(MySQLArbiterTables.schema)
+        engine.pipelines = true
         // Reads alone would not notice that the primary has moved.
         if address.endpoints.count > 1 { engine.looksEvery = .seconds(1) }
         session = Mutex(Session(engine: engine))
@@ -71,12 +77,13 @@ public final class MySQLArbiter: Arbiter, Sendable {
 
     public func identity() throws(StoreError) -> ArbiterIdentity {
         try use { session in
-            try session.ask { ArbiterIdentity(text: "\($0.identity) on \($0.accepted)") }
+            let state = try session.ask {}
+            return ArbiterIdentity(text: "\(state.identity) on \(state.accepted)")
         }
     }
 
     public func read(after revision: UInt64) throws(StoreError) -> ArbiterNews {
-        try use { session in try session.read(after: Int64(bitPattern: revision)) }
+        try use { session in try session.read(after: Int64(bitPattern: revision), version: .max).0 }
     }
 
     public func insert(_ configurations: [ShardConfiguration]) throws(StoreError) {
@@ -111,6 +118,7 @@ public final class MySQLArbiter: Arbiter, Sendable {
                 return try body(&session)
             }
         } catch {
+            session.withLock { $0.summary = nil }
             if case StoreError.otherIdentity = error {
                 // Tried again at the next call if it fails.
                 session.withLock { session in _ = try? session.revokeIfRolledBack() }
@@ -135,22 +143,28 @@ struct ArbiterState {
     var current = ServerPin()
     /// `host:port`, as the server calls itself.
     var place = ""
+    /// True if some node has not reported since the last acceptance. It may be a retired one.
+    var hasUnreportedNodes = false
 }
 
 extension MySQLArbiter.Session {
-    /// Asks in a transaction that changes nothing.
-    mutating func ask<T>(_ body: (ArbiterState) throws -> T) throws -> T {
+    /// Reads in a transaction that changes nothing.
+    ///
+    /// - Parameter reads: queues the queries. It may be called again, and must then start afresh.
+    mutating func ask(_ reads: () throws -> Void) throws -> ArbiterState {
         while true {
-            let (state, answer) = try engine.transaction(.snapshot) {
-                let state = try self.state("")
-                try check(state)
-                return (state, try body(state))
+            let pending = try engine.transaction(.snapshot) {
+                let pending = try queueState("")
+                try reads()
+                return pending
             }
+            let state = try pending()
+            try check(state)
             if generation == nil || generation == state.generation {
                 noted(state)
                 // Tried again at the next call if it fails.
                 if state.pinned != state.current { try? change(needsAll: false) { _, _ in } }
-                return answer
+                return state
             }
             // Accepted anew since then: what this process knows is told first.
             try change(needsAll: false) { _, _ in }
@@ -159,17 +173,27 @@ extension MySQLArbiter.Session {
 
     /// Changes something in a transaction of its own.
     ///
-    /// - Parameter needsAll: only where every node has told what it knows.
+    /// - Parameters:
+    ///   - needsAll: only where every node has told what it knows.
+    ///   - reads: as of `ask`. Their rows have arrived when `body` runs.
     mutating func change<T>(
-        needsAll: Bool, _ body: (inout ArbiterState, inout Self) throws -> T
+        needsAll: Bool, reads: (Self) throws -> Void = { _ in },
+        _ body: (inout ArbiterState, inout Self) throws -> T
     ) throws -> T {
         let engine = engine
         let (state, answer) = try engine.transaction(.write) {
-            var state = try self.state(engine.forUpdate)
+            let pending = try queueState(engine.forUpdate)
+            try reads(self)
+            var state = try pending()
             try check(state)
             if state.pinned != state.current { try store(state.current) }
+            let revision = state.revision
             try tell(&state)
-            if needsAll {
+            if state.revision != revision {
+                try reads(self)
+                try engine.flush()
+            }
+            if needsAll, state.hasUnreportedNodes {
                 let awaited = try awaited(state)
                 guard awaited.isEmpty else {
                     throw StoreError.notForThis(
@@ -191,9 +215,12 @@ extension MySQLArbiter.Session {
     }
 
     /// Another transaction's row waits; with `lock` others wait for this one.
-    func state(_ lock: String) throws -> ArbiterState {
+    func state(_ lock: String) throws -> ArbiterState { try queueState(lock)() }
+
+    /// - Returns: a function that sends what is still queued, and gives the state.
+    private func queueState(_ lock: String) throws -> () throws -> ArbiterState {
         var state: ArbiterState?
-        try engine.read(
+        try engine.queueRead(
             "SELECT identity, accepted, revision, generation, pin FROM arbiter_state WHERE id = 1"
                 + lock,
             []
@@ -210,30 +237,37 @@ extension MySQLArbiter.Session {
             }
             state = held
         }
-        guard var state else { throw StoreError.badRow("arbiter_state has no row") }
-        try askServer(&state)
-        return state
+        if !lock.isEmpty {
+            // A statement of its own, so that its snapshot is taken once the lock is held.
+            try engine.queueRead(
+                "SELECT 1 FROM arbiter_nodes n JOIN arbiter_state s ON n.generation < s.generation "
+                    + "WHERE s.id = 1 AND s.generation > 0 LIMIT 1", []
+            ) { _ in state?.hasUnreportedNodes = true }
+        }
+        let facts = try ServerFacts(queuedOn: engine)
+        return { [engine] in
+            try engine.flush()
+            guard var state else { throw StoreError.badRow("arbiter_state has no row") }
+            try Self.identify(facts, at: engine.address, &state)
+            return state
+        }
     }
 
     /// - Throws: where the server may forget what it has committed.
-    func askServer(_ state: inout ArbiterState) throws {
-        var found: [String: String] = [:]
-        try engine.read(
-            """
-            SHOW GLOBAL VARIABLES WHERE variable_name IN ('server_uid', 'server_uuid', 'hostname',
-                'port', 'server_id', 'datadir', 'innodb_flush_log_at_trx_commit')
-            """, []
-        ) { row in found[row.text(0)] = row.text(1) }
+    private static func identify(
+        _ facts: ServerFacts, at address: MySQLAddress, _ state: inout ArbiterState
+    ) throws {
+        let found = facts.variables
         let flush = found["innodb_flush_log_at_trx_commit"] ?? ""
         guard flush == "1" else {
             throw StoreError.notForThis(
-                "\(engine.address) has innodb_flush_log_at_trx_commit = \(flush) and could lose "
+                "\(address) has innodb_flush_log_at_trx_commit = \(flush) and could lose "
                     + "the arbiter's decisions in a crash; set it to 1")
         }
         state.place = "\(found["hostname"] ?? ""):\(found["port"] ?? "")"
         // MariaDB before 10.5.26 has no name of its own but its place.
         let name = found["server_uid"] ?? found["server_uuid"] ?? state.place
-        let files = found["server_uuid"] == nil ? try nameOfFiles(found) : ""
+        let files = found["server_uuid"] == nil ? facts.nameOfFiles : ""
         state.current = ServerPin(generation: state.generation, server: name, files: files)
         if state.pinned?.matches(state.current) ?? (name == state.accepted) {
             state.found = state.accepted
@@ -263,11 +297,8 @@ extension MySQLArbiter.Session {
 
     /// Whoever opens it first draws the identity, and takes the server as it is.
     mutating func found() throws {
-        let isThere = try engine.transaction(.snapshot) {
-            var isThere = false
-            try engine.read("SELECT 1 FROM arbiter_state WHERE id = 1", []) { _ in isThere = true }
-            return isThere
-        }
+        var isThere = false
+        try engine.read("SELECT 1 FROM arbiter_state WHERE id = 1", []) { _ in isThere = true }
         guard !isThere else { return }
         var random = SystemRandomNumberGenerator()
         let drawn = (0..<2).map { _ in
@@ -276,8 +307,10 @@ extension MySQLArbiter.Session {
         }.joined()
         try engine.transaction(.write) {
             var state = ArbiterState()
-            try askServer(&state)
-            try engine.run(
+            let facts = try ServerFacts(queuedOn: engine)
+            try engine.flush()
+            try Self.identify(facts, at: engine.address, &state)
+            try engine.queue(
                 """
                 INSERT INTO arbiter_state (id, identity, accepted, place, revision, generation)
                 VALUES (1, ?, ?, ?, 0, 0) ON DUPLICATE KEY UPDATE id = id
@@ -288,7 +321,7 @@ extension MySQLArbiter.Session {
     /// The next revision, which this transaction's rows bear.
     func nextRevision(_ state: inout ArbiterState) throws -> Int64 {
         state.revision += 1
-        try engine.run(
+        try engine.queue(
             "UPDATE arbiter_state SET revision = ? WHERE id = 1", [.integer(state.revision)])
         return state.revision
     }

@@ -33,29 +33,40 @@ extension ServerPin {
     }
 }
 
-extension MySQLArbiter.Session {
-    /// The name of MariaDB's data files; empty if the server reports no creation time.
-    ///
-    /// - Parameter variables: the server's global variables, by name.
-    func nameOfFiles(_ variables: [String: String]) throws -> String {
-        var created: String?
+/// What a server says about itself. It is filled when the engine's queue is sent.
+final class ServerFacts {
+    /// Global variables, by name.
+    private(set) var variables: [String: String] = [:]
+    private var created: String?
+
+    init(queuedOn engine: MySQLEngine) throws {
+        try engine.queueRead(
+            """
+            SHOW GLOBAL VARIABLES WHERE variable_name IN ('server_uid', 'server_uuid', 'hostname',
+                'port', 'server_id', 'datadir', 'innodb_flush_log_at_trx_commit')
+            """, []
+        ) { [self] row in variables[row.text(0)] = row.text(1) }
         // A table that no migration alters.
-        try engine.read(
+        try engine.queueRead(
             """
             SELECT create_time FROM information_schema.tables
             WHERE table_schema = database() AND table_name = 'arbiter_cluster'
             """, []
-        ) { row in
-            if !row.isNull(0) { created = row.text(0) }
-        }
+        ) { [self] row in created = row.textOrNil(0) }
+    }
+
+    /// The name of MariaDB's data files; empty if the server reports no creation time.
+    var nameOfFiles: String {
         guard let created, let id = variables["server_id"], let path = variables["datadir"] else {
             return ""
         }
         return "\(id) \(created) \(path)"
     }
+}
 
+extension MySQLArbiter.Session {
     func store(_ pin: ServerPin) throws {
-        try engine.run("UPDATE arbiter_state SET pin = ? WHERE id = 1", [.text(pin.text)])
+        try engine.queue("UPDATE arbiter_state SET pin = ? WHERE id = 1", [.text(pin.text)])
     }
 
     /// Freezes the arbiter for all nodes if another server has the accepted files in an older state.

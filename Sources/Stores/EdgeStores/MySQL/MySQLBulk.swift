@@ -215,6 +215,7 @@ extension SQLTable {
     /// What follows the values: what becomes of a row that is there already.
     var insertTail: String {
         guard conflict != .refuse else { return "" }
+        if keepsValues { return " ON DUPLICATE KEY UPDATE `\(columns[0])`=`\(columns[0])`" }
         // A table of keys alone: the row that is there is the same.
         let changed = columns.count == keyColumns ? columns[..<1] : columns[keyColumns...]
         return " ON DUPLICATE KEY UPDATE "

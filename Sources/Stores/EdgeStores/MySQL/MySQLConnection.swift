@@ -147,7 +147,7 @@ final class MySQLConnection {
         }
         let made = mysql_real_connect(
             handle, endpoint?.host, address.user, address.password.text, address.database,
-            UInt32(endpoint?.port ?? 0), address.socket, UInt(CLIENT_FOUND_ROWS))
+            UInt32(endpoint?.port ?? 0), address.socket, UInt(CLIENT_FOUND_ROWS) | UInt(CLIENT_MULTI_STATEMENTS))
         guard made != nil else {
             let code = mysql_errno(handle)
             let message = String(cString: mysql_error(handle))
@@ -164,10 +164,11 @@ final class MySQLConnection {
 
     /// The session is the same whatever the server's defaults are.
     private func prepare(_ options: MySQLOptions) throws(StoreError) {
-        try run("SET NAMES utf8mb4")
+        let setup = MySQLPipeline()
+        setup.add("SET NAMES utf8mb4")
         // Quotes and || mean what they mean in SQLite. Writers lock the rows that they read and
         // the gaps where they found none, which READ COMMITTED would leave open.
-        try run(
+        setup.add(
             """
             SET SESSION sql_mode = 'STRICT_ALL_TABLES,NO_ENGINE_SUBSTITUTION,\
             ERROR_FOR_DIVISION_BY_ZERO,ANSI_QUOTES,PIPES_AS_CONCAT',
@@ -175,19 +176,28 @@ final class MySQLConnection {
                 net_write_timeout = \(options.needsWriting ? 6 * options.idleSeconds : 600),
                 innodb_lock_wait_timeout = \(options.lockWaitSeconds)
             """)
-        try run("SET SESSION TRANSACTION ISOLATION LEVEL REPEATABLE READ")
-        var found = Server()
-        do {
-            try query("SELECT @@version, @@hostname, @@port, @@max_allowed_packet") { row in
-                found.version = row.text(0)
-                found.host = row.text(1)
-                found.port = row.text(2)
-                found.maxPacketBytes = Int(row.integer(3))
-            }
-        } catch {
-            throw StoreError.of(error)
+        setup.add("SET SESSION TRANSACTION ISOLATION LEVEL REPEATABLE READ")
+        if options.needsWriting {
+            // Only MariaDB runs the comment. MySQL has no timeout for transactions, so idle connections
+            // end there, and are made anew.
+            setup.add(
+                "SET SESSION wait_timeout = \(6 * options.idleSeconds) /*M! , wait_timeout = DEFAULT, "
+                    + "idle_transaction_timeout = \(options.idleSeconds) */")
         }
-        let readOnly = try enabled(Self.readOnlyVariables)
+        var found = Server()
+        var logsStatements = false
+        setup.query(
+            "SELECT @@version, @@hostname, @@port, @@max_allowed_packet, "
+                + "@@log_bin /*M! AND @@binlog_format = 'STATEMENT' */"
+        ) { row in
+            found.version = row.text(0)
+            found.host = row.text(1)
+            found.port = row.text(2)
+            found.maxPacketBytes = Int(row.integer(3))
+            logsStatements = row.integer(4) != 0
+        }
+        let on = try enabled(Self.readOnlyVariables + ["innodb_snapshot_isolation"], after: setup)
+        let readOnly = on.filter(Self.readOnlyVariables.contains)
         found.isReadOnly = !readOnly.isEmpty
         server = found
         if options.needsWriting, let variable = readOnly.first {
@@ -195,31 +205,13 @@ final class MySQLConnection {
         }
         // On by default since MariaDB 11.6. It fails a locking read of a row that another node has just
         // changed, where writers here want the latest row.
-        if try !enabled(["innodb_snapshot_isolation"]).isEmpty {
+        if on.contains("innodb_snapshot_isolation") {
             try run("SET SESSION innodb_snapshot_isolation = OFF")
         }
-        if options.needsWriting {
-            // MySQL tells no transactions apart: idle connections end there, and are made anew.
-            try run(
-                found.isMariaDB
-                    ? "SET SESSION idle_transaction_timeout = \(options.idleSeconds)"
-                    : "SET SESSION wait_timeout = \(6 * options.idleSeconds)")
+        // A binary log of statements cannot represent a bulk of rows.
+        if options.needsWriting, options.allowsBulk, found.isMariaDB, !logsStatements {
+            bulk = MySQLBulk(handle)
         }
-        if options.needsWriting, options.allowsBulk, try takesBulk() { bulk = MySQLBulk(handle) }
-    }
-
-    /// A log of statements, for replicas that repeat them, has no way to say a bulk of rows.
-    private func takesBulk() throws(StoreError) -> Bool {
-        guard server.isMariaDB else { return false }
-        var logsStatements = false
-        do {
-            try query("SELECT @@log_bin AND @@binlog_format = 'STATEMENT'") { row in
-                logsStatements = row.integer(0) != 0
-            }
-        } catch {
-            throw StoreError.of(error)
-        }
-        return !logsStatements
     }
 
     private func set(_ option: mysql_option, _ value: some BitwiseCopyable) {
@@ -278,12 +270,46 @@ final class MySQLConnection {
 
     /// Ends the transaction for good; see `StoreError.mysqlCommit`.
     func commit() throws(StoreError) {
-        var sql = "COMMIT"
-        guard sql.withUTF8({ send(UnsafeRawBufferPointer($0)) }) != 0 else { return }
-        let code = mysql_errno(handle)
-        let error = StoreError.mysqlCommit(
-            code, String(cString: mysql_error(handle)), at: place)
-        throw noted(error, code)
+        let pipeline = MySQLPipeline()
+        pipeline.add("COMMIT", .commit)
+        do { try run(pipeline) } catch { throw StoreError.of(error) }
+    }
+
+    /// Runs all statements in one round trip, up to the first that fails.
+    ///
+    /// - Throws: `StoreError.unknownOutcome` if their commit may have taken effect; any other error of the
+    ///   server; or what a query's closure throws.
+    func run(_ pipeline: MySQLPipeline) throws {
+        try check(bytes: pipeline.bytes.count)
+        for (index, step) in pipeline.steps.enumerated() {
+            guard (index == 0 ? send(pipeline.bytes) : mysql_next_result(handle)) == 0 else {
+                let code = mysql_errno(handle)
+                let isLast = index == pipeline.steps.count - 1
+                guard pipeline.commits, isLast || MySQLFailure(code: code).endsConnection else {
+                    throw failure()
+                }
+                let message = String(cString: mysql_error(handle))
+                throw noted(StoreError.mysqlCommit(code, message, at: place), code)
+            }
+            pipeline.accepted = index + 1
+            guard case .query(let row) = step else {
+                _ = changes()
+                continue
+            }
+            precondition(!pipeline.commits, "a query's closure could not stop the commit")
+            do { try stream(row) } catch {
+                skipResults()
+                throw error
+            }
+        }
+    }
+
+    /// The connection takes no statement while results are unread.
+    private func skipResults() {
+        while !isLost, mysql_more_results(handle) != 0 {
+            guard mysql_next_result(handle) == 0 else { return isLost = true }
+            _ = changes()
+        }
     }
 
     func query(_ sql: String, _ row: (any SQLRow) throws -> Void) throws {
@@ -319,16 +345,13 @@ final class MySQLConnection {
     ]
 
     /// Those of these global variables that the server has and that are not off.
-    private func enabled(_ names: [String]) throws(StoreError) -> [String] {
+    private func enabled(_ names: [String], after pipeline: MySQLPipeline = MySQLPipeline()) throws(StoreError) -> [String] {
         let list = names.map { "'\($0)'" }.joined(separator: ", ")
         var found: [String] = []
-        do {
-            try query("SHOW GLOBAL VARIABLES WHERE variable_name IN (\(list))") { row in
-                if Self.isReadOnly(row.text(1)) { found.append(row.text(0)) }
-            }
-        } catch {
-            throw StoreError.of(error)
+        pipeline.query("SHOW GLOBAL VARIABLES WHERE variable_name IN (\(list))") { row in
+            if Self.isReadOnly(row.text(1)) { found.append(row.text(0)) }
         }
+        do { try run(pipeline) } catch { throw StoreError.of(error) }
         return found
     }
 

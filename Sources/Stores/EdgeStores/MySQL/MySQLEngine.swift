@@ -10,7 +10,7 @@ final class MySQLEngine: SQLEngine {
     private var options: MySQLOptions
     private var connection: MySQLConnection?
     /// How many it has had.
-    private var connections = 1
+    private(set) var connections = 1
     private var lastUse = ContinuousClock.now
     /// false: once its connection is lost it throws, since a new one might be to another server.
     var reconnects = true
@@ -18,6 +18,13 @@ final class MySQLEngine: SQLEngine {
     var looksEvery: Duration?
     private var lastLook = ContinuousClock.now
     private let text = MySQLText()
+    /// True: the start of a transaction and its small writes are queued too, so their errors come late.
+    var pipelines = false
+    private let pipeline = MySQLPipeline()
+    /// True once the server has been sent the start of the current transaction.
+    private var hasBegun = false
+    /// The table whose rows the server has rejected in the last transaction.
+    private(set) var failedTable: String?
     private var isInTransaction = false
     private var isClosed = false
     /// What has failed in the transaction under way: nothing more is done in it, since the server
@@ -27,6 +34,8 @@ final class MySQLEngine: SQLEngine {
     /// Rows of a statement, and its bytes, about: larger ones are not faster.
     static let statementRows = 1_000
     static let statementBytes = 512 << 10
+    /// Up to so many rows are queued as text. More save enough CPU in bulk to be worth a round trip.
+    private static let queuedRows = 500
     /// A connection that has rested is asked before it is used.
     private static let rest = Duration.seconds(1)
 
@@ -55,6 +64,16 @@ final class MySQLEngine: SQLEngine {
     /// Refuses a schema that is not this release's.
     func checkSchema() throws(StoreError) {
         if let connection { try MySQLSchema.store.check(connection, address) }
+    }
+
+    /// Brings a schema up to date. Only a migration needs another connection.
+    func prepare(_ schema: MySQLSchema) throws(StoreError) {
+        do {
+            try schema.check(usable(), address)
+        } catch {
+            guard case .olderSchema = error else { throw error }
+            try schema.prepare(address)
+        }
     }
 
     func close() {
@@ -122,6 +141,13 @@ final class MySQLEngine: SQLEngine {
     // MARK: Reading
 
     func read(_ sql: String, _ values: [SQLValue], _ row: (any SQLRow) throws -> Void) throws {
+        if pipelines {
+            return try withoutActuallyEscaping(row) { row in
+                try queueRead(sql, values, row)
+                try flush()
+            }
+        }
+        try flush()
         try fill(sql, values)
         let connection = try usable()
         let failures = connection.failures
@@ -133,14 +159,63 @@ final class MySQLEngine: SQLEngine {
         }
     }
 
+    // MARK: Queueing
+
+    func queue(_ sql: String, _ values: [SQLValue]) throws {
+        guard isInTransaction else { return _ = try run(sql, values) }
+        try fill(sql, values)
+        try queueText(.statement)
+    }
+
+    func queueRead(
+        _ sql: String, _ values: [SQLValue], _ row: @escaping (any SQLRow) throws -> Void
+    ) throws {
+        try fill(sql, values)
+        try queueText(.query(row))
+    }
+
+    private var packetBytes: Int {
+        min(Self.statementBytes, (connection?.server.maxPacketBytes ?? .max) / 2)
+    }
+
+    private func queueText(_ step: MySQLPipeline.Step) throws {
+        if pipeline.bytes.count + text.count > packetBytes { try flush() }
+        pipeline.add(text.bytes, step)
+    }
+
+    func flush() throws {
+        guard !pipeline.steps.isEmpty else { return }
+        defer { pipeline.clear() }
+        // These statements can be repeated on a new connection, which saves testing the old one first.
+        let isRepeatable = !hasBegun && !pipeline.commits
+        do {
+            let first = try usable(pings: !isRepeatable)
+            defer { hasBegun = isInTransaction }
+            do {
+                try first.run(pipeline)
+            } catch StoreError.unreachable where isRepeatable && first.isLost && pipeline.accepted == 0 {
+                try usable().run(pipeline)
+            }
+            lastUse = .now
+        } catch {
+            failedTable = pipeline.failedTable
+            _ = noted(error)
+            throw error
+        }
+    }
+
     // MARK: Writing
 
     func write(
         _ table: SQLTable, rows: Int, _ put: (_ row: Int, _ sink: any SQLSink) throws -> Void
     ) throws {
         guard rows > 0 else { return }
+        if pipelines, isInTransaction, rows <= Self.queuedRows || connection?.bulk == nil {
+            return try writeText(table, rows, put) { try queueText(.insert(table: table.name)) }
+        }
+        try flush()
         let connection = try usable()
-        let limit = min(Self.statementBytes, connection.server.maxPacketBytes / 2)
+        let limit = packetBytes
         let bulk = connection.bulk
         do {
             if let bulk {
@@ -152,19 +227,22 @@ final class MySQLEngine: SQLEngine {
                     try connection.writeBulk(into: table)
                 }
             } else {
-                try writeText(connection, table, rows, limit, put)
+                try writeText(table, rows, put) { try connection.run(text.bytes) }
             }
         } catch let error as StoreError {
+            failedTable = table.name
             // Refused: connections that follow need not try either.
             if bulk != nil, connection.bulk == nil { options.allowsBulk = false }
             throw noted(error)
         }
     }
 
+    /// - Parameter send: is called whenever `text` holds a complete statement.
     private func writeText(
-        _ connection: MySQLConnection, _ table: SQLTable, _ rows: Int, _ limit: Int,
-        _ put: (_ row: Int, _ sink: any SQLSink) throws -> Void
+        _ table: SQLTable, _ rows: Int, _ put: (_ row: Int, _ sink: any SQLSink) throws -> Void,
+        send: () throws -> Void
     ) throws {
+        let limit = packetBytes
         text.clear()
         text.add(table.insertHead)
         let head = text.count
@@ -181,7 +259,7 @@ final class MySQLEngine: SQLEngine {
                 continue
             }
             text.add(tail)
-            try connection.run(text.bytes)
+            try send()
             text.cut(to: head)
             held = 0
         }
@@ -190,6 +268,7 @@ final class MySQLEngine: SQLEngine {
     @discardableResult
     func run(_ sql: String, _ values: [SQLValue]) throws(StoreError) -> Int {
         do {
+            try flush()
             try fill(sql, values)
             let connection = try usable()
             return try connection.run(text.bytes)
@@ -235,53 +314,33 @@ final class MySQLEngine: SQLEngine {
 
     func transaction<T>(_ kind: SQLTransaction, _ body: () throws -> T) throws -> T {
         precondition(!isInTransaction, "transactions do not nest")
-        try begin(kind)
-        failure = nil
+        try flush()
+        (failure, failedTable) = (nil, nil)
         isInTransaction = true
-        defer { isInTransaction = false }
-        let value: T
+        defer { (isInTransaction, hasBegun) = (false, false) }
         do {
-            value = try body()
-            if let failure { throw failure }
-        } catch {
-            rollBack()
-            throw error
-        }
-        guard let connection, !connection.isLost else {
-            throw StoreError.unreachable("\(address): the connection was lost")
-        }
-        do {
-            try connection.commit()
-        } catch {
-            // Refused: the server may or may not have ended it.
-            rollBack()
-            throw error
-        }
-        lastUse = .now
-        return value
-    }
-
-    private func begin(_ kind: SQLTransaction) throws(StoreError) {
-        let sql =
             switch kind {
-            case .write: "START TRANSACTION"
-            case .snapshot: "START TRANSACTION WITH CONSISTENT SNAPSHOT, READ ONLY"
+            case .write: pipeline.add("START TRANSACTION")
+            case .snapshot: pipeline.add("START TRANSACTION WITH CONSISTENT SNAPSHOT, READ ONLY")
             }
-        let connection = try usable()
-        do {
-            try connection.run(sql)
+            if !pipelines { try flush() }
+            let value = try body()
+            if kind == .write, pipeline.hasQuery { try flush() }
+            pipeline.add("COMMIT", kind == .write ? .commit : .statement)
+            try flush()
+            return value
         } catch {
-            // Nothing has been done yet: another connection does as well.
-            guard case .unreachable = error, connection.isLost else { throw error }
-            self.connection = nil
-            try usable().run(sql)
+            // Also after a rejected commit: the server may or may not have ended the transaction.
+            rollBack()
+            throw error
         }
     }
 
     /// A connection on which even that fails is given up: the server rolls back for itself.
     private func rollBack() {
         defer { failure = nil }
-        guard let connection else { return }
+        pipeline.clear()
+        guard hasBegun, let connection else { return }
         do {
             guard !connection.isLost else { return self.connection = nil }
             try connection.run("ROLLBACK")
@@ -292,9 +351,9 @@ final class MySQLEngine: SQLEngine {
 
     // MARK: The connection
 
-    private func usable() throws(StoreError) -> MySQLConnection {
-        if isInTransaction {
-            if let failure { throw failure }
+    private func usable(pings: Bool = true) throws(StoreError) -> MySQLConnection {
+        if isInTransaction, let failure { throw failure }
+        if hasBegun {
             guard let connection, !connection.isLost else {
                 throw .unreachable("\(address): the connection was lost")
             }
@@ -302,7 +361,7 @@ final class MySQLEngine: SQLEngine {
         }
         guard !isClosed else { throw .unreachable("\(address): closed") }
         if let connection, !connection.isLost, !isAstray(connection) {
-            guard lastUse.duration(to: .now) > Self.rest else { return connection }
+            guard pings, lastUse.duration(to: .now) > Self.rest else { return connection }
             if connection.ping() {
                 lastUse = .now
                 return connection

@@ -51,7 +51,12 @@ struct MySQLSchema: Sendable {
         do {
             guard try reached(connection, address) < migrations.count else { return }
             try locked(connection) {
-                for migration in migrations { try bringUp(migration, connection, address) }
+                // Again, under the lock: another node may have done it meanwhile.
+                let done = try reached(connection, address)
+                let collation = try exactCollation(connection)
+                for migration in migrations where migration.number > done {
+                    try bringUp(migration, collation, connection)
+                }
             }
         } catch {
             throw StoreError.of(error)
@@ -79,11 +84,12 @@ struct MySQLSchema: Sendable {
     ) throws -> Int {
         // The number first: whoever makes the tables writes it last.
         var (found, adding) = (0, 0)
+        let pipeline = MySQLPipeline()
         if let columns = try columns(of: [ledger], connection)[ledger] {
             guard columns.isSuperset(of: ["number", "name", "applied_at"]) else {
                 throw StoreError.foreign(path: "\(address) (table \(ledger))")
             }
-            try connection.query(
+            pipeline.query(
                 """
                 SELECT coalesce(max(number), 0),
                     coalesce(sum(number > \(migrations.count) AND name LIKE '+%'), 0)
@@ -93,12 +99,12 @@ struct MySQLSchema: Sendable {
                 (found, adding) = (Int(row.integer(0)), Int(row.integer(1)))
             }
         }
+        let known = try columns(of: tables.map(\.name), connection, after: pipeline)
         // Steps of a later release that leave alone what this one writes.
         guard found <= migrations.count || adding == found - migrations.count else {
             throw StoreError.newerSchema(
                 found: found, known: migrations.count, path: "\(address)")
         }
-        let known = try columns(of: tables.map(\.name), connection)
         for table in tables {
             guard let columns = known[table.name] else { continue }
             guard columns.isSuperset(of: table.columns.map(\.name)) else {
@@ -114,11 +120,11 @@ struct MySQLSchema: Sendable {
 
     /// The columns of each of these tables that is there.
     private func columns(
-        of names: [String], _ connection: MySQLConnection
+        of names: [String], _ connection: MySQLConnection, after pipeline: MySQLPipeline = MySQLPipeline()
     ) throws -> [String: Set<String>] {
         let list = names.map { "'\($0)'" }.joined(separator: ", ")
         var found: [String: Set<String>] = [:]
-        try connection.query(
+        pipeline.query(
             """
             SELECT table_name, column_name FROM information_schema.columns
             WHERE table_schema = database() AND table_name IN (\(list))
@@ -126,38 +132,36 @@ struct MySQLSchema: Sendable {
         ) { row in
             found[row.text(0), default: []].insert(row.text(1))
         }
+        try connection.run(pipeline)
         return found
     }
 
     private func bringUp(
-        _ migration: MySQLMigration, _ connection: MySQLConnection, _ address: MySQLAddress
+        _ migration: MySQLMigration, _ collation: String, _ connection: MySQLConnection
     ) throws {
-        // Again, under the lock: another node may have done it meanwhile.
-        guard try reached(connection, address) < migration.number else { return }
-        try connection.run(
+        let pipeline = MySQLPipeline()
+        pipeline.add(
             """
             CREATE TABLE IF NOT EXISTS `\(ledger)` (
                 number INT NOT NULL PRIMARY KEY, name VARCHAR(64) NOT NULL,
                 applied_at BIGINT NOT NULL
             ) ENGINE=InnoDB
             """)
-        func run(_ statement: String) throws {
-            let parts = statement.split(separator: MySQLMigration.exactCollation)
-            let collation = parts.count > 1 ? try exactCollation(connection) : ""
-            try connection.run(parts.joined(separator: collation))
+        func add(_ statement: String) {
+            pipeline.add(statement.replacing(MySQLMigration.exactCollation, with: collation))
         }
-        for column in migration.columns {
-            let known = try columns(of: [column.table], connection)[column.table] ?? []
-            if known.contains(column.name) { continue }
-            try run(
-                "ALTER TABLE `\(column.table)` ADD COLUMN `\(column.name)` \(column.definition)")
+        let altered = migration.columns.map(\.table)
+        let known = altered.isEmpty ? [:] : try columns(of: altered, connection)
+        for column in migration.columns where known[column.table]?.contains(column.name) != true {
+            add("ALTER TABLE `\(column.table)` ADD COLUMN `\(column.name)` \(column.definition)")
         }
-        for statement in migration.statements { try run(statement) }
-        try connection.run(
+        for statement in migration.statements { add(statement) }
+        pipeline.add(
             """
             INSERT INTO `\(ledger)` VALUES (\(migration.number), '\(migration.isAdditive ? "+" : "")\(migration.name)',
                 floor(unix_timestamp(now(3)) * 1000))
             """)
+        try connection.run(pipeline)
     }
 
     /// The server's binary collation that does not ignore trailing spaces: MariaDB and MySQL name

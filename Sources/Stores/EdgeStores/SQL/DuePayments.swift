@@ -25,7 +25,7 @@ struct DuePayments {
         // By primary key, so that MySQL locks no gap in which another shard inserts. A row that
         // was deleted must not stall the shard; the audit reports it.
         for row in try rows(of: due.payment) {
-            try engine.run(
+            try engine.queue(
                 "UPDATE payments SET settled_fen = fen - ?, outcome = ? WHERE id = ?",
                 [.integer(due.dueFen), .text(outcome.rawValue), .integer(row.id)])
         }

@@ -4,14 +4,29 @@ import EdgeTypes
 
 /// Reads what batches have made, through any engine.
 struct LedgerReader {
+    static let selectWatermarks = "SELECT shard, epoch, sequence, time FROM watermarks"
+
     let engine: any SQLEngine
 
     func watermarks() throws -> WatermarkTable {
         var table = WatermarkTable()
-        try engine.read("SELECT shard, epoch, sequence, time FROM watermarks", []) { row in
+        try engine.read(Self.selectWatermarks, []) { row in
             let (shard, mark) = try Self.watermark(row)
             table[shard] = mark
         }
+        return table
+    }
+
+    func watermarks(of shards: [ShardID]) throws -> WatermarkTable {
+        var table = WatermarkTable()
+        try engine.queueRead(
+            Self.selectWatermarks + engine.byKey + " WHERE shard",
+            in: shards.map { .integer(Int64($0)) }
+        ) { row in
+            let (shard, mark) = try Self.watermark(row)
+            table[shard] = mark
+        }
+        try engine.flush()
         return table
     }
 

@@ -13,7 +13,6 @@ enum LedgerTables {
     static let newOrders = SQLTable(.orders, .refuse)
     // An order's request and its user's text never change.
     static let orders = SQLTable(.orders, .replace, omitting: ["request_hash", "user_text"])
-    static let newWatermarks = SQLTable(.watermarks, .refuse)
     static let watermarks = SQLTable(.watermarks, .replace)
     static let cursors = SQLTable(.cursors, .replace)
     static let secrets = SQLTable(.poolSecrets, .refuse)

@@ -2,15 +2,11 @@ import EdgeLedger
 import EdgeMemory
 import EdgeReconciler
 import EdgeTypes
-import MySQLErrors
 
 /// Writes batches inside a transaction that its caller opens and ends, through any engine.
 ///
-/// What several shards share is locked in one order everywhere (watermarks by shard, then pools by
-/// key), so that the reconcilers of several nodes wait for each other and never in a circle. A
-/// shard's slices and orders need no lock of their own: whoever holds its watermark is alone with
-/// them. Locking them, too, would lock what lies between them: all slices of a pool, and the places
-/// of orders to come. Claims go in as they are, each shard's run in key order.
+/// `BatchReader` takes the locks. All writes are queued, so that they go with the commit. Claims go in as
+/// they are, each shard's run in key order.
 final class LedgerWriter {
     private let engine: any SQLEngine
     private let books: BatchBooks
@@ -23,8 +19,7 @@ final class LedgerWriter {
     /// - Returns: what is in the store once the transaction is committed.
     func apply(_ batch: EntryBatch) throws -> StoreChanges {
         do {
-            try check(batch)
-            try read(batch)
+            try BatchReader(engine, into: books).read(batch)
             try books.fold(batch)
         } catch let refusal as WatermarkRefusal {
             throw StoreError.refused(refusal)
@@ -54,136 +49,13 @@ final class LedgerWriter {
         }
     }
 
-    // MARK: Watermarks
-
-    /// The store is exactly where the batch starts, and stays there until the transaction ends.
-    private func check(_ batch: EntryBatch) throws {
-        var held = WatermarkTable()
-        let shards = batch.ranges.map(\.shard).sorted()
-        try eachSome(shards.map { .integer(Int64($0)) }) { marks, values in
-            try engine.read(
-                "SELECT shard, epoch, sequence, time FROM watermarks" + engine.byKey
-                    + " WHERE shard IN (\(marks)) ORDER BY shard" + engine.forUpdate, values
-            ) { row in
-                let (shard, mark) = try LedgerReader.watermark(row)
-                held[shard] = mark
-            }
-        }
-        for range in batch.ranges { try WatermarkRule.check(range, store: held[range.shard]) }
-    }
-
     private func move(_ batch: EntryBatch) throws {
-        // A shard's first row is refused where another writer was first: nothing locked it.
-        for isNew in [true, false] {
-            let ranges = batch.ranges.filter { ($0.from == .origin) == isNew }
-            let table = isNew ? LedgerTables.newWatermarks : LedgerTables.watermarks
-            try engine.write(table, rows: ranges.count) { index, sink in
-                sink.put(Int64(ranges[index].shard))
-                sink.put(Int64(ranges[index].to.epoch))
-                sink.put(Int64(ranges[index].to.sequence))
-                sink.put(ranges[index].to.timeMs)
-            }
-        }
-    }
-
-    // MARK: Reading
-
-    private func read(_ batch: EntryBatch) throws {
-        let orders = books.begin(batch)
-        try eachSome(orders.map { .text(OrderIDText.text($0)) }) { marks, values in
-            try engine.read(
-                LedgerTables.selectOrders + " WHERE order_id IN (\(marks)) ORDER BY order_id",
-                values
-            ) { row in
-                let found = try LedgerTables.order(row)
-                books.take(order: found.record, sku: found.sku)
-            }
-        }
-        let needs = books.needs(of: batch).sorted()
-        try readPools(needs.pools, needs.names)
-        try readSlices(needs.slices)
-    }
-
-    private func readPools(_ keys: [PoolKey], _ names: [PoolKey]) throws {
-        var rows: [PoolRow] = []
-        try eachSome(keys.map(Self.value)) { marks, values in
-            try engine.read(
-                LedgerTables.selectPools + engine.byKey + " WHERE `key` IN (\(marks)) "
-                    + "ORDER BY `key`" + engine.forUpdate, values
-            ) { row in rows.append(try LedgerTables.pool(row)) }
-        }
-        try readCorrections(&rows)
-        for row in rows { books.take(row) }
-        try eachSome(names.map(Self.value)) { marks, values in
-            try engine.read(
-                "SELECT `key`, family, name FROM pools "
-                    + "WHERE `key` IN (\(marks))", values
-            ) { row in
-                guard let name = row.text64(2) else { throw StoreError.badRow("pools") }
-                books.take(
-                    name: PoolKey(rawValue: UInt64(bitPattern: row.integer(0))),
-                    try PoolWords.family(row.text(1)), name)
-            }
-        }
-    }
-
-    /// Completes the rows of SKUs with the values that only the table `stock` has.
-    private func readCorrections(_ rows: inout [PoolRow]) throws {
-        var places: [String: Int] = [:]
-        for (place, row) in rows.enumerated() where row.family == .stock {
-            places[row.name.description] = place
-        }
-        try eachSome(places.keys.sorted().map(SQLValue.text)) { marks, values in
-            try engine.read(
-                "SELECT sku, units, price, hold_ms FROM stock" + engine.byKey
-                    + " WHERE sku IN (\(marks)) ORDER BY sku" + engine.forUpdate, values
-            ) { found in
-                guard let place = places[found.text(0)] else { return }
-                rows[place].noteWithdrawals(leaving: found.integer(1))
-                // The first control is that of the creation, which has no offer.
-                let offer = Offer(priceFen: found.integer(2), holdMs: found.integer(3))
-                guard rows[place].standing.control.version > 1, offer.isValid else { return }
-                rows[place].standing.control.offer = offer
-            }
-        }
-    }
-
-    private func readSlices(_ keys: [SliceKey]) throws {
-        var start = 0
-        while start < keys.count {
-            let pool = keys[start].pool
-            let end = keys[start...].firstIndex { $0.pool != pool } ?? keys.count
-            let numbers = keys[start..<end].map { SQLValue.integer(Int64($0.slice)) }
-            try eachSome(numbers) { marks, values in
-                try engine.read(
-                    LedgerTables.selectSlices
-                        + " WHERE pool_key = ? AND slice IN (\(marks)) ORDER BY slice",
-                    [Self.value(pool)] + values
-                ) { row in books.take(try LedgerTables.slice(row)) }
-            }
-            start = end
-        }
-    }
-
-    private static func value(_ key: PoolKey) -> SQLValue {
-        .integer(Int64(bitPattern: key.rawValue))
-    }
-
-    /// Calls `body` with some of the values and as many question marks, until all have had their
-    /// turn. The numbers of marks are powers of two, so that few statements are prepared: the last
-    /// value is repeated.
-    private func eachSome(
-        _ values: [SQLValue], _ body: (_ marks: String, _ values: [SQLValue]) throws -> Void
-    ) throws {
-        var start = 0
-        while start < values.count {
-            let count = min(values.count - start, 256)
-            var size = 1
-            while size < count { size *= 2 }
-            var some = Array(values[start..<(start + count)])
-            while some.count < size { some.append(some[some.count - 1]) }
-            try body(Array(repeating: "?", count: size).joined(separator: ","), some)
-            start += count
+        let ranges = batch.ranges
+        try engine.write(LedgerTables.watermarks, rows: ranges.count) { index, sink in
+            sink.put(Int64(ranges[index].shard))
+            sink.put(Int64(ranges[index].to.epoch))
+            sink.put(Int64(ranges[index].to.sequence))
+            sink.put(ranges[index].to.timeMs)
         }
     }
 
@@ -191,7 +63,9 @@ final class LedgerWriter {
 
     private func writePools() throws {
         let new = books.pools.filter { $0.before == nil }
-        try engine.write(LedgerTables.newPools, rows: new.count) { index, sink in
+        // Where rows are locked, a new pool replaces its placeholder.
+        let table = engine.locksRows ? LedgerTables.pools : LedgerTables.newPools
+        try engine.write(table, rows: new.count) { index, sink in
             LedgerTables.put(new[index].row, sink)
         }
         let definitions = new.compactMap(\.definition)
@@ -233,14 +107,14 @@ final class LedgerWriter {
             """
         switch row.family {
         case .rain:
-            try engine.run(
+            try engine.queue(
                 "UPDATE rains SET \(set) WHERE pool = ?", values + [.text(row.name.description)])
         case .stock:
             // Refills count once the pool's creation is known.
             values.append(row.created ? .integer(row.treasury.units) : .null)
             let offer = row.standing.control.offer
             values += offer.map { [.integer($0.priceFen), .integer($0.holdMs)] } ?? [.null, .null]
-            try engine.run(
+            try engine.queue(
                 "UPDATE stock SET \(set), units = coalesce(?, units), price = coalesce(?, price), "
                     + "hold_ms = coalesce(?, hold_ms) WHERE sku = ?",
                 values + [.text(row.name.description)])
@@ -249,13 +123,13 @@ final class LedgerWriter {
 
     /// Publishes a closed rain's seed, which nobody could read in `rains` before.
     private func reveal(_ row: PoolRow) throws {
-        let key = Self.value(row.key)
-        try engine.run(
+        let key = SQLValue.key(row.key)
+        try engine.queue(
             """
             UPDATE rains SET seed = (SELECT seed FROM pool_secrets WHERE `key` = ?)
             WHERE pool = ? AND seed IS NULL
             """, [key, .text(row.name.description)])
-        try engine.run("DELETE FROM pool_secrets WHERE `key` = ?", [key])
+        try engine.queue("DELETE FROM pool_secrets WHERE `key` = ?", [key])
     }
 
     private func writeSlices() throws {
@@ -332,7 +206,6 @@ final class LedgerWriter {
         let hasRequests = claims.contains { $0.requestHash != 0 }
         let table = LedgerTables.claims(hasRequests: hasRequests, hasTexts: !userBytes.isEmpty)
         var named: (pool: PoolKey, name: UnsafeBufferPointer<CChar>)?
-        do {
             try engine.write(table, rows: claims.count) { index, sink in
                 let claim = claims[Int(order[index])]
                 let name =
@@ -350,13 +223,6 @@ final class LedgerWriter {
                 guard let range = batch.userRange(of: claim) else { return sink.putNull() }
                 sink.put(stable: UnsafeBufferPointer(rebasing: userBytes[range]))
             }
-        } catch StoreError.engine(let code, let text)
-            where MySQLFailure(code: code) == .duplicateKey
-        {
-            throw StoreError.badRow(
-                "table claims is ahead of the watermarks, as after a restore while nodes were writing; "
-                    + "set read_only = 1 and restore the backup again (\(text))")
-        }
     }
 
     /// Indexes the claims of slices that leave memory by their users, where the engine has no such

@@ -31,6 +31,17 @@ protocol SQLEngine: AnyObject {
     @discardableResult
     func run(_ sql: String, _ values: [SQLValue]) throws(StoreError) -> Int
 
+    /// As `run`, but within a transaction the engine may hold the statement back, to send it with the
+    /// next ones or with the commit. Its error is thrown then. Statements always run in order.
+    func queue(_ sql: String, _ values: [SQLValue]) throws
+
+    /// As `read`, but the rows may arrive as late as the next `flush`, `read`, `run` or commit.
+    func queueRead(
+        _ sql: String, _ values: [SQLValue], _ row: @escaping (any SQLRow) throws -> Void) throws
+
+    /// Sends the queued statements in one round trip, and waits for their results.
+    func flush() throws
+
     /// Runs `body` in one transaction: all that it has written is there once this returns, durably,
     /// or none of it where it throws. Where the connection breaks while it commits, nobody knows:
     /// `StoreError.unknownOutcome`.
@@ -78,8 +89,14 @@ final class SQLTable: Sendable {
     let columns: [String]
     let keyColumns: Int
     let conflict: Conflict
+    /// On MySQL, a row that exists is locked and keeps its values.
+    let keepsValues: Bool
 
-    init(_ name: String, key: [String], _ others: [String], _ conflict: Conflict) {
+    init(
+        _ name: String, key: [String], _ others: [String], _ conflict: Conflict,
+        keepsValues: Bool = false
+    ) {
+        self.keepsValues = keepsValues
         self.name = name
         columns = key + others
         keyColumns = key.count
@@ -89,10 +106,10 @@ final class SQLTable: Sendable {
     /// Writes the stored columns of a declared table, in their order.
     ///
     /// - Parameter omitted: columns that keep their values, or their defaults in a new row.
-    convenience init(_ table: StoreTable, _ conflict: Conflict, omitting omitted: [String] = []) {
+    convenience init(_ table: StoreTable, _ conflict: Conflict, omitting omitted: [String] = [], keepsValues: Bool = false) {
         let others = table.storedColumns.dropFirst(table.keyColumns)
         precondition(omitted.allSatisfy { others.contains($0) })
-        self.init(table.name, key: table.key, others.filter { !omitted.contains($0) }, conflict)
+        self.init(table.name, key: table.key, others.filter { !omitted.contains($0) }, conflict, keepsValues: keepsValues)
     }
 }
 

@@ -1,0 +1,159 @@
+import EdgeLedger
+import EdgeMemory
+import EdgeReconciler
+import EdgeTypes
+
+/// Locks and reads the rows that a batch changes: in one round trip, or in two if it changes orders.
+///
+/// All writers lock watermarks by shard and then pools by key, so they cannot deadlock on them. A
+/// watermark's lock also protects its shard's slices and orders, and a pool's lock its rows in `rains`
+/// and `stock`. Those are read after all locks are held, because InnoDB fixes a transaction's snapshot
+/// at its first plain read.
+///
+/// Locking a missing row would lock the gap around it, and two writers that then insert into one gap
+/// deadlock. So a row that may be missing is first inserted as a placeholder. The batch overwrites it
+/// or is rolled back.
+final class BatchReader {
+    private static let watermarkPlaceholders = SQLTable(.watermarks, .replace, keepsValues: true)
+    private static let poolPlaceholders = SQLTable(.pools, .replace, keepsValues: true)
+    /// Every number of a pool's placeholder is -1.
+    private static let isRealPool = "control_version >= 0"
+
+    private let engine: any SQLEngine
+    private let books: BatchBooks
+    private var marks = WatermarkTable()
+    private var pools: [PoolKey: PoolRow] = [:]
+
+    init(_ engine: any SQLEngine, into books: BatchBooks) {
+        self.engine = engine
+        self.books = books
+    }
+
+    /// - Throws: `WatermarkRefusal` unless the store is exactly where the batch starts.
+    func read(_ batch: EntryBatch) throws {
+        let orders = books.begin(batch)
+        let needs = books.needs(of: batch).sorted()
+        try lockWatermarks(batch)
+        try lockPools(needs.pools, batch)
+        try readCorrections(needs.pools)
+        try readNames(needs.names)
+        try readSlices(needs.slices)
+        try readOrders(orders)
+        try engine.flush()
+        for range in batch.ranges { try WatermarkRule.check(range, store: marks[range.shard]) }
+        for key in needs.pools { if let row = pools[key] { books.take(row) } }
+        guard !books.orders.isEmpty else { return }
+        let known = Set(needs.slices)
+        try readSlices(books.needs(of: batch).sorted().slices.filter { !known.contains($0) })
+        try engine.flush()
+    }
+
+    private func lockWatermarks(_ batch: EntryBatch) throws {
+        let shards = batch.ranges.map { Int64($0.shard) }.sorted()
+        if engine.locksRows, batch.ranges.contains(where: { $0.from == .origin }) {
+            try engine.write(Self.watermarkPlaceholders, rows: shards.count) { index, sink in
+                sink.put(shards[index])
+                sink.put(Int64(Watermark.origin.epoch))
+                sink.put(Int64(Watermark.origin.sequence))
+                sink.put(Watermark.origin.timeMs)
+            }
+        }
+        try engine.queueRead(
+            LedgerReader.selectWatermarks + engine.byKey + " WHERE shard",
+            in: shards.map(SQLValue.integer), " ORDER BY shard" + engine.forUpdate
+        ) { [self] row in
+            let (shard, mark) = try LedgerReader.watermark(row)
+            marks[shard] = mark
+        }
+    }
+
+    private func lockPools(_ keys: [PoolKey], _ batch: EntryBatch) throws {
+        // The index orders keys as signed numbers.
+        let keys = keys.sorted { Int64(bitPattern: $0.rawValue) < Int64(bitPattern: $1.rawValue) }
+        if engine.locksRows, !keys.isEmpty { try insertPlaceholders(keys, batch) }
+        try engine.queueRead(
+            LedgerTables.selectPools + engine.byKey + " WHERE \(Self.isRealPool) AND `key`",
+            in: keys.map(SQLValue.key), " ORDER BY `key`" + engine.forUpdate
+        ) { [self] row in
+            let pool = try LedgerTables.pool(row)
+            pools[pool.key] = pool
+        }
+    }
+
+    /// The insert also locks the rows that exist, so it names all pools to keep the order of locks.
+    private func insertPlaceholders(_ keys: [PoolKey], _ batch: EntryBatch) throws {
+        var opened: [PoolKey: (family: String, name: String)] = [:]
+        for other in batch.others {
+            switch other.entry {
+            case .poolCreated(let definition, _), .sliceOpened(let definition, _, _):
+                let family = definition.kind.family
+                opened[PoolKey.of(family, definition.name)] =
+                    (PoolWords.word(family), definition.name.description)
+            default: break
+            }
+        }
+        guard !opened.isEmpty else { return }
+        let table = Self.poolPlaceholders
+        try engine.write(table, rows: keys.count) { index, sink in
+            let key = keys[index]
+            sink.put(Int64(bitPattern: key.rawValue))
+            // Family and name are a unique index too.
+            sink.put(opened[key]?.family ?? "")
+            sink.put(opened[key]?.name ?? String(key.rawValue))
+            for _ in table.columns.dropFirst(3) { sink.put(-1) }
+        }
+    }
+
+    /// Completes the rows of SKUs with the values that only the table `stock` has.
+    private func readCorrections(_ keys: [PoolKey]) throws {
+        try engine.queueRead(
+            "SELECT `key`, units, price, hold_ms FROM pools\(engine.byKey) "
+                + "JOIN stock ON sku = name WHERE `key`", in: keys.map(SQLValue.key)
+        ) { [self] found in
+            let key = PoolKey(rawValue: UInt64(bitPattern: found.integer(0)))
+            guard var row = pools[key], row.family == .stock else { return }
+            row.noteWithdrawals(leaving: found.integer(1))
+            // The first control is that of the creation, which has no offer.
+            let offer = Offer(priceFen: found.integer(2), holdMs: found.integer(3))
+            if row.standing.control.version > 1, offer.isValid {
+                row.standing.control.offer = offer
+            }
+            pools[key] = row
+        }
+    }
+
+    private func readNames(_ keys: [PoolKey]) throws {
+        try engine.queueRead(
+            "SELECT `key`, family, name FROM pools WHERE \(Self.isRealPool) AND `key`",
+            in: keys.map(SQLValue.key)
+        ) { [books] row in
+            guard let name = row.text64(2) else { throw StoreError.badRow("pools") }
+            books.take(
+                name: PoolKey(rawValue: UInt64(bitPattern: row.integer(0))),
+                try PoolWords.family(row.text(1)), name)
+        }
+    }
+
+    private func readOrders(_ orders: [OrderID]) throws {
+        try engine.queueRead(
+            LedgerTables.selectOrders + " WHERE order_id",
+            in: orders.map { .text(OrderIDText.text($0)) }, " ORDER BY order_id"
+        ) { [books] row in
+            let found = try LedgerTables.order(row)
+            books.take(order: found.record, sku: found.sku)
+        }
+    }
+
+    /// - Parameter keys: sorted by pool.
+    private func readSlices(_ keys: [SliceKey]) throws {
+        var rest = keys[...]
+        while let pool = rest.first?.pool {
+            let own = rest.prefix { $0.pool == pool }
+            rest = rest.dropFirst(own.count)
+            try engine.queueRead(
+                LedgerTables.selectSlices + " WHERE pool_key = ? AND slice", [.key(pool)],
+                in: own.map { .integer(Int64($0.slice)) }, " ORDER BY slice"
+            ) { [books] row in books.take(try LedgerTables.slice(row)) }
+        }
+    }
+}
