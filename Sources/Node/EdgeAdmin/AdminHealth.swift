@@ -106,6 +106,10 @@ enum AdminHealth {
                 .init("store_error", store.currentError.map { .text($0) } ?? .null),
             ]
         }
+        if let connections = runner.reconciler?.status.connections {
+            let warning = connections.warning(nodes: runner.cluster?.nodeCount ?? 1)
+            fields.append(.init("store_warning", warning.map { .text($0) } ?? .null))
+        }
         if let reads = runner.history?.counters {
             fields += [
                 .init("reads_by_store", .integer(Int64(reads.byPrimary))),
@@ -284,6 +288,13 @@ enum MetricsText {
         text.add(
             "downpour_store_failures_total", "counter", "Failures of the store.", "",
             Double(store.failures))
+        guard let connections = store.connections else { return }
+        text.add(
+            "downpour_store_connections", "gauge",
+            "Connections of the database server, from all its clients.", "", Double(connections.used))
+        text.add(
+            "downpour_store_connections_limit", "gauge", "The database server's max_connections.", "",
+            Double(connections.limit))
     }
 
     /// Samples by metric, in the order in which the metrics came up first.

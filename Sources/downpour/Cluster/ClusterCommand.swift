@@ -41,6 +41,7 @@ struct ClusterStatus: AsyncParsableCommand {
             members[index]["shardsPossiblyLost"] = lag.possiblyLost
             members[index]["breakers"] = try JSONSerialization.jsonObject(with: lag.breakers)
             members[index]["clock"] = lag.clock?.object
+            members[index]["storeWarning"] = lag.storeWarning
         }
         let clocks = ClockReading.findings(lags.keys.sorted().compactMap { lags[$0]?.clock })
         let hasShortLogs = lags.values.contains { $0.waiting + $0.possiblyLost > 0 }
@@ -74,6 +75,7 @@ struct ClusterStatus: AsyncParsableCommand {
             (status.integer($0) ?? 0) > 0
         }
         member["clock"] = status["clock"]
+        member["storeWarning"] = status.string("storeWarning")
         let clocks = ClockReading(status["clock"]).map { ClockReading.findings([$0]) } ?? []
         if options.json {
             try Self.say([
@@ -96,6 +98,10 @@ struct ClusterStatus: AsyncParsableCommand {
     }
 
     private static func showBreakers(_ members: [[String: Any]]) {
+        // All nodes have the same database.
+        if let warning = members.compactMap({ $0["storeWarning"] as? String }).first {
+            Console.say("warning: \(warning)")
+        }
         let lines = BreakerTable.lines(members)
         if !lines.isEmpty { Console.say("\n" + lines.joined(separator: "\n")) }
     }
@@ -123,6 +129,7 @@ struct ClusterStatus: AsyncParsableCommand {
     private struct Lag {
         var ms: Int64?
         var entries: Int64?
+        var storeWarning: String?
         /// Its shards that wait because their log is short, and those that may have lost entries.
         var waiting: Int64
         var possiblyLost: Int64
@@ -154,6 +161,7 @@ struct ClusterStatus: AsyncParsableCommand {
                     let breakers = try? JSONSerialization.data(withJSONObject: list)
                     let lag = Lag(
                         ms: told.integer("lagMs"), entries: told.integer("lagEntries"),
+                        storeWarning: told.string("storeWarning"),
                         waiting: told.integer("shardsWaiting") ?? 0,
                         possiblyLost: told.integer("shardsPossiblyLost") ?? 0,
                         breakers: breakers ?? Data("[]".utf8), clock: ClockReading(told["clock"]))

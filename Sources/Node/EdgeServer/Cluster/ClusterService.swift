@@ -20,6 +20,8 @@ public final class ClusterService: Sendable {
 
     /// Its nodes, as far as this one knows of them.
     public var plan: ClusterPlan { view.plan }
+    /// Without the nodes that were removed.
+    package var nodeCount: Int { plan.nodes.indices.count { !view.isRetired($0) } }
 
     private init(
         _ node: BusNode, _ listener: BusListener, _ gossip: GossipSocket,

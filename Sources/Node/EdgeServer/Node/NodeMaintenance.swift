@@ -43,6 +43,7 @@ struct NodeMaintenance: Sendable {
             do {
                 pruner.startIfDue()
                 runner.tellStored()
+                runner.history?.closeSpareConnections()
                 let isCutOff = try await runner.cluster?.reachesShards() == false
                 runner.shared.setCutOff(isCutOff && wasCutOff)
                 wasCutOff = isCutOff

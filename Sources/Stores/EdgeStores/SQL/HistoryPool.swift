@@ -26,6 +26,8 @@ public final class HistoryPool: @unchecked Sendable {
     private struct Place {
         let store: StoreURL
         var idle: [StoreHistory] = []
+        /// When all open connections were last in use at once.
+        var busyAtMs: UInt64 = 0
         var isDownUntilMs: UInt64 = 0
         /// What was told of it last; nil: it answers.
         var problem: String?
@@ -67,6 +69,16 @@ public final class HistoryPool: @unchecked Sendable {
     }
 
     public var counters: Counters { locked { told } }
+
+    /// Closes all connections to each server but one, unless they were all needed a short time ago.
+    public func closeSpareConnections(afterMs: UInt64 = 10_000) {
+        locked {
+            for index in places.indices where Self.nowMs >= places[index].busyAtMs + afterMs {
+                guard case .mysql = places[index].store else { continue }
+                places[index].idle = places[index].idle.suffix(1)
+            }
+        }
+    }
 
     /// Asks whoever may answer.
     ///
@@ -112,7 +124,10 @@ public final class HistoryPool: @unchecked Sendable {
         _ index: Int, from floor: WatermarkTable?, _ seen: [Int64],
         _ body: (StoreHistory) throws -> T
     ) throws -> T {
-        let known = locked { places[index].idle.popLast() }
+        let known = locked {
+            if places[index].idle.count <= 1 { places[index].busyAtMs = Self.nowMs }
+            return places[index].idle.popLast()
+        }
         let history = try known ?? StoreHistory(places[index].store)
         let identity = index == 0 ? nil : locked { self.identity }
         let answer = try history.asOfOneMoment { history in
@@ -136,7 +151,8 @@ public final class HistoryPool: @unchecked Sendable {
         _ history: StoreHistory, _ floor: WatermarkTable?, _ seen: [Int64]
     ) throws {
         guard floor != nil || !seen.isEmpty else { return }
-        let marks = try history.watermarks()
+        let shards = Set(seen.map { EntryID.shard(of: $0) }).sorted()
+        let marks = try floor == nil ? history.watermarks(of: shards) : history.watermarks()
         for shard in floor?.shards ?? [] {
             guard marks[shard].sequence >= (floor?[shard].sequence ?? 0) else {
                 throw StoreError.behind("shard \(shard) at \(marks[shard].sequence)")

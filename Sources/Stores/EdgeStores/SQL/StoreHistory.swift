@@ -394,6 +394,10 @@ public final class StoreHistory {
         try run { try LedgerReader(engine: engine).watermarks() }
     }
 
+    public func watermarks(of shards: [ShardID]) throws(StoreError) -> WatermarkTable {
+        try run { try LedgerReader(engine: engine).watermarks(of: shards) }
+    }
+
     /// Events of a shard after a sequence, in order, as CloudEvents 1.0 JSON; at most `limit`.
     public func events(
         ofShard shard: ShardID, after sequence: UInt64 = 0, limit: Int = 100
