@@ -15,6 +15,12 @@ extension DownpourClient {
         /// The name that certificates must have, if it is not the host of the address.
         public var tlsServerName: String?
 
+        /// The region in which this process runs. If it is set, the client asks the cluster for its
+        /// serving nodes, and prefers those of that region to all others, also to those in `nodes`.
+        public var region: String?
+        /// How often the client asks for them while it is in use.
+        public var discoveryInterval = Duration.seconds(5)
+
         /// The time for all attempts of a call together. A command's own wait is added to it.
         public var timeout = Duration.seconds(10)
         /// The time to connect, including the TLS handshake and `AUTH`.
@@ -71,7 +77,7 @@ extension DownpourClient {
             let durations = [
                 "timeout": timeout, "connectTimeout": connectTimeout, "replyTimeout": replyTimeout,
                 "firstBackoff": firstBackoff, "maxBackoff": maxBackoff,
-                "breakerCooldown": breakerCooldown,
+                "breakerCooldown": breakerCooldown, "discoveryInterval": discoveryInterval,
             ]
             for (name, duration) in durations where duration <= .zero {
                 throw DownpourError(.invalidConfiguration, "\(name) must be longer than 0")

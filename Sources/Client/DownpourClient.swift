@@ -86,7 +86,7 @@ public final class DownpourClient: Sendable {
     /// Empties the cache, for example after a gap in the events.
     public func clearCache() { cache.invalidate(CacheKey.Kind.allCases.map { CacheKey(all: $0) }) }
 
-    /// The state of each node's circuit breaker, by the address in the configuration.
+    /// The state of each node's circuit breaker, by its configured or discovered address.
     public func breakers() async -> [String: BreakerState] { await dispatcher.breakers() }
 
     /// Closes all connections. Calls in progress, and later ones, fail with `closed`.

@@ -53,6 +53,12 @@ public struct NodeInfo: Hashable, Sendable {
     /// The node's address for back ends.
     public let resp: String?
     public let http: String?
+    /// Nil for a node that is not part of a cluster.
+    public let region: String?
+    /// The node's address for phones, as `GET /v1/nodes` lists it.
+    public let publicURL: String?
+    /// True if the node should get traffic. For an earlier release: if it is alive.
+    public let isServing: Bool
     /// The complete reply, for the fields that have no property.
     public let reply: Reply
 
@@ -61,6 +67,9 @@ public struct NodeInfo: Hashable, Sendable {
         state = try reply["state"].text()
         resp = try reply["resp"].optional?.text()
         http = try reply["http"].optional?.text()
+        region = try reply["region"].optional?.text()
+        publicURL = try reply["public"].optional?.text()
+        isServing = try reply["serving"].optional.map { try $0.integer() == 1 } ?? (state == "alive")
         self.reply = reply
     }
 }

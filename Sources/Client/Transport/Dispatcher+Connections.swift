@@ -28,7 +28,8 @@ extension Dispatcher {
         }
     }
 
-    /// The ready connection with the least load. A retry prefers another node than its last one.
+    /// The ready connection with the least load, of a near node if there is one. A retry prefers
+    /// another node than its last one.
     private func connection(for job: Job, _ purpose: Connection.Purpose) -> Connection? {
         var best: Connection?
         var bestCost = Int.max
@@ -38,7 +39,8 @@ extension Dispatcher {
             for connection in node.connections
             where connection.purpose == purpose && connection.state == .ready {
                 if purpose == .exclusive, connection.load > 0 { continue }
-                let cost = connection.load + (node === job.lastNode ? Int.max / 2 : 0)
+                var cost = connection.load + (node === job.lastNode ? Int.max / 2 : 0)
+                if !node.isNear { cost += Int.max / 4 }
                 if cost < bestCost { (best, bestCost) = (connection, cost) }
             }
         }
@@ -58,8 +60,8 @@ extension Dispatcher {
             $0.purpose == .exclusive && $0.state == .connecting
         }
         var missing = exclusiveQueue.count - connecting
-        for offset in nodes.indices {
-            let node = nodes[(firstNode + offset) % nodes.count]
+        let inTurn = nodes.indices.map { nodes[(firstNode + $0) % nodes.count] }
+        for node in inTurn.filter(\.isNear) + inTurn.filter({ !$0.isNear }) {
             guard node.isAvailable, node.reconnectAt <= now else { continue }
             while missing > 0, node.count(of: .exclusive) < configuration.waitingConnectionsPerNode
             {
@@ -107,7 +109,7 @@ extension Dispatcher {
         loop.assumeIsolatedUnsafeUnchecked().scheduleTask(
             in: configuration.breakerCooldown.timeAmount
         ) { [weak self] in
-            guard let self, !isClosed else { return }
+            guard let self, !isClosed, nodes.contains(where: { $0 === node }) else { return }
             node.breaker.cooldownEnded()
             open(.probe, to: node)
         }

@@ -6,7 +6,7 @@ import Synchronization
 ///
 /// A call costs no task and no timer. Calls that arrive together share one wake-up of the loop and
 /// one write for each connection, and a single timer checks all deadlines.
-// SAFETY: `inbox` has a lock. All other mutable state is used only on `loop`.
+// SAFETY: `inbox` and `discovered` have locks. All other mutable state is used only on `loop`.
 final class Dispatcher: @unchecked Sendable {
     private struct Inbox {
         var jobs: [Job] = []
@@ -21,9 +21,12 @@ final class Dispatcher: @unchecked Sendable {
 
     let configuration: DownpourClient.Configuration
     let loop: any EventLoop
-    let nodes: [Node]
+    var nodes: [Node]
     let tls: NIOSSLContext?
     private let inbox = Mutex(Inbox())
+    /// The latest list of nodes, until the next call takes it.
+    let discovered = Mutex<[NodeInfo]?>(nil)
+    var discoverAt = NIODeadline.distantPast
 
     /// Every job between admission and release, in no order.
     private var active: [Job] = []
@@ -113,6 +116,7 @@ final class Dispatcher: @unchecked Sendable {
 
     private func admitJobs() {
         let jobs = inbox.withLock { exchange(&$0.jobs, with: []) }
+        if jobs.contains(where: { !$0.isDiscovery }) { discover() }
         let isAvailable = nodes.contains { $0.isAvailable }
         for job in jobs {
             job.slot = active.count

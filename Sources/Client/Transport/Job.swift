@@ -23,6 +23,8 @@ final class Job: @unchecked Sendable {
     var continuation: CheckedContinuation<[Reply], Never>?
     /// True if the task was cancelled before the event loop took the job.
     var isCancelled = false
+    /// True for the client's own query of the list of nodes.
+    var isDiscovery = false
     /// The job's index in the dispatcher's list of active jobs.
     var slot = 0
     /// The node of the latest attempt, which a retry avoids.

@@ -1,6 +1,6 @@
 import NIOCore
 
-/// One address of the configuration, with its connections and its circuit breaker.
+/// One configured or discovered address, with its connections and its circuit breaker.
 final class Node {
     let address: String
     let host: String
@@ -10,6 +10,10 @@ final class Node {
     var connections: [Connection] = []
     /// After a failure, no connection is opened before this time.
     var reconnectAt = NIODeadline.distantPast
+    /// True if the cluster lists it as serving in the client's region.
+    var isNear = false
+    /// True if it was discovered, and is no longer listed as serving.
+    var isUnlisted = false
 
     init(_ address: String, breakerThreshold: Int) throws(DownpourError) {
         let colon = address.lastIndex(of: ":") ?? address.endIndex
@@ -29,7 +33,7 @@ final class Node {
         breaker = CircuitBreaker(threshold: breakerThreshold)
     }
 
-    var isAvailable: Bool { breaker.state == .closed }
+    var isAvailable: Bool { breaker.state == .closed && !isUnlisted }
 
     func count(of purpose: Connection.Purpose) -> Int {
         connections.count { $0.purpose == purpose }
