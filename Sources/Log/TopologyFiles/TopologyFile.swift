@@ -10,6 +10,8 @@ public struct NodeAddress: Sendable, Hashable {
     public let resp: UInt16
     public let bus: UInt16
     public let admin: UInt16
+    /// Where phones reach the client listener, such as `https://hz-1.example.com`.
+    public var publicURL: String?
 
     /// HTTP, RESP, bus and admin, where a file does not say.
     public static let defaultPorts: [(name: String, port: UInt16)] = [
@@ -31,7 +33,7 @@ public struct NodeAddress: Sendable, Hashable {
 ///           - {name: hz-1, zone: a, host: 10.0.0.11, weight: 1.5}
 ///           - {name: hz-2, zone: b, host: 10.0.0.12, bus: 7702}
 ///
-/// Everything but `weight` (1), `arbiter` (`store`) and ports is required.
+/// Everything but `weight` (1), `arbiter` (`store`), `public` and ports is required.
 public struct TopologyFile: Sendable {
     /// The format that this reads.
     public static let version = 1
@@ -152,7 +154,7 @@ private struct Part {
                 node: Topology.Node(name: name, zone: zone, weightMilli: weightMilli),
                 address: NodeAddress(
                     node: name, host: host, http: ports[0], resp: ports[1], bus: ports[2],
-                    admin: ports[3]))
+                    admin: ports[3], publicURL: try map.optional("public").map(PublicURL.read)))
         }
     }
 

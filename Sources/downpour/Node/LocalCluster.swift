@@ -95,6 +95,10 @@ struct LocalCluster {
             """
         for (name, own) in zip(nodeNames, ports) {
             text += "      - {name: \(name), zone: \(name), host: 127.0.0.1, http: \(own.http), "
+            // A listener on all addresses has no single public one.
+            if let httpHost, DemoAddress.local(httpHost) == httpHost {
+                text += "public: \"http://\(DemoAddress.authority(httpHost, own.http))\", "
+            }
             text += "resp: \(own.resp), bus: \(own.bus), admin: \(own.admin)}\n"
         }
         return text

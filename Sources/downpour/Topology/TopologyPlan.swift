@@ -15,6 +15,12 @@ enum TopologyPlan {
     /// - Throws: what is wrong with the file, or with the node's place in it.
     static func of(_ path: String, own: String) throws -> ClusterPlan {
         let file = try TopologyFile.read(TextFile.read(path), file: path)
+        var plan = try of(file, at: path, own: own)
+        plan.publicURL = file.addresses.first { $0.node == own }?.publicURL
+        return plan
+    }
+
+    private static func of(_ file: TopologyFile, at path: String, own: String) throws -> ClusterPlan {
         let topology = file.topology
         let map = try ShardMapPlanner.plan(from: nil, to: topology).target
         var nodes: [ClusterPlan.Node] = []

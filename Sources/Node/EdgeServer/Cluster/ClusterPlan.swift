@@ -18,6 +18,8 @@ public struct ClusterPlan: Sendable, Hashable {
     public var replicas: ReplicaPlan?
     /// This node's number.
     public var own: Int
+    /// Where phones reach this node; nil if they are not to be told.
+    public var publicURL: String?
 
     public var shards: Int { replicas?.shards ?? owners.count }
 

@@ -34,6 +34,7 @@ package final class ClusterView: GossipOwner {
     private let known: Mutex<Known>
     /// Who must know of those that go.
     let replicas = Mutex<ReplicaService?>(nil)
+    let directory = Mutex(NodeDirectory())
 
     /// What this node speaks.
     let ownVersions: ProtocolRange
@@ -169,6 +170,16 @@ package final class ClusterView: GossipOwner {
             .init("resp", .text(peer.address(peer.resp))),
             .init("bus", .text(peer.address(peer.bus))),
             .init("admin", .text(peer.address(peer.admin))),
+        ]
+    }
+
+    /// Whether clients should use a node, and where. Null for a release that sends no `NodeCard`.
+    func cardFields(_ number: Int) -> [Value.Field] {
+        let card = directory.withLock { $0.card(of: number) }
+        let isKnown = card != nil || spoken >= ProtocolVersion.regionalNames
+        return [
+            .init("serving", isKnown ? .integer(card?.isServing == true ? 1 : 0) : .null),
+            .init("public", card?.publicURL.map { .text($0) } ?? .null),
         ]
     }
 

@@ -14,7 +14,7 @@ extension LoopBus {
             return connection.purpose == .work && node >= 0 ? (node, connection) : nil
         }
         let isReading = !data.contains { $0.link.isReadingPaused }
-        let (stuck, missing) = monitor.withHealth { health, nowNs -> ([Int], [Int]) in
+        let (stuck, missing, heardNs) = monitor.withHealth { health, nowNs -> ([Int], [Int], [UInt64]) in
             let times = data.map { nowNs - min(nowNs, $0.link.silenceNs) }
             var heardNs = links.map { $0?.connection == nil ? 0 : nowNs }
             for (place, item) in data.enumerated() {
@@ -30,7 +30,7 @@ extension LoopBus {
                 data.indices.filter {
                     health.isStuck(data[$0].node, heardNs: times[$0], nowNs: nowNs)
                 },
-                links.indices.filter { health.isWorthDialing($0) }
+                links.indices.filter { health.isWorthDialing($0) }, heardNs
             )
         }
         for place in stuck { data[place].link.closeAsStuck() }
@@ -40,17 +40,23 @@ extension LoopBus {
         }
         // All loops' links take the same path, so large probes on the first loop's are enough.
         for item in data { item.link.probe(padding: loop.index == 0 ? LinkHealth.probeBytes : 0) }
-        if loop.index == 0 { judgeLinks() }
+        guard loop.index == 0 else { return }
+        if opensOnDemand { fitHeartbeatLinks(heardNs: heardNs) }
+        judgeLinks()
     }
 
     private func judgeLinks() {
         let report = monitor.tick()
+        let card = renewDirectory()
         if view.spoken >= ProtocolVersion.progress {
-            for link in beaconLinks {
-                guard let connection = link?.connection,
+            for (node, link) in beaconLinks.enumerated() {
+                guard let connection = link?.connection ?? (opensOnDemand ? links[node]?.connection : nil),
                     connection.version >= ProtocolVersion.progress
                 else { continue }
                 connection.append { BusCodec.encode(report, into: &$0) }
+                if connection.version >= ProtocolVersion.regionalNames {
+                    connection.append { card.encode(into: &$0) }
+                }
                 connection.flush()
             }
         }
@@ -68,5 +74,58 @@ extension LoopBus {
     func received(_ report: LinkReport, on connection: BusConnection) {
         let node = connection.peerNumber
         monitor.withHealth { $0.receive(report, from: node, nowNs: $1) }
+        guard opensOnDemand, report.reaches(plan.own) else { return }
+        onFirstLoop { $0.heartbeats.confirm(node, nowNs: SystemClock.monotonicNs()) }
+    }
+
+    // MARK: The directory
+
+    /// - Returns: this node's card.
+    private func renewDirectory() -> NodeCard {
+        let card = NodeCard(isServing: loop.notServingText == nil, publicURL: plan.publicURL)
+        let nowNs = SystemClock.monotonicNs()
+        view.directory.withLock {
+            $0.receive(card, from: plan.own, nowNs: nowNs)
+            $0.renew(nodes: plan.nodes, own: plan.own, nowNs: nowNs)
+        }
+        return card
+    }
+
+    func received(card bytes: UnsafeRawBufferPointer, on connection: BusConnection) {
+        guard let card = NodeCard(bytes) else { return statistics.unknown &+= 1 }
+        let nowNs = SystemClock.monotonicNs()
+        view.directory.withLock { $0.receive(card, from: connection.peerNumber, nowNs: nowNs) }
+    }
+
+    // MARK: Heartbeat links on demand
+
+    var opensOnDemand: Bool { HeartbeatDemand.applies(toNodes: plan.nodes.count) }
+
+    private func fitHeartbeatLinks(heardNs: [UInt64]) {
+        let nowNs = SystemClock.monotonicNs()
+        for case (let node, let link?) in beaconLinks.enumerated() {
+            if heartbeats.wantsLink(to: node, heardNs: heardNs[node], nowNs: nowNs) {
+                link.start()
+            } else {
+                link.close()
+            }
+        }
+    }
+
+    /// On the first loop.
+    func openHeartbeatLink(to node: Int) {
+        guard beaconLinks.indices.contains(node), !isClosing else { return }
+        heartbeats.need(node, nowNs: SystemClock.monotonicNs())
+        beaconLinks[node]?.start()
+    }
+
+    /// A peer that opens a heartbeat link may be missing this node's reports.
+    func returnHeartbeatLink(to node: Int) {
+        if opensOnDemand { onFirstLoop { $0.openHeartbeatLink(to: node) } }
+    }
+
+    private func onFirstLoop(_ body: @escaping @Sendable (LoopBus) -> Void) {
+        guard loop.index != 0, let first = loop.peers.first else { return body(self) }
+        first.eventLoop.execute { if let bus = first.bus { body(bus) } }
     }
 }

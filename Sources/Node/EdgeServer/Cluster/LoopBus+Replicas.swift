@@ -22,14 +22,22 @@ extension LoopBus {
         mark(connection)
     }
 
+    /// A new partner gets its heartbeats over the data link until their own link is up.
+    private func heartbeatConnection(to other: ReplicaID) -> BusConnection? {
+        let own = Self.connection(to: other, of: beaconLinks)
+        guard opensOnDemand else { return own }
+        openHeartbeatLink(to: Int(other.node))
+        return own ?? connection(to: other)
+    }
+
     func sendBeacon(_ number: UInt64, _ to: ReplicaID) {
-        guard let connection = Self.connection(to: to, of: beaconLinks) else { return }
+        guard let connection = heartbeatConnection(to: to) else { return }
         connection.append { BusCodec.encodeBeacon(number, into: &$0) }
         mark(connection)
     }
 
     func answerBeacon(_ number: UInt64, _ to: ReplicaID) {
-        guard let connection = Self.connection(to: to, of: beaconLinks) else { return }
+        guard let connection = heartbeatConnection(to: to) else { return }
         connection.append { BusCodec.encodeBeaconAnswer(number, into: &$0) }
         mark(connection)
     }

@@ -26,6 +26,7 @@ final class LoopBus: BusOwner, @unchecked Sendable {
     /// The same for beacons and link reports, on the first loop: what else waits between two
     /// nodes, and a disk that is behind, must not make them look dead.
     private(set) var beaconLinks: [BusLink?] = []
+    var heartbeats = HeartbeatDemand()
     /// All that are up, dialed and accepted.
     private(set) var connections: [BusConnection] = []
     private var dirty: [BusConnection] = []
@@ -102,7 +103,7 @@ final class LoopBus: BusOwner, @unchecked Sendable {
 
     /// Dials all others, from now on. On the loop.
     func start() {
-        for link in links + beaconLinks { link?.start() }
+        for link in links + (opensOnDemand ? [] : beaconLinks) { link?.start() }
         loop.batch.regions = plan.regions
         speak()
         let regions = plan.regions.ofNode
@@ -177,6 +178,7 @@ final class LoopBus: BusOwner, @unchecked Sendable {
             if let number = plan.number(of: connection.peer?.name) {
                 if number < links.count { links[number]?.dialNow() }
                 if number < beaconLinks.count { beaconLinks[number]?.dialNow() }
+                if connection.purpose == .beacons { returnHeartbeatLink(to: number) }
                 replicas?.linkUp(connection, number)
             }
             return
@@ -375,6 +377,8 @@ final class LoopBus: BusOwner, @unchecked Sendable {
             replicas.received(message, attached, on: connection)
         case .rooms(let key) where key == TraceNote.key:
             loop.tracer?.receive(note: attached, on: connection)
+        case .rooms(let key) where key == NodeCard.key:
+            return received(card: attached, on: connection)
         case .rooms(let key):
             if !loop.rooms.received(attached, key: key) { statistics.unknown &+= 1 }
         case .closing: fallSilent(connection)

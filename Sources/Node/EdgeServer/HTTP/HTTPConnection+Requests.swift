@@ -120,10 +120,10 @@ extension HTTPConnection {
         case .payment(let provider): return takePayment(from: provider, body)
         default: break
         }
-        // Guests may watch rooms, so they may find them.
+        // Guests may watch rooms, so they may find them. A phone finds its node before it signs in.
         let isGuest =
-            route == .rooms && loop.shared.settings.rooms.admitsGuests
-            && fields.authorization == nil
+            fields.authorization == nil
+            && (route == .nodes || route == .rooms && loop.shared.settings.rooms.admitsGuests)
         guard let caller = isGuest ? Self.guest : authenticate() else { return }
         if let waitMs = throttle(isGuest ? nil : caller.user) {
             loop.statistics.throttled &+= 1
@@ -215,6 +215,7 @@ extension HTTPConnection {
             request.family = .stock
             request.order = order
         case .rooms: return listRooms()
+        case .nodes: return listNodes(for: caller)
         case .wallet: return readWallet(.info, of: caller)
         case .walletHistory: return readWallet(.history, of: caller)
         case .health, .ready, .serving, .webSocket, .payment, .unknown, .badID:

@@ -1,6 +1,7 @@
 import EdgeMemory
 import EdgeTypes
 import EdgeWire
+import JSON
 import NIOCore
 import NIOHTTP1
 
@@ -218,6 +219,18 @@ final class HTTPConnection: ClientConnection, ChannelInboundHandler, RemovableCh
                 sink.append("\r\n")
             }
             writeRest(exchange, hasBody: status != .noContent, to: &sink)
+        }
+        if !exchange.keepsAlive { finish() }
+    }
+
+    /// Replies with a value that the listener has at hand.
+    func reply(json value: Value) {
+        let exchange = closing(current)
+        answer { sink in
+            loop.body.removeAll()
+            JSONWriter.append(value, to: &loop.body)
+            loop.httpTexts.okJSON.withUnsafeBytes { sink.append($0) }
+            writeRest(exchange, hasBody: true, to: &sink)
         }
         if !exchange.keepsAlive { finish() }
     }

@@ -13,6 +13,7 @@ enum HTTPRoute: Hashable {
     case order(OrderID)
     case cancel(OrderID)
     case rooms
+    case nodes
     case wallet
     case walletHistory
     /// A callback of the named provider.
@@ -36,7 +37,7 @@ enum HTTPRoute: Hashable {
         switch self {
         case .grab, .reserve, .cancel, .payment: .post
         case .rain, .claims, .stock, .orders, .order, .rooms, .health, .ready, .serving, .webSocket,
-            .wallet, .walletHistory, .unknown, .badID:
+            .nodes, .wallet, .walletHistory, .unknown, .badID:
             .get
         }
     }
@@ -62,6 +63,8 @@ enum HTTPRoute: Hashable {
             self = Self.order(rest)
         } else if Self.equal(path, "/v1/rooms") {
             self = .rooms
+        } else if Self.equal(path, "/v1/nodes") {
+            self = .nodes
         } else if Self.equal(path, "/v1/wallet") {
             self = .wallet
         } else if Self.equal(path, "/v1/wallet/history") {

@@ -78,7 +78,7 @@ package struct CommandLabel: Hashable, Sendable {
         case .wallet: self = .walletInfo
         case .walletHistory: self = .walletHistory
         case .payment: self = .payment
-        case .health, .ready, .serving, .webSocket: self = .untimed
+        case .health, .ready, .serving, .nodes, .webSocket: self = .untimed
         case .unknown, .badID: self = .other
         }
     }

@@ -3,6 +3,7 @@
 // It also receives and acknowledges the messages of the user's inbox.
 
 const REPLY_TIMEOUT_MS = 8000;
+const LIST_TIMEOUT_MS = 2000;
 const ATTEMPTS = 40;
 const TOO_FAST = 111;
 const OFFLINE = { code: 0, message: "not connected", temporary: true };
@@ -16,6 +17,8 @@ export class Room {
   #session;
   #socket;
   #node;
+  #region; // The viewer's, or else that of the first node that was asked.
+  #listed = []; // The serving nodes, nearest first, as of the last GET /v1/nodes.
   #signedIn = false;
   #position; // The epoch and the offset of the last event that was received.
   #pending = new Map(); // Commands that await their replies, by id.
@@ -25,7 +28,8 @@ export class Room {
   #pingTimer;
   #refreshTimer;
 
-  // app.session() asks your back end for {token, room, nodes: [{name, url}]}.
+  // app.session() asks your back end for {token, room, nodes: [{name, url}]}, and optionally the
+  // viewer's `region`. One node is enough, such as a name in GeoDNS: it lists the others.
   // app.onStatus(status, detail) gets "live" with the node's name, "connecting" or "ended".
   // app.onPools(pools) gets the rains and sales that are attached, after each subscription.
   // app.onEvent(event) gets chat, counts, announcements and your back end's own events.
@@ -78,8 +82,7 @@ export class Room {
     } catch {
       return this.#reconnect();
     }
-    const others = this.#session.nodes.filter((node) => node.url !== this.#node?.url);
-    this.#node = others[Math.floor(Math.random() * others.length)] ?? this.#node;
+    this.#node = await this.#chooseNode();
     const socket = (this.#socket = new WebSocket(this.#node.url));
     socket.onopen = () =>
       this.#call("connect", { token: this.#session.token }).catch(() => this.#drop(socket));
@@ -90,6 +93,29 @@ export class Room {
     };
     this.#pingMs = 0;
     this.#watchPings();
+  }
+
+  // The nearest serving node, other than the one that was just used. After several failures any
+  // known node will do, since this phone may not reach the nearest ones.
+  async #chooseNode() {
+    const isOther = (node) => node.url !== this.#node?.url;
+    const known = [...this.#session.nodes, ...this.#listed].filter(isOther);
+    const any = known[Math.floor(Math.random() * known.length)] ?? this.#node;
+    try {
+      const url = new URL("/v1/nodes", any.url.replace(/^ws/, "http"));
+      this.#region = this.#session.region ?? this.#region;
+      if (this.#region) url.searchParams.set("region", this.#region);
+      const response = await fetch(url, { signal: AbortSignal.timeout(LIST_TIMEOUT_MS) });
+      const { nodes } = await response.json();
+      this.#region ??= nodes[0]?.region;
+      this.#listed = nodes.map((node) => {
+        const url = `${node.url.replace(/^http/, "ws")}/v1/ws`;
+        return this.#session.nodes.find((one) => one.url === url) ?? { name: new URL(url).host, url };
+      });
+    } catch {
+      // The last list stays.
+    }
+    return (this.#failures < 3 && this.#listed.find(isOther)) || any;
   }
 
   async #reconnect() {
