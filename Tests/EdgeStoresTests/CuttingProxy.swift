@@ -13,6 +13,7 @@ final class CuttingProxy: @unchecked Sendable {
     private let text: Data
     private let passesIt: Bool
     private let isArmed = Mutex(false)
+    private let requests = Mutex(0)
 
     init(to target: UInt16, on text: String, passesIt: Bool) throws {
         self.target = Mutex(target)
@@ -47,6 +48,13 @@ final class CuttingProxy: @unchecked Sendable {
 
     func arm() { isArmed.withLock { $0 = true } }
 
+    /// How often clients have sent something after a reply, while `body` ran.
+    func roundTrips(_ body: () throws -> Void) rethrows -> Int {
+        let before = requests.withLock { $0 }
+        try body()
+        return requests.withLock { $0 } - before
+    }
+
     private func relay(_ client: Int32) {
         let server = socket(AF_INET, Int32(SOCK_STREAM.rawValue), 0)
         links.withLock { _ = $0.insert(client) }
@@ -57,6 +65,7 @@ final class CuttingProxy: @unchecked Sendable {
         }
         guard Self.with(target.withLock({ $0 }), { connect(server, $0, $1) }) == 0 else { return }
         var isCutting = false
+        var lastSender = 1
         var buffer = [UInt8](repeating: 0, count: 1 << 16)
         while true {
             var waits = [
@@ -69,6 +78,8 @@ final class CuttingProxy: @unchecked Sendable {
                 let count = recv(from, &buffer, buffer.count, 0)
                 guard count > 0 else { return }
                 if index == 1, isCutting { return }
+                if index == 0, lastSender == 1 { requests.withLock { $0 += 1 } }
+                lastSender = index
                 let data = Data(buffer[..<count])
                 if index == 0, data.range(of: text) != nil,
                     isArmed.withLock({ armed in

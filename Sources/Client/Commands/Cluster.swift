@@ -69,7 +69,8 @@ public struct NodeInfo: Hashable, Sendable {
         http = try reply["http"].optional?.text()
         region = try reply["region"].optional?.text()
         publicURL = try reply["public"].optional?.text()
-        isServing = try reply["serving"].optional.map { try $0.integer() == 1 } ?? (state == "alive")
+        isServing =
+            try reply["serving"].optional.map { try $0.integer() == 1 } ?? (state == "alive")
         self.reply = reply
     }
 }

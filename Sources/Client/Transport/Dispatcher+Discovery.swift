@@ -47,6 +47,8 @@ extension Dispatcher {
         // A node that owes replies goes with a later list.
         let gone = nodes.filter { $0.isUnlisted && $0.connections.allSatisfy { $0.load == 0 } }
         nodes.removeAll { node in gone.contains { $0 === node } }
-        for connection in gone.flatMap(\.connections) { connection.close("the node does not serve") }
+        for connection in gone.flatMap(\.connections) {
+            connection.close("the node does not serve")
+        }
     }
 }

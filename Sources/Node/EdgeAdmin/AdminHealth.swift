@@ -291,9 +291,11 @@ enum MetricsText {
         guard let connections = store.connections else { return }
         text.add(
             "downpour_store_connections", "gauge",
-            "Connections of the database server, from all its clients.", "", Double(connections.used))
+            "Connections of the database server, from all its clients.", "",
+            Double(connections.used))
         text.add(
-            "downpour_store_connections_limit", "gauge", "The database server's max_connections.", "",
+            "downpour_store_connections_limit", "gauge", "The database server's max_connections.",
+            "",
             Double(connections.limit))
     }
 

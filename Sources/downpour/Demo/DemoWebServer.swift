@@ -132,7 +132,8 @@ final class DemoWebServer: Sendable {
             headers: [
                 .contentType: type + "; charset=utf-8", .cacheControl: "no-store",
                 .xContentTypeOptions: "nosniff",
-                .contentSecurityPolicy: "default-src 'self'; connect-src 'self' ws: http://*:*/v1/nodes",
+                .contentSecurityPolicy:
+                    "default-src 'self'; connect-src 'self' ws: http://*:*/v1/nodes",
             ], body: .init(byteBuffer: ByteBuffer(bytes: bytes)))
     }
 }

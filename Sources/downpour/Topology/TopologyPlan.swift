@@ -20,7 +20,8 @@ enum TopologyPlan {
         return plan
     }
 
-    private static func of(_ file: TopologyFile, at path: String, own: String) throws -> ClusterPlan {
+    private static func of(_ file: TopologyFile, at path: String, own: String) throws -> ClusterPlan
+    {
         let topology = file.topology
         let map = try ShardMapPlanner.plan(from: nil, to: topology).target
         var nodes: [ClusterPlan.Node] = []

@@ -14,7 +14,8 @@ extension LoopBus {
             return connection.purpose == .work && node >= 0 ? (node, connection) : nil
         }
         let isReading = !data.contains { $0.link.isReadingPaused }
-        let (stuck, missing, heardNs) = monitor.withHealth { health, nowNs -> ([Int], [Int], [UInt64]) in
+        let (stuck, missing, heardNs) = monitor.withHealth {
+            health, nowNs -> ([Int], [Int], [UInt64]) in
             let times = data.map { nowNs - min(nowNs, $0.link.silenceNs) }
             var heardNs = links.map { $0?.connection == nil ? 0 : nowNs }
             for (place, item) in data.enumerated() {
@@ -50,7 +51,9 @@ extension LoopBus {
         let card = renewDirectory()
         if view.spoken >= ProtocolVersion.progress {
             for (node, link) in beaconLinks.enumerated() {
-                guard let connection = link?.connection ?? (opensOnDemand ? links[node]?.connection : nil),
+                guard
+                    let connection = link?.connection
+                        ?? (opensOnDemand ? links[node]?.connection : nil),
                     connection.version >= ProtocolVersion.progress
                 else { continue }
                 connection.append { BusCodec.encode(report, into: &$0) }

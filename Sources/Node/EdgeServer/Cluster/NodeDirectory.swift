@@ -57,7 +57,9 @@ struct NodeDirectory {
 
     /// Forgets silent nodes, and prepares the lists. O(nodes), which a request then does not pay.
     mutating func renew(nodes: [ClusterNode], own: Int, nowNs: UInt64) {
-        cards = cards.filter { nodes.indices.contains($0.key) && nowNs < $0.value.atNs + Self.lifeNs }
+        cards = cards.filter {
+            nodes.indices.contains($0.key) && nowNs < $0.value.atNs + Self.lifeNs
+        }
         // Nodes behind one balancer have the same address.
         var urls: [String: Set<String>] = [:]
         for (node, last) in cards where last.card.isServing {
@@ -65,7 +67,9 @@ struct NodeDirectory {
         }
         let home = nodes[own].region
         regions = ([home] + urls.keys.filter { $0 != home }.sorted()).compactMap { name in
-            urls[name].map { Region(name: name, key: RegionKey.of(Text64(name)), urls: $0.sorted()) }
+            urls[name].map {
+                Region(name: name, key: RegionKey.of(Text64(name)), urls: $0.sorted())
+            }
         }
     }
 

@@ -13,6 +13,10 @@ extension NodeRunner {
         guard let address = options.redis, let store = try storeURL(options) else { return nil }
         let placement = Placement(shards: options.shards, cores: 1)
         var settings = options.redisSettings
+        // Every node compares all shards, so in a large cluster each does it less often.
+        if let nodes = options.cluster?.nodes.count, nodes > 8 {
+            settings.lookMs = min(settings.lookMs * nodes / 8, 30_000)
+        }
         // Names of nodes may hold more than a client's name.
         settings.clientName =
             "downpour-"

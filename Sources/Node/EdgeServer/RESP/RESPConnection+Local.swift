@@ -194,7 +194,9 @@ extension RESPConnection {
 
     private func nodes() -> Value {
         if let cluster = loop.shared.cluster {
-            return .array(cluster.plan.nodes.indices.map { .map(cluster.fields($0) + cluster.cardFields($0)) })
+            return .array(
+                cluster.plan.nodes.indices.map { .map(cluster.fields($0) + cluster.cardFields($0)) }
+            )
         }
         let profile = loop.shared.settings.profile
         let addresses = loop.shared.addresses

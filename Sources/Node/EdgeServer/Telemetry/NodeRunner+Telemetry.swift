@@ -82,7 +82,7 @@ extension NodeRunner {
         for loop in loops {
             let domains = try await loop.readDomainCounters().get()
             if domains.contains(where: { $0.name == "wallets" && $0.items > 0 }) {
-                return telemetry.transit.read(from: history)
+                return telemetry.transit.read(from: history, nodes: cluster?.nodeCount ?? 1)
             }
         }
         return nil

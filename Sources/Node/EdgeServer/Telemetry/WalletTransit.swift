@@ -15,15 +15,16 @@ final class WalletTransit: Sendable {
         var readAtNs: UInt64 = 0
     }
 
-    private static let intervalNs: UInt64 = 5_000_000_000
     private let state = Mutex(State())
 
     /// Nil before the first query has ended, and while the store fails.
-    func read(from history: HistoryPool) -> Fen? {
+    func read(from history: HistoryPool, nodes: Int) -> Fen? {
+        // All nodes together query at most once a second.
+        let intervalNs = UInt64(max(5, nodes)) * 1_000_000_000
         let nowNs = monotonicNowNs()
         let isDue = state.withLock { (state: inout State) -> Bool in
             guard !state.isReading, nowNs >= state.readAtNs else { return false }
-            (state.isReading, state.readAtNs) = (true, nowNs + Self.intervalNs)
+            (state.isReading, state.readAtNs) = (true, nowNs + intervalNs)
             return true
         }
         if isDue {

@@ -8,7 +8,9 @@ extension MySQLArbiter.Session {
     /// By shard; nil within for a row that makes no sense.
     typealias Held = [ShardID: ShardConfiguration?]
 
-    mutating func read(after revision: Int64, version: Int64) throws -> (ArbiterNews, PlacementTarget?) {
+    mutating func read(after revision: Int64, version: Int64) throws -> (
+        ArbiterNews, PlacementTarget?
+    ) {
         let engine = engine
         var rows: [ShardConfiguration] = []
         var nodes: [UInt16: ClusterNode] = [:]
@@ -29,7 +31,10 @@ extension MySQLArbiter.Session {
         summary = state.pinned == state.current ? found : nil
         rows.sort { $0.shard < $1.shard }
         remember(rows)
-        return (ArbiterNews(configurations: rows, nodes: nodes, revision: UInt64(state.revision)), target)
+        return (
+            ArbiterNews(configurations: rows, nodes: nodes, revision: UInt64(state.revision)),
+            target
+        )
     }
 
     /// A change that is given the configurations of some shards.
@@ -58,7 +63,8 @@ extension MySQLArbiter.Session {
         guard !changes.isEmpty else { return [] }
         let outcomes: [ConfigurationOutcome]
         do {
-            outcomes = try change(shards: changes.map(\.next.shard), needsAll: true) { held, state, session in
+            outcomes = try change(shards: changes.map(\.next.shard), needsAll: true) {
+                held, state, session in
                 try session.decide(changes, held, &state)
             }
         } catch StoreError.unknownOutcome {
@@ -120,7 +126,8 @@ extension MySQLArbiter.Session {
     ) throws {
         try engine.queueRead(
             "SELECT \(Self.columns) FROM arbiter_configurations\(engine.byKey) WHERE shard",
-            in: Set(shards).sorted().map { .integer(Int64($0)) }, " ORDER BY shard" + engine.forUpdate
+            in: Set(shards).sorted().map { .integer(Int64($0)) },
+            " ORDER BY shard" + engine.forUpdate
         ) { row in
             guard let shard = ShardID(exactly: row.integer(0)) else { return }
             take(shard, try? Self.configuration(row))

@@ -129,7 +129,8 @@ extension MySQLArbiter.Session {
     }
 
     static func queueNodes(
-        after revision: Int64, _ engine: MySQLEngine, _ take: @escaping (UInt16, ClusterNode) -> Void
+        after revision: Int64, _ engine: MySQLEngine,
+        _ take: @escaping (UInt16, ClusterNode) -> Void
     ) throws {
         try engine.queueRead(
             """

@@ -147,7 +147,8 @@ final class MySQLConnection {
         }
         let made = mysql_real_connect(
             handle, endpoint?.host, address.user, address.password.text, address.database,
-            UInt32(endpoint?.port ?? 0), address.socket, UInt(CLIENT_FOUND_ROWS) | UInt(CLIENT_MULTI_STATEMENTS))
+            UInt32(endpoint?.port ?? 0), address.socket,
+            UInt(CLIENT_FOUND_ROWS) | UInt(CLIENT_MULTI_STATEMENTS))
         guard made != nil else {
             let code = mysql_errno(handle)
             let message = String(cString: mysql_error(handle))
@@ -345,7 +346,9 @@ final class MySQLConnection {
     ]
 
     /// Those of these global variables that the server has and that are not off.
-    private func enabled(_ names: [String], after pipeline: MySQLPipeline = MySQLPipeline()) throws(StoreError) -> [String] {
+    private func enabled(_ names: [String], after pipeline: MySQLPipeline = MySQLPipeline())
+        throws(StoreError) -> [String]
+    {
         let list = names.map { "'\($0)'" }.joined(separator: ", ")
         var found: [String] = []
         pipeline.query("SHOW GLOBAL VARIABLES WHERE variable_name IN (\(list))") { row in

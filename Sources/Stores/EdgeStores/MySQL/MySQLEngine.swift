@@ -193,7 +193,9 @@ final class MySQLEngine: SQLEngine {
             defer { hasBegun = isInTransaction }
             do {
                 try first.run(pipeline)
-            } catch StoreError.unreachable where isRepeatable && first.isLost && pipeline.accepted == 0 {
+            } catch StoreError.unreachable
+                where isRepeatable && first.isLost && pipeline.accepted == 0
+            {
                 try usable().run(pipeline)
             }
             lastUse = .now

@@ -120,7 +120,8 @@ struct MySQLSchema: Sendable {
 
     /// The columns of each of these tables that is there.
     private func columns(
-        of names: [String], _ connection: MySQLConnection, after pipeline: MySQLPipeline = MySQLPipeline()
+        of names: [String], _ connection: MySQLConnection,
+        after pipeline: MySQLPipeline = MySQLPipeline()
     ) throws -> [String: Set<String>] {
         let list = names.map { "'\($0)'" }.joined(separator: ", ")
         var found: [String: Set<String>] = [:]

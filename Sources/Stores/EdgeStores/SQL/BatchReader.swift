@@ -11,8 +11,8 @@ import EdgeTypes
 /// at its first plain read.
 ///
 /// Locking a missing row would lock the gap around it, and two writers that then insert into one gap
-/// deadlock. So a row that may be missing is first inserted as a placeholder. The batch overwrites it
-/// or is rolled back.
+/// deadlock. So a row that may be missing is first inserted as a placeholder. No placeholder is
+/// ever committed.
 final class BatchReader {
     private static let watermarkPlaceholders = SQLTable(.watermarks, .replace, keepsValues: true)
     private static let poolPlaceholders = SQLTable(.pools, .replace, keepsValues: true)
@@ -23,6 +23,8 @@ final class BatchReader {
     private let books: BatchBooks
     private var marks = WatermarkTable()
     private var pools: [PoolKey: PoolRow] = [:]
+    /// Pools that get a placeholder if they are missing, although the batch does not create them.
+    private var expected: [PoolKey] = []
 
     init(_ engine: any SQLEngine, into books: BatchBooks) {
         self.engine = engine
@@ -42,6 +44,9 @@ final class BatchReader {
         try engine.flush()
         for range in batch.ranges { try WatermarkRule.check(range, store: marks[range.shard]) }
         for key in needs.pools { if let row = pools[key] { books.take(row) } }
+        for key in expected where pools[key] == nil {
+            try engine.queue("DELETE FROM pools WHERE `key` = ?", [.key(key)])
+        }
         guard !books.orders.isEmpty else { return }
         let known = Set(needs.slices)
         try readSlices(books.needs(of: batch).sorted().slices.filter { !known.contains($0) })
@@ -93,6 +98,7 @@ final class BatchReader {
             }
         }
         guard !opened.isEmpty else { return }
+        expected = keys.filter { opened[$0] == nil }
         let table = Self.poolPlaceholders
         try engine.write(table, rows: keys.count) { index, sink in
             let key = keys[index]

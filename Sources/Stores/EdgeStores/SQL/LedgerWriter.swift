@@ -206,23 +206,23 @@ final class LedgerWriter {
         let hasRequests = claims.contains { $0.requestHash != 0 }
         let table = LedgerTables.claims(hasRequests: hasRequests, hasTexts: !userBytes.isEmpty)
         var named: (pool: PoolKey, name: UnsafeBufferPointer<CChar>)?
-            try engine.write(table, rows: claims.count) { index, sink in
-                let claim = claims[Int(order[index])]
-                let name =
-                    try named.flatMap { $0.pool == claim.pool ? $0.name : nil }
-                    ?? books.name(of: claim)
-                named = (claim.pool, name)
-                sink.put(claim.grantID)
-                sink.put(stable: name)
-                sink.put(user: claim.user)
-                sink.put(claim.packet)
-                sink.put(claim.amountFen)
-                sink.put(claim.timeMs)
-                if hasRequests { sink.put(orNull: Int64(bitPattern: claim.requestHash)) }
-                if userBytes.isEmpty { return }
-                guard let range = batch.userRange(of: claim) else { return sink.putNull() }
-                sink.put(stable: UnsafeBufferPointer(rebasing: userBytes[range]))
-            }
+        try engine.write(table, rows: claims.count) { index, sink in
+            let claim = claims[Int(order[index])]
+            let name =
+                try named.flatMap { $0.pool == claim.pool ? $0.name : nil }
+                ?? books.name(of: claim)
+            named = (claim.pool, name)
+            sink.put(claim.grantID)
+            sink.put(stable: name)
+            sink.put(user: claim.user)
+            sink.put(claim.packet)
+            sink.put(claim.amountFen)
+            sink.put(claim.timeMs)
+            if hasRequests { sink.put(orNull: Int64(bitPattern: claim.requestHash)) }
+            if userBytes.isEmpty { return }
+            guard let range = batch.userRange(of: claim) else { return sink.putNull() }
+            sink.put(stable: UnsafeBufferPointer(rebasing: userBytes[range]))
+        }
     }
 
     /// Indexes the claims of slices that leave memory by their users, where the engine has no such

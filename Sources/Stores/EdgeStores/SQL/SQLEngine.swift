@@ -106,10 +106,15 @@ final class SQLTable: Sendable {
     /// Writes the stored columns of a declared table, in their order.
     ///
     /// - Parameter omitted: columns that keep their values, or their defaults in a new row.
-    convenience init(_ table: StoreTable, _ conflict: Conflict, omitting omitted: [String] = [], keepsValues: Bool = false) {
+    convenience init(
+        _ table: StoreTable, _ conflict: Conflict, omitting omitted: [String] = [],
+        keepsValues: Bool = false
+    ) {
         let others = table.storedColumns.dropFirst(table.keyColumns)
         precondition(omitted.allSatisfy { others.contains($0) })
-        self.init(table.name, key: table.key, others.filter { !omitted.contains($0) }, conflict, keepsValues: keepsValues)
+        self.init(
+            table.name, key: table.key, others.filter { !omitted.contains($0) }, conflict,
+            keepsValues: keepsValues)
     }
 }
 
