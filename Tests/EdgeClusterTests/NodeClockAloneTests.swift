@@ -80,7 +80,18 @@ struct NodeClockAloneTests {
         #expect(result == .accepted(stepMs: stepMs))
         #expect(node.shardErrorMs == stepMs)
         #expect(node.problem == nil)
-        #expect(node.clock.verdict.unconfirmedSinceNs == nil)
+    }
+
+    @Test("request ids outlast a step that an operator has accepted")
+    func acceptKeepsTheWait() {
+        var node = trusted()
+        node.step(to: year)
+        _ = node.accept()
+        for (ranMs, mayForget) in [(14 * minute, false), (2 * minute, true)] {
+            node.run(ranMs)
+            let (verdict, nowNs) = (node.clock.verdict, node.clock.nowNs)
+            #expect(verdict.mayForget(retentionMs: 24 * hour, monotonicNs: nowNs) == mayForget)
+        }
     }
 
     @Test("a step into a false past is never followed", arguments: [-5_000, -8 * hour, reset])

@@ -136,7 +136,7 @@ struct ClockAcceptCommand: AsyncParsableCommand {
             lines.append(
                 "  its time goes \(ClockReading.length(stepMs)) forwards: rains open and close, "
                     + "orders and holds expire, timers fire, and old request ids and messages are "
-                    + "deleted; this cannot be undone")
+                    + "deleted within 15 minutes; this cannot be undone")
         }
         let backMs = max(fields.logAheadMs, fields.shardsAheadMs - stepMs)
         if stepMs < 0 || fields.logAheadMs > 0 || fields.shardsAhead > 0 {

@@ -174,8 +174,9 @@ public struct NodeClock: Sendable {
         publish()
     }
 
-    /// Takes an operator's word that the wall clock is right: the node follows a pending step, lets
-    /// its shards go back to its time, and may delete old data at once.
+    /// Takes an operator's word that the wall clock is right: the node follows a pending step, and
+    /// lets its shards go back to its time. Deletions still wait: whether or not the step is right,
+    /// it makes a request id look old whose retry may be on its way.
     ///
     /// A majority still overrules the wall clock, as it would again with the next sample.
     @discardableResult
@@ -186,7 +187,9 @@ public struct NodeClock: Sendable {
         let majority = witnesses.majority(wallBaseMs: wallBaseMs)
         let isContradicted = majority.map { !Self.agree($0, wallBaseMs) } ?? false
         if !isContradicted { followWallClock() }
+        let waitingSinceNs = unconfirmedSinceNs
         trustCurrentTime()
+        unconfirmedSinceNs = waitingSinceNs
         (floorMs, isFloorConfirmed) = (0, false)
         (isAccepted, wasEverConfirmed, isSaveDue) = (true, true, true)
         publish()
