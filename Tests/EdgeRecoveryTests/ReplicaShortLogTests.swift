@@ -27,6 +27,15 @@ struct ReplicaShortLogTests {
         #expect(node.saved == LossFile())
     }
 
+    @Test("a successor's entries fence a log only if it has just been opened from the disk")
+    func successor() {
+        let node = RunningNode()
+        node.state.opened(row, last: nil, blind)
+        node.logs = [0: 1, 1: 4]
+        node.storeReplies(watermarks([9, 9], epoch: 3), isReplicated: true)
+        #expect(node.logs == [1: 4])
+    }
+
     @Test("a store that returns fences only the shard that it contradicts")
     func storeReturns() {
         let node = RunningNode()

@@ -45,6 +45,8 @@ final class RunningNode: LossKeeper, ServedLogs {
         logs.sorted { $0.key < $1.key }.map { ($0.key, $0.value) }
     }
 
+    func epoch(of shard: ShardID) -> UInt32 { 1 }
+
     func fence(_ shard: ShardID) -> (sequence: UInt64, pools: [String])? {
         logs.removeValue(forKey: shard).map { ($0, ["rain"]) }
     }

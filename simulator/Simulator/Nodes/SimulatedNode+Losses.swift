@@ -213,6 +213,8 @@ extension SimulatedNode {
 
         func served() -> [(shard: ShardID, sequence: UInt64)] { node.servedShards }
 
+        func epoch(of shard: ShardID) -> UInt32 { node.core(of: shard).node.epoch(of: shard) }
+
         func fence(_ shard: ShardID) -> (sequence: UInt64, pools: [String])? {
             let core = node.core(of: shard)
             // The core takes the fence in its next step.

@@ -6,6 +6,8 @@ import EdgeTypes
 package protocol ServedLogs {
     /// The last entry of each shard that is served here.
     func served() -> [(shard: ShardID, sequence: UInt64)]
+    /// The epoch of a shard's log.
+    func epoch(of shard: ShardID) -> UInt32
     /// Gives a shard's core `ReplicaInput.fence`.
     ///
     /// - Returns: the log's last sequence and the shard's pools; nil if the shard was not served.
@@ -27,16 +29,22 @@ package final class LogWatch {
     }
 
     package func witness() -> StoreWitness {
-        StoreWitness(inspect: { self.inspect($0) }, fence: { self.fence([$0]) })
+        StoreWitness(inspect: { self.inspect($0) }, fence: { !self.hasSuccessor($0) && self.fence([$0]) })
     }
 
     func inspect(_ found: WatermarkTable) {
         marks = found
-        var short = losses.update { $0.verify(found) }
+        var (opened, short) = losses.update { (Set($0.unverified.keys), $0.verify(found)) }
         for (shard, last) in logs.served() where found[shard].sequence > last {
-            short.insert(shard)
+            if opened.contains(shard) || !hasSuccessor(shard) { short.insert(shard) }
         }
         _ = fence(short.sorted())
+    }
+
+    /// True if a later primary has written to the store. A machine whose clocks stood still while it
+    /// was suspended still believes in its lease. Its disk is sound, and it can commit nothing.
+    private func hasSuccessor(_ shard: ShardID) -> Bool {
+        isReplicated && marks[shard].epoch > logs.epoch(of: shard)
     }
 
     /// - Returns: true if any of the shards was being served.

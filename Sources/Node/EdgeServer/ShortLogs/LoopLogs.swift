@@ -17,6 +17,11 @@ struct LoopLogs: ServedLogs, Sendable {
         }
     }
 
+    func epoch(of shard: ShardID) -> UInt32 {
+        let loop = loops[Int(shard) % loops.count]
+        return (try? loop.eventLoop.submit { loop.core.epoch(of: shard) }.wait()) ?? 0
+    }
+
     func fence(_ shard: ShardID) -> (sequence: UInt64, pools: [String])? {
         let loop = loops[Int(shard) % loops.count]
         let stopped = loop.eventLoop.submit { () -> (sequence: UInt64, pools: [String])? in
