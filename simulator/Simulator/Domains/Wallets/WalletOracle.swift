@@ -141,9 +141,11 @@ struct WalletOracle {
         }
         var lastMs: [String: UnixMs] = [:]
         let events = store.roomEvents.filter { $0.text("data").hasPrefix(#"{"type":"gifts""#) }
-        for event in events.sorted(by: { $0.number("published_at") < $1.number("published_at") }) {
+        for event in events.sorted(by: { $0.number("position") < $1.number("position") }) {
             let (room, timeMs) = (event.text("room"), event.number("published_at"))
-            if let last = lastMs.updateValue(timeMs, forKey: room), timeMs - last < Self.giftEventMs
+            // A time falls only where the shard was set back, which `SingleHistoryOracle` checks.
+            if let last = lastMs.updateValue(timeMs, forKey: "\(room) \(event.text("epoch"))"),
+                (0..<Self.giftEventMs).contains(timeMs - last)
             {
                 return "room \(room) has gift events \(timeMs - last) ms apart"
             }
