@@ -89,7 +89,7 @@ struct NodeClockAloneTests {
         _ = node.accept()
         for (ranMs, mayForget) in [(14 * minute, false), (2 * minute, true)] {
             node.run(ranMs)
-            let (verdict, nowNs) = (node.clock.verdict, node.clock.nowNs)
+            let (verdict, nowNs) = (node.clock.verdict, node.monotonicNs)
             #expect(verdict.mayForget(retentionMs: 24 * hour, monotonicNs: nowNs) == mayForget)
         }
     }

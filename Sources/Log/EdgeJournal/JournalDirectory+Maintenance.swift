@@ -14,11 +14,14 @@ extension JournalDirectory {
     ///   - sealedBeforeMs: now less the retention time.
     ///   - nowMs: a seal after this time was stamped by a wrong clock. Such a segment is at least as
     ///     old as one that was written after it.
+    ///   - mayGo: is asked about the last entry of each shard that a segment has above `covered`,
+    ///     if nothing else keeps that segment.
     /// - Returns: how many were removed.
     @discardableResult
     public func removeSegments(
         coveredBy covered: ShardSequences, cursors: [JournalCursor] = [], sealedBeforeMs: UnixMs,
-        nowMs: UnixMs = .max
+        nowMs: UnixMs = .max,
+        mayGo: (ShardID, _ epoch: UInt32, _ sequence: UInt64) throws(JournalError) -> Bool = { _, _, _ in false }
     ) throws(JournalError) -> Int {
         maintenance.lock()
         defer { maintenance.unlock() }
@@ -31,10 +34,14 @@ extension JournalDirectory {
                 guard name.index < fence,
                     let seal = try SealIndex.read(name, in: journal),
                     try wasSealed(name, seal, beforeMs: sealedBeforeMs, nowMs: nowMs, catalog),
-                    tracker.covers(seal.ranges),
                     // The last boot's end tells the next start whether it was a clean one.
                     seal.reason == .rotated || lane.boot < catalog.newestBoot
                 else { break }
+                var isNeeded = false
+                for range in seal.ranges where !tracker.covers([range]) {
+                    if try !mayGo(range.shard, range.epoch, range.last) { isNeeded = true }
+                }
+                if isNeeded { break }
                 try journal.remove(name.fileName)
                 try journal.remove(name.compressedName)
                 // One by one: whatever a crash leaves of the lane has no gap.
@@ -43,6 +50,18 @@ extension JournalDirectory {
             }
         }
         return removed
+    }
+
+    /// True if a segment is old enough for `removeSegments`. Any thread; blocks.
+    public func hasSegments(sealedBeforeMs: UnixMs, nowMs: UnixMs) throws(JournalError) -> Bool {
+        maintenance.lock()
+        defer { maintenance.unlock() }
+        let catalog = try SegmentCatalog(journal)
+        for name in catalog.lanes.compactMap(\.names.first) {
+            guard let seal = try SealIndex.read(name, in: journal) else { continue }
+            if try wasSealed(name, seal, beforeMs: sealedBeforeMs, nowMs: nowMs, catalog) { return true }
+        }
+        return false
     }
 
     private func wasSealed(

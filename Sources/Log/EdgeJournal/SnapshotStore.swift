@@ -64,7 +64,10 @@ public final class SnapshotStore: Sendable {
         var epoch: UInt32
         var sequence: UInt64
 
-        var file: String { "\(shard)-\(epoch)-\(sequence).snap.zst" }
+        /// True for the second file with the same content. Earlier releases ignore it.
+        var isCopy = false
+
+        var file: String { "\(shard)-\(epoch)-\(sequence)\(isCopy ? "-copy" : "").snap.zst" }
 
         init(shard: ShardID, epoch: UInt32, sequence: UInt64) {
             self.shard = shard
@@ -75,16 +78,18 @@ public final class SnapshotStore: Sendable {
         init?(_ file: String) {
             guard file.hasSuffix(".snap.zst") else { return nil }
             let parts = file.dropLast(9).split(separator: "-", omittingEmptySubsequences: false)
-            guard parts.count == 3, let shard = ShardID(parts[0]), let epoch = UInt32(parts[1]),
+            guard parts.count >= 3, let shard = ShardID(parts[0]), let epoch = UInt32(parts[1]),
                 let sequence = UInt64(parts[2])
             else { return nil }
             self.init(shard: shard, epoch: epoch, sequence: sequence)
+            isCopy = parts.count > 3
             guard self.file == file, Int(shard) < Limits.shards else { return nil }
         }
 
         static func < (a: Name, b: Name) -> Bool {
             // A replica's log may begin anew at a later epoch, with fewer entries.
-            (a.shard, a.epoch, a.sequence) < (b.shard, b.epoch, b.sequence)
+            (a.shard, a.epoch, a.sequence, a.isCopy ? 0 : 1)
+ < (b.shard, b.epoch, b.sequence, b.isCopy ? 0 : 1)
         }
     }
 
@@ -167,9 +172,7 @@ public final class SnapshotStore: Sendable {
         func damaged(_ reason: JournalDamage.Reason, at offset: UInt64 = 0) -> JournalError {
             .damaged(JournalDamage(path, offset, reason))
         }
-        let file = try directory.open(name.file, O_RDONLY)
-        let buffer = RawBuffer(capacity: try file.size())
-        buffer.count = try file.read(into: buffer.region, at: 0)
+        let buffer = try self.bytes(of: name)
         defer { withExtendedLifetime(buffer) {} }
         let bytes = buffer.bytes
         guard bytes.count >= SnapshotStore.headerBytes,
@@ -231,6 +234,40 @@ public final class SnapshotStore: Sendable {
         }
         close()
         return covered
+    }
+
+    /// Sees to it that two files hold a shard's entries up to the given one, so that damage to one
+    /// file loses nothing. A quiet shard gets no second snapshot, so its newest one is copied.
+    ///
+    /// - Returns: false if no sound snapshot holds the entry.
+    public func holdTwice(_ shard: ShardID, epoch: UInt32, sequence: UInt64) throws(JournalError) -> Bool {
+        let prefix = "\(shard)-"
+        let all = try directory.list().filter { $0.hasPrefix(prefix) }.compactMap(Name.init).sorted()
+        let holding = all.filter { ($0.epoch, $0.sequence) >= (epoch, sequence) }
+        guard var name = holding.last else { return false }
+        if holding.count == 1 {
+            do throws(JournalError) {
+                _ = try read(name, damaged: [])
+            } catch .damaged {
+                return false
+            }
+            let content = try bytes(of: name)
+            defer { withExtendedLifetime(content) {} }
+            name.isCopy.toggle()
+            try directory.replace(name.file, with: content.bytes)
+        }
+        // Recovery must not fall back on a snapshot whose entries are about to leave the journal.
+        guard all.count > holding.count else { return true }
+        for older in all.dropLast(holding.count) { try directory.remove(older.file) }
+        try directory.synchronize()
+        return true
+    }
+
+    private func bytes(of name: Name) throws(JournalError) -> RawBuffer {
+        let file = try directory.open(name.file, O_RDONLY)
+        let buffer = RawBuffer(capacity: try file.size())
+        buffer.count = try file.read(into: buffer.region, at: 0)
+        return buffer
     }
 
     /// Removes all but the newest `keeping` of each shard.

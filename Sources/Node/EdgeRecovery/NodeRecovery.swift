@@ -95,7 +95,7 @@ public final class NodeRecovery {
     /// number of shards. Both leave the files as they were.
     /// Complexity: O(snapshots + journal after them).
     public func run(_ directory: JournalDirectory) throws -> RecoveryReport {
-        let covered = try loadSnapshots(directory)
+        let covered = try loadSnapshots(of: directory.snapshots.shards(), directory)
         let report = try directory.recover(covered: covered) { frame throws(JournalError) in
             if let failure = self.replay(frame) { throw Self.contradiction(failure) }
         }
@@ -125,9 +125,9 @@ public final class NodeRecovery {
         .damaged(JournalDamage("the journal", 0, .contradiction(failure)))
     }
 
-    private func loadSnapshots(_ directory: JournalDirectory) throws -> ShardSequences {
+    func loadSnapshots(of wanted: [ShardID], _ directory: JournalDirectory) throws -> ShardSequences {
         var covered = ShardSequences()
-        for shard in try directory.snapshots.shards() {
+        for shard in wanted {
             guard Int(shard) < shards else { throw RecoveryFailure(description: tooManyShards) }
             guard let snapshot = try directory.snapshots.load(shard) else { continue }
             let core = Int(shard) % cores.count
@@ -148,7 +148,7 @@ public final class NodeRecovery {
     private var tooManyShards: String { "the data is of a cluster with more than \(shards) shards" }
 
     /// - Returns: why the entry cannot be; nil where it was applied.
-    private func replay(_ frame: JournalFrame) -> String? {
+    func replay(_ frame: JournalFrame) -> String? {
         guard Int(frame.shard) < shards else { return tooManyShards }
         observer?(frame)
         let core = Int(frame.shard) % cores.count

@@ -3,6 +3,7 @@ import EdgeJournal
 import EdgeLedger
 import EdgeMemory
 import EdgeReconciler
+import EdgeRecovery
 import EdgeTypes
 
 /// What a node does in the background now and then: snapshots, one shard after the other, and
@@ -150,15 +151,18 @@ extension SimulatedNode {
         try directory.snapshots.removeOld()
         let beforeMs = now.wallMs - 2_000
         try directory.compressSegments(sealedBeforeMs: beforeMs, nowMs: now.wallMs)
-        var stored = ShardSequences()
-        for shard in status.watermarks.shards {
+        var stored = status.watermarks
+        for shard in stored.shards {
             // What a backup lacks is younger than its operator's retention time.
-            stored[shard] = min(
-                status.watermarks[shard].sequence, store.marks[shard].sequence,
-                store.oldestBackup(of: shard) ?? .max)
+            let marks = [store.marks[shard], store.oldestBackup(of: shard) ?? stored[shard]]
+            for mark in marks where mark.sequence < stored[shard].sequence { stored[shard] = mark }
         }
-        let covered = try directory.snapshots.coveredSequences().lowered(to: stored)
-        try directory.removeSegments(
-            coveredBy: covered, sealedBeforeMs: beforeMs, nowMs: now.wallMs)
+        let unsaved = try directory.removeExpired(sealedBeforeMs: beforeMs, nowMs: now.wallMs, stored: stored)
+        for shard in unsaved { snapshotted[shard] = 0 }
+        let former = unsaved.filter { core(of: $0).node.sequence(of: $0) == 0 }
+        guard !former.isEmpty, replicas != nil else { return }
+        let unreadable = try makeRecovery().saveFormerCopies(of: former, in: directory)
+        _ = try directory.removeExpired(
+            sealedBeforeMs: beforeMs, nowMs: now.wallMs, stored: stored, unreadable: Set(unreadable))
     }
 }

@@ -404,7 +404,7 @@ public final class StoreModel: LedgerStore {
     }
 
     /// Where a shard is in the oldest backup that may be restored yet: journals are kept from there.
-    func oldestBackup(of shard: ShardID) -> UInt64? {
-        backups.map { $0.marks[shard].sequence }.min()
+    func oldestBackup(of shard: ShardID) -> Watermark? {
+        backups.map { $0.marks[shard] }.min { $0.sequence < $1.sequence }
     }
 }

@@ -1,6 +1,7 @@
 import EdgeJournal
 import EdgeLedger
 import EdgeReconciler
+import EdgeRecovery
 import EdgeStores
 import EdgeTypes
 import Foundation
@@ -11,7 +12,7 @@ import Synchronization
 /// journaled since the last ones, compression of old segments, removal of those that nobody needs.
 ///
 /// A segment goes when two snapshots and the store are past it and it is older than the retention
-/// time, so that a store that went back can be fed again.
+/// time, so that a store that went back can be fed again. Shards that keep it get a snapshot.
 struct NodeMaintenance: Sendable {
     let runner: NodeRunner
     let log: Logger
@@ -20,11 +21,15 @@ struct NodeMaintenance: Sendable {
     /// Entries journaled since the last snapshots that make new ones worth their while; more
     /// where there were more before, so that saving costs a claim the same however many there are.
     static let snapshotEveryEntries: UInt64 = 2_000_000
+    /// However long the node has run, a restart replays no more than about this many entries.
+    static let longestReplayEntries: UInt64 = 20_000_000
     /// Entries replayed at the start that make new ones worth their while at once.
     static let snapshotAfterEntries: UInt64 = 1_000_000
     /// Claims and orders that have left memory since the last snapshots that make new ones worth their while:
     /// the disk is to let them go, too.
     static let snapshotAfterArchived: UInt64 = 500_000
+    /// Shards that are replayed together, which bounds the memory for that.
+    static let formerCopiesAtOnce = 32
     /// Segments younger than this are left alone: readers are still at them.
     static let compressAfterMs: Int64 = 60_000
 
@@ -49,8 +54,8 @@ struct NodeMaintenance: Sendable {
                 wasCutOff = isCutOff
                 let entries = try await runner.entries()
                 let archived = try await runner.archivedRecords()
-                if isDue
-                    || entries - entriesSaved >= max(Self.snapshotEveryEntries, entriesSaved / 2)
+                let grown = min(entriesSaved / 2, Self.longestReplayEntries)
+                if isDue || entries - entriesSaved >= max(Self.snapshotEveryEntries, grown)
                     || archived - archivedSaved >= Self.snapshotAfterArchived
                 {
                     try await runner.saveSnapshots()
@@ -87,26 +92,45 @@ struct NodeMaintenance: Sendable {
         return try StoreAudit.watermarks(store: store)
     }
 
-    /// Compresses and removes segments, unless a backup is copying them.
+    /// Compresses and removes segments, and saves the snapshots that their removal waits for.
     private func tidy() async throws {
         let runner = runner
-        try await BackgroundThread.run { try runner.backups.unlessPinned { try Self.tidy(runner) } }
+        let unsaved = try await unlessBackingUp {
+            let timeMs = runner.shared.time.now().wallMs
+            try runner.directory.compressSegments(
+                sealedBeforeMs: timeMs - Self.compressAfterMs, nowMs: timeMs, limit: 4)
+            return try Self.removeExpired(runner)
+        }
+        guard !unsaved.isEmpty else { return }
+        let held = Set(try await runner.saveSnapshots(of: Set(unsaved)))
+        let former = Array(unsaved.filter { !held.contains($0) }.prefix(Self.formerCopiesAtOnce))
+        _ = try await unlessBackingUp {
+            guard !former.isEmpty, runner.replicas != nil else { return try Self.removeExpired(runner) }
+            let recovery = NodeStart.makeRecovery(
+                runner.options, runner.directory, runner.replicas, try NodeRunner.storeURL(runner.options))
+            let unreadable = try recovery.saveFormerCopies(of: former, in: runner.directory)
+            return try Self.removeExpired(runner, unreadable: Set(unreadable))
+        }
     }
 
-    private static func tidy(_ runner: NodeRunner) throws {
-        let directory = runner.directory
-        let (time, retentionMs) = (runner.shared.time, runner.options.retentionMs)
-        let timeMs = time.now().wallMs
-        try directory.compressSegments(
-            sealedBeforeMs: timeMs - compressAfterMs, nowMs: timeMs, limit: 4)
-        guard let nowMs = time.forgettingTimeMs(retentionMs: retentionMs) else { return }
-        var covered = try directory.snapshots.coveredSequences(keeping: 2)
-        if let marks = try watermarks(runner) {
-            var stored = ShardSequences()
-            for shard in marks.shards { stored[shard] = marks[shard].sequence }
-            covered = covered.lowered(to: stored)
+    /// Runs blocking work on the data directory, unless a backup is copying it.
+    private func unlessBackingUp(_ work: @escaping @Sendable () throws -> [ShardID]) async throws -> [ShardID] {
+        let runner = runner
+        return try await BackgroundThread.run {
+            var shards: [ShardID] = []
+            try runner.backups.unlessPinned { shards = try work() }
+            return shards
         }
-        try directory.removeSegments(
-            coveredBy: covered, sealedBeforeMs: nowMs - retentionMs, nowMs: nowMs)
+    }
+
+    private static func removeExpired(_ runner: NodeRunner, unreadable: Set<ShardID> = []) throws -> [ShardID] {
+        let retentionMs = runner.options.retentionMs
+        guard let nowMs = runner.shared.time.forgettingTimeMs(retentionMs: retentionMs),
+            // An idle node has no reason to ask the store.
+            try runner.directory.hasSegments(sealedBeforeMs: nowMs - retentionMs, nowMs: nowMs)
+        else { return [] }
+        return try runner.directory.removeExpired(
+            sealedBeforeMs: nowMs - retentionMs, nowMs: nowMs, stored: try watermarks(runner),
+            unreadable: unreadable)
     }
 }

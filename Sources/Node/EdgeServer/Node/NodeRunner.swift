@@ -486,10 +486,16 @@ public final class NodeRunner: Sendable {
     // MARK: Snapshots
 
     /// Saves every shard that has changed since it was saved last, one at a time.
-    public func saveSnapshots() async throws {
+    ///
+    /// - Parameter chosen: saves these shards instead, whether or not they have changed.
+    /// - Returns: the shards that were to be saved and are in memory.
+    @discardableResult
+    public func saveSnapshots(of chosen: Set<ShardID>? = nil) async throws -> [ShardID] {
+        var found: [ShardID] = []
         for (core, loop) in loops.enumerated() {
-            let saved = snapshotted.all
-            for shard in try await loop.shards(above: saved).get() {
+            let saved = chosen == nil ? snapshotted.all : ShardSequences()
+            for shard in try await loop.shards(above: saved).get() where chosen?.contains(shard) ?? true {
+                found.append(shard)
                 let copy = try await loop.snapshot(shard).get()
                 try await waitForCommit(of: copy.position, core)
                 // One whose log was dropped meanwhile is of no use.
@@ -514,6 +520,7 @@ public final class NodeRunner: Sendable {
             }
         }
         try backups.unlessPinned { try directory.snapshots.removeOld(keeping: 2) }
+        return found
     }
 
     /// No more is taken from other nodes; what was taken is done and answered, also where it goes

@@ -77,7 +77,11 @@ final class NodeStart: RecoveryHost {
 
     var nowMs: UnixMs { SystemClock.now().wallMs }
 
-    func makeRecovery() -> NodeRecovery {
+    func makeRecovery() -> NodeRecovery { Self.makeRecovery(options, directory, parts, store) }
+
+    static func makeRecovery(
+        _ options: NodeOptions, _ directory: JournalDirectory, _ parts: ReplicaParts?, _ store: StoreURL?
+    ) -> NodeRecovery {
         let cluster = options.cluster
         return NodeRecovery(
             shards: options.shards, cores: options.cores, node: cluster?.own ?? 0,
