@@ -3,7 +3,7 @@
 import shutil
 import subprocess
 from argparse import Namespace
-from collections.abc import Iterator, Sequence
+from collections.abc import Callable, Iterator, Sequence
 from contextlib import contextmanager
 from pathlib import Path
 
@@ -62,7 +62,10 @@ def run(name: str, *words: str, text: str = "") -> str:
 
 
 @contextmanager
-def mariadb(context: Context, options: Namespace) -> Iterator[Target]:
+def database(
+    context: Context, connections: int
+) -> Iterator[tuple[Server, int, Callable[[str], str]]]:
+    """An empty MariaDB: its process, its port, and a way to run SQL."""
     with context.directory() as directory:
         socket, port = Path(directory, "socket"), free_port()
         files = [f"--datadir={directory}/data", f"--user={directory.owner()}"]
@@ -72,20 +75,26 @@ def mariadb(context: Context, options: Namespace) -> Iterator[Target]:
         def sql(text: str) -> str:
             return run("mariadb", "-uroot", f"-S{socket}", "-N", "-B", text=text)
 
-        def read(wallets: Sequence[int]) -> list[int]:
-            rows = dict(line.split() for line in sql("SELECT * FROM bench.wallets").splitlines())
-            return [int(rows[str(number)]) for number in wallets]
-
         words = [program("mariadbd"), "--no-defaults", *files, f"--tmpdir={directory}",
                  "--bind-address=127.0.0.1", f"--port={port}", f"--socket={socket}",
-                 f"--max-connections={options.sql_connections + 10}", "--skip-name-resolve",
+                 f"--max-connections={connections + 10}", "--skip-name-resolve",
                  "--innodb-flush-log-at-trx-commit=1", "--innodb-buffer-pool-size=1G",
                  "--innodb-log-file-size=512M"]
         with Server("mariadbd", words, context.server_core, directory) as server:
             server.wait_until(lambda: "ready for connections" in server.log_path.read_text())
-            sql((PEERS / "transfer.sql").read_text())
-            wallets = numbers(options.wallets)
-            sql(f"USE bench; INSERT INTO wallets SELECT seq, {FUNDS_FEN} "
-                f"FROM seq_{wallets[0]}_to_{wallets[-1]}")
-            yield Target(server, [port], f"CALL transfer({FROM}, {TO}, 1, {REQUEST})", read,
-                         protocol="mariadb")
+            yield server, port, sql
+
+
+@contextmanager
+def mariadb(context: Context, options: Namespace) -> Iterator[Target]:
+    with database(context, options.sql_connections) as (server, port, sql):
+        def read(wallets: Sequence[int]) -> list[int]:
+            rows = dict(line.split() for line in sql("SELECT * FROM bench.wallets").splitlines())
+            return [int(rows[str(number)]) for number in wallets]
+
+        sql((PEERS / "transfer.sql").read_text())
+        wallets = numbers(options.wallets)
+        sql(f"USE bench; INSERT INTO wallets SELECT seq, {FUNDS_FEN} "
+            f"FROM seq_{wallets[0]}_to_{wallets[-1]}")
+        yield Target(server, [port], f"CALL transfer({FROM}, {TO}, 1, {REQUEST})", read,
+                     protocol="mariadb")
