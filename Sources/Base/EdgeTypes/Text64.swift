@@ -97,7 +97,12 @@ extension Text64: Hashable {
 }
 
 extension Text64: CustomStringConvertible, ExpressibleByStringLiteral {
-    public var description: String { String(decoding: bytes, as: UTF8.self) }
+    public var description: String {
+        // SAFETY: the words hold the bytes in order, and `count` is at most their size.
+        withUnsafeBytes(of: words) {
+            String(decoding: UnsafeRawBufferPointer(rebasing: $0[..<Int(count)]), as: UTF8.self)
+        }
+    }
 
     public init(stringLiteral value: StaticString) { self.init(value.description) }
 }

@@ -45,8 +45,9 @@ public final class BatchBooks {
     public private(set) var refunds: [RefundRow] = []
     public private(set) var movements: [StockMovement] = []
     public private(set) var events: [EventRow] = []
-    /// The changes of the projections' tables, in the order of their records.
-    public private(set) var projected: [Projection.Change] = []
+    /// The changes of the projections' tables, in the order in which the tables are declared.
+    public private(set) var projected = Projection.all.flatMap(\.tables).map(TableChanges.init)
+    private let tableNames = Projection.all.flatMap(\.tables).map(\.name)
 
     private var poolIndex: [PoolKey: Int] = [:]
     private var sliceIndex: [SliceKey: Int] = [:]
@@ -74,7 +75,7 @@ public final class BatchBooks {
         refunds.removeAll(keepingCapacity: true)
         movements.removeAll(keepingCapacity: true)
         events.removeAll(keepingCapacity: true)
-        projected.removeAll(keepingCapacity: true)
+        for index in projected.indices { projected[index].removeAll() }
         poolIndex.removeAll(keepingCapacity: true)
         sliceIndex.removeAll(keepingCapacity: true)
         orderIndex.removeAll(keepingCapacity: true)
@@ -128,6 +129,7 @@ public final class BatchBooks {
             try claim(batch.claims[next], batch)
             next += 1
         }
+        for index in projected.indices { projected[index].merge() }
     }
 
     /// What followers of the store are told once the batch is committed.
@@ -247,7 +249,16 @@ public final class BatchBooks {
             slices[try sliceAt(header, key, slice)].row.books.resolve(resolution)
         case .record(let record):
             guard let output = try Projection.output(of: record, header) else { break }
-            projected += output.rows
+            for row in output.rows {
+                // Comparing lengths first spares most comparisons of strings.
+                let length = row.table.utf8.count
+                guard
+                    let index = tableNames.lastIndex(where: {
+                        $0.utf8.count == length && $0 == row.table
+                    })
+                else { preconditionFailure("no projection declares the table \(row.table)") }
+                projected[index].append(key: row.key, row.cells)
+            }
             if let event = EventRow(output, header), extraEvents.admits(event.type) {
                 events.append(event)
             }

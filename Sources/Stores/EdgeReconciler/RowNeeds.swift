@@ -13,7 +13,7 @@ public struct RowNeeds {
 
     init() {}
 
-    mutating func add(_ slice: SliceKey) { slices.append(slice) }
+    mutating func add(_ slice: SliceKey) { if slices.last != slice { slices.append(slice) } }
 
     /// What is left once each is there once.
     public func sorted() -> RowNeeds {
@@ -26,10 +26,8 @@ public struct RowNeeds {
         return needs
     }
 
-    private static func unique<T: Equatable>(_ all: [T], _ before: (T, T) -> Bool) -> [T] {
-        var unique: [T] = []
-        for value in all.sorted(by: before) where unique.last != value { unique.append(value) }
-        return unique
+    private static func unique<T: Hashable>(_ all: [T], _ before: (T, T) -> Bool) -> [T] {
+        Set(all).sorted(by: before)
     }
 }
 
@@ -37,10 +35,18 @@ extension EntryBatch {
     /// Orders that entries change and the batch itself does not make, ascending.
     func neededOrders() -> [OrderID] {
         var needed: [OrderID] = []
+        var made: Set<OrderID> = []
+        var isChecked = [Bool](
+            repeating: false, count: ranges.reduce(0) { max($0, Int($1.shard) + 1) })
+        var checked: [OrderID] = []
         for other in others {
             switch other.entry {
-            // One that is there already breaks the history's rules: it is looked up too.
-            case .orderReserved(let reserved): needed.append(reserved.order)
+            case .orderReserved(let reserved):
+                // A shard that uses its numbers again shows that with its first new order, which
+                // gives a clear error. The table's key rejects any other.
+                made.insert(reserved.order)
+                if !isChecked[Int(other.header.shard)] { checked.append(reserved.order) }
+                isChecked[Int(other.header.shard)] = true
             case .orderPaid(let paid): needed.append(paid.order)
             case .orderExtended(let extended): needed.append(extended.order)
             case .orderCancelled(let order), .orderExpired(let order), .orderWithdrawn(let order):
@@ -55,11 +61,9 @@ extension EntryBatch {
                 break
             }
         }
-        var unique: [OrderID] = []
-        for order in needed.sorted(by: { $0.rawValue < $1.rawValue }) where unique.last != order {
-            unique.append(order)
+        return Set(checked + needed.filter { !made.contains($0) }).sorted {
+            $0.rawValue < $1.rawValue
         }
-        return unique
     }
 
     /// - Parameter isUnknown: whether a pool's name has to be looked up.
@@ -80,7 +84,10 @@ extension EntryBatch {
             switch other.entry {
             case .claim, .retirement, .record: break
             case .orderReserved(let reserved):
-                needs.slices.append(SliceKey(pool: reserved.pool, slice: reserved.slice))
+                let key = SliceKey(pool: reserved.pool, slice: reserved.slice)
+                guard key != last[Int(other.header.shard)] else { break }
+                last[Int(other.header.shard)] = key
+                needs.slices.append(key)
                 if isUnknown(reserved.pool) { needs.names.append(reserved.pool) }
             case .poolCreated(let definition, _):
                 needs.pools.append(PoolKey.of(definition.kind.family, definition.name))

@@ -26,34 +26,38 @@ enum ProjectedTables {
 
     /// Writes what a batch makes of each row, inside the batch's transaction and in key order.
     static func write(_ books: BatchBooks, to engine: any SQLEngine) throws {
-        let changes = books.projected
-        var places: [String: [Int]] = [:]
-        for index in changes.indices { places[changes[index].table, default: []].append(index) }
-        for table in writers {
-            // The sort is stable, so the changes of a row stay in order.
-            let sorted = (places[table.name] ?? [])
-                .sorted { changes[$0].key.lexicographicallyPrecedes(changes[$1].key) }
-            var rows: [Projection.Change] = []
-            for index in sorted {
-                var change = changes[index]
-                if rows.last?.key == change.key, let earlier = rows.removeLast().cells,
-                    table.conflict == .add
-                {
-                    change.cells = Projection.Cell.sum(earlier, change.cells ?? [])
-                }
-                rows.append(change)
-            }
-            for row in rows where row.cells == nil {
+        for (table, changes) in zip(writers, books.projected) {
+            for start in changes.deleted {
                 let condition = table.columns.prefix(table.keyColumns).map { "`\($0)` = ?" }
                 try engine.run(
                     "DELETE FROM `\(table.name)` WHERE \(condition.joined(separator: " AND "))",
-                    row.key.map(SQLValue.init))
+                    (0..<table.keyColumns).map { SQLValue(changes.value(at: start + $0)) })
             }
-            rows.removeAll { $0.cells == nil }
-            if rows.isEmpty { continue }
-            try engine.write(table, rows: rows.count) { place, sink in
-                for cell in rows[place].key { sink.put(cell) }
-                for cell in rows[place].cells ?? [] { sink.put(cell) }
+            if changes.written.isEmpty { continue }
+            try changes.bytes.withUnsafeBytes { bytes in
+                try bytes.withMemoryRebound(to: CChar.self) {
+                    try write(changes, $0, table, engine)
+                }
+            }
+        }
+    }
+
+    private static func write(
+        _ changes: TableChanges, _ bytes: UnsafeBufferPointer<CChar>, _ table: SQLTable,
+        _ engine: any SQLEngine
+    ) throws {
+        let (cells, starts, columns) = (changes.cells, changes.written, table.columns.count)
+        try engine.write(table, rows: starts.count) { row, sink in
+            for index in starts[row]..<(starts[row] + columns) {
+                switch cells[index] {
+                case .null: sink.putNull()
+                case .integer(let value): sink.put(value)
+                case .text(_, 0): sink.put(String())
+                case .text(let start, let count):
+                    sink.put(
+                        stable: UnsafeBufferPointer(
+                            rebasing: bytes[Int(start)..<Int(start + count)]))
+                }
             }
         }
     }
@@ -106,16 +110,6 @@ extension SQLValue {
         case .null: self = .null
         case .integer(let value): self = .integer(value)
         case .text(let text): self = .text(text)
-        }
-    }
-}
-
-extension SQLSink {
-    fileprivate func put(_ cell: Projection.Cell) {
-        switch cell {
-        case .null: putNull()
-        case .integer(let value): put(value)
-        case .text(let text): put(text)
         }
     }
 }

@@ -124,7 +124,9 @@ final class SQLiteEngine: SQLEngine {
         let names = table.columns.map { "`\($0)`" }.joined(separator: ", ")
         let row =
             "(" + Array(repeating: "?", count: table.columns.count).joined(separator: ",") + ")"
-        var sql = "INSERT INTO \(table.name) (\(names)) VALUES "
+        // Without FAIL, SQLite copies each page that a statement changes, to undo that statement
+        // alone. An error rolls the whole transaction back anyway.
+        var sql = "INSERT OR FAIL INTO \(table.name) (\(names)) VALUES "
         sql += Array(repeating: row, count: rows).joined(separator: ",")
         guard table.conflict != .refuse else { return sql }
         let keys = table.columns[..<table.keyColumns].map { "`\($0)`" }.joined(separator: ", ")

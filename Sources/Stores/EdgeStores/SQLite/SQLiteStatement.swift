@@ -12,6 +12,9 @@ final class SQLiteStatement: SQLSink, SQLRow {
     private let connection: OpaquePointer
     /// The parameter that is put next, from 1.
     private var next: Int32 = 1
+    /// Holds the texts of the parameters while the statement runs; SQLite would allocate for each.
+    private let texts: UnsafeMutableRawBufferPointer
+    private var textBytes = 0
 
     init(_ connection: OpaquePointer, _ sql: String) throws(StoreError) {
         var made: OpaquePointer?
@@ -22,9 +25,13 @@ final class SQLiteStatement: SQLSink, SQLRow {
         }
         statement = made
         self.connection = connection
+        texts = .allocate(byteCount: 48 * Int(sqlite3_bind_parameter_count(made)), alignment: 1)
     }
 
-    deinit { sqlite3_finalize(statement) }
+    deinit {
+        sqlite3_finalize(statement)
+        texts.deallocate()
+    }
 
     // MARK: Parameters
 
@@ -51,8 +58,9 @@ final class SQLiteStatement: SQLSink, SQLRow {
     }
 
     func put(_ text: Text64) {
-        let bytes = text.bytes
-        bytes.withUnsafeBytes { putCopied($0) }
+        withUnsafeBytes(of: text.words) {
+            putCopied(UnsafeRawBufferPointer(rebasing: $0[..<Int(text.count)]))
+        }
     }
 
     @inline(__always)
@@ -74,6 +82,14 @@ final class SQLiteStatement: SQLSink, SQLRow {
     }
 
     private func putCopied(_ bytes: UnsafeRawBufferPointer) {
+        if bytes.count > 0, bytes.count <= texts.count - textBytes {
+            // SAFETY: this range is not written again before `reset`.
+            let copy = UnsafeMutableRawBufferPointer(
+                rebasing: texts[textBytes..<(textBytes + bytes.count)])
+            copy.copyMemory(from: bytes)
+            textBytes += bytes.count
+            return put(stable: UnsafeBufferPointer(copy.bindMemory(to: CChar.self)))
+        }
         // SAFETY: −1 is SQLITE_TRANSIENT: SQLite copies the bytes before it returns.
         let transient = unsafeBitCast(-1, to: sqlite3_destructor_type.self)
         if bytes.count > 0 {
@@ -108,7 +124,7 @@ final class SQLiteStatement: SQLSink, SQLRow {
 
     func reset() {
         sqlite3_reset(statement)
-        next = 1
+        (next, textBytes) = (1, 0)
     }
 
     private func failure(_ code: Int32) -> StoreError {
