@@ -21,7 +21,9 @@ extension JournalDirectory {
     public func removeSegments(
         coveredBy covered: ShardSequences, cursors: [JournalCursor] = [], sealedBeforeMs: UnixMs,
         nowMs: UnixMs = .max,
-        mayGo: (ShardID, _ epoch: UInt32, _ sequence: UInt64) throws(JournalError) -> Bool = { _, _, _ in false }
+        mayGo: (ShardID, _ epoch: UInt32, _ sequence: UInt64) throws(JournalError) -> Bool = {
+            _, _, _ in false
+        }
     ) throws(JournalError) -> Int {
         maintenance.lock()
         defer { maintenance.unlock() }
@@ -59,7 +61,9 @@ extension JournalDirectory {
         let catalog = try SegmentCatalog(journal)
         for name in catalog.lanes.compactMap(\.names.first) {
             guard let seal = try SealIndex.read(name, in: journal) else { continue }
-            if try wasSealed(name, seal, beforeMs: sealedBeforeMs, nowMs: nowMs, catalog) { return true }
+            if try wasSealed(name, seal, beforeMs: sealedBeforeMs, nowMs: nowMs, catalog) {
+                return true
+            }
         }
         return false
     }

@@ -89,7 +89,7 @@ public final class SnapshotStore: Sendable {
         static func < (a: Name, b: Name) -> Bool {
             // A replica's log may begin anew at a later epoch, with fewer entries.
             (a.shard, a.epoch, a.sequence, a.isCopy ? 0 : 1)
- < (b.shard, b.epoch, b.sequence, b.isCopy ? 0 : 1)
+                < (b.shard, b.epoch, b.sequence, b.isCopy ? 0 : 1)
         }
     }
 
@@ -240,9 +240,12 @@ public final class SnapshotStore: Sendable {
     /// file loses nothing. A quiet shard gets no second snapshot, so its newest one is copied.
     ///
     /// - Returns: false if no sound snapshot holds the entry.
-    public func holdTwice(_ shard: ShardID, epoch: UInt32, sequence: UInt64) throws(JournalError) -> Bool {
+    public func holdTwice(_ shard: ShardID, epoch: UInt32, sequence: UInt64) throws(JournalError)
+        -> Bool
+    {
         let prefix = "\(shard)-"
-        let all = try directory.list().filter { $0.hasPrefix(prefix) }.compactMap(Name.init).sorted()
+        let all = try directory.list().filter { $0.hasPrefix(prefix) }.compactMap(Name.init)
+            .sorted()
         let holding = all.filter { ($0.epoch, $0.sequence) >= (epoch, sequence) }
         guard var name = holding.last else { return false }
         if holding.count == 1 {

@@ -11,7 +11,8 @@ extension JournalDirectory {
     ///   - unreadable: shards that have left this node, and whose log here cannot be replayed.
     /// - Returns: the shards that keep such a file until they get a new snapshot, in order.
     package func removeExpired(
-        sealedBeforeMs: UnixMs, nowMs: UnixMs, stored: WatermarkTable?, unreadable: Set<ShardID> = []
+        sealedBeforeMs: UnixMs, nowMs: UnixMs, stored: WatermarkTable?,
+        unreadable: Set<ShardID> = []
     ) throws(JournalError) -> [ShardID] {
         var covered = try snapshots.coveredSequences(keeping: 2)
         if let stored {

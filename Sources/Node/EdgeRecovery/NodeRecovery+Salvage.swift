@@ -21,7 +21,9 @@ extension NodeRecovery {
     ///
     /// - Returns: those of the shards whose log cannot be replayed.
     /// - Complexity: reads the journal files that hold entries of these shards.
-    package func saveFormerCopies(of shards: [ShardID], in directory: JournalDirectory) throws -> [ShardID] {
+    package func saveFormerCopies(of shards: [ShardID], in directory: JournalDirectory) throws
+        -> [ShardID]
+    {
         var covered = try loadSnapshots(of: shards, directory)
         let wanted = Set(shards)
         for shard in held.indices.map({ ShardID($0) }) where !wanted.contains(shard) {

@@ -125,7 +125,8 @@ public final class NodeRecovery {
         .damaged(JournalDamage("the journal", 0, .contradiction(failure)))
     }
 
-    func loadSnapshots(of wanted: [ShardID], _ directory: JournalDirectory) throws -> ShardSequences {
+    func loadSnapshots(of wanted: [ShardID], _ directory: JournalDirectory) throws -> ShardSequences
+    {
         var covered = ShardSequences()
         for shard in wanted {
             guard Int(shard) < shards else { throw RecoveryFailure(description: tooManyShards) }

@@ -157,12 +157,14 @@ extension SimulatedNode {
             let marks = [store.marks[shard], store.oldestBackup(of: shard) ?? stored[shard]]
             for mark in marks where mark.sequence < stored[shard].sequence { stored[shard] = mark }
         }
-        let unsaved = try directory.removeExpired(sealedBeforeMs: beforeMs, nowMs: now.wallMs, stored: stored)
+        let unsaved = try directory.removeExpired(
+            sealedBeforeMs: beforeMs, nowMs: now.wallMs, stored: stored)
         for shard in unsaved { snapshotted[shard] = 0 }
-        let former = unsaved.filter { core(of: $0).node.sequence(of: $0) == 0 }
+        let former = unsaved.filter { cores[Int($0) % cores.count].node.sequence(of: $0) == 0 }
         guard !former.isEmpty, replicas != nil else { return }
         let unreadable = try makeRecovery().saveFormerCopies(of: former, in: directory)
         _ = try directory.removeExpired(
-            sealedBeforeMs: beforeMs, nowMs: now.wallMs, stored: stored, unreadable: Set(unreadable))
+            sealedBeforeMs: beforeMs, nowMs: now.wallMs, stored: stored, unreadable: Set(unreadable)
+        )
     }
 }

@@ -29,7 +29,8 @@ package final class LogWatch {
     }
 
     package func witness() -> StoreWitness {
-        StoreWitness(inspect: { self.inspect($0) }, fence: { !self.hasSuccessor($0) && self.fence([$0]) })
+        StoreWitness(
+            inspect: { self.inspect($0) }, fence: { !self.hasSuccessor($0) && self.fence([$0]) })
     }
 
     func inspect(_ found: WatermarkTable) {

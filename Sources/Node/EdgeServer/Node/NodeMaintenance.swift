@@ -105,16 +105,21 @@ struct NodeMaintenance: Sendable {
         let held = Set(try await runner.saveSnapshots(of: Set(unsaved)))
         let former = Array(unsaved.filter { !held.contains($0) }.prefix(Self.formerCopiesAtOnce))
         _ = try await unlessBackingUp {
-            guard !former.isEmpty, runner.replicas != nil else { return try Self.removeExpired(runner) }
+            guard !former.isEmpty, runner.replicas != nil else {
+                return try Self.removeExpired(runner)
+            }
             let recovery = NodeStart.makeRecovery(
-                runner.options, runner.directory, runner.replicas, try NodeRunner.storeURL(runner.options))
+                runner.options, runner.directory, runner.replicas,
+                try NodeRunner.storeURL(runner.options))
             let unreadable = try recovery.saveFormerCopies(of: former, in: runner.directory)
             return try Self.removeExpired(runner, unreadable: Set(unreadable))
         }
     }
 
     /// Runs blocking work on the data directory, unless a backup is copying it.
-    private func unlessBackingUp(_ work: @escaping @Sendable () throws -> [ShardID]) async throws -> [ShardID] {
+    private func unlessBackingUp(_ work: @escaping @Sendable () throws -> [ShardID]) async throws
+        -> [ShardID]
+    {
         let runner = runner
         return try await BackgroundThread.run {
             var shards: [ShardID] = []
@@ -123,7 +128,9 @@ struct NodeMaintenance: Sendable {
         }
     }
 
-    private static func removeExpired(_ runner: NodeRunner, unreadable: Set<ShardID> = []) throws -> [ShardID] {
+    private static func removeExpired(_ runner: NodeRunner, unreadable: Set<ShardID> = []) throws
+        -> [ShardID]
+    {
         let retentionMs = runner.options.retentionMs
         guard let nowMs = runner.shared.time.forgettingTimeMs(retentionMs: retentionMs),
             // An idle node has no reason to ask the store.

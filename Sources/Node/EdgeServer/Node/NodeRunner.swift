@@ -494,7 +494,8 @@ public final class NodeRunner: Sendable {
         var found: [ShardID] = []
         for (core, loop) in loops.enumerated() {
             let saved = chosen == nil ? snapshotted.all : ShardSequences()
-            for shard in try await loop.shards(above: saved).get() where chosen?.contains(shard) ?? true {
+            for shard in try await loop.shards(above: saved).get()
+            where chosen?.contains(shard) ?? true {
                 found.append(shard)
                 let copy = try await loop.snapshot(shard).get()
                 try await waitForCommit(of: copy.position, core)

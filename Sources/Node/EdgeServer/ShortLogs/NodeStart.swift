@@ -80,7 +80,8 @@ final class NodeStart: RecoveryHost {
     func makeRecovery() -> NodeRecovery { Self.makeRecovery(options, directory, parts, store) }
 
     static func makeRecovery(
-        _ options: NodeOptions, _ directory: JournalDirectory, _ parts: ReplicaParts?, _ store: StoreURL?
+        _ options: NodeOptions, _ directory: JournalDirectory, _ parts: ReplicaParts?,
+        _ store: StoreURL?
     ) -> NodeRecovery {
         let cluster = options.cluster
         return NodeRecovery(
