@@ -61,6 +61,7 @@ struct SchemaTests {
         let projected = [
             "timers", "rooms", "room_events", "room_messages", "inbox_messages", "follows",
             "wallets", "postings", "holds", "gifts", "provider_payments", "wallet_transit",
+            "purchases",
         ]
         for view in views + ["refunds", "stock_movements", "events"] + projected {
             try tamper(path, "DROP VIEW v1_\(view)")

@@ -16,11 +16,13 @@ public struct Clearance: Sendable {
         case repeatedPayment(OrderID, payee: WalletName?)
     }
 
-    public enum Verdict: Sendable {
+    public enum Verdict: Equatable, Sendable {
         case secured
         case insufficient
         /// No money of a wallet is involved.
         case unneeded
+        /// For `archivedPayment`: only a store that has this sequence knows whether it is a retry.
+        case stored(through: UInt64)
     }
 
     public var shard: ShardID
@@ -49,6 +51,18 @@ public struct ClearedRequest: Sendable {
     public init(_ clearance: Clearance, _ verdict: Clearance.Verdict) {
         self.clearance = clearance
         self.verdict = verdict
+    }
+}
+
+/// The wallets' query about orders of their shard. The pools pass it back with only those orders
+/// that are archived, and whose `sequence` the store has.
+public struct ArchiveCheck: Sendable {
+    public var shard: ShardID
+    public var orders: [(order: OrderID, sequence: UInt64)]
+
+    public init(shard: ShardID, orders: [(order: OrderID, sequence: UInt64)]) {
+        self.shard = shard
+        self.orders = orders
     }
 }
 

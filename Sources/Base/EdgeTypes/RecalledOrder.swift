@@ -3,7 +3,7 @@
 ///
 /// It goes with the request to the order's owner, which believes it where nothing has happened to
 /// the order since `asOf`.
-public struct RecalledOrder: BitwiseCopyable, Hashable, Sendable {
+public struct RecalledOrder: Hashable, Sendable {
     /// Whether the request's own id, a payment's or a refund's, was met before, and how that ended.
     public enum Known: BitwiseCopyable, Hashable, Sendable {
         case new
@@ -28,10 +28,13 @@ public struct RecalledOrder: BitwiseCopyable, Hashable, Sendable {
     public var known: Known
     /// The shard's entries up to this one are in it.
     public var asOf: UInt64
+    /// Nil unless the store's table `purchases` has the order.
+    public var purchase: StoredPurchase?
 
     public init(
         place: ArchivedSlice, user: UserID, quantity: UInt32, priceFen: Fen, state: UInt8,
-        paidFen: Fen, refundedFen: Fen, restocked: UInt32, known: Known, asOf: UInt64
+        paidFen: Fen, refundedFen: Fen, restocked: UInt32, known: Known, asOf: UInt64,
+        purchase: StoredPurchase? = nil
     ) {
         self.place = place
         self.user = user
@@ -43,5 +46,32 @@ public struct RecalledOrder: BitwiseCopyable, Hashable, Sendable {
         self.restocked = restocked
         self.known = known
         self.asOf = asOf
+        self.purchase = purchase
+    }
+}
+
+/// The wallets between which an archived order was paid. It needs `ProtocolVersion.lifecycle`.
+public struct StoredPurchase: Hashable, Sendable {
+    public var buyer: WalletName
+    public var payee: WalletName
+
+    public init(buyer: WalletName, payee: WalletName) {
+        self.buyer = buyer
+        self.payee = payee
+    }
+
+    /// The error message for another payment that has the id of a purchase.
+    public static func mismatch(payee: WalletName) -> String {
+        "this payment id has paid the order from the buyer's wallet into "
+            + "\(payee.description.debugDescription); another payment needs another id"
+    }
+}
+
+extension Payload {
+    /// The store's record of an archived order, if the payload carries one.
+    public var recalledOrder: RecalledOrder? {
+        if case .recalled(_, let order) = self { return order }
+        if case .namedRefund(let refund) = self { return refund.recalled }
+        return nil
     }
 }

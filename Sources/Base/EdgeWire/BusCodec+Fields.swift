@@ -91,6 +91,9 @@ extension BusCodec {
         }
     }
 
+    /// Begins a recalled order's purchase. No tag of `RecalledOrder.Known`, which follows, has it.
+    private static let purchaseTag: UInt8 = 0x80
+
     private static func write(_ order: RecalledOrder, to sink: inout some JournalFieldSink) {
         JournalCodec.write(order.place, to: &sink)
         sink.integer(order.user)
@@ -101,6 +104,11 @@ extension BusCodec {
         sink.integer(order.refundedFen)
         sink.integer(order.restocked)
         sink.integer(order.asOf)
+        if let purchase = order.purchase {
+            sink.integer(purchaseTag)
+            sink.wallet(purchase.buyer)
+            sink.wallet(purchase.payee)
+        }
         switch order.known {
         case .new: sink.integer(UInt8(0))
         case .bought: sink.integer(UInt8(1))
@@ -118,7 +126,13 @@ extension BusCodec {
             quantity: reader.integer(), priceFen: reader.integer(), state: reader.integer(),
             paidFen: reader.integer(), refundedFen: reader.integer(),
             restocked: reader.integer(), known: .new, asOf: reader.integer())
-        switch reader.integer(UInt8.self) {
+        var tag = reader.integer(UInt8.self)
+        if tag == purchaseTag {
+            guard let buyer = reader.wallet(), let payee = reader.wallet() else { return nil }
+            order.purchase = StoredPurchase(buyer: buyer, payee: payee)
+            tag = reader.integer()
+        }
+        switch tag {
         case 0: break
         case 1: order.known = .bought
         case 2: order.known = .refused

@@ -1,4 +1,5 @@
 import EdgeCluster
+import EdgeLedger
 import EdgeMachine
 import EdgeMemory
 import EdgeTypes
@@ -77,7 +78,18 @@ extension PoolMachine {
                 request: request, payload: .walletPayment(payment, to: payee))
         }
         if books[local].place(of: request.order) == .archived {
-            return log.clearances.append(clearance(.archivedPayment(request.order, payee: payee)))
+            guard let resumed, resumed.ticket == request.ticket,
+                case .stored(let sequence) = resumed.verdict
+            else {
+                let need = Clearance.Need.archivedPayment(request.order, payee: payee)
+                return log.clearances.append(clearance(need))
+            }
+            let last = max(sequence, books[local].touchedAt(order: request.order))
+            var question = ArchivedOrders(
+                request, text: payment, last: EntryID.of(shard: request.order.shard, sequence: last)
+            )
+            question.payee = payee
+            return effects.passToShell(request.ticket, question.value)
         }
         guard let buyer = books[local].userName(of: request.order) else {
             return fail(request, .noOrder, &log, into: &effects)
@@ -129,6 +141,12 @@ extension PoolMachine {
             subject: Self.subject(refund.order, refund.request, isRefund: true),
             need: .refund(refund.order, refund.amountFen), request: request, payload: payload)
         return isCleared(clearance, &log, into: &effects)
+    }
+
+    /// True if an order of this core is archived, and the store has its shard up to `sequence`.
+    package func isArchived(_ order: OrderID, stored sequence: UInt64) -> Bool {
+        let local = placement.localIndex(of: order.shard)
+        return books[local].place(of: order) == .archived && archive.isStored(local, upTo: sequence)
     }
 
     /// Tells the wallets of an order's entry that has been applied.

@@ -8,6 +8,8 @@ struct Charges {
     /// The charges on this shard's wallets that are not decided yet, oldest first.
     var asks: ArraySlice<Charge> = []
     var purchases = NamedTable<Purchase>()
+    /// A store that has this sequence has all purchases that have left memory; 0 if none has.
+    var forgottenThrough: UInt64 = 0
 
     var count: Int { driven.count + asks.count + purchases.count }
 

@@ -6,6 +6,7 @@ extension WalletMachine {
     public mutating func serve(_ call: any Sendable, _ step: inout ShardStep) {
         if let cleared = call as? ClearedRequest { return finish(cleared, &step) }
         guard let clearance = call as? Clearance else {
+            if let check = call as? ArchiveCheck { return storePurchases(check, &step) }
             if let notice = call as? LossNotice { return take(notice, &step) }
             preconditionFailure("another domain's call")
         }
@@ -20,16 +21,19 @@ extension WalletMachine {
     {
         switch clearance.need {
         case .archivedPayment(let order, let payee):
-            let isRetry = try isPurchase(clearance.subject, order, payee)
+            if charges.purchase(of: order) == nil, charges.forgottenThrough > 0 {
+                return step.resume(clearance, .stored(through: charges.forgottenThrough))
+            }
+            let isRetry = try isPurchase(clearance, payee)
             let reply = Reply(
                 ticket: clearance.request.ticket, shape: .outcome,
                 outcome: isRetry ? .repeat : .returned)
             return step.reply(whenDelivered: reply)
-        case .repeatedPayment(let order, let payee):
-            _ = try isPurchase(clearance.subject, order, payee)
+        case .repeatedPayment(_, let payee):
+            _ = try isPurchase(clearance, payee)
         case .rain, .payment, .refund: break
         }
-        guard let wanted = charge(for: clearance, step) else {
+        guard let wanted = try charge(for: clearance, step) else {
             return step.resume(clearance, .unneeded)
         }
         guard step.mayWait else {
@@ -56,22 +60,21 @@ extension WalletMachine {
     ///
     /// - Throws: if it has, but not into `payee`.
     private func isPurchase(
-        _ subject: UInt64, _ order: OrderID, _ payee: WalletName?
+        _ clearance: Clearance, _ payee: WalletName?
     ) throws(WalletError) -> Bool {
-        guard let purchase = charges.purchase(of: order), purchase.subject == subject else {
+        guard let purchase = try purchase(for: clearance), purchase.subject == clearance.subject
+        else {
             return false
         }
         guard purchase.payee == payee else {
-            throw WalletError(
-                .mismatch,
-                "this payment id has paid the order from the buyer's wallet into "
-                    + "\(purchase.payee.quoted); another payment needs another id")
+            throw WalletError(.mismatch, StoredPurchase.mismatch(payee: purchase.payee))
         }
         return true
     }
 
     /// Nil if the request moves no money in wallets.
-    private func charge(for clearance: Clearance, _ step: ShardStep) -> Charge? {
+    private func charge(for clearance: Clearance, _ step: ShardStep) throws(WalletError) -> Charge?
+    {
         func make(_ kind: Charge.Kind, _ from: WalletName, _ to: WalletName, _ fen: Fen) -> Charge?
         {
             let hold = Hold(
@@ -86,8 +89,8 @@ extension WalletMachine {
         case .rain(let name, let funder, let fen):
             make(.rain, funder, WalletName(escrowOf: name), fen)
         case .payment(_, let buyer, let payee, let fen): make(.payment, buyer, payee, fen)
-        case .refund(let order, let fen):
-            charges.purchase(of: order).flatMap { make(.refund, $0.payee, $0.buyer, fen) }
+        case .refund(_, let fen):
+            try purchase(for: clearance).flatMap { make(.refund, $0.payee, $0.buyer, fen) }
         case .archivedPayment, .repeatedPayment: nil
         }
     }

@@ -113,8 +113,10 @@ extension WalletMachine {
 
     // MARK: Snapshots
 
-    /// True if the state needs `SnapshotVersion.repairs`.
-    var hasLossSection: Bool { loss.version != 0 || !accounts.transit.receipts.isEmpty }
+    /// True if the state needs `SnapshotVersion.repairs` or a later format.
+    var hasLossSection: Bool {
+        loss.version != 0 || !accounts.transit.receipts.isEmpty || charges.forgottenThrough > 0
+    }
 
     /// The end of the shard's section; empty unless `hasLossSection`.
     var lossSection: any SnapshotSection {
@@ -123,12 +125,15 @@ extension WalletMachine {
             loss.write(to: &fields)
             accounts.transit.receipts.write(to: &fields)
         }
+        if charges.forgottenThrough > 0 { fields.put(Int64(charges.forgottenThrough)) }
         return ByteSection(bytes: fields.bytes)
     }
 
     mutating func loadLossSection(_ reader: inout FieldReader) -> Bool {
         guard reader.hasMore else { return true }
         loss = LossState(reading: &reader)
-        return accounts.transit.receipts.load(&reader)
+        guard accounts.transit.receipts.load(&reader) else { return false }
+        if reader.hasMore { charges.forgottenThrough = UInt64(reader.integer()) }
+        return reader.isIntact
     }
 }

@@ -36,6 +36,8 @@ public struct WalletMachine: ShardStateMachine, ~Copyable {
     /// The charges that have been answered, and the escrows that may owe their funder something.
     var dueCharges: [(subject: UInt64, isSecured: Bool)] = []
     var dueEscrows: [WalletName] = []
+    var purchaseScan = TableScan()
+    var nextPurchasesMs: Int64 = 0
     private var nextFlushMs: Int64 = 0
     private var nextForgettingMs = UnixMs.max
 
@@ -51,11 +53,13 @@ public struct WalletMachine: ShardStateMachine, ~Copyable {
         status.bytes = requests.count * RequestLog.bytesPerRequest
         status.isSuspended = loss.isSuspended
         if hasLossSection { status.snapshotVersion = SnapshotVersion.repairs }
+        if charges.forgottenThrough > 0 { status.snapshotVersion = SnapshotVersion.lifecycle }
         guard isPrimary else { return status }
         let hasAsks = !charges.asks.isEmpty && !loss.isSuspended
         let hasWork = hasAsks || !dueCharges.isEmpty || !dueEscrows.isEmpty
         let flushMs = accounts.transit.count > 0 ? nextFlushMs : Int64.max
-        let cleaningMs = min(forgetting.retryMs, holdScan.dueMs, paymentScan.dueMs)
+        let cleaningMs = min(
+            forgetting.retryMs, holdScan.dueMs, min(paymentScan.dueMs, purchasesDueMs))
         status.wakeup = (
             min(holdTimes.nextDeadlineMs, forgetting.wakeupMs(dueMs: forgettingDueMs)),
             hasWork ? 0 : min(flushMs, parked.deadlineMs, cleaningMs)
@@ -120,6 +124,7 @@ public struct WalletMachine: ShardStateMachine, ~Copyable {
         continueCharges(&step)
         returnEscrows(&step)
         expireHolds(&step)
+        scanPurchases(&step)
         for slot in holdScan.take(from: holds, step) { pullHoldBack(slot, &step) }
         for slot in paymentScan.take(from: payments.rows, step) { watchPayment(slot, step) }
         if forgetting.begin(dueMs: forgettingDueMs, retentionMs: settings.retentionMs, step) {
@@ -223,6 +228,7 @@ public struct WalletMachine: ShardStateMachine, ~Copyable {
         case .chargeBegun, .chargeAsked, .chargeDecided, .chargeAnswered, .chargeAbandoned,
             .chargeEnded:
             return Charge(record).map { apply(type, $0, &step) } ?? false
+        case .purchasesWritten, .purchasesForgotten: return applyPurchases(type, record, step)
         case .escrowReturned: return EscrowReturn(record).map { apply($0) } ?? false
         }
         return true

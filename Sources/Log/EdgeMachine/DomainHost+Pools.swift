@@ -70,5 +70,22 @@ extension DomainHost {
         }
     }
 
+    /// Replies to the machines' `ArchiveCheck`s.
+    ///
+    /// - Parameter passes: true if the order is archived, and the store has the sequence.
+    public mutating func serveChecks(
+        _ log: inout ShardLog, into effects: inout EffectBuffer, passes: (OrderID, UInt64) -> Bool
+    ) {
+        while var check = step.checks.popLast(), let place = moneyPlace {
+            check.orders.removeAll { !passes($0.order, $0.sequence) }
+            guard !check.orders.isEmpty, log.isLocal(check.shard), log.isLeased(check.shard) else {
+                continue
+            }
+            let call = LocalCall(shard: check.shard, domain: domains[place].id, body: check)
+            serve(call, &log, into: &effects)
+        }
+    }
+
+    public var hasChecks: Bool { !step.checks.isEmpty }
     public var hasClearedRequests: Bool { !step.cleared.isEmpty }
 }

@@ -47,6 +47,7 @@ public struct ShardStep: Sendable {
     var messages: [(shard: ShardID, record: DomainRecord)] = []
     var signals: [TimedSignal] = []
     var cleared: [ClearedRequest] = []
+    var checks: [ArchiveCheck] = []
 
     // Not tuples, which arrays copy and destroy through the runtime.
     struct Answer {
@@ -102,6 +103,9 @@ public struct ShardStep: Sendable {
     public mutating func resume(_ clearance: Clearance, _ verdict: Clearance.Verdict) {
         cleared.append(ClearedRequest(clearance, verdict))
     }
+
+    /// Has the pools check orders. If any pass, the machine is served them before the step ends.
+    public mutating func check(_ orders: ArchiveCheck) { checks.append(orders) }
 
     public mutating func fail(_ ticket: Ticket, _ code: ErrorCode, _ text: String) {
         replies.append(Answer(ticket: ticket, error: code, body: .text(text)))

@@ -95,6 +95,9 @@ public struct EdgeNode: ~Copyable {
         while true {
             pools.tick(&log, into: &effects)
             if domains.isInUse || !log.notices.isEmpty { domains.tick(&log, into: &effects) }
+            if log.hasWallets, domains.hasChecks {
+                domains.serveChecks(&log, into: &effects) { pools.isArchived($0, stored: $1) }
+            }
             guard domains.hasClearedRequests else { break }
             exchange(into: &effects)
         }

@@ -4,6 +4,7 @@ import EdgeMemory
 public import EdgeReconciler
 public import EdgeTypes
 import EdgeWire
+import Wallets
 
 /// A store as the reconciler sees it: transactions, watermarks, and the ways in which a database
 /// fails its client.
@@ -130,6 +131,8 @@ public final class StoreModel: LedgerStore {
             order.due = refusedPayments(of: record).filter {
                 question.operation == .orderInfo ? $0.dueFen > 0 : $0.payment == named
             }
+            order.purchase = projected.rows(PurchaseQuery.query(question.order)).first
+                .flatMap(PurchaseQuery.purchase)
             return [order]
         }
     }

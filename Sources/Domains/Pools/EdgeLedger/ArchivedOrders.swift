@@ -52,6 +52,8 @@ public struct ArchivedOrders: Hashable, Sendable {
     public var text: Text64
     /// `orderRefund`: the payment that it names, if any.
     public var payment: Text64?
+    /// `orderPay` from the buyer's wallet: the wallet that is paid.
+    public var payee: WalletName?
     public var last: Int64
 
     public init(
@@ -85,6 +87,7 @@ public struct ArchivedOrders: Hashable, Sendable {
             .text(text.description), .integer(last),
         ]
         if let payment { items.append(.text(payment.description)) }
+        if let payee { items.append(.text(payee.description)) }
         return .array(items)
     }
 
@@ -114,6 +117,10 @@ public struct ArchivedOrders: Hashable, Sendable {
         }
         self.init(request, sku: sku, slice: slice, text: text, userText: user.text, last: last)
         guard items.count == 13 else { return }
+        if operation == .orderPay, case .text(let name) = items[12], let payee = WalletName(name) {
+            self.payee = payee
+            return
+        }
         guard case .text(let named) = items[12], let payment = Text64(named.utf8) else {
             return nil
         }
@@ -185,6 +192,17 @@ public struct ArchivedOrders: Hashable, Sendable {
                     refundedFen: record.refundedFen, restocked: record.restocked, due: order.due))
         case .orderExtend:
             return body(reply, OrderAnswers.extension(record.state.word, record.expiresMs))
+        case .orderPay where payee != nil:
+            // An archived order cannot be bought, so no money moves.
+            let purchase = order.known == .bought ? order.purchase : nil
+            if let paid = purchase?.payee, paid != payee {
+                return error(reply, .mismatch, StoredPurchase.mismatch(payee: paid))
+            }
+            let outcome: Outcome = purchase == nil ? .returned : .repeat
+            return .reply(
+                Reply(
+                    ticket: reply.ticket, shape: .outcome, outcome: outcome,
+                    waitsForJournal: false), nil)
         case .orderCancel:
             // It holds nothing that a cancellation could give back.
             let outcome: Outcome =
@@ -208,7 +226,7 @@ public struct ArchivedOrders: Hashable, Sendable {
                 quantity: record.quantity, priceFen: record.priceFen,
                 state: record.state.rawValue, paidFen: record.paidFen,
                 refundedFen: record.refundedFen, restocked: record.restocked, known: order.known,
-                asOf: asOf)
+                asOf: asOf, purchase: order.purchase)
             guard let payment, payment != record.payment else {
                 return .decide(request, .recalled(text, recalled))
             }
@@ -238,6 +256,7 @@ public struct StoredOrder: Hashable, Sendable {
     public var known: RecalledOrder.Known
     /// For `orderInfo`, the payments whose refund is due. For a refund, the one that it names.
     public var due: [DuePayment] = []
+    public var purchase: StoredPurchase?
 
     public init(record: OrderRecord, sku: Text64, known: RecalledOrder.Known = .new) {
         self.record = record

@@ -65,7 +65,7 @@ struct Charge: NamedRow {
             books.change(hold.to, balance: -hold.fen, held: 0)
             books.pay(hold.fen, from: hold.to, to: hold.from, .rainCancelled)
         case (.chargeEnded, _):
-            end.enter(in: &books, as: kind == .refund ? .refund : .order, memo: order.text)
+            end.enter(in: &books, as: kind == .refund ? .refund : .order, memo: order.textBytes)
         default: break
         }
     }
@@ -88,7 +88,7 @@ extension Charge: RecordBody {
     }
 }
 
-/// An order that was paid from a wallet. It is kept until all of it is refunded.
+/// An order that was paid from a wallet. It is in memory until it is refunded in full, or archived.
 struct Purchase: NamedRow {
     /// The order's id.
     var name: Int64
@@ -97,6 +97,26 @@ struct Purchase: NamedRow {
     var buyer: WalletName
     var payee: WalletName
     var refundableFen: Fen
+    /// The sequence of the record that wrote it to the store, or 0. Snapshots leave it out, and the
+    /// purchase is then written again.
+    var writtenAt: UInt64 = 0
+
+    var order: OrderID { OrderID(rawValue: UInt64(bitPattern: name)) }
+}
+
+/// The purchases of one record.
+struct PurchaseList {
+    var items: [Purchase] = []
+}
+
+extension PurchaseList: RecordBody {
+    init(reading reader: inout FieldReader) {
+        while reader.hasMore { items.append(Purchase(reading: &reader)) }
+    }
+
+    func write(to fields: inout FieldWriter) {
+        for item in items { item.write(to: &fields) }
+    }
 }
 
 extension Purchase: RecordBody {
@@ -116,7 +136,7 @@ extension Purchase: RecordBody {
 }
 
 extension OrderID {
-    fileprivate var text: [UInt8] {
+    var textBytes: [UInt8] {
         var bytes = [UInt8](repeating: 0, count: Self.textBytes)
         bytes.withUnsafeMutableBytes { write(into: $0) }
         return bytes

@@ -42,6 +42,10 @@ enum WalletRecordType: UInt8 {
     case corrected
     /// An open `HoldRow` that ends earlier, because the shard's time was set back.
     case holdShortened = 32
+    /// A `PurchaseList` for the store. It needs `ProtocolVersion.lifecycle`, as do those below.
+    case purchasesWritten = 48
+    /// The last sequence that wrote one of them, and the orders whose purchases leave memory.
+    case purchasesForgotten
 
     static let domain = DomainID(rawValue: 6)
 

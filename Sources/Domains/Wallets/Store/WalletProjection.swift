@@ -31,6 +31,7 @@ extension Projection {
             Table(
                 "wallet_transit", schema: 12,
                 [("shard", .integer), ("fen", .integer), ("checksum", .integer)], isAdditive: true),
+            purchases,
         ],
         project: { record, header in
             var rows = WalletRows(header)
@@ -43,6 +44,9 @@ extension Projection {
             ("wallet", .wallet), ("transfer", .id), ("peer", .wallet), ("fen", .integer),
             ("kind", .id), ("memo", .text), ("posted_at", .integer),
         ])
+
+    static let purchases = Table(
+        "purchases", schema: 15, [("order_id", .id), ("buyer", .wallet), ("payee", .wallet)])
 
     static let providerPayments = Table(
         "provider_payments", schema: 12, keyColumns: 2,
@@ -91,8 +95,9 @@ private struct WalletRows: Books {
             case .chargeDecided, .chargeAnswered, .chargeAbandoned, .chargeEnded:
                 Charge(record).map { add($0, step: type) }
             case .escrowReturned: EscrowReturn(record)?.enter(in: &self)
+            case .purchasesWritten: PurchaseList(record).map { add($0) }
             case .flushed, .requestsForgotten, .holdForgotten, .giftSet, .paymentForgotten,
-                .lossChanged, .chargeBegun, .chargeAsked:
+                .lossChanged, .chargeBegun, .chargeAsked, .purchasesForgotten:
                 ()
             }
         return added != nil
@@ -167,6 +172,13 @@ private struct WalletRows: Books {
             end == nil ? .null : .integer(header.timeMs),
         ]
         output.rows.append(("holds", [.text(hold.id(on: header.shard).description)], cells))
+    }
+
+    private mutating func add(_ list: PurchaseList) {
+        for purchase in list.items {
+            let cells = [purchase.buyer, purchase.payee].map { Cell.text($0.description) }
+            output.rows.append(("purchases", [Cell(utf8: purchase.order.textBytes)], cells))
+        }
     }
 
     private mutating func add(_ paid: PaidGift) {

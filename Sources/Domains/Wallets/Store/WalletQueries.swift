@@ -1,4 +1,5 @@
 import EdgeMachine
+import EdgeMemory
 import EdgeTypes
 
 /// `WALLET.HISTORY`: its query of the store, and its reply.
@@ -59,5 +60,21 @@ public enum PaymentQuery {
     public static func mismatch(_ payment: Text64) -> String {
         "payment \(payment.description.debugDescription) was reported before with another wallet, "
             + "order or amount"
+    }
+}
+
+/// Looks up the purchase of an archived order.
+public enum PurchaseQuery {
+    public static func query(_ order: OrderID) -> RowQuery {
+        RowQuery(
+            Projection.purchases, where: [("order_id", .equal, .init(utf8: order.textBytes))],
+            order: "order_id", isDescending: false, limit: 1)
+    }
+
+    /// Nil if the row is malformed.
+    public static func purchase(_ row: [Projection.Cell]) -> StoredPurchase? {
+        guard let buyer = WalletName(row[1].text ?? ""), let payee = WalletName(row[2].text ?? "")
+        else { return nil }
+        return StoredPurchase(buyer: buyer, payee: payee)
     }
 }

@@ -3,6 +3,7 @@ public import EdgeMachine
 import EdgeMemory
 import EdgeReconciler
 public import EdgeTypes
+import Wallets
 
 /// Questions about the past, answered from the store. Lags behind the nodes by the reconcilers'
 /// lag. Used from one thread at a time; see `HistoryPool`.
@@ -328,6 +329,15 @@ public final class StoreHistory {
             // Naming the payment that bought the order is the same as naming none.
             let named = question.payment == record.payment ? nil : question.payment
             found[0].known = try known(question, id, settling: named)
+            found[0].purchase = try run {
+                let rows = try ProjectedTables.read(
+                    PurchaseQuery.query(question.order), from: engine)
+                guard let row = rows.first else { return nil }
+                guard let purchase = PurchaseQuery.purchase(row) else {
+                    throw StoreError.badRow("the purchase of \(question.order.text)")
+                }
+                return purchase
+            }
             let payments = DuePayments(engine, question.order)
             if question.operation == .orderInfo { found[0].due = try run { try payments.open() } }
             if let named, let due = try run({ try payments.find(named) }) { found[0].due = [due] }
