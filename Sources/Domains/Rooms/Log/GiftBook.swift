@@ -10,61 +10,27 @@ struct RoomGifts: NamedRow {
     static let eventMs: Int64 = 250
     /// How many merged gifts an event names.
     static let named = 20
-    static let topLimit = 100
-    /// Users who begin to give after this many others are not ranked.
-    static let giverLimit = 1_000_000
-
-    struct Giver: NamedRow {
-        let name: RoomUser
-        var fen: Fen
-
-        var encodedBytes: Int { name.encodedBytes + 8 }
-
-        func write(to fields: inout FieldWriter) {
-            fields.put(name)
-            fields.put(fen)
-        }
-
-        /// Equal amounts are ordered by user, so that every replica has the same order.
-        func outranks(_ other: Giver) -> Bool {
-            fen != other.fen ? fen > other.fen : name < other.name
-        }
-    }
 
     let name: RoomID
     private(set) var lastEventMs: UnixMs = 0
     private(set) var waiting: [GiftNote] = []
     private var waitingBytes = 0
-    private var givers = NamedTable<Giver>()
-    /// The most generous first. Totals only grow, so it is exact.
-    private(set) var top: [Giver] = []
+    var board = Leaderboard()
 
     init(_ name: RoomID) { self.name = name }
 
     mutating func add(_ note: GiftNote, isRanked: Bool) {
         waiting.append(note)
         waitingBytes += note.encodedBytes
-        let known = givers.find(note.user).map { givers[$0].fen }
-        guard isRanked, known != nil || givers.count < Self.giverLimit else { return }
-        rank(Giver(name: note.user, fen: Self.sum(known ?? 0, note.fen)))
+        if isRanked { board.add(note.fen, from: note.user) }
     }
-
-    private mutating func rank(_ giver: Giver) {
-        givers.put(giver)
-        if top.count == Self.topLimit, let last = top.last, last.outranks(giver) { return }
-        top.removeAll { $0.name == giver.name }
-        top.insert(giver, at: top.firstIndex(where: giver.outranks) ?? top.count)
-        if top.count > Self.topLimit { top.removeLast() }
-    }
-
-    mutating func resetLeaderboard() { (givers, top) = (NamedTable(), []) }
 
     mutating func didShow(atMs timeMs: UnixMs) {
         (waiting, waitingBytes, lastEventMs) = ([], 0, timeMs)
     }
 
     /// The same money can be given again and again, so a sum stops at its limit.
-    private static func sum(_ left: Fen, _ right: Fen) -> Fen {
+    static func sum(_ left: Fen, _ right: Fen) -> Fen {
         left + min(right, (1 << 62) - left)
     }
 
@@ -108,15 +74,14 @@ struct RoomGifts: NamedRow {
 
     // MARK: Snapshots
 
-    var encodedBytes: Int { name.encodedBytes + 24 + waitingBytes + givers.bytes }
+    var encodedBytes: Int { name.encodedBytes + 16 + waitingBytes + board.encodedBytes }
 
     func write(to fields: inout FieldWriter) {
         fields.put(name)
         fields.put(lastEventMs)
         fields.put(Int64(waiting.count))
         for note in waiting { note.write(to: &fields) }
-        fields.put(Int64(givers.count))
-        for slot in givers.slots { givers[slot].write(to: &fields) }
+        board.write(to: &fields)
     }
 
     init?(reading reader: inout FieldReader) {
@@ -127,18 +92,21 @@ struct RoomGifts: NamedRow {
             guard let note = GiftNote(reading: &reader) else { return nil }
             add(note, isRanked: false)
         }
-        for _ in 0..<reader.integer() {
-            guard let user = reader.user() else { return nil }
-            rank(Giver(name: user, fen: reader.integer()))
-        }
+        guard let board = Leaderboard(reading: &reader) else { return nil }
+        self.board = board
     }
 }
 
 /// The gifts of one shard's rooms.
 struct GiftBook: ~Copyable {
+    /// How long a closed broadcast keeps every total, for the gifts that are still in transit.
+    static let trimAfterMs: Int64 = 60_000
+
     var rooms = NamedTable<RoomGifts>()
     /// Only on the primary: when each room's next event is due.
     private(set) var due = TimingWheel()
+    /// Likewise: when a leaderboard is trimmed, by the monotonic clock.
+    private(set) var trimming = TimingWheel()
 
     mutating func add(_ note: GiftNote, isRanked: Bool, _ step: ShardStep) {
         let slot = rooms.find(note.room) ?? rooms.put(RoomGifts(note.room))
@@ -157,6 +125,7 @@ struct GiftBook: ~Copyable {
 
     mutating func roleChanged(isPrimary: Bool, _ step: ShardStep) {
         due = TimingWheel()
+        if !isPrimary { trimming = TimingWheel() }
         for slot in rooms.slots where isPrimary { watch(slot, step) }
     }
 
@@ -172,14 +141,32 @@ struct GiftBook: ~Copyable {
         guard rooms.count > 0, let slot = rooms.find(record.room) else { return }
         switch record.change {
         case .giftsShown: rooms.update(slot) { $0.didShow(atMs: timeMs) }
-        case .opened: rooms.update(slot) { $0.resetLeaderboard() }
-        default: if isRemoved, rooms[slot].waiting.isEmpty { rooms.remove(slot) }
+        case .opened: rooms.update(slot) { $0.board = Leaderboard() }
+        default:
+            guard isRemoved, rooms[slot].waiting.isEmpty else { return }
+            trimming.remove(UInt32(slot))
+            rooms.remove(slot)
         }
+    }
+
+    /// Packs the leaderboard of a room that is not live, or schedules its trimming.
+    mutating func settle(_ room: RoomID, _ step: ShardStep) {
+        guard let slot = rooms.find(room) else { return }
+        rooms.update(slot) { $0.board.packIfShort() }
+        guard step.isPrimary, rooms[slot].board.hasTail else { return }
+        trimming.remove(UInt32(slot))
+        if trimming.isEmpty { trimming.start(atMs: step.monotonicMs) }
+        trimming.insert(UInt32(slot), deadlineMs: step.monotonicMs + Self.trimAfterMs)
+    }
+
+    /// A room whose leaderboard is due to be trimmed, unless it is live again.
+    mutating func nextToTrim(monotonicMs: Int64) -> RoomID? {
+        trimming.popExpired(nowMs: monotonicMs).map { rooms[Int($0)].name }
     }
 
     /// The reply to `GIFT.TOP`.
     func top(of room: RoomID, count: Int) -> Value {
-        let top = rooms.find(room).map { rooms[$0].top.prefix(count) } ?? []
+        let top = rooms.find(room).map { rooms[$0].board.top.prefix(count) } ?? []
         return .array(top.map { .array([.text($0.name.description), .integer($0.fen)]) })
     }
 }

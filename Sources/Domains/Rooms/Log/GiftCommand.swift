@@ -22,7 +22,7 @@ public enum GiftCommand: UInt8, CaseIterable, Sendable {
                     [
                         room,
                         .init(
-                            "count", .number(1...UInt64(RoomGifts.topLimit)), .option, value: "n",
+                            "count", .number(1...UInt64(Leaderboard.topLimit)), .option, value: "n",
                             default: "10", help: "How many users to list."),
                     ], role: .app, reply: .value("top"), route: .get("/v1/rooms/{room}/top"),
                     help: "Lists who has given the most in a room's latest broadcast.",

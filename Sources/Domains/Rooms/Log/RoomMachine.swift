@@ -31,7 +31,9 @@ public struct RoomMachine: ShardStateMachine, ~Copyable {
         var status = MachineStatus(
             items: rooms.count, timeMs: gifts.due.nextDeadlineMs,
             monotonicMs: shortening.isEmpty
-                ? min(idleness.nextDeadlineMs, chatRetryMs, scan.dueMs) : 0)
+                ? min(
+                    idleness.nextDeadlineMs, chatRetryMs,
+                    min(scan.dueMs, gifts.trimming.nextDeadlineMs)) : 0)
         status.bytes = rooms.bytes + list.rows.bytes + gifts.rooms.bytes
         return status
     }
@@ -166,6 +168,19 @@ public struct RoomMachine: ShardStateMachine, ~Copyable {
         }
     }
 
+    /// Trims one leaderboard a tick, because each may free a million rows.
+    private mutating func trimLeaderboard(_ step: inout ShardStep) {
+        guard let room = gifts.nextToTrim(monotonicMs: step.monotonicMs), !isLive(room) else {
+            return
+        }
+        guard step.spoken >= ProtocolVersion.lifecycle else { return gifts.settle(room, step) }
+        commit(RoomRecordType.leaderboardTrimmed.rawValue, &step) { $0.put(room) }
+    }
+
+    private func isLive(_ room: RoomID) -> Bool {
+        rooms.find(room).map { rooms[$0].isLive } ?? false
+    }
+
     public mutating func timeWasSetBack(_ step: inout ShardStep) {
         gifts.roleChanged(isPrimary: true, step)
         scan.start()
@@ -198,6 +213,7 @@ public struct RoomMachine: ShardStateMachine, ~Copyable {
         shortenSanctions(&step)
         forgetRequests(&step)
         showGifts(&step)
+        trimLeaderboard(&step)
         if step.monotonicMs >= chatRetryMs { writeChat(&step) }
         for _ in 0..<Self.idlingsPerTick {
             guard let slot = idleness.popExpired(nowMs: step.monotonicMs).map(Int.init) else {
@@ -234,6 +250,9 @@ public struct RoomMachine: ShardStateMachine, ~Copyable {
         }
         list.version = Hash64.keyed(step.sequence, salt: UInt64(clamping: step.timeMs))
         for slot in rooms.slots { touch(slot, step) }
+        for room in gifts.rooms.slots.map({ gifts.rooms[$0].name }) where !isLive(room) {
+            gifts.settle(room, step)
+        }
     }
 
     // MARK: Records
@@ -244,6 +263,9 @@ public struct RoomMachine: ShardStateMachine, ~Copyable {
         case .changed: return RoomRecord(record).map { apply($0, &step) } ?? false
         case .chat: break
         case .requestsForgotten: requests.forgetOld(step)
+        case .leaderboardTrimmed:
+            guard let room = reader.room(), reader.isComplete else { return false }
+            if let slot = gifts.rooms.find(room) { gifts.rooms.update(slot) { $0.board.trim() } }
         case .renewed:
             let salt = reader.bits()
             guard reader.isComplete else { return false }
@@ -305,6 +327,8 @@ public struct RoomMachine: ShardStateMachine, ~Copyable {
         case .closed(let broadcast):
             step.send(RoomRecordType.unlisted.make { $0.put(record.room) }, to: LiveList.shard)
             tellHost(.closed, record.room, broadcast.host, &step)
+            gifts.settle(record.room, step)
+        case .giftsShown where !rooms[slot].isLive: gifts.settle(record.room, step)
         case .idled:
             guard !rooms[slot].isKept else { return true }
             rooms.remove(slot)

@@ -18,6 +18,8 @@ enum RoomRecordType: UInt8 {
     case gifts
     /// Empty: the request ids that are past their time are forgotten. It needs `ProtocolVersion.clocks`.
     case requestsForgotten
+    /// A room whose leaderboard keeps only its top. It needs `ProtocolVersion.lifecycle`.
+    case leaderboardTrimmed = 20
 
     static let domain = GiftNote.domain
 

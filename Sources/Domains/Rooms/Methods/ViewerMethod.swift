@@ -139,7 +139,7 @@ public enum ViewerMethod: Int, CaseIterable, Sendable {
         case .giftTop:
             MethodSpec(
                 "gift.top",
-                [Field("count", .count(1...UInt64(RoomGifts.topLimit), default: 10)), room],
+                [Field("count", .count(1...UInt64(Leaderboard.topLimit), default: 10)), room],
                 isReadOnly: true, help: "Lists the users who have given the most in a room.",
                 replyHelp: #"`{"top":[[user, fen],…]}`, the most generous first."#)
         case .rainSend:
