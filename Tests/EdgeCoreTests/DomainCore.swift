@@ -23,9 +23,13 @@ final class DomainCore {
     var isStorageFull = false
     private var sent: UInt32 = 0
 
-    init(shards: Int = 1, domains: [Domain]? = nil) {
+    init(
+        shards: Int = 1, domains: [Domain]? = nil,
+        configure: (inout NodeConfiguration) -> Void = { _ in }
+    ) {
         var configuration = NodeConfiguration(shards: shards)
         configuration.domains = domains ?? configuration.domains
+        configure(&configuration)
         self.configuration = configuration
         node = EdgeNode(configuration)
     }

@@ -17,7 +17,7 @@ public struct InboxMachine: ShardStateMachine {
 
     let hasStore: Bool
     var inboxes = NamedTable<Inbox>()
-    private var blocks = NamedTable<BlockList>()
+    var blocks = NamedTable<BlockList>()
     private var requests = RecentRequests()
     var followers = NamedTable<Followers>()
     var notices = NamedTable<LiveNotice>()
@@ -52,7 +52,7 @@ public struct InboxMachine: ShardStateMachine {
     // MARK: Calls
 
     public mutating func execute(_ command: Command, _ step: inout ShardStep) {
-        preconditionFailure("inboxes are reached through the rooms")
+        surveyOrErase(command, isErasing: InboxCommand(rawValue: command.verb) == .erase, &step)
     }
 
     public mutating func serve(_ call: any Sendable, _ step: inout ShardStep) {
@@ -257,6 +257,9 @@ public struct InboxMachine: ShardStateMachine {
                 Self.remove(from: slot, of: &inboxes) { !life.isAlive($0) }
             }
             if type == .swept { requests.forgetOld(step) }
+        case .userErased:
+            guard let erasure = Erasure(record) else { return false }
+            apply(erasure, &step)
         case .followed: return Relation(record).map { applyFollow($0, &step) } ?? false
         case .registered, .confirmed: return applyRegistration(type, record, &step)
         case .roomOpened, .roomClosed, .noticeBegun, .noticeEnded:
@@ -301,7 +304,7 @@ public struct InboxMachine: ShardStateMachine {
         }
     }
 
-    private static func remove(
+    static func remove(
         from slot: Int, of inboxes: inout NamedTable<Inbox>, where isRemoved: (Inbox.Entry) -> Bool
     ) {
         guard inboxes[slot].entries.contains(where: isRemoved) else { return }
@@ -333,10 +336,11 @@ public struct InboxMachine: ShardStateMachine {
 }
 
 extension Domain {
-    /// It has no commands of its own: those of users (`RoomCommand`) reach it as `LocalCall`s.
+    /// Its own commands are internal. Those of users (`RoomCommand`) reach it as `LocalCall`s.
     public static func inboxes(hasStore: Bool) -> Domain {
         Domain(
-            id: InboxDomain.id, name: "inboxes", help: "", commands: [],
+            id: InboxDomain.id, name: "inboxes", help: "",
+            commands: InboxCommand.allCases.map(\.spec),
             itemLimit: InboxLimits.itemsPerCore, byteLimit: InboxLimits.bytesPerCore
         ) { InboxMachine(hasStore: hasStore) }
     }

@@ -28,6 +28,8 @@ enum InboxRecord: UInt8 {
     case swept
     /// The same, but nothing leaves because of its age. It needs `ProtocolVersion.clocks`.
     case noticesSwept
+    /// An `Erasure`.
+    case userErased = 20
 
     /// A record for another shard.
     func make(_ write: (inout FieldWriter) -> Void) -> DomainRecord {

@@ -12,11 +12,14 @@ public enum WalletCommand: UInt8, CaseIterable, Sendable {
     case paymentTake
     /// See `RepairCall`.
     case suspend, resume, cut, repair
+    /// See `Erasure`.
+    case survey, erase
 
     private typealias Argument = CommandSpec.Argument
 
     public var spec: CommandSpec {
         var spec = declaration
+        if self == .survey || self == .erase { return spec }
         let isAboutLoss = [.suspend, .resume, .cut, .repair].contains(self)
         spec.protocolVersion = isAboutLoss ? ProtocolVersion.repairs : ProtocolVersion.wallets
         spec.isInternal = self == .giftPay || self == .paymentTake || isAboutLoss
@@ -25,7 +28,7 @@ public enum WalletCommand: UInt8, CaseIterable, Sendable {
             case .history: .walletHistory
             case .giftSend: .giftSend
             case .transfer, .hold, .capture, .void, .info, .giftSet, .giftList, .giftPay,
-                .paymentTake, .suspend, .resume, .cut, .repair:
+                .paymentTake, .suspend, .resume, .cut, .repair, .survey, .erase:
                 nil
             }
         switch self {
@@ -41,7 +44,7 @@ public enum WalletCommand: UInt8, CaseIterable, Sendable {
             }
         case .giftSet, .giftList, .giftSend: spec.locate = { _, _ in Gift.catalogueShard }
         case .paymentTake: spec.locate = { given, shards in given.paymentName.shard(of: shards) }
-        case .suspend, .resume, .cut, .repair:
+        case .suspend, .resume, .cut, .repair, .survey, .erase:
             spec.locate = { given, shards in ShardID(Int(given.number("shard") ?? 0) % shards) }
         }
         return spec
@@ -136,6 +139,8 @@ public enum WalletCommand: UInt8, CaseIterable, Sendable {
                     + "(negative if the wallet paid), `kind`, `memo`, `at`.")
         case .giftSet, .giftList, .giftSend, .giftPay: giftDeclaration
         case .suspend: Self.aboutLoss("wallet.suspend", [Self.number("end"), Self.number("since")])
+        case .survey: Erasure.surveySpec("wallet.survey")
+        case .erase: Erasure.eraseSpec("wallet.erase")
         case .resume: Self.aboutLoss("wallet.resume", [])
         // It commits only a flush that was due anyway, and must leave no machine on an unused shard.
         case .cut: Self.aboutLoss("wallet.cut", [], effect: .read)

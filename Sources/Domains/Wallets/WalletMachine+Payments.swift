@@ -45,7 +45,7 @@ extension WalletMachine {
                 whenDelivered: Reply(ticket: command.ticket, shape: .body), body: .array(values))
         }
         if let known = payments.rows.find(payment.name).map({ payments.rows[$0] }) {
-            guard known.purpose == payment.purpose, known.fen == payment.fen else {
+            guard known.purpose.mayStand(for: payment.purpose), known.fen == payment.fen else {
                 throw WalletError(.mismatch, PaymentQuery.mismatch(payment.name.payment))
             }
             return reply(.text("repeat"))

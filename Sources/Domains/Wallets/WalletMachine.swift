@@ -91,6 +91,8 @@ public struct WalletMachine: ShardStateMachine, ~Copyable {
             case .resume: resume(command, &step)
             case .cut: cut(command, &step)
             case .repair: try repair(command, &step)
+            case .survey: surveyOrErase(command, isErasing: false, &step)
+            case .erase: surveyOrErase(command, isErasing: true, &step)
             case .history, .giftSend, nil: throw ArgumentError("a listener must run this command")
             }
         } catch let error as WalletError {
@@ -210,6 +212,9 @@ public struct WalletMachine: ShardStateMachine, ~Copyable {
         case .corrected:
             guard let correction = Correction(record) else { return false }
             apply(correction, step)
+        case .userErased:
+            guard let erasure = Erasure(record) else { return false }
+            apply(erasure)
         case .flushed: accounts.transit.flush(&step)
         case .parcels:
             guard let parcels = Parcels(record) else { return false }

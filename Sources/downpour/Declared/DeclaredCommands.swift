@@ -28,7 +28,7 @@ enum DeclaredCommands {
             ("events", EventCommand.help),
         ]
         + Domain.all().compactMap { domain in
-            domain.commands.first.map { ($0.spec.group, domain.help) }
+            domain.commands.first { !$0.spec.isInternal }.map { ($0.spec.group, domain.help) }
         }
 
     static var subcommands: [any ParsableCommand.Type] {

@@ -39,6 +39,15 @@ struct EventRing: Sendable {
         trim(toBytes: RoomLimits.historyBytes, nowMs: nowMs)
     }
 
+    /// Replaces the events for which `change` returns new data.
+    mutating func rewrite(_ change: ([UInt8]) -> [UInt8]?) {
+        for index in first..<entries.count {
+            guard let data = change(entries[index].data) else { continue }
+            bytes += data.count - entries[index].data.count
+            entries[index].data = data
+        }
+    }
+
     mutating func trim(toBytes limit: Int, nowMs: Int64) {
         while count > 0 {
             let isOld =

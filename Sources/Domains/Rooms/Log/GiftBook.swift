@@ -25,6 +25,14 @@ struct RoomGifts: NamedRow {
         if isRanked { board.add(note.fen, from: note.user) }
     }
 
+    mutating func rename(_ user: RoomUser, to pseudonym: RoomUser) {
+        board.rename(user, to: pseudonym)
+        for index in waiting.indices where waiting[index].user == user {
+            waiting[index].user = pseudonym
+            waitingBytes += pseudonym.encodedBytes - user.encodedBytes
+        }
+    }
+
     mutating func didShow(atMs timeMs: UnixMs) {
         (waiting, waitingBytes, lastEventMs) = ([], 0, timeMs)
     }

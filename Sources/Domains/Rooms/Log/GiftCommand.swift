@@ -3,11 +3,13 @@ import EdgeTypes
 import EdgeWire
 import RoomTypes
 
-/// The commands about gifts that a room's shard runs. A case's place is its number on the bus.
+/// The commands that a room's shard runs. A case's place is its number on the bus.
 public enum GiftCommand: UInt8, CaseIterable, Sendable {
     case top
     /// The first step of `GIFT.SEND`.
     case host
+    /// See `Erasure`.
+    case survey, erase
 
     /// The command as a listener submits it.
     public var declared: DeclaredCommand { Domain.rooms.commands[Int(rawValue)] }
@@ -16,6 +18,8 @@ public enum GiftCommand: UInt8, CaseIterable, Sendable {
         let room = CommandSpec.Argument("room", .id, help: "The room's id.")
         var spec =
             switch self {
+            case .survey: Erasure.surveySpec("room.survey")
+            case .erase: Erasure.eraseSpec("room.erase")
             case .top:
                 CommandSpec(
                     "gift.top",
@@ -36,6 +40,7 @@ public enum GiftCommand: UInt8, CaseIterable, Sendable {
                         "`[host, opened-ms]`; null if the room is not live. `-NOPERM` if the "
                         + "viewer is banned.")
             }
+        if self == .survey || self == .erase { return spec }
         spec.protocolVersion = ProtocolVersion.wallets
         spec.isInternal = self == .host
         spec.locate = { given, shards in RoomID(given.name("room").bytes)?.shard(of: shards) ?? 0 }

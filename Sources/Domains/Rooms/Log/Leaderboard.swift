@@ -51,6 +51,13 @@ struct Leaderboard: Sendable {
         rank(Giver(name: user, fen: RoomGifts.sum(known ?? 0, fen)))
     }
 
+    /// O(givers) if the user is one, because the name decides between equal totals.
+    mutating func rename(_ user: RoomUser, to pseudonym: RoomUser) {
+        guard givers.find(user) != nil || top.contains(where: { $0.name == user }) else { return }
+        self = Leaderboard(all.map { $0.name == user ? Giver(name: pseudonym, fen: $0.fen) : $0 })
+        packIfShort()
+    }
+
     /// Keeps only the top, in as few bytes as a snapshot takes.
     mutating func trim() {
         let top = top

@@ -10,10 +10,10 @@ import RoomTypes
 public struct RoomMachine: ShardStateMachine, ~Copyable {
     private static let idlingsPerTick = 64
 
-    private var rooms = NamedTable<RoomState>()
+    var rooms = NamedTable<RoomState>()
     private var requests = RecentRequests()
     private var list = LiveList()
-    private var gifts = GiftBook()
+    var gifts = GiftBook()
     // Only on the primary.
     /// When each room counts as idle, by the monotonic clock.
     private var idleness = TimingWheel()
@@ -42,14 +42,19 @@ public struct RoomMachine: ShardStateMachine, ~Copyable {
 
     public mutating func execute(_ command: Command, _ step: inout ShardStep) {
         let given = command.arguments
-        guard let name = RoomID(given.name("room").bytes) else {
-            preconditionFailure("the core has checked the id")
+        var name: RoomID {
+            guard let name = RoomID(given.name("room").bytes) else {
+                preconditionFailure("the core has checked the id")
+            }
+            return name
         }
         switch GiftCommand(rawValue: command.verb) {
         case .top:
             let top = gifts.top(of: name, count: Int(given.number("count") ?? 10))
             step.reply(command.ticket, top)
         case .host: findHost(command, name, &step)
+        case .survey: surveyOrErase(command, isErasing: false, &step)
+        case .erase: surveyOrErase(command, isErasing: true, &step)
         case nil: preconditionFailure("the core has checked the verb")
         }
     }
@@ -266,6 +271,9 @@ public struct RoomMachine: ShardStateMachine, ~Copyable {
         case .leaderboardTrimmed:
             guard let room = reader.room(), reader.isComplete else { return false }
             if let slot = gifts.rooms.find(room) { gifts.rooms.update(slot) { $0.board.trim() } }
+        case .userErased:
+            guard let erasure = Erasure(record) else { return false }
+            apply(erasure)
         case .renewed:
             let salt = reader.bits()
             guard reader.isComplete else { return false }

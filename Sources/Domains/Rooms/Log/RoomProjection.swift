@@ -40,7 +40,8 @@ extension Projection {
             guard let chat = ChatRecord(record) else { return nil }
             let cells = [Cell(utf8: chat.user.bytes), Cell(utf8: chat.text), .integer(chat.atMs)]
             return Output([("room_messages", [.text(chat.room.name), .text(chat.id)], cells)])
-        case .renewed, .listed, .unlisted, .gifts, .requestsForgotten, .leaderboardTrimmed:
+        case .renewed, .listed, .unlisted, .gifts, .requestsForgotten, .leaderboardTrimmed,
+            .userErased:
             return Output()
         case nil: return nil
         }

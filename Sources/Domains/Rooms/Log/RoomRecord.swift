@@ -20,6 +20,8 @@ enum RoomRecordType: UInt8 {
     case requestsForgotten
     /// A room whose leaderboard keeps only its top. It needs `ProtocolVersion.lifecycle`.
     case leaderboardTrimmed = 20
+    /// An `Erasure`.
+    case userErased
 
     static let domain = GiftNote.domain
 

@@ -67,6 +67,16 @@ struct RoomState: NamedRow {
         }
     }
 
+    /// Takes an erased user out of the events, and out of a broadcast that has ended.
+    mutating func rename(_ names: Pseudonyms) {
+        events.rewrite(names.event)
+        guard !isLive, var past = broadcast,
+            let host = names.user(past.host.bytes).flatMap({ RoomUser($0) })
+        else { return }
+        (past.host, past.title, past.cover) = (host, "", "")
+        broadcast = past
+    }
+
     // MARK: Snapshots
 
     var encodedBytes: Int {

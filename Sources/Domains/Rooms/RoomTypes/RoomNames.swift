@@ -42,6 +42,11 @@ public struct RoomUser: Hashable, Comparable, Sendable, CustomStringConvertible,
         key = bytes.withUnsafeBytes { Hash64.bytes($0, salt: 0x7573_6572) }
     }
 
+    public init(name: UserName) {
+        guard let user = RoomUser(name.idBytes) else { preconditionFailure("a name is a valid id") }
+        self = user
+    }
+
     public var description: String { String(decoding: bytes, as: UTF8.self) }
     @inlinable public var tableHash: UInt32 { UInt32(truncatingIfNeeded: key) }
     @inlinable public var encodedBytes: Int { 2 + bytes.count }

@@ -37,7 +37,8 @@ struct RecordCredits: Books {
                 Charge(record).map { add($0, step: type) }
             case .escrowReturned: EscrowReturn(record)?.enter(in: &self)
             case .held, .requestsForgotten, .holdForgotten, .giftSet, .paymentForgotten,
-                .chargeBegun, .chargeAsked, .holdShortened:
+                .chargeBegun, .chargeAsked, .holdShortened, .purchasesWritten, .purchasesForgotten,
+                .userErased:
                 ()
             }
         if added == nil { return nil }

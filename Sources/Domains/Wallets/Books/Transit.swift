@@ -23,6 +23,13 @@ struct Transit: Sendable {
     /// item in 4 ms the time grows to 100 ms, and with more than two a millisecond to 250 ms.
     var gatherMs: Int64 { Int64(max(1, min(4 * (count - 1), 100), min(count / 2, 250))) }
 
+    /// True if money is on its way to a matching wallet.
+    func pays(_ matches: (WalletName) -> Bool) -> Bool {
+        parcels.contains {
+            if case .payout(_, let user, _) = $0 { matches(user) } else { matches($0.addressee) }
+        }
+    }
+
     mutating func add(_ parcel: Parcel) { parcels.append(parcel) }
     mutating func add(_ gift: GiftNote) { gifts.append(gift) }
 

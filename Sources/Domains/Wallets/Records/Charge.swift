@@ -65,7 +65,7 @@ struct Charge: NamedRow {
             books.change(hold.to, balance: -hold.fen, held: 0)
             books.pay(hold.fen, from: hold.to, to: hold.from, .rainCancelled)
         case (.chargeEnded, _):
-            end.enter(in: &books, as: kind == .refund ? .refund : .order, memo: order.textBytes)
+            end.enter(in: &books, as: kind == .refund ? .refund : .order, memo: order.idBytes)
         default: break
         }
     }
@@ -136,7 +136,7 @@ extension Purchase: RecordBody {
 }
 
 extension OrderID {
-    var textBytes: [UInt8] {
+    var idBytes: [UInt8] {
         var bytes = [UInt8](repeating: 0, count: Self.textBytes)
         bytes.withUnsafeMutableBytes { write(into: $0) }
         return bytes

@@ -18,6 +18,14 @@ struct ProviderPayment: NamedRow {
         case topUp(WalletName)
         /// The order's id. Such a payment moves no money in wallets.
         case order(Text64)
+
+        /// True if a payment for `other` may be a retry of one that was recorded with this.
+        func mayStand(for other: Purpose) -> Bool {
+            guard case (.topUp(let recorded), .topUp(let given)) = (self, other) else {
+                return self == other
+            }
+            return recorded.mayStand(for: given)
+        }
     }
 
     var name: Name

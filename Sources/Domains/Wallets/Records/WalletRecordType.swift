@@ -46,6 +46,8 @@ enum WalletRecordType: UInt8 {
     case purchasesWritten = 48
     /// The last sequence that wrote one of them, and the orders whose purchases leave memory.
     case purchasesForgotten
+    /// An `Erasure`.
+    case userErased
 
     static let domain = DomainID(rawValue: 6)
 

@@ -97,7 +97,7 @@ private struct WalletRows: Books {
             case .escrowReturned: EscrowReturn(record)?.enter(in: &self)
             case .purchasesWritten: PurchaseList(record).map { add($0) }
             case .flushed, .requestsForgotten, .holdForgotten, .giftSet, .paymentForgotten,
-                .lossChanged, .chargeBegun, .chargeAsked, .purchasesForgotten:
+                .lossChanged, .chargeBegun, .chargeAsked, .purchasesForgotten, .userErased:
                 ()
             }
         return added != nil
@@ -177,7 +177,7 @@ private struct WalletRows: Books {
     private mutating func add(_ list: PurchaseList) {
         for purchase in list.items {
             let cells = [purchase.buyer, purchase.payee].map { Cell.text($0.description) }
-            output.rows.append(("purchases", [Cell(utf8: purchase.order.textBytes)], cells))
+            output.rows.append(("purchases", [Cell(utf8: purchase.order.idBytes)], cells))
         }
     }
 

@@ -53,8 +53,9 @@ public enum PaymentQuery {
     public static func matches(
         _ row: [Projection.Cell], wallet: WalletName?, order: String?, fen: Fen
     ) -> Bool {
-        row[2] == wallet.map { .text($0.description) } ?? .null && row[3].text == order
-            && row[4].number == fen
+        let stored = row[2].text.flatMap { WalletName($0) }
+        let isSame = wallet.map { stored?.mayStand(for: $0) == true } ?? (row[2] == .null)
+        return isSame && row[3].text == order && row[4].number == fen
     }
 
     public static func mismatch(_ payment: Text64) -> String {
@@ -67,7 +68,7 @@ public enum PaymentQuery {
 public enum PurchaseQuery {
     public static func query(_ order: OrderID) -> RowQuery {
         RowQuery(
-            Projection.purchases, where: [("order_id", .equal, .init(utf8: order.textBytes))],
+            Projection.purchases, where: [("order_id", .equal, .init(utf8: order.idBytes))],
             order: "order_id", isDescending: false, limit: 1)
     }
 

@@ -34,7 +34,7 @@ final class WalletWorkload: DomainWorkload {
     var redPacketRates = UserBuckets(RainSend.rate, users: 16)
     private var serial = 0
     /// The requests without a final reply, and the steps that clients have scheduled.
-    private var pending = 0
+    var pending = 0
     /// The replies to the audit's last round of `WALLET.INFO`.
     private var memory: [(wallet: String, info: Value)] = []
     private var auditDeadlineMs: UnixMs?
@@ -47,6 +47,7 @@ final class WalletWorkload: DomainWorkload {
             createSKUs()
         }
         for _ in 0..<Self.clients { later(ms: 500 + driver.below(500), act) }
+        if driver.world.scenario.isArchiving { later(ms: 1_000, leave) }
     }
 
     var isFinished: Bool { pending == 0 }
@@ -94,7 +95,7 @@ final class WalletWorkload: DomainWorkload {
         }
     }
 
-    private func finishStep() {
+    func finishStep() {
         pending -= 1
         if pending == 0 { driver.world.rooms?.report.isFinished = true }
     }
