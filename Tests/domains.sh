@@ -63,7 +63,7 @@ select_domain() {
             domain_units=(EdgeServerTests EdgeWireTests)
             domain_files=(
                 'http*' 'resp*' proxies_tls 'settings*' logs operators misbehaving_clients secrets
-                socket_paths 'token*' deadlines
+                socket_paths 'token*' deadlines limits secrets_reload
             )
             ;;
         admin)

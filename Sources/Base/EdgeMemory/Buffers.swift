@@ -27,6 +27,8 @@ public struct RequestBatch: ~Copyable {
     public var laneEnd: UInt64 = 0
     /// Whether the journal has no room for new grants (pays, expiries and transfers still fit).
     public var storageIsFull = false
+    /// True if `storageIsFull` is set because of the node's memory, while the disk has room.
+    public var lacksOnlyMemory = false
     /// Whether all that a step asked to be durable (`EffectBuffer.asksForDurability`) is.
     public var isCaughtUp = true
 

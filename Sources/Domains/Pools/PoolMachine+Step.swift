@@ -87,7 +87,7 @@ extension PoolMachine {
         // Requests from the wait queues may have made reservations.
         if holdsChanged { deadlineMs = earliestDeadlineMs(log) }
         effects.nextDeadlineMs = min(effects.nextDeadlineMs, deadlineMs)
-        if archive.dueNs != .max { tendArchive(isFull: log.isStorageFull, &log, into: &effects) }
+        if archive.dueNs != .max { tendArchive(isFull: log.isDiskFull, &log, into: &effects) }
         if messenger.unconfirmed.isPending { resend(&log, into: &effects) }
         if small.excess > 0 { packIdle(atMost: Self.packsPerStep) }
         if log.now.monotonicNs >= small.sweepNs { sweepSome() }

@@ -35,7 +35,7 @@ public struct DomainHost: ~Copyable {
     public internal(set) var counters: [DomainCounters]
     /// False until the first machine is made.
     public internal(set) var isInUse = false
-    private var waiting = 0
+    private(set) var waiting = 0
     private var workRenewedMs: Int64 = 0
     /// No machine has work before these times.
     var wakeup: (timeMs: UnixMs, monotonicMs: Int64) = (.max, .max)
@@ -297,8 +297,10 @@ public struct DomainHost: ~Copyable {
         step.sequence = log.shards[local].sequence
         step.isPrimary = machines[index(local, place)]?.isPrimary ?? false
         step.mayAddItems = counters[place].items < domains[place].itemLimit
-        step.hasMemory = step.mayAddItems && counters[place].bytes < domains[place].byteLimit
-        step.isDiskFull = log.isStorageFull && domains[place].isDurable
+        step.hasMemory =
+            step.mayAddItems && counters[place].bytes < domains[place].byteLimit
+            && !log.lacksOnlyMemory
+        step.isDiskFull = log.isDiskFull && domains[place].isDurable
         step.spoken = log.spoken
         step.mayWait = waiting < Self.waitingLimit
         step.maySend = outboxes[local].count < ShardOutbox.limit
@@ -319,7 +321,9 @@ public struct DomainHost: ~Copyable {
         while let answer = step.replies.popLast() {
             if let error = answer.error, case .text(let text) = answer.body {
                 log.counters.errors &+= 1
-                effects.fail(answer.ticket, error, text, waits: false)
+                let isMemory = error == .full && log.lacksOnlyMemory
+                effects.fail(
+                    answer.ticket, error, isMemory ? ShardLog.memoryFull : text, waits: false)
             } else {
                 let waits = domains[place].isDurable
                 effects.answer(answer.ticket, answer.body, waits: waits, stream: stream)

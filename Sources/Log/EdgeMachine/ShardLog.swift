@@ -30,6 +30,11 @@ public struct ShardLog: ~Copyable {
     public var time = TimeVerdict()
     /// True while the journal has no room for new grants.
     public var isStorageFull = false
+    /// As in `RequestBatch`. Payments, and the work that frees memory, go on.
+    public var lacksOnlyMemory = false
+    public var isDiskFull: Bool { isStorageFull && !lacksOnlyMemory }
+    public static let memoryFull =
+        "the node has reached --max-memory and nothing was applied; try again later"
     /// See `RequestBatch.stalledStreams`.
     public var stalledStreams: UInt64 = 0
     /// By shard of the cluster: the number of the node that serves it, or `ShardLog.noOwner`.

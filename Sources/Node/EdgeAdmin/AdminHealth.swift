@@ -35,7 +35,7 @@ enum AdminHealth {
                 status: .ok, headers: [.contentType: "text/plain; version=0.0.4"],
                 body: .init(byteBuffer: ByteBuffer(string: text)))
         }
-        let guarded = router.group().addMiddleware { AdminTokens(options: runner.options) }
+        let guarded = router.group().addMiddleware { AdminTokens(runner: runner) }
         guarded.get("v1/cluster") { _, _ in
             guard let cluster = runner.cluster else {
                 throw AdminProblem(
@@ -225,6 +225,7 @@ enum MetricsText {
         }
         try await addDurations(runner, &text)
         try await addListeners(runner, &text)
+        try await addLimits(runner, &text)
         addStore(runner, &text)
         addBreakers(await runner.breakers(), &text)
         addLosses(runner.losses, &text)

@@ -29,7 +29,7 @@ package final class AdminServer: AdminListener {
         router.addMiddleware { AdminErrors() }
         AdminHealth.add(to: router, runner)
         AdminTopology.addReading(to: router, runner)
-        let guarded = router.group().addMiddleware { AdminTokens(options: runner.options) }
+        let guarded = router.group().addMiddleware { AdminTokens(runner: runner) }
             .addMiddleware { AdminActionLog(log: runner.telemetry?.actions) }
         AdminPools.add(to: guarded, runner)
         AdminCommands.add(to: guarded, runner)
@@ -41,7 +41,7 @@ package final class AdminServer: AdminListener {
         ConsoleRoutes.add(to: guarded, runner)
         ConsolePage.add(to: router)
         let secret = router.group()
-            .addMiddleware { AdminTokens(options: runner.options, isSecret: true) }
+            .addMiddleware { AdminTokens(runner: runner, isSecret: true) }
             .addMiddleware { AdminActionLog(log: runner.telemetry?.actions) }
         AdminJournal.add(to: secret, runner)
         AdminBackup.add(to: secret, runner)
@@ -191,7 +191,8 @@ struct AdminErrors<Context: RequestContext>: RouterMiddleware {
 /// `--insecure`) accepts every request except changes from web pages, which carry `Origin`. The one
 /// exception is the node's own console on a loopback listener.
 struct AdminTokens<Context: RequestContext>: RouterMiddleware {
-    let options: NodeOptions
+    let runner: NodeRunner
+    private var options: NodeOptions { runner.options }
     /// What the reading token does not open, though nothing is changed.
     var isSecret = false
 
@@ -210,10 +211,10 @@ struct AdminTokens<Context: RequestContext>: RouterMiddleware {
             return try await next(request, context)
         }
         let given = request.headers[.authorization] ?? ""
-        if let token = options.adminToken, Self.matches(given, token) {
+        if Self.matches(given, anyOf: runner.shared.adminTokens.value) {
             return try await next(request, context)
         }
-        if let token = options.adminReadToken, Self.matches(given, token) {
+        if Self.matches(given, anyOf: runner.shared.adminReadTokens.value) {
             guard isRead, !isSecret else {
                 throw AdminProblem(
                     status: .forbidden, code: "forbidden",
@@ -238,8 +239,12 @@ struct AdminTokens<Context: RequestContext>: RouterMiddleware {
         return origins[0].trimmingHeaderSpace.lowercased() == "http://" + host.lowercased()
     }
 
+    static func matches(_ header: String, anyOf tokens: [String]) -> Bool {
+        tokens.contains { matches(header, $0) }
+    }
+
     /// Takes as long whatever is wrong.
-    static func matches(_ header: String, _ token: String) -> Bool {
+    private static func matches(_ header: String, _ token: String) -> Bool {
         let header = header.withOneSpaceAfterBearer
         guard header.prefix(7).lowercased() == "bearer " else { return false }
         let given = Array(header.utf8.dropFirst(7))

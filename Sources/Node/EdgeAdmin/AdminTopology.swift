@@ -23,7 +23,7 @@ enum AdminTopology {
     }
 
     static func addReading(to router: Router<BasicRequestContext>, _ runner: NodeRunner) {
-        let guarded = router.group().addMiddleware { AdminTokens(options: runner.options) }
+        let guarded = router.group().addMiddleware { AdminTokens(runner: runner) }
         guarded.get("v1/topology") { _, _ in
             let (cluster, replicas) = try parts(runner)
             return AdminJSON.response(try await status(runner, cluster, replicas))

@@ -58,6 +58,7 @@ public struct EdgeNode: ~Copyable {
         log.counters.steps &+= 1
         log.now = now
         log.isStorageFull = batch.storageIsFull
+        log.lacksOnlyMemory = batch.lacksOnlyMemory
         pools.beginStep(log)
         if let version = batch.spoken {
             log.spoken = version

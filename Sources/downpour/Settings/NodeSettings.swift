@@ -25,6 +25,8 @@ struct NodeSettings {
     static let secrets = Set(Setting.all.filter(\.isSecret).map(\.name))
 
     private var values: [String: (text: String, origin: String)] = [:]
+    /// The paths of the secrets that came from files.
+    private var files: [String: String] = [:]
     /// OpenTelemetry's own variables, where they are not empty.
     let standardVariables: [String: String]
 
@@ -42,6 +44,7 @@ struct NodeSettings {
                 values[name]?.text = Secret.trimmed(text, of: variable)
             }
             if let path = environment[variable + "_FILE"] {
+                if flags[name] == nil { files[name] = path }
                 do { values[name] = (try SecretFile.read(path), variable + "_FILE") } catch {
                     throw SettingError(description: "\(variable)_FILE: \(error)")
                 }
@@ -133,6 +136,7 @@ struct NodeSettings {
             }
         }
         try takeSecrets(&options)
+        try takeSecretSources(&options)
         try takeTokens(&options)
         try takeLimits(&options)
         try takeTelemetry(&options)
@@ -144,13 +148,6 @@ struct NodeSettings {
 
     private func takeCluster(_ options: inout NodeOptions) throws {
         try take("bus") { options.bus = try Self.address($0) }
-        try take("cluster-key") { text in
-            // A file may have one key a line.
-            let ring = text.split { $0 == "," || $0.isWhitespace }.joined(separator: ",")
-            do { options.clusterKeys = try ClusterKeys(ring: ring) } catch {
-                throw Complaint("\(error)")
-            }
-        }
         try take("join") { text in
             options.join = try text.split(separator: ",").map { part in
                 do { return try GossipSeed(String(part)) } catch { throw Complaint("\(error)") }
@@ -183,7 +180,35 @@ struct NodeSettings {
         try take("advertise") { options.cluster?.nodes[plan.own].host = $0 }
     }
 
+    private func takeSecretSources(_ options: inout NodeOptions) throws {
+        try take("secret-overlap") {
+            options.secretOverlapMs = try Self.durationMs($0)
+            guard (0...30 * 86_400_000).contains(options.secretOverlapMs) else {
+                throw Complaint("expected 0s to 30d")
+            }
+        }
+        for setting in Setting.all {
+            guard let path = files[setting.name], let value = values[setting.name] else { continue }
+            options.secretSources.append(
+                SecretSource(variable: setting.variable, path: path, text: value.text) { text in
+                    var (settings, changed) = (self, NodeOptions())
+                    settings.values[setting.name]?.text = text
+                    try settings.takeSecrets(&changed)
+                    try settings.takeTokens(&changed)
+                    try settings.takeTelemetry(&changed)
+                    return changed
+                })
+        }
+    }
+
     private func takeSecrets(_ options: inout NodeOptions) throws {
+        try take("cluster-key") { text in
+            // A file may have one key a line.
+            let ring = text.split { $0 == "," || $0.isWhitespace }.joined(separator: ",")
+            do { options.clusterKeys = try ClusterKeys(ring: ring) } catch {
+                throw Complaint("\(error)")
+            }
+        }
         try take("token-key") { options.tokenKeys = $0 }
         try take("resp-users") { options.respUsers = $0 }
         try take("payment-secrets") { options.paymentSecrets = $0 }
@@ -268,6 +293,10 @@ struct NodeSettings {
     }
 
     private func takeLimits(_ options: inout NodeOptions) throws {
+        options.maxMemoryBytes = ProcessMemory.defaultBudgetBytes
+        try take("max-memory") {
+            options.maxMemoryBytes = $0 == "off" ? nil : try Self.bytes($0, (1 << 20)...(1 << 50))
+        }
         try take("resp-rate") { options.limits.respRate = try Self.rate($0) }
         try take("http-rate") { options.limits.httpRate = try Self.rate($0) }
         try take("resp-user-rate") { options.limits.respUserRate = try Self.rate($0) }

@@ -68,6 +68,9 @@ enum ListenerSection: SettingSection {
             "tls-key", "file",
             "The PEM private key of that certificate."),
         .value(
+            "secret-overlap", "duration", default: "`10m`",
+            "How long a secret stays valid after it was [replaced](Secrets.md), up to `30d`."),
+        .value(
             "cors-origins", "origins",
             "Origins of web pages that may call the node, separated by commas, or `*`."),
         .value(
@@ -188,6 +191,10 @@ enum LimitSection: SettingSection {
     static let title = "Limits and rates"
     static let settings: [Setting] = [
         .value(
+            "max-memory", "bytes", default: "80 % of the cgroup's or the machine's memory",
+            "Above this, such as `8GiB`, the node [rejects new work](Limits.md#memory). `off` sets no limit."
+        ),
+        .value(
             "max-connections", "n", default: "100000",
             "Client connections of all kinds together."),
         .value(
@@ -288,7 +295,8 @@ enum JournalSection: SettingSection {
             "wallet-retention", "duration", default: "`24h`",
             "How long wallets remember request ids and ended holds, 1s to 365d."),
         .value(
-            "wallet-requests", "n", default: "50000000",
+            "wallet-requests", "n",
+            default: "what fits in a quarter of `--max-memory`, at least 50000000",
             "The most request ids of wallets on one event loop; each takes about 28 bytes."),
     ]
 }

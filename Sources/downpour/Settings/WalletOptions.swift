@@ -9,6 +9,10 @@ extension NodeSettings {
                 throw Complaint("expected 1s to 365d")
             }
         }
+        // A quarter of the memory, at about 28 bytes an id.
+        let fitting = (options.maxMemoryBytes ?? 0) / 4 / options.cores / 28
+        options.wallets.requestLimit = max(
+            options.wallets.requestLimit, min(fitting, 1_000_000_000))
         try take("wallet-requests") {
             options.wallets.requestLimit = try Self.integer($0, 1...1_000_000_000)
         }

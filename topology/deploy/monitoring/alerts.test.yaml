@@ -211,6 +211,62 @@ tests:
           - exp_labels: {severity: critical, job: downpour, instance: n2}
             exp_annotations: {summary: "n2 rejects grants because its disk is full."}
 
+  - name: DownpourLimitNear
+    interval: 30s
+    input_series:
+      - series: 'downpour_limit_used_ratio{job="downpour",instance="n1",limit="disk"}'
+        values: 0.79x30
+      - series: 'downpour_limit_used_ratio{job="downpour",instance="n2",limit="disk"}'
+        values: 0.81x30
+    alert_rule_test:
+      - alertname: DownpourLimitNear
+        eval_time: 6m
+        exp_alerts:
+          - exp_labels: {severity: warning, job: downpour, instance: n2, limit: disk}
+            exp_annotations: {summary: "n2 has used over 80 % of its limit disk."}
+
+  - name: DownpourLimitAlmostReached
+    interval: 30s
+    input_series:
+      - series: 'downpour_limit_used_ratio{job="downpour",instance="n1",limit="certificate"}'
+        values: 0.9x30
+      - series: 'downpour_limit_used_ratio{job="downpour",instance="n2",limit="certificate"}'
+        values: 0.96x30
+    alert_rule_test:
+      - alertname: DownpourLimitAlmostReached
+        eval_time: 6m
+        exp_alerts:
+          - exp_labels: {severity: critical, job: downpour, instance: n2, limit: certificate}
+            exp_annotations: {summary: "n2 has used over 95 % of its limit certificate."}
+
+  - name: DownpourMemoryFull
+    interval: 30s
+    input_series:
+      - series: 'downpour_memory_full{job="downpour",instance="n1"}'
+        values: 0x30
+      - series: 'downpour_memory_full{job="downpour",instance="n2"}'
+        values: 1x30
+    alert_rule_test:
+      - alertname: DownpourMemoryFull
+        eval_time: 6m
+        exp_alerts:
+          - exp_labels: {severity: critical, job: downpour, instance: n2}
+            exp_annotations: {summary: "n2 rejects new work for lack of memory."}
+
+  - name: DownpourReloadRejected
+    interval: 30s
+    input_series:
+      - series: 'downpour_reload_rejected{job="downpour",instance="n1"}'
+        values: 0x30
+      - series: 'downpour_reload_rejected{job="downpour",instance="n2"}'
+        values: 2x30
+    alert_rule_test:
+      - alertname: DownpourReloadRejected
+        eval_time: 6m
+        exp_alerts:
+          - exp_labels: {severity: warning, job: downpour, instance: n2}
+            exp_annotations: {summary: "n2 has kept an old secret or certificate."}
+
   - name: DownpourSlowReplies
     interval: 30s
     input_series:

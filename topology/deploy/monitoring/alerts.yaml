@@ -97,6 +97,32 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} rejects grants because its disk is full."
 
+      - alert: DownpourLimitNear
+        expr: downpour_limit_used_ratio > 0.8
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} has used over 80 % of its limit {{ $labels.limit }}."
+
+      - alert: DownpourLimitAlmostReached
+        expr: downpour_limit_used_ratio > 0.95
+        for: 2m
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }} has used over 95 % of its limit {{ $labels.limit }}."
+
+      - alert: DownpourMemoryFull
+        expr: max_over_time(downpour_memory_full[2m]) == 1
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }} rejects new work for lack of memory."
+
+      - alert: DownpourReloadRejected
+        expr: downpour_reload_rejected > 0
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} has kept an old secret or certificate."
+
       - alert: DownpourSlowReplies
         expr: |-
           histogram_quantile(0.99, sum by (job, instance, command, le) (

@@ -287,9 +287,10 @@ extension PoolMachine {
         _ log: inout ShardLog, into effects: inout EffectBuffer
     ) {
         log.counters.errors &+= 1
-        effects.fail(
-            ticket, .full, "no room for new grants; nothing was applied", waits: waits,
-            stream: stream)
+        let text =
+            log.lacksOnlyMemory
+            ? ShardLog.memoryFull : "no room for new grants; nothing was applied"
+        effects.fail(ticket, .full, text, waits: waits, stream: stream)
     }
 
     /// Replies with a user's claims on a rain, oldest first.

@@ -117,7 +117,7 @@ struct WaitQueues: ~Copyable {
     private var tails: [Tail] = []
     private var byName: [SliceName: Int] = [:]
     private var free: [Int] = []
-    private var waiterCount = 0
+    private(set) var waiterCount = 0
 
     /// The longest time that a request waits for units. It then fails with a retryable error:
     /// nothing was applied, and the reply does not claim that the pool is sold out.

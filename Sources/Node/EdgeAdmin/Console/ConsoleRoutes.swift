@@ -29,8 +29,9 @@ enum ConsoleRoutes {
         let hasTokens = options.adminToken != nil || options.adminReadToken != nil
         let given = request.headers[.authorization] ?? ""
         var mayChange = !hasTokens && NodeOptions.isLoopback(options.admin.host)
-        if let token = options.adminToken {
-            mayChange = AdminTokens<BasicRequestContext>.matches(given, token)
+        if options.adminToken != nil {
+            mayChange = AdminTokens<BasicRequestContext>.matches(
+                given, anyOf: runner.shared.adminTokens.value)
         }
         return AdminJSON.response(
             .map([

@@ -50,6 +50,12 @@ public struct ClusterKeys: Sendable {
         self.keys = keys
     }
 
+    /// Accepts the keys of all rings, and encrypts as the first one does.
+    init(joining rings: [ClusterKeys]) {
+        precondition(!rings.isEmpty)
+        keys = rings.flatMap(\.keys)
+    }
+
     /// The one that encrypts.
     var first: Key { keys[0] }
 

@@ -245,7 +245,9 @@ public class ServerLoop: @unchecked Sendable {
             // A verdict must not be applied to an earlier time.
             now = shared.settings.clock()
         }
-        batch.storageIsFull = journal?.isFull ?? false
+        let isDiskFull = journal?.isFull ?? false
+        batch.lacksOnlyMemory = !isDiskFull && shared.isMemoryFull.load(ordering: .relaxed)
+        batch.storageIsFull = isDiskFull || batch.lacksOnlyMemory
         batch.isCaughtUp = journal == nil || gate.isCaughtUp
         batch.laneEnd = gate.submitted
         statistics.steps &+= 1

@@ -22,6 +22,8 @@ public final class ServerShared: Sendable {
         public var hostNames: [String] = []
         public var rooms = RoomSettings()
         public var paymentSecrets = PaymentSecrets()
+        var adminTokens: [String] = []
+        var adminReadTokens: [String] = []
         /// See `NodeOptions.trustedProxies`.
         public var trustedProxies: [IPNetwork] = []
         /// Who asks the store for what has left memory; nil: there is none.
@@ -41,6 +43,13 @@ public final class ServerShared: Sendable {
     }
 
     public let settings: Settings
+    // The secrets that are valid now. `settings` has those of the start.
+    let respUsers: Reloadable<[RESPUser]>
+    let paymentSecrets: Reloadable<PaymentSecrets>
+    package let adminTokens: Reloadable<[String]>
+    package let adminReadTokens: Reloadable<[String]>
+    /// The files that the last SIGHUP could not use.
+    package let rejectedReloads = Atomic<Int>(0)
     /// Tells this process from earlier ones of the node, in messages about rooms.
     let roomBoot = UInt64.random(in: 1 ... .max)
     /// Where clients and operators reach the node; known once it listens.
@@ -74,11 +83,17 @@ public final class ServerShared: Sendable {
     let isCutOff = Atomic<Bool>(false)
     /// True while broken links make another node the better choice for clients.
     let isBadlyLinked = Atomic<Bool>(false)
+    /// True while new work is rejected because of `--max-memory`.
+    package let isMemoryFull = Atomic<Bool>(false)
     let isClosing = Atomic<Bool>(false)
     private let nextConnectionID = Atomic<UInt64>(1)
 
     public init(_ settings: Settings) {
         self.settings = settings
+        respUsers = Reloadable(settings.respUsers)
+        paymentSecrets = Reloadable(settings.paymentSecrets)
+        adminTokens = Reloadable(settings.adminTokens)
+        adminReadTokens = Reloadable(settings.adminReadTokens)
         let cors = CORSPolicy(settings.corsOrigins)
         self.cors = cors
         localHosts = LocalHosts(settings.hostNames + cors.authorities)

@@ -78,6 +78,19 @@ extension NodeOptions {
         }
     }
 
+    /// Describes a weak secret that `earlier` does not have; nil if there is none.
+    func weakness(addedTo earlier: NodeOptions) -> String? {
+        var known = earlier.credentials.map(\.bytes)
+        for credential in credentials {
+            if let index = known.firstIndex(of: credential.bytes) {
+                known.remove(at: index)
+            } else if let weakness = credential.weakness {
+                return "\(credential.name) is weak: \(weakness); \(Self.advice)"
+            }
+        }
+        return nil
+    }
+
     /// Secrets that are weak, or used for more than one purpose.
     public func secretWarnings() -> [String] {
         var warnings: [String] = []

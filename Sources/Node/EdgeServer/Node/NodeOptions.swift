@@ -42,6 +42,10 @@ public struct NodeOptions: Sendable {
     public var wallets = WalletSettings()
     public var adminToken: String?
     public var adminReadToken: String?
+    /// The secrets that came from files, which SIGHUP rereads.
+    package var secretSources: [SecretSource] = []
+    /// How long a secret stays valid after SIGHUP has replaced it.
+    public var secretOverlapMs: Int64 = 600_000
     /// nil: `sqlite:` in the data directory.
     public var storeURL: String?
     /// Replicas of the store that answer questions about the past; empty: the store does.
@@ -67,6 +71,8 @@ public struct NodeOptions: Sendable {
     public var archiveOrdersAfterMs: Int64 = 30 * 24 * 3_600_000
     var isArchiving: Bool { archiveAfterMs != .max || archiveOrdersAfterMs != .max }
     public var limits = ServerLimits()
+    /// Above this, new work is rejected; nil if there is no such limit.
+    public var maxMemoryBytes: Int?
     /// Without the banned words, which are read from `bannedWordsPath`.
     public var rooms = RoomSettings()
     public var bannedWordsPath: String?

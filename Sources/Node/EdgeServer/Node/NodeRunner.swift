@@ -41,6 +41,7 @@ public final class NodeRunner: Sendable {
     let replicas: ReplicaParts?
     package let losses: LossBook
     package let backups = BackupSlot()
+    package let limits: LimitWatch
     private let logFacts: LogFacts
     private let timeKeeper: TimeKeeper
     let log: Logger
@@ -63,6 +64,7 @@ public final class NodeRunner: Sendable {
                 cluster: options.cluster?.ownersKey ?? 0, node: options.cluster?.nodeKey ?? 0),
             configuration: configuration)
         self.directory = directory
+        StartReserve(options).release(segmentBytes: configuration.segmentBytes, log)
         // One that a former process has left would tell of this one.
         Self.removeReadyFile(options)
         if let plan = options.cluster { try await NameCheck.run(options, at: plan.nodes[plan.own]) }
@@ -124,6 +126,8 @@ public final class NodeRunner: Sendable {
                     onCommit: { [relay = relays[core]] in relay.committed($0) }))
         }
         self.writers = writers
+        StartReserve(options).refill()
+        limits = LimitWatch(options)
         var loops: [NodeLoop] = []
         var iterator = group.makeIterator()
         for core in (0..<options.cores).reversed() {
@@ -204,14 +208,12 @@ public final class NodeRunner: Sendable {
 
     /// Segments as asked for, or smaller where the disk could not hold a few of them.
     private static func segmentBytes(_ options: NodeOptions) -> Int {
-        var status = statvfs()
         // Not by NSString, whose `deletingLastPathComponent` traps on a one-letter path.
         let parent = URL(fileURLWithPath: options.dataDirectory).deletingLastPathComponent().path
-        let places: [String] = [options.dataDirectory, parent]
-        let path = places.first { place in statvfs(place, &status) == 0 }
-        guard path != nil else { return options.segmentBytes }
-        let free = Int(clamping: UInt64(status.f_bavail) * UInt64(status.f_frsize))
-        let share = free / (8 * options.cores)
+        guard let space = DiskSpace(at: options.dataDirectory) ?? DiskSpace(at: parent) else {
+            return options.segmentBytes
+        }
+        let share = space.freeBytes / (8 * options.cores)
         var size = options.segmentBytes
         while size > share && size >= 256 << 10 { size = (size / 2) & ~4_095 }
         return size
@@ -231,6 +233,8 @@ public final class NodeRunner: Sendable {
         settings.trustedProxies = options.trustedProxies
         if let users = options.respUsers { settings.respUsers = try RESPUser.parse(users) }
         if let secrets = options.paymentSecrets { settings.paymentSecrets = try .init(secrets) }
+        settings.adminTokens = options.adminToken.map { [$0] } ?? []
+        settings.adminReadTokens = options.adminReadToken.map { [$0] } ?? []
         settings.acceptsUserHeader = options.insecure && !options.hasTokenKeys
         return settings
     }

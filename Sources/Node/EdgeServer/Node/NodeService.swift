@@ -37,6 +37,10 @@ public enum NodeService {
         defer { refreshing.cancel() }
         let exporting = Task { await runner.telemetry?.traces?.run() }
         defer { exporting.cancel() }
+        let memory = options.maxMemoryBytes.map { budget in
+            Task { await MemoryGuard(budgetBytes: budget, shared: runner.shared, log: log).run() }
+        }
+        defer { memory?.cancel() }
         let addresses = try await runner.listen()
         let admin = try await startAdmin(runner)
         runner.shared.addresses = {
@@ -63,12 +67,15 @@ public enum NodeService {
                 "http": "\(text(addresses.http))", "resp": "\(text(addresses.resp))",
                 "admin": "\(text(admin.address))",
             ])
+        let secrets = SecretReloader(runner)
+        let limits = Task { await runner.limits.run(runner) }
         for await signal in signals {
             guard signal == .sighup else { break }
-            reload(runner, log)
+            await secrets.reload()
             issuerKeys?.requestRefresh()
             await runner.reloadBannedWords()
         }
+        limits.cancel()
         log.info("draining", metadata: ["milliseconds": "\(options.drainMs)"])
         await runner.drain(ms: options.drainMs)
         reports.cancel()
@@ -80,16 +87,6 @@ public enum NodeService {
         _ = await exporting.value
         log.info("stopped", metadata: ["clean": "\(isClean)"])
         return isClean
-    }
-
-    private static func reload(_ runner: NodeRunner, _ log: Logger) {
-        guard let tls = runner.tls else { return }
-        do {
-            try tls.reload()
-            log.info("certificate read again")
-        } catch {
-            log.error("the certificate is kept as it was", metadata: ["error": "\(error)"])
-        }
     }
 
     static func text(_ address: SocketAddress?) -> String {

@@ -83,7 +83,7 @@ extension RESPConnection {
 
     /// - Returns: what is wrong; nil where the user is now logged in.
     private func logIn(_ bytes: RawSpan, name: Range<Int>?, password: Range<Int>) -> RESPRefusal? {
-        let users = loop.shared.settings.respUsers
+        let users = loop.shared.respUsers.value
         guard !users.isEmpty else {
             return RESPRefusal(
                 "ERR",

@@ -58,6 +58,16 @@ final class IssuerKeys: Sendable {
         }.joined(separator: ", ")
     }
 
+    /// Takes the keys of all these PEM or JWKS documents, if the setting was such a document too.
+    func replace(_ documents: [String]) throws {
+        guard case .text = source else {
+            throw TokenKeyError("restart the node to read the keys from another place")
+        }
+        let fresh = try documents.flatMap { try PublicKeyDocument.keys(in: $0) }
+        keys.withLock { $0 = fresh }
+        changes.wrappingAdd(1, ordering: .releasing)
+    }
+
     /// Asks for the keys to be read again soon. Never blocks; from any thread.
     func requestRefresh() {
         if case .text = source { return }

@@ -9,7 +9,15 @@ public final class TLSHolder: Sendable {
 
     public let certificatePath: String
     public let keyPath: String
-    private let current: Mutex<NIOSSLContext>
+    private let current: Mutex<Loaded>
+
+    private struct Loaded {
+        let context: NIOSSLContext
+        let validSeconds: Range<Int>
+    }
+
+    /// How far the clock of a certificate's issuer may be ahead.
+    private static let toleranceSeconds = 60
 
     /// - Throws: where the files cannot be read or do not belong together.
     public init(certificatePath: String, keyPath: String) throws(ReadError) {
@@ -20,16 +28,29 @@ public final class TLSHolder: Sendable {
 
     /// Reads the files again. Connections made from now on use them; on an error the old ones
     /// stay. From any thread.
-    public func reload() throws(ReadError) {
+    ///
+    /// - Parameter nowSeconds: a certificate that is not valid then does not replace one that is.
+    public func reload(nowSeconds: Int? = nil) throws(ReadError) {
         let fresh = try Self.read(certificatePath, keyPath)
+        if let nowSeconds, nowSeconds < validSeconds.upperBound {
+            guard nowSeconds < fresh.validSeconds.upperBound else {
+                throw ReadError(description: "\(certificatePath) has expired; renew it")
+            }
+            guard nowSeconds + Self.toleranceSeconds >= fresh.validSeconds.lowerBound else {
+                throw ReadError(description: "\(certificatePath) is not valid yet")
+            }
+        }
         current.withLock { $0 = fresh }
     }
 
-    public var context: NIOSSLContext { current.withLock { $0 } }
+    public var context: NIOSSLContext { current.withLock { $0.context } }
+
+    /// When the node's own certificate is valid, in Unix seconds.
+    public var validSeconds: Range<Int> { current.withLock { $0.validSeconds } }
 
     private static func read(
         _ certificate: String, _ key: String
-    ) throws(ReadError) -> NIOSSLContext {
+    ) throws(ReadError) -> Loaded {
         do {
             let chain = try NIOSSLCertificate.fromPEMFile(certificate)
             guard !chain.isEmpty else {
@@ -41,7 +62,10 @@ public final class TLSHolder: Sendable {
                 privateKey: .privateKey(privateKey))
             configuration.minimumTLSVersion = .tlsv12
             configuration.applicationProtocols = []
-            return try NIOSSLContext(configuration: configuration)
+            let (start, end) = (chain[0].notValidBefore, chain[0].notValidAfter)
+            return Loaded(
+                context: try NIOSSLContext(configuration: configuration),
+                validSeconds: min(start, end)..<end)
         } catch let error as ReadError {
             throw error
         } catch {

@@ -14,7 +14,7 @@ public final class TokenVerifier: Sendable {
     static let tokenBytes = 8_192
 
     let issuerKeys: IssuerKeys?
-    private let secrets: [HMACKey]
+    let secrets: Reloadable<[HMACKey]>
     /// Empty if the claim is not checked.
     private let audiences: [[UInt8]]
     private let issuers: [[UInt8]]
@@ -26,7 +26,7 @@ public final class TokenVerifier: Sendable {
         ring: TokenKeyRing?, issuerKeys: IssuerKeys? = nil, audiences: [String] = [],
         issuer: String? = nil, log: Logger? = nil
     ) {
-        secrets = ring?.keys ?? []
+        secrets = Reloadable(ring?.keys ?? [])
         self.issuerKeys = issuerKeys
         self.audiences = audiences.map { Array($0.utf8) }
         issuers = issuer.map { [Array($0.utf8)] } ?? []
@@ -37,7 +37,7 @@ public final class TokenVerifier: Sendable {
     public convenience init(key: [UInt8]) { self.init(ring: TokenKeyRing(key: key)) }
 
     /// Changes when keys change, after which a remembered token must be verified again.
-    var generation: UInt32 { issuerKeys?.generation ?? 0 }
+    var generation: UInt32 { (issuerKeys?.generation ?? 0) &+ secrets.generation }
 
     /// - Parameters:
     ///   - token: the compact form, `header.payload.signature`.
@@ -143,6 +143,7 @@ public final class TokenVerifier: Sendable {
     // MARK: Signatures
 
     private func checkSecret(_ parts: Parts, _ header: Header) throws(TokenFailure) {
+        let secrets = secrets.value
         var failure: TokenFailure = secrets.isEmpty ? .algorithm : .unknownKey
         for key in secrets where header.allows(key.kid) {
             if key.verifies(parts.signature, of: parts.signed, header.algorithm) { return }

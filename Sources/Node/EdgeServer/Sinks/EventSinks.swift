@@ -5,6 +5,8 @@ import Logging
 /// The workers of a node's sinks.
 struct EventSinks: Sendable {
     private(set) var workers: [SinkWorker] = []
+    private(set) var kafka: KafkaSink?
+    private(set) var webhooks: [WebhookSink] = []
 
     /// - Parameter startedMs: a time before this process made its first event.
     init(
@@ -15,10 +17,12 @@ struct EventSinks: Sendable {
         var sinks: [(name: String, sink: any EventSink, filter: EventFilter)] = []
         if let kafka = options.sinks.kafka {
             let sink = KafkaSink(kafka, timeoutMs: options.sinks.timeoutMs)
+            self.kafka = sink
             sinks.append(("kafka", sink, kafka.filter))
         }
         for webhook in options.sinks.webhooks {
             let sink = try WebhookSink(webhook, options.sinks, time: time)
+            webhooks.append(sink)
             sinks.append(("webhook:" + webhook.name, sink, webhook.filter))
         }
         for (name, sink, filter) in sinks {

@@ -9,7 +9,7 @@ import Synchronization
 /// prefix of what was queued for it. After any failure the producer is discarded, and a new one
 /// starts at the first event that was not acknowledged. Events can repeat, but none overtakes an
 /// earlier one of its shard and subject.
-// SAFETY: `producer` is used only on the pool's one thread.
+// SAFETY: `producer` and `options` are used only on the pool's one thread.
 final class KafkaSink: EventSink, @unchecked Sendable {
     /// Errors that a record itself causes: corrupt (2), of invalid size (4), too large (10, 18), and
     /// invalid (87). All others, such as a missing topic or permission, are outages.
@@ -19,7 +19,7 @@ final class KafkaSink: EventSink, @unchecked Sendable {
 
     let pageCount = 2_000
     let keepsOrder = true
-    private let options: KafkaOptions
+    private var options: KafkaOptions
     private let timeoutMs: Int64
     private let thread = NIOThreadPool(numberOfThreads: 1)
     private let isInterrupted = Atomic(false)
@@ -33,6 +33,12 @@ final class KafkaSink: EventSink, @unchecked Sendable {
 
     func send(_ events: [SinkEvent]) async -> SinkReport {
         (try? await thread.runIfActive { self.deliver(events) }) ?? SinkReport(count: events.count)
+    }
+
+    /// Connects with other properties after the `send` in progress.
+    func replace(_ options: KafkaOptions) throws {
+        try options.check()
+        thread.submit { [self] _ in (self.options, producer) = (options, nil) }
     }
 
     func interrupt() { isInterrupted.store(true, ordering: .relaxed) }

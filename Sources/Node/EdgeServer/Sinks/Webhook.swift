@@ -8,6 +8,8 @@ package struct Webhook: Sendable {
 
     let name: String
     let url: OutboundURL
+    /// The words of its line, without the keys.
+    private let target: [String]
     /// Every request is signed with each of them, so that a key can be replaced without a gap.
     private(set) var keys: [HMACKey] = []
     private(set) var filter = EventFilter()
@@ -43,6 +45,7 @@ package struct Webhook: Sendable {
         }
         name = words[0]
         self.url = url
+        target = words.filter { !$0.hasPrefix("whsec_") }
         var rest = words[2...]
         if let last = rest.last, last.hasPrefix("events=") {
             filter = try EventFilter(String(last.dropFirst("events=".count)))
@@ -68,6 +71,16 @@ package struct Webhook: Sendable {
     private static func isName(_ name: String) -> Bool {
         (1...32).contains(name.utf8.count) && !name.hasPrefix("whsec_")
             && name.allSatisfy { $0.isASCII && ($0.isLetter || $0.isNumber || "._-".contains($0)) }
+    }
+
+    func isSameTarget(as other: Webhook) -> Bool { target == other.target }
+
+    /// This webhook with the keys of all those that have its name.
+    func withKeys(of webhooks: [Webhook]) -> Webhook {
+        var (changed, seen) = (self, Set<[UInt8]>())
+        changed.keys = webhooks.filter { $0.name == name }.flatMap(\.keys)
+            .filter { seen.insert($0.bytes).inserted }
+        return changed
     }
 
     /// The headers of one attempt.

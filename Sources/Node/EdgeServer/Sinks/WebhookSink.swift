@@ -10,17 +10,21 @@ struct WebhookSink: EventSink {
 
     let pageCount = 500
     let keepsOrder = false
-    private let webhook: Webhook
+    private let current: Reloadable<Webhook>
+    private var webhook: Webhook { current.value }
     private let concurrency: Int
     private let poster: HTTPPoster
     private let time: NodeTime
 
     init(_ webhook: Webhook, _ options: SinkOptions, time: NodeTime) throws {
         self.time = time
-        self.webhook = webhook
+        current = Reloadable(webhook)
         concurrency = options.webhookConcurrency
         poster = try HTTPPoster(webhook.url, timeoutMs: options.timeoutMs, replyLimitBytes: 8 << 10)
     }
+
+    /// Signs with the keys that `webhooks` have for this one from now on.
+    func sign(as webhooks: [Webhook]) { current.replace(with: webhook.withKeys(of: webhooks)) }
 
     func send(_ events: [SinkEvent]) async -> SinkReport {
         let deadline = ContinuousClock.now + Self.roundTime

@@ -38,7 +38,7 @@ package final class TraceExporter: Sendable {
 
     let ratio: Double
     private let poster: HTTPPoster
-    private let headers: [(String, String)]
+    let headers: Reloadable<[(String, String)]>
     private let resource: [(String, String)]
     private let log: Logger
     private let state = Mutex(State())
@@ -47,7 +47,7 @@ package final class TraceExporter: Sendable {
     init(_ url: OutboundURL, _ options: TelemetryOptions, node: String, log: Logger) throws {
         ratio = options.traceRatio
         poster = try HTTPPoster(url, timeoutMs: 5_000)
-        headers = options.headers + [("Content-Type", "application/x-protobuf")]
+        headers = Reloadable(options.headers)
         resource = [
             ("service.name", options.serviceName), ("service.instance.id", node),
             ("service.version", NodeRunner.version),
@@ -173,6 +173,7 @@ package final class TraceExporter: Sendable {
 
     private func post(_ body: [UInt8]) async -> Outcome {
         do {
+            let headers = headers.value + [("Content-Type", "application/x-protobuf")]
             let reply = try await poster.post(body, headers: headers)
             if reply.isSuccess { return .accepted }
             // OTLP allows a retry after these statuses only.

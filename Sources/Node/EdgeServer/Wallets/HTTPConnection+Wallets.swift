@@ -20,7 +20,7 @@ extension HTTPConnection {
     /// `POST /v1/payments/{provider}`. Its signature takes the place of a token.
     func takePayment(from provider: Text64, _ body: [UInt8]) {
         let settings = loop.shared.settings
-        if let problem = settings.paymentSecrets.problem(
+        if let problem = loop.shared.paymentSecrets.value.problem(
             provider: provider.description, fields.webhook, body: body,
             nowMs: settings.clock().wallMs)
         {

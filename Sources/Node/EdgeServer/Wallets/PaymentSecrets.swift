@@ -18,6 +18,8 @@ public struct PaymentSecrets: Sendable {
 
     public init() {}
 
+    init(joining all: [PaymentSecrets]) { keys = all.flatMap(\.keys) }
+
     /// Reads `provider:whsec_…,…`, or one secret a line. An error never repeats a secret.
     init(_ text: String) throws(Problem) {
         for (index, item) in text.split(whereSeparator: { $0 == "," || $0.isNewline }).enumerated()

@@ -69,14 +69,14 @@ final class MySQLConnection {
     ) throws(StoreError) -> MySQLConnection {
         guard library else { throw .cannotOpen("libmariadb cannot be initialised") }
         guard address.socket == nil else {
-            return try MySQLConnection(address, nil, options)
+            return try signIn(address, nil, options)
         }
         var last = StoreError.unreachable("\(address): no host")
         var permanent: StoreError?
         var reader: MySQLConnection?
         for endpoint in Self.inOrder(address) {
             do {
-                let made = try MySQLConnection(address, endpoint, options)
+                let made = try signIn(address, endpoint, options)
                 guard made.server.isReadOnly else {
                     Self.primaries.withLock { $0[address] = endpoint }
                     return made
@@ -89,6 +89,21 @@ final class MySQLConnection {
         }
         guard let reader else { throw permanent ?? last }
         return reader
+    }
+
+    private static func signIn(
+        _ address: MySQLAddress, _ endpoint: MySQLAddress.Endpoint?, _ options: MySQLOptions
+    ) throws(StoreError) -> MySQLConnection {
+        func isDenial(_ error: StoreError) -> Bool {
+            if case .denied = error { true } else { false }
+        }
+        return try ServerAccounts.connect(
+            to: .mysql(endpoint), as: address.account, isDenial: isDenial
+        ) { account throws(StoreError) in
+            var address = address
+            address.account = account
+            return try MySQLConnection(address, endpoint, options)
+        }
     }
 
     /// Where each database was found writable last. An old primary that comes back writable is not asked

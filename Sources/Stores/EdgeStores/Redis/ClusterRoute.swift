@@ -80,7 +80,7 @@ final class ClusterRoute: RedisRoute {
         guard sessions.count < Self.mostSessions else {
             throw .unsupported("the cluster has more than \(Self.mostSessions) primaries")
         }
-        let session = try RedisSession(address.at(endpoint), name: name)
+        let session = try RedisSession.open(address.at(endpoint), name: name)
         sessions[endpoint] = session
         return session
     }

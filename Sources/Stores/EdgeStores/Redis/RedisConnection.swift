@@ -72,7 +72,7 @@ package final class RedisConnection: RedisLink {
         for endpoint in seeds + address.knownNodes.endpoints.filter({ !seeds.contains($0) }) {
             let isSeed = seeds.contains(endpoint)
             do throws(RedisError) {
-                let session = try RedisSession(address.at(endpoint), name: name)
+                let session = try RedisSession.open(address.at(endpoint), name: name)
                 switch session.mode {
                 case .cluster:
                     try ClusterRoute.expectHealthy(session)

@@ -21,6 +21,21 @@ final class RedisSession: RedisRoute {
     private let reader = RedisReplyReader()
     private var buffer = [UInt8](repeating: 0, count: readBytes)
 
+    /// Connects with the address's account, or with one that has replaced it.
+    static func open(
+        _ address: RedisAddress, name: String, to server: ServerAccounts.Server = .redis
+    ) throws(RedisError) -> RedisSession {
+        func isDenial(_ error: RedisError) -> Bool {
+            if case .denied = error { true } else { false }
+        }
+        return try ServerAccounts.connect(to: server, as: address.account, isDenial: isDenial) {
+            account throws(RedisError) in
+            var address = address
+            address.account = account
+            return try RedisSession(address, name: name)
+        }
+    }
+
     /// Connects, and shows who asks.
     ///
     /// - Parameter name: what `CLIENT LIST` shows.

@@ -12,7 +12,7 @@ final class SentinelRoute: RedisRoute {
 
     init(_ address: RedisAddress, primaryName: String, name: String) throws(RedisError) {
         let sentinels = Sentinels(address, primaryName: primaryName, clientName: name)
-        let primary = try RedisSession(address.at(try sentinels.primary()), name: name)
+        let primary = try RedisSession.open(address.at(try sentinels.primary()), name: name)
         _ = try primary.historyAsPrimary()
         self.sentinels = sentinels
         self.primary = primary
@@ -122,7 +122,7 @@ private final class Sentinels {
             place.connectTimeoutMs = min(place.connectTimeoutMs, Self.longestWaitMs)
             place.timeoutMs = min(place.timeoutMs, Self.longestWaitMs)
         }
-        let session = try RedisSession(place, name: clientName)
+        let session = try RedisSession.open(place, name: clientName, to: .sentinel)
         guard session.mode == .sentinel else {
             throw .unsupported("\(sentinel) is not a sentinel; check its port, or write redis://")
         }

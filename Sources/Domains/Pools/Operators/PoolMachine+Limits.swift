@@ -1,0 +1,46 @@
+import EdgeMachine
+import EdgeMemory
+import EdgeTypes
+
+/// How close the pools of one core are to their limits.
+extension PoolMachine {
+    /// The slices and treasuries that one call looks at.
+    private static let limitsPage = 4_096
+
+    /// Looks at a part of the pools, so that the caller can serve requests between pages.
+    ///
+    /// - Returns: true if there is a further page.
+    package func noteLimits(page: Int, in use: inout LimitUse) -> Bool {
+        if page == 0 { noteCoreLimits(in: &use) }
+        let part = (page * Self.limitsPage)..<((page + 1) * Self.limitsPage)
+        var (claims, changes) = (0, 0)
+        for slot in part.clamped(to: 0..<slices.count) {
+            claims = max(claims, slices[slot].users.count)
+        }
+        for index in part.clamped(to: treasuries.indices) where !treasuries[index].isClosed {
+            changes = max(changes, treasuries[index].operatorRequests.count)
+        }
+        use.note("slice_claims", claims, of: Limits.claimsPerSlice)
+        use.note("pool_changes", changes, of: Limits.operatorRequestsPerPool)
+        return part.upperBound < max(slices.count, treasuries.indices.count)
+    }
+
+    private func noteCoreLimits(in use: inout LimitUse) {
+        let open = heldPools - (small.isOn ? pools.closedCount + small.packed.closedCount : 0)
+        use.note("open_pools", open, of: configuration.livePools)
+        use.note("user_rains", open, of: configuration.livePools / 2)
+        use.note("held_pools", heldPools, of: Limits.heldPools)
+        use.note("pool_waiters", queues.waiterCount, of: Limits.waitersPerCore)
+        var (skus, orders, refunds, extended) = (0, 0, 0, 0)
+        for local in 0..<books.count {
+            skus = max(skus, books[local].sliceCount)
+            orders = max(orders, books[local].orders.count - books[local].archivedCount)
+            refunds = max(refunds, books[local].refusedCount + books[local].refundCount)
+            extended = max(extended, books[local].extensions.count)
+        }
+        use.note("shard_skus", skus, of: Limits.pools)
+        use.note("shard_orders", orders, of: Limits.ordersPerShard)
+        use.note("shard_refunds", refunds, of: Limits.paymentsPerShard - Limits.ordersPerShard)
+        use.note("shard_extensions", extended, of: Limits.extendedOrdersPerShard)
+    }
+}

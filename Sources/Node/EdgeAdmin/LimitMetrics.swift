@@ -1,0 +1,35 @@
+import EdgeServer
+import Synchronization
+
+/// What fills up or runs out.
+extension MetricsText {
+    static func addLimits(_ runner: NodeRunner, _ text: inout Page) async throws {
+        let ratios = try await runner.limits.measure(runner)
+        for (name, ratio) in ratios.sorted(by: { $0.key < $1.key }) {
+            text.add(
+                "downpour_limit_used_ratio", "gauge", "The used share of a limit; 1 is all of it.",
+                "limit=\"\(name)\"", (ratio * 10_000).rounded() / 10_000)
+        }
+        func gauge(_ name: String, _ help: String, _ value: Int?) {
+            if let value { text.add(name, "gauge", help, "", Double(value)) }
+        }
+        let disk = runner.limits.disk
+        gauge(
+            "downpour_memory_bytes", "Resident memory without mapped files.",
+            ProcessMemory.usedBytes)
+        gauge("downpour_memory_limit_bytes", "--max-memory.", runner.options.maxMemoryBytes)
+        gauge(
+            "downpour_memory_full", "1 while new work is rejected for lack of memory.",
+            runner.shared.isMemoryFull.load(ordering: .relaxed) ? 1 : 0)
+        gauge(
+            "downpour_disk_free_bytes", "Free space for the data directory.", disk.space?.freeBytes)
+        gauge("downpour_journal_bytes", "The size of the journal's files.", disk.journalBytes)
+        gauge("downpour_snapshot_bytes", "The size of the snapshots.", disk.snapshotBytes)
+        gauge(
+            "downpour_certificate_expiry_timestamp_seconds", "When the TLS certificate expires.",
+            runner.tls?.validSeconds.upperBound)
+        gauge(
+            "downpour_reload_rejected", "Secrets and certificates that the last SIGHUP rejected.",
+            runner.shared.rejectedReloads.load(ordering: .relaxed))
+    }
+}
