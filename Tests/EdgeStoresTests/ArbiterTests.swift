@@ -10,11 +10,13 @@ import Testing
 enum ArbiterPlace: Sendable {
     case file(String)
     case server(MySQLAddress)
+    case etcd(EtcdAddress)
 
     func open() throws -> any Arbiter {
         switch self {
         case .file(let path): try SQLiteArbiter(path: path)
         case .server(let address): try MySQLArbiter(address)
+        case .etcd(let address): EtcdArbiter(address)
         }
     }
 }
@@ -23,12 +25,14 @@ extension Arbiter {
     func end() {
         (self as? SQLiteArbiter)?.close()
         (self as? MySQLArbiter)?.close()
+        (self as? EtcdArbiter)?.close()
     }
 }
 
 enum ArbiterKind: CaseIterable {
     case sqlite
     case mysql
+    case etcd
 
     func with(_ body: (ArbiterPlace) throws -> Void) throws {
         switch self {
@@ -40,6 +44,7 @@ enum ArbiterKind: CaseIterable {
         case .mysql:
             let server = try MariaServer.shared.get()
             try body(.server(server.address(server.newDatabase())))
+        case .etcd: try body(.etcd(EtcdServer.shared.get().newArbiter()))
         }
     }
 }

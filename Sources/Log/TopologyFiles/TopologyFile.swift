@@ -70,7 +70,7 @@ public struct TopologyFile: Sendable {
         let replicaCount = try replicas.count(in: 0...1_000_000_000)
         if let arbiter, arbiterChoice == .none, replicaCount > 1 {
             throw arbiter.error(
-                "replicas above 1 need arbiter: store; change it, or set replicas: 1")
+                "replicas above 1 need arbiter: store or etcd; change it, or set replicas: 1")
         }
         let parts = try regions.list { (value) throws(StrictYAMLError) in
             try Part.read(value)

@@ -59,6 +59,12 @@ extension StoreError {
 extension StoreError: CustomStringConvertible {
     public var description: String {
         switch self {
+        // The arbiter in etcd shares these errors, and operators must not look for them in the store.
+        case .locked(let text) where text.hasPrefix("etcd "),
+            .full(let text) where text.hasPrefix("etcd "),
+            .unreachable(let text) where text.hasPrefix("etcd "),
+            .denied(let text) where text.hasPrefix("etcd "):
+            text
         case .locked(let text): "the store is locked: \(text)"
         case .full(let text): "the store has no room: \(text)"
         case .corrupt(let text): "the store is damaged: \(text)"

@@ -29,6 +29,8 @@ struct RestoreCommand: AsyncParsableCommand {
             single node, and without --data.
             """)
     var store: String?
+    @Option(help: "With --store, if the arbiter was in etcd: URLs as in DOWNPOUR_ETCD_URLS.")
+    var etcd: String?
     @Flag(help: "Print one JSON document.") var json = false
 
     private struct NodeTarget {
@@ -48,7 +50,9 @@ struct RestoreCommand: AsyncParsableCommand {
             let external = try storeTarget(backup.manifest, nodes)
             for target in nodes { try TargetFolder.requireEmpty(target.path) }
             if let external { try StoreRestore.requireEmpty(external.url) }
+            let restoreEtcd = try backup.prepareEtcd(etcd, store: external?.url)
             try write(backup, nodes, external)
+            try restoreEtcd()
             try report(backup.manifest, nodes, external)
         }
     }
@@ -153,7 +157,8 @@ struct RestoreCommand: AsyncParsableCommand {
         try folder.sync()
         for name in BackupManifest.nodeFolders { try folder.makeFolder(name) }
         let prefix = node.folder + "/"
-        let files = backup.manifest.files.filter { $0.path.hasPrefix(prefix) }
+        let arbiter = backup.etcdFile?.path
+        let files = backup.manifest.files.filter { $0.path.hasPrefix(prefix) && $0.path != arbiter }
         // `boot` comes last: releases that do not know the mark reject a journal without it.
         let boot = prefix + "boot"
         for file in files.filter({ $0.path != boot }) + files.filter({ $0.path == boot }) {

@@ -7,13 +7,16 @@ import Foundation
 struct ArbiterCommand: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "arbiter",
-        abstract: "Inspect or accept the database that records each shard's primary.",
-        discussion: "DOWNPOUR_STORE_URL or DOWNPOUR_STORE_URL_FILE names the database.",
-        subcommands: [Status.self, Accept.self])
+        abstract: "Inspect, accept or move the database or etcd that records each shard's primary.",
+        discussion: """
+            DOWNPOUR_STORE_URL names the database, and DOWNPOUR_ETCD_URLS the members of etcd. \
+            Each may instead be in a file that the same name with _FILE gives.
+            """,
+        subcommands: [Status.self, Accept.self, Move.self, Load.self])
 
     struct Status: AsyncParsableCommand {
         static let configuration = CommandConfiguration(
-            abstract: "Show whether the database server is the accepted one.",
+            abstract: "Show whether the database server or etcd is the accepted one.",
             discussion:
                 "Exit code 0: it is, and every node has reported to it; 1: failover is suspended.")
 
@@ -37,7 +40,7 @@ struct ArbiterCommand: AsyncParsableCommand {
 
     struct Accept: AsyncParsableCommand {
         static let configuration = CommandConfiguration(
-            abstract: "Accept the current database server as the arbiter.",
+            abstract: "Accept the current database server or etcd as the arbiter.",
             discussion: """
                 Run this after promoting a replica or restoring a backup. Such a copy may lack the \
                 latest failovers. First make sure that the previous server will not return with its \
@@ -82,20 +85,40 @@ struct ArbiterCommand: AsyncParsableCommand {
         return String(decoding: data, as: UTF8.self)
     }
 
-    private static func ask<T>(_ question: (MySQLArbiter) throws -> T) throws -> T {
-        do {
-            let url = try url()
-            guard MySQLAddress.isMeant(by: url) else {
-                Console.note(
-                    "downpour cluster arbiter: DOWNPOUR_STORE_URL is not a mysql: URL; only MariaDB and MySQL need to be accepted"
-                )
-                throw Exit.configuration
+    /// Asks etcd if it has the arbiter, and otherwise the store.
+    private static func ask<T>(_ question: (any ServerArbiter) throws -> T) throws -> T {
+        try reporting {
+            guard let text = try Secret.read("ETCD_URLS") else { return try askStore(question) }
+            let etcd = EtcdArbiter(try EtcdAddress(text))
+            if try !etcd.exists(), MySQLAddress.isMeant(by: try Secret.read("STORE_URL") ?? "") {
+                do { return try askStore(question) } catch let error as StoreError {
+                    guard error.isArbiterMoved else { throw error }
+                }
             }
-            let arbiter = try MySQLArbiter(MySQLAddress(url), mustBeAccepted: false)
-            defer { arbiter.close() }
-            return try question(arbiter)
+            return try question(etcd)
+        }
+    }
+
+    private static func askStore<T>(_ question: (any ServerArbiter) throws -> T) throws -> T {
+        let url = try url()
+        guard MySQLAddress.isMeant(by: url) else {
+            Console.note(
+                "downpour cluster arbiter: DOWNPOUR_STORE_URL is not a mysql: URL; only MariaDB, MySQL and etcd need to be accepted"
+            )
+            throw Exit.configuration
+        }
+        let arbiter = try MySQLArbiter(MySQLAddress(url), mustBeAccepted: false)
+        defer { arbiter.close() }
+        return try question(arbiter)
+    }
+
+    /// Prints a `StoreError`, and turns it into an exit code.
+    static func reporting<T>(_ body: () throws -> T) throws -> T {
+        do {
+            return try body()
         } catch let error as StoreError {
-            Console.note("downpour cluster arbiter: \(error)")
+            let shown = error.isArbiterMoved ? StoreError.arbiterMoved : error
+            Console.note("downpour cluster arbiter: \(shown)")
             switch error {
             case .unreachable, .unknownOutcome: throw Exit.unreachable
             case .denied: throw Exit.refused
@@ -106,7 +129,7 @@ struct ArbiterCommand: AsyncParsableCommand {
         }
     }
 
-    private static func url() throws -> String {
+    static func url() throws -> String {
         if let url = try Secret.read("STORE_URL") { return url }
         Console.note(
             "downpour cluster arbiter: set DOWNPOUR_STORE_URL to the URL of the nodes' store")

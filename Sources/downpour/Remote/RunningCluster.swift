@@ -109,7 +109,7 @@ struct RunningCluster {
             Console.note("downpour topology: the file is of \(topology.cluster), this is \(name)")
             throw Exit.badInput
         }
-        guard topology.arbiter == .store else {
+        guard topology.arbiter != .none else {
             Console.note("downpour topology: the file says `arbiter: none`; this cluster has one")
             throw Exit.badInput
         }
@@ -130,7 +130,7 @@ struct RunningCluster {
 
     /// The nodes of a topology that have not joined; none if it is the topology of another cluster.
     func awaited(of topology: Topology) -> [String] {
-        guard topology.cluster == name, topology.arbiter == .store else { return [] }
+        guard topology.cluster == name, topology.arbiter != .none else { return [] }
         return topology.regions.flatMap(\.nodes).map(\.name).filter { places[$0] == nil }
     }
 

@@ -166,6 +166,11 @@ struct NodeSettings {
                     + "\(plan.shards) shards; remove --shards")
         }
         options.shards = plan.shards
+        if plan.usesEtcd {
+            try take("etcd-urls") { text in
+                do { options.etcd = try EtcdAddress(text) } catch { throw Complaint("\(error)") }
+            }
+        }
         // Where the file says that others reach it; flags say where it binds.
         let own = plan.nodes[plan.own]
         func bind(_ setting: String, _ address: inout ClientListeners.Address, _ port: Int) {

@@ -135,6 +135,9 @@ enum SecretSection: SettingSection {
             "store-read-url", for: "replicas of the store",
             "`mysql://…`, used for queries about history."),
         .secret(
+            "etcd-urls", for: "`arbiter: etcd`",
+            "[`https://USER:PASSWORD@HOST:2379,…`](Etcd.md#connecting), the nearest member first."),
+        .secret(
             "redis-url", for: "Redis",
             "[`redis://…`, `rediss://…`, `redis+cluster://…` or `redis+sentinel://…`]"
                 + "(../../topology/deploy/redis/README.md)."),

@@ -81,7 +81,7 @@ struct RehearsalOptions: ParsableArguments {
                 "\(path) has \(topology.shards) shards and \(topology.nodeCount) nodes, and "
                     + "\(world): rehearse a smaller cluster of the same shape")
         }
-        guard topology.replicas == 1 || topology.arbiter == .store else {
+        guard topology.replicas == 1 || topology.arbiter != .none else {
             throw refusal(
                 "\(path): replicas above 1 need "
                     + "`arbiter: store`")
@@ -99,7 +99,7 @@ struct RehearsalOptions: ParsableArguments {
         guard start.replicas > 1 else {
             throw Self.refusal("a move begins with several copies of each shard: \(from) has one")
         }
-        guard target.arbiter == .store else {
+        guard target.arbiter != .none else {
             throw Self.refusal("\(path): without an arbiter no shard moves: say `arbiter: store`")
         }
         guard start.cluster == target.cluster else {

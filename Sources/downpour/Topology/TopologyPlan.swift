@@ -41,10 +41,12 @@ enum TopologyPlan {
             let known = map.nodes.joined(separator: ", ")
             throw Refusal(description: "\(path): no node \(own); there are \(known)")
         }
-        if topology.arbiter == .store {
-            return ClusterPlan(
+        if topology.arbiter != .none {
+            var plan = ClusterPlan(
                 name: topology.cluster, nodes: nodes,
                 replicas: replicas(map, copies: topology.replicas), own: number)
+            plan.usesEtcd = topology.arbiter == .etcd
+            return plan
         }
         return ClusterPlan(
             name: topology.cluster, nodes: nodes,

@@ -37,6 +37,8 @@ public struct Topology: Sendable, Hashable {
         case store
         /// Nobody: no shard ever moves.
         case none
+        /// An etcd cluster, so that failover needs no database.
+        case etcd
     }
 
     /// Most nodes of a cluster.

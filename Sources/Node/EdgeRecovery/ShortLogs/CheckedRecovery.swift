@@ -10,6 +10,9 @@ package protocol RecoveryHost: AnyObject {
     func makeRecovery() -> NodeRecovery
     /// Waits for the store's watermarks; nil if there is no store, or it does not reply. Called once.
     func storeMarks() -> WatermarkTable?
+    /// Called if `storeMarks` returned nil. Waits for the store for as long as the node must not
+    /// start without it.
+    func awaitStoreMarks(after report: RecoveryReport) throws -> WatermarkTable?
     func openStoredHistory() throws -> any StoredHistory
     /// The data directory's records; empty without replicas.
     func soleRecords() throws -> [SoleRecord]
@@ -17,6 +20,10 @@ package protocol RecoveryHost: AnyObject {
     func othersHoldEveryShard() throws -> Bool
     /// The journal and the directory's identity were set aside.
     func forgetDisk() throws
+}
+
+extension RecoveryHost {
+    package func awaitStoreMarks(after report: RecoveryReport) throws -> WatermarkTable? { nil }
 }
 
 /// A node's recovery from its data directory, together with what the store knows of its shards.
@@ -44,7 +51,9 @@ package struct CheckedRecovery {
         let run = Run(setup: setup, directory: directory, losses: losses, host: host)
         var (recovery, report) = try run.recover()
         // Usually the store has had the time of the replay to reply.
-        if !setup.acceptsLoss { marks = host.storeMarks() }
+        if !setup.acceptsLoss {
+            marks = try host.storeMarks() ?? host.awaitStoreMarks(after: report)
+        }
         if let marks { losses.update { $0.compareAtStart(marks) } }
         let dropped = setup.acceptsLoss ? try run.unusableLogs(recovery, marks) : []
         if !dropped.isEmpty {

@@ -22,6 +22,10 @@ package final class BackupSession: Sendable {
 
     private struct State {
         var dump: StoreDump?
+        /// Nil unless the arbiter is in etcd.
+        var etcd: EtcdArbiter?
+        /// Its keys during the pause, if this node delivers the store.
+        var etcdContent: EtcdContent?
         var pause: LoopPause?
         var cut: Cut?
         var isResumed = false
@@ -58,10 +62,16 @@ package final class BackupSession: Sendable {
         let hasArbiter = runner.replicas != nil
         do {
             try await runner.backups.claim(for: session)
-            let dump = try await onThread {
-                try NodeRunner.storeURL(options).map { try StoreDump($0, hasArbiter: hasArbiter) }
+            // This reads all keys, so that only changes are left to read during the pause.
+            let etcd = try await onThread {
+                try options.etcd.map(EtcdArbiter.init).flatMap { try $0.exists() ? $0 : nil }
             }
-            session.state.withLock { $0.dump = dump }
+            let dump = try await onThread {
+                try NodeRunner.storeURL(options).map {
+                    try StoreDump($0, hasArbiter: hasArbiter && etcd == nil)
+                }
+            }
+            session.state.withLock { ($0.dump, $0.etcd) = (dump, etcd) }
             runner.log.info("backup began", metadata: ["backup": "\(id)"])
             return BackupSource(
                 node: options.cluster.map { $0.nodes[$0.own].name } ?? options.name,
@@ -127,7 +137,7 @@ package final class BackupSession: Sendable {
             throw Self.outOfOrder("the store is frozen once, during the pause, if there is one")
         }
         let members: [String]
-        do { members = try await Self.onThread { try dump.freeze() } } catch {
+        do { members = try await Self.onThread { try dump.freeze() + self.freezeEtcd() } } catch {
             throw BackupError(.tryAgain, "\(error)")
         }
         state.withLock { $0.hasRows = true }
@@ -141,6 +151,13 @@ package final class BackupSession: Sendable {
             }
         }.start()
         return BackupMembers(members: members)
+    }
+
+    /// - Returns: the nodes that etcd lists as members of a shard.
+    private func freezeEtcd() throws -> [String] {
+        guard let content = try state.withLock({ $0.etcd })?.content() else { return [] }
+        state.withLock { $0.etcdContent = content }
+        return try content.members()
     }
 
     /// Lets the loops continue. Throws if they had resumed by themselves, which voids the cut.
@@ -167,9 +184,13 @@ package final class BackupSession: Sendable {
         }
         let ends = Dictionary(uniqueKeysWithValues: zip(runner.writers.map(\.lane), cut.positions))
         let directory = runner.directory
+        let arbiter = try state.withLock { $0.etcdContent }.map {
+            [PinnedFile(path: EtcdContent.fileName, Array(try JSONEncoder().encode($0)))]
+        }
+        let smallFiles = cut.smallFiles + (arbiter ?? [])
         let files = try await BackgroundThread.run {
             let parts = try directory.segmentParts(upTo: ends) + cut.snapshots
-            return try cut.smallFiles + parts.map { try PinnedFile($0, in: directory.path) }
+            return try smallFiles + parts.map { try PinnedFile($0, in: directory.path) }
         }
         let kept = state.withLock { state in
             if state.files == nil { state.files = files }

@@ -16,6 +16,8 @@ public struct ClusterPlan: Sendable, Hashable {
     public var owners: [UInt16]
     /// Who should hold each shard, where there is an arbiter.
     public var replicas: ReplicaPlan?
+    /// True if the topology says `arbiter: etcd`.
+    public var usesEtcd = false
     /// This node's number.
     public var own: Int
     /// Where phones reach this node; nil if they are not to be told.

@@ -50,6 +50,8 @@ public struct NodeOptions: Sendable {
     public var storeURL: String?
     /// Replicas of the store that answer questions about the past; empty: the store does.
     public var storeReadURLs: [StoreURL] = []
+    /// Nil unless the topology says `arbiter: etcd`.
+    public var etcd: EtcdAddress?
     /// nil: no Redis behind the store.
     public var redis: RedisAddress?
     /// No newer version of the protocol is spoken or written (`ProtocolVersion`).
@@ -96,7 +98,13 @@ public struct NodeOptions: Sendable {
             found.append(
                 "--durability replicated needs a topology with `arbiter: store`")
         }
-        if cluster?.replicas != nil, storeURL == nil {
+        if cluster?.usesEtcd == true {
+            if etcd == nil || storeURL == nil || storeURL == "none" {
+                found.append(
+                    "a topology with `arbiter: etcd` needs etcd's members in DOWNPOUR_ETCD_URLS, "
+                        + "and a store that all nodes share in DOWNPOUR_STORE_URL")
+            }
+        } else if cluster?.replicas != nil, storeURL == nil {
             found.append(
                 "a topology with `arbiter: store` (the default) needs a store that all nodes share; "
                     + "set DOWNPOUR_STORE_URL to mysql://…, or to sqlite:PATH on one machine")

@@ -87,14 +87,18 @@ struct ReplicaParts: Sendable {
         var told: StoreError?
         while true {
             do {
+                let arbiter =
+                    try options.etcd.map { try ArbiterMove(from: store, to: $0).open() }
+                    ?? store.openArbiter(mustBeAccepted: false)
                 // Where its name lived last: registering would lead all others here.
-                if let last = try lastPlace(of: own.name, store),
+                if let last = try lastPlace(of: own.name, arbiter),
                     (last.host, last.bus) != (own.host, own.bus)
                 {
                     try await NameCheck.run(options, at: last)
                 }
-                return try join(store, own, founding, log)
+                return try join(arbiter, own, founding, log)
             } catch let error as StoreError {
+                if error.isArbiterMoved { throw StoreError.arbiterMoved }
                 guard store.isTransient(error) else { throw error }
                 if error != told {
                     log.warning(
@@ -109,10 +113,10 @@ struct ReplicaParts: Sendable {
 
     /// nil: the arbiter does not know the name, or nobody has accepted its server yet.
     private static func lastPlace(
-        of name: String, _ store: StoreURL
+        of name: String, _ arbiter: any Arbiter
     ) throws(StoreError) -> ClusterNode? {
         do throws(StoreError) {
-            return try store.openArbiter().read(after: 0).nodes.values.first { $0.name == name }
+            return try arbiter.read(after: 0).nodes.values.first { $0.name == name }
         } catch {
             guard case .otherIdentity = error else { throw error }
             return nil
@@ -121,10 +125,9 @@ struct ReplicaParts: Sendable {
 
     /// Registers with the arbiter; where that is a server that nobody has accepted, only reads.
     private static func join(
-        _ store: StoreURL, _ own: ClusterNode, _ founding: ClusterFounding, _ log: Logger
+        _ arbiter: any Arbiter, _ own: ClusterNode, _ founding: ClusterFounding, _ log: Logger
     ) throws(StoreError) -> (arbiter: any Arbiter, known: ArbiterCopy, isCopy: Bool) {
         do throws(StoreError) {
-            let arbiter = try store.openArbiter()
             let nodes = try arbiter.register(own, founding: founding)
             guard let target = try arbiter.target(after: 0) else {
                 preconditionFailure("an arbiter that forgets")
@@ -132,7 +135,6 @@ struct ReplicaParts: Sendable {
             return (arbiter, ArbiterCopy(nodes: nodes, target: target), false)
         } catch {
             guard case .otherIdentity = error else { throw error }
-            let arbiter = try store.openArbiter(mustBeAccepted: false)
             guard let copy = try arbiter.attend(own) else { throw error }
             log.warning(
                 "this node serves nothing until an operator has accepted the arbiter's server",

@@ -6,6 +6,7 @@ import EdgeMemory
 import EdgeRecovery
 import EdgeStores
 import EdgeTypes
+import Foundation
 import Logging
 import Pools
 
@@ -19,13 +20,17 @@ final class NodeStart: RecoveryHost {
     private let store: StoreURL?
     private let reading: StoreMarks?
     private var parts: ReplicaParts?
+    private let log: Logger
 
-    private init(_ options: NodeOptions, _ directory: JournalDirectory, _ parts: ReplicaParts?)
+    private init(
+        _ options: NodeOptions, _ directory: JournalDirectory, _ parts: ReplicaParts?, _ log: Logger
+    )
         throws
     {
         self.options = options
         self.directory = directory
         self.parts = parts
+        self.log = log
         store = try NodeRunner.storeURL(options)
         reading = store.map { StoreMarks($0) }
     }
@@ -35,7 +40,7 @@ final class NodeStart: RecoveryHost {
         _ losses: LossBook, _ log: Logger
     ) throws -> CheckedRecovery {
         try RestoreFile.rejectUnrestored(options, directory)
-        let start = try NodeStart(options, directory, parts)
+        let start = try NodeStart(options, directory, parts, log)
         let checked = try CheckedRecovery(start.setup, directory, losses, start)
         parts = start.parts
         let recovery = checked.recovery
@@ -103,6 +108,32 @@ final class NodeStart: RecoveryHost {
     func storeMarks() -> WatermarkTable? {
         reading?.wait(
             seconds: options.acceptsLoss ? Self.storeSeconds.accepting : Self.storeSeconds.usual)
+    }
+
+    /// With etcd, a node gets this far while its database is down. It goes on once its peers have
+    /// taken over every shard whose log only the store could confirm, or the store replies.
+    func awaitStoreMarks(after report: RecoveryReport) throws -> WatermarkTable? {
+        guard options.etcd != nil, let store, let parts, var reading else { return nil }
+        let isIntact = report.wasClean && report.lanes > 0 && report.truncatedFiles.isEmpty
+        let cleanBoot = isIntact ? parts.start.cleanBoot : nil
+        var hasWarned = false
+        while true {
+            let unproven = try? parts.arbiter.read(after: 0).configurations.count {
+                $0.needsStore(toStart: parts.start.me.node, cleanBoot: cleanBoot)
+            }
+            if unproven == 0 { return nil }
+            if !hasWarned {
+                hasWarned = true
+                log.warning(
+                    "this node waits for the store to confirm its logs, or for other replicas to take its shards over",
+                    metadata: unproven.map { ["shards": "\($0)"] })
+            }
+            if reading.hasFailed { reading = StoreMarks(store) }
+            Thread.sleep(forTimeInterval: 1)
+            guard let marks = reading.wait(seconds: 0) else { continue }
+            try RestoreFile.rejectUnrestored(options, directory)
+            return marks
+        }
     }
 
     func openStoredHistory() throws -> any StoredHistory {

@@ -7,17 +7,21 @@ import Synchronization
 /// The store's watermarks, read in a thread of its own while the node replays its journal.
 final class StoreMarks: Sendable {
     private let marks = Mutex<WatermarkTable?>(nil)
+    private let failed = Atomic(false)
     private let done = MonotonicSemaphore()
 
     init(_ store: StoreURL) {
         Thread { [self] in
             let found = try? Self.read(store)
             marks.withLock { $0 = found }
+            failed.store(found == nil, ordering: .relaxed)
             done.signal()
         }.start()
     }
 
-    /// Blocks until the store has replied. Call it once.
+    var hasFailed: Bool { failed.load(ordering: .relaxed) }
+
+    /// Blocks until the store has replied. A second call may block for all of its time.
     ///
     /// - Returns: nil if the store failed, or took longer.
     func wait(seconds: Int) -> WatermarkTable? {

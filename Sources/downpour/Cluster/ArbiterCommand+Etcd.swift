@@ -1,0 +1,60 @@
+import ArgumentParser
+import EdgeReconciler
+import EdgeStores
+import Foundation
+
+/// The subcommands that fill etcd.
+extension ArbiterCommand {
+    struct Move: AsyncParsableCommand {
+        static let configuration = CommandConfiguration(
+            abstract: "Move a running cluster's arbiter from its store to etcd, for good.",
+            discussion: """
+                First restart the nodes one at a time with `arbiter: etcd` and DOWNPOUR_ETCD_URLS. \
+                They use the store's arbiter until this command has copied and closed it. If the \
+                command is interrupted, run it again.
+                """)
+
+        @Option(help: "A stopped node that has not run with `arbiter: etcd`. May be repeated.")
+        var without: [String] = []
+
+        func run() async throws {
+            try ArbiterCommand.reporting {
+                let etcd = try ArbiterCommand.etcd()
+                try ArbiterMove(from: StoreURL(ArbiterCommand.url()), to: etcd).run(
+                    without: without)
+                Console.say("the arbiter is in etcd, under \(etcd); the store's arbiter is closed")
+            }
+        }
+    }
+
+    struct Load: AsyncParsableCommand {
+        static let configuration = CommandConfiguration(
+            abstract: "Fill an empty etcd from a backup, while the nodes keep running.",
+            discussion: """
+                Use this if etcd's data is lost. Then run `accept`, so that the nodes report what \
+                was decided after the backup.
+                """)
+
+        @Argument(help: "A backup of this cluster.", completion: .directory) var directory: String
+
+        func run() async throws {
+            try await BackupFailure.reporting("cluster arbiter load") {
+                let etcd = try ArbiterCommand.etcd()
+                guard let content = try CheckedBackup(directory).etcdContent() else {
+                    throw BackupFailure(
+                        "\(directory) is not a backup of a cluster with `arbiter: etcd`",
+                        Exit.configuration)
+                }
+                try EtcdArbiter(etcd).load(content)
+                Console.say("loaded \(etcd); now run: downpour cluster arbiter accept")
+            }
+        }
+    }
+
+    private static func etcd() throws -> EtcdAddress {
+        guard let text = try Secret.read("ETCD_URLS") else {
+            throw StoreError.badURL("set DOWNPOUR_ETCD_URLS to the members of etcd")
+        }
+        return try EtcdAddress(text)
+    }
+}

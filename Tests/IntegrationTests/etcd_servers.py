@@ -1,0 +1,86 @@
+"""Three real etcd members on free loopback ports, ended by pid."""
+
+import json
+import shutil
+import subprocess
+
+from cluster import free_ports
+from node import eventually
+from servers import Server, program
+
+
+class Member(Server):
+    def __init__(self, directory, url, peer):
+        self.directory, self.url, self.peer = directory, url, peer
+        directory.mkdir(parents=True)
+
+
+class Etcd:
+    """With `tls`, which has the files `ca`, `cert` and `key`, clients connect by HTTPS."""
+
+    def __init__(self, directory, tls=None, options=()):
+        ports, scheme = iter(free_ports(6)), "https" if tls else "http"
+        self.members = [
+            Member(directory / f"etcd-{number}", f"{scheme}://127.0.0.1:{next(ports)}",
+                   f"http://127.0.0.1:{next(ports)}") for number in range(3)]
+        self.endpoints = self.urls = ",".join(member.url for member in self.members)
+        self.options, self.credentials = list(options), []
+        if tls:
+            self.urls += f"?ca={tls.ca}"
+            self.options += ["--cert-file", tls.cert, "--key-file", tls.key]
+            self.credentials += ["--cacert", tls.ca]
+
+    def membership(self, member):
+        peers = ",".join(f"{one.directory.name}={one.peer}" for one in self.members)
+        return ["--name", member.directory.name, "--data-dir", member.directory / "data",
+                "--initial-cluster", peers, "--initial-advertise-peer-urls", member.peer]
+
+    def start(self, *members):
+        for member in members or self.members:
+            member.launch(
+                program("etcd"), *self.membership(member), "--listen-peer-urls", member.peer,
+                "--listen-client-urls", member.url, "--advertise-client-urls", member.url,
+                "--bcrypt-cost", 4, *self.options)
+        eventually(self.leader, 60, "etcd's leader")
+        return self
+
+    def control(self, *words, at=None, typed=""):
+        command = [program("etcdctl"), "--endpoints", at.url if at else self.endpoints,
+                   *self.credentials, *words]
+        done = subprocess.run([*map(str, command)], capture_output=True, text=True, timeout=60,
+                              input=typed, env={}, check=False)
+        assert done.returncode == 0, done.stderr
+        return done.stdout
+
+    def statuses(self):
+        return [one["Status"] for one in json.loads(self.control("endpoint", "status", "-w=json"))]
+
+    def leader(self):
+        for member, status in zip(self.members, self.statuses(), strict=True):
+            if status.get("leader") == status["header"]["member_id"]:
+                return member
+        return None
+
+    def require_login(self):
+        """The user and the role of the manual."""
+        for words in ("user add root:root", "user grant-role root root", "role add downpour",
+                      "role grant-permission downpour --prefix readwrite /downpour/",
+                      "user add downpour:s3,cret", "user grant-role downpour downpour",
+                      "auth enable"):
+            self.control(*words.split())
+        self.credentials += ["--user", "root:root"]
+        self.urls = self.urls.replace("://", "://downpour:s3%2Ccret@", 1)
+
+    def replace(self, snapshot=None, token="etcd-cluster"):
+        """Starts all members anew, empty or from a snapshot."""
+        self.kill()
+        for member in self.members:
+            shutil.rmtree(member.directory / "data")
+            if snapshot:
+                self.control("snapshot", "restore", snapshot, *self.membership(member),
+                             "--initial-cluster-token", token)
+        self.start()
+
+    def kill(self):
+        for member in self.members:
+            member.kill()
