@@ -422,6 +422,7 @@ if !coreOnly {
             name: "CapacitySimulator",
             dependencies: [
                 "Simulator", "EdgeCore", "Pools", "EdgeCluster", "EdgeMemory", "EdgeTypes",
+                "EdgeReconciler",
                 .product(name: "Histogram", package: "hdrhistogram-swift"),
             ],
             path: "simulator/Capacity", swiftSettings: strict),

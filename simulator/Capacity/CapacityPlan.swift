@@ -80,7 +80,8 @@ public struct CapacityPlan: Sendable {
     /// - Complexity: logarithmic in the number of nodes.
     public func need(losses: Int, atLeast: Int = 1, progress: (String) -> Void = { _ in }) -> Need {
         var need = Need(losses: losses, assumption: loss(of: losses).map(Self.text))
-        let fewest = max(losses + 1, scenario.zones.count, scenario.replicas, atLeast)
+        let fewest = max(
+            losses + 1, scenario.zones.count * scenario.fewestInZone, scenario.replicas, atLeast)
         let most = min(scenario.shards / scenario.cores, 10_000)
         let limit =
             "\(Text.count(scenario.shards, "shard")) allow at most \(Text.count(most, "node"))."

@@ -82,7 +82,7 @@ extension CapacityReport {
                 "Nodes rejected \(Text.count(first.refusedAtDoor, "request")) locally, after a pool "
                     + "was sold out." + (spread ?? ""))
         }
-        return notes
+        return notes + demands.sentences
     }
 
     var contradictions: [String] {
@@ -161,7 +161,9 @@ extension CapacityReport {
         add("client link", delay(scenario.links.client))
         add("node link", delay(scenario.links.node))
         if scenario.zones.count > 1 {
-            add("zones", "\(scenario.zones.count); crossing adds \(delay(scenario.links.far))")
+            add(
+                scenario.regions.isEmpty ? "zones" : "regions",
+                "\(scenario.zones.count); crossing adds \(delay(scenario.links.far))")
         }
         let losses: [String] = scenario.losses.map {
             "\(Text.count($0.nodes, "node")) at \(Text.duration(ns: $0.atNs)), detected after \(Text.duration(ns: $0.detectedAfterNs))"

@@ -29,6 +29,7 @@ public struct CapacityReport: Codable, Sendable {
     /// When the scenario's own losses happen.
     public var lossSeconds: [Double]
     public var utilisations: [Utilisation]
+    public var demands: CapacityDemands
     /// Of the first replication.
     public var latencyCurve: [CurvePoint]
     public var timeline: [Interval]
@@ -167,6 +168,7 @@ extension CapacityReport {
         pools = zip(first.pools, scenario.pools).map { Pool($0.0, isSale: $0.1.isSale) }
         let diagnosis = CapacityDiagnosis(scenario, first)
         utilisations = Self.utilisations(scenario, first)
+        demands = CapacityDemands(scenario, first)
         bottleneck = Self.bottleneck(diagnosis)
         causes = diagnosis.causes(judgement)
         assumptions = Self.assumptions(scenario, calibration)

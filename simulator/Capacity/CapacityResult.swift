@@ -17,6 +17,7 @@ public struct CapacityResult: Sendable {
     public var firstSendNs: UInt64
     public var endNs: UInt64
     public var forwards: UInt64
+    public var forwardsBetweenRegions: UInt64
     /// Requests that were not passed on, but refused by the node that they reached.
     public var refusedAtDoor: UInt64
     /// From the last grant until 99 % of the nodes refused so; nil: fewer ever did. A node refuses
@@ -151,7 +152,7 @@ extension CapacityRun where Queue: ~Copyable {
             seed: seed, digest: Hash64.mix(digest, UInt64(journalChecksum)), events: events,
             pools: poolResults, nodes: nodeResults, latencies: all, firstSendNs: firstSendNs,
             endNs: endNs,
-            forwards: forwards,
+            forwards: forwards, forwardsBetweenRegions: forwardsBetweenRegions,
             refusedAtDoor: (0..<scenario.loops).reduce(UInt64(0)) {
                 $0 + nodes[$1].counters.doorRefusals
             },

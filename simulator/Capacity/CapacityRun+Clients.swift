@@ -11,7 +11,7 @@ extension CapacityRun where Queue: ~Copyable {
         let isPayment = flights[index].isPayment
         let entity = CapacityScenario.entity(Int(flights[index].pool), flights[index].user)
         let word = random.word(isPayment ? .operators : .clients, entity, attempt)
-        let zone = zones.count == 1 ? 0 : zones.zone(ofUser: random.word(.clients, ~entity))
+        let zone = zones.count == 1 ? 0 : self.zone(of: flights[index])
         var node = zones.node(word, zone, scenario.entry)
         if !losses.isEmpty { node = known(node, zone, entity, attempt) }
         let draw = Hash64.mix(word, entity)
@@ -88,7 +88,7 @@ extension CapacityRun where Queue: ~Copyable {
         let word = random.word(.networkDelay, entity, 1)
         var arrivesNs = leavesNs &+ links.client.sampleNs(high: word)
         if zones.count > 1,
-            zone(ofLoop: Int(flight.entry)) != zones.zone(ofUser: random.word(.clients, ~entity))
+            zone(ofLoop: Int(flight.entry)) != zone(of: flight)
         {
             arrivesNs &+= links.far.sampleNs(low: word)
         }

@@ -10,7 +10,8 @@ extension CapacityRun where Queue: ~Copyable {
     /// warm-up does before the opening.
     mutating func openPools() {
         for index in 0..<pools.count {
-            let definition = pools[index].definition(opensMs: Self.epochMs)
+            var definition = pools[index].definition(opensMs: Self.epochMs)
+            shareAmongRegions(&definition, pool: index)
             var setup = RequestBatch(capacity: 1)
             setup.append(
                 Request(
@@ -101,8 +102,9 @@ extension CapacityRun where Queue: ~Copyable {
         if effects.frames.isEmpty { return }
         framesSent &+= UInt64(effects.frames.count)
         for index in 0..<effects.frames.count {
+            let farNs = crossesRegions(node, effects.frames[index].to.core) ? links.farFrameNs : 0
             queue.push(
-                timeNs: leavesNs &+ links.frameNs,
+                timeNs: leavesNs &+ links.frameNs &+ farNs,
                 payload: Happening.rare(Happening.frame, frames.put(effects.frames[index])))
         }
     }

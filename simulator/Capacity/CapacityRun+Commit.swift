@@ -34,6 +34,7 @@ extension CapacityRun where Queue: ~Copyable {
     @inline(__always)
     private mutating func forward(_ slot: UInt32, to owner: Int) {
         forwards &+= 1
+        if crossesRegions(Int(flights[Int(slot)].node), owner) { forwardsBetweenRegions &+= 1 }
         if !losses.isEmpty, isKnownLost(owner), !survivesLoss(Int(flights[Int(slot)].pool)) {
             flights[Int(slot)].outcome = Outcome.lost.rawValue
             return reply(slot)
@@ -98,12 +99,14 @@ extension CapacityRun where Queue: ~Copyable {
         return flights[Int(slot)].stage == .copying
     }
 
-    /// A loop of another node. Each of a pool's copies is on a different node.
+    /// A loop of another node of the region. Each of a pool's copies is on a different node.
     func backup(of loop: Int, pool: Int, copy: Int) -> Int {
-        let others = UInt64(scenario.nodes - 1)
+        let peers = regionKeys.isEmpty ? 0..<scenario.nodes : zones.nodes(in: zone(ofLoop: loop))
+        let others = UInt64(peers.count - 1)
         let first = random.below(others, .regions, UInt64(loop), UInt64(pool))
         let distance = 1 + Int((first + UInt64(copy)) % others)
-        return (loop + distance * scenario.cores) % scenario.loops
+        let base = peers.lowerBound * scenario.cores
+        return base + (loop - base + distance * scenario.cores) % (peers.count * scenario.cores)
     }
 
     /// Counts what the step journaled, and joins or begins a sync if a reply waits for one.

@@ -136,10 +136,11 @@ extension CapacityRun where Queue: ~Copyable {
 
     @inline(__always)
     private mutating func addRequest(_ flight: InFlight, _ slot: UInt32) {
-        let request = pools[Int(flight.pool)].request(flight, slot: slot)
+        var request = pools[Int(flight.pool)].request(flight, slot: slot)
         if flight.isPayment {
             batch.append(request, payload: .text("payment"))
         } else {
+            if regionKeys.count > 1 { request.region = regionKeys[zone(of: flight)] }
             batch.requests.append(request)
         }
     }

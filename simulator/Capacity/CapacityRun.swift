@@ -42,6 +42,8 @@ struct CapacityRun<Queue: ForeseeingQueue & ~Copyable>: ~Copyable {
     let service: ServiceTimes
     let links: LinkTimes
     let zones: ZonePlan
+    /// By zone: what its users name as their region. Empty without regions.
+    let regionKeys: [UInt32]
 
     var frames = FrameTable()
     /// When the last pool closes; 0 if none does.
@@ -61,6 +63,7 @@ struct CapacityRun<Queue: ForeseeingQueue & ~Copyable>: ~Copyable {
     var unanswered: UInt64 = 0
     var retries: UInt64 = 0
     var forwards: UInt64 = 0
+    var forwardsBetweenRegions: UInt64 = 0
     /// When the last grant left its node.
     var lastGrantNs: UInt64 = 0
     /// Between pools' homes and slices.
@@ -104,7 +107,8 @@ struct CapacityRun<Queue: ForeseeingQueue & ~Copyable>: ~Copyable {
         turnLimit = scenario.batchLimit ?? max(4_096, connections * Entrance.requestsPerTurn)
         viewerWritesLimit = scenario.rooms.reduce(0) { $0 + 2 * ($1.viewers / scenario.loops + 1) }
         links = LinkTimes(scenario.links)
-        zones = ZonePlan(scenario.zones, nodes: scenario.nodes)
+        zones = ZonePlan(scenario.zones, nodes: scenario.nodes, fewest: scenario.fewestInZone)
+        regionKeys = scenario.regions.map { RegionKey.of(Text64($0)) }
         store = StoreDrain(rowsPerSecond: scenario.storeRows)
         load = LoadMap(nodes: scenario.loops)
         digest = random.word(.plan, 0)

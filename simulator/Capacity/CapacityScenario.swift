@@ -25,6 +25,8 @@ public struct CapacityScenario: Sendable, Hashable {
     public var entry = Entry.random
     /// Where users and nodes are. One zone: all in one place.
     public var zones: [Zone] = [Zone(users: 1, nodes: 1)]
+    /// The names of the zones if they are regions; otherwise empty.
+    public var regions: [String] = []
     public var links = Links()
     public var pools: [Pool]
     public var sync = Sync.calibrated
@@ -48,6 +50,8 @@ public struct CapacityScenario: Sendable, Hashable {
 
     public var users: UInt64 { pools.reduce(0) { $0 + $1.users } }
     public var loops: Int { nodes * cores }
+    /// A region holds all copies of its shards.
+    var fewestInZone: Int { regions.isEmpty ? 1 : replicas }
 
     /// The shared connections to one node; nil if each user has a connection.
     public var connectionsPerNode: Int? {
@@ -133,6 +137,8 @@ public struct CapacityScenario: Sendable, Hashable {
         public var isSale: Bool { kind == .stock }
         public var durability: Durability = .memory
         public var slices: UInt32
+        /// The index of the region that has all its users and slices; nil: all regions.
+        public var region: Int?
         public var limit: UInt32 = 1
         /// After the opening, which is at 0; nil: no end.
         public var closesAfterNs: UInt64?
@@ -213,10 +219,20 @@ public struct CapacityScenario: Sendable, Hashable {
         guard losses.allSatisfy({ $0.retryAfterNs > 0 }) else {
             return "clients must wait before they try again"
         }
+        guard regions.count <= Limits.regions, Set(regions).count == regions.count else {
+            return "regions must be at most \(Limits.regions), with different names"
+        }
+        guard regions.count * replicas <= nodes else {
+            return
+                "each region holds all copies of its shards, so use at least \(regions.count * replicas) nodes"
+        }
         guard zones.count <= nodes, !zones.isEmpty else { return "more zones than nodes" }
         guard abs(zones.reduce(0) { $0 + $1.users } - 1) < 1e-9,
             abs(zones.reduce(0) { $0 + $1.nodes } - 1) < 1e-9
-        else { return "the zones' users, and their nodes, must add up to 100%" }
+        else {
+            return
+                "the \(regions.isEmpty ? "zones" : "regions")' users, and their nodes, must add up to 100%"
+        }
         return nil
     }
 

@@ -8,11 +8,14 @@ struct LinkTimes: ~Copyable {
     let far: FastQuantiles
     /// Frames between a pool's home and its slices: always the median, so that they stay in order.
     let frameNs: UInt64
+    /// What a frame takes in addition between regions.
+    let farFrameNs: UInt64
 
     init(_ links: CapacityScenario.Links) {
         client = FastQuantiles(links.client)
         node = FastQuantiles(links.node)
         far = FastQuantiles(links.far)
+        farFrameNs = links.far.quantileNs(0.5)
         frameNs = links.node.quantileNs(0.5)
     }
 }
@@ -26,7 +29,7 @@ struct ZonePlan {
     let count: Int
     private let nodes: Int
 
-    init(_ zones: [CapacityScenario.Zone], nodes: Int) {
+    init(_ zones: [CapacityScenario.Zone], nodes: Int, fewest: Int) {
         count = zones.count
         self.nodes = nodes
         var first = [0]
@@ -37,14 +40,17 @@ struct ZonePlan {
             nodePart += zone.nodes
             userPart += zone.users
             let isLast = index == zones.count - 1
-            // Every zone has a node.
-            let end = min(Int(nodePart * Double(nodes) + 0.5), nodes - (zones.count - 1 - index))
-            first.append(isLast ? nodes : max(end, first[index] + 1))
+            // Every zone has at least `fewest` nodes.
+            let reserved = fewest * (zones.count - 1 - index)
+            let end = min(Int(nodePart * Double(nodes) + 0.5), nodes - reserved)
+            first.append(isLast ? nodes : max(end, first[index] + fewest))
             users.append(isLast ? 1 << 32 : UInt64(userPart * 0x1p32))
         }
         firstNode = first
         usersUpTo = users
     }
+
+    func nodes(in zone: Int) -> Range<Int> { firstNode[zone]..<firstNode[zone + 1] }
 
     func zone(ofNode node: Int) -> Int {
         var zone = 0

@@ -38,11 +38,21 @@ public struct CapacityFile: Sendable {
             let name = try map.required("name").word()
             let nodes = try map.required("nodes").count(in: 1...10_000)
             let shards = try map.optional("shards")?.count(in: 1...Limits.shards) ?? 1_024
+            let regions = try map.optional("regions")?.list { (region) throws(StrictYAMLError) in
+                try region.map(readRegion)
+            }
+            let regionNames = regions?.map(\.name) ?? []
             let pools = try map.required("pools").list { (pool) throws(StrictYAMLError) in
-                try pool.map { (map) throws(StrictYAMLError) in try readPool(&map, load) }
+                try pool.map { (map) throws(StrictYAMLError) in
+                    try readPool(&map, regionNames, load)
+                }
             }
             var scenario = CapacityScenario(
                 name: name, nodes: nodes, shards: shards, pools: pools)
+            if let regions, !regions.isEmpty {
+                (scenario.regions, scenario.zones) = (regionNames, regions.map(\.zone))
+                scenario.entry = .nearest
+            }
             try readCluster(&map, &scenario)
             if let entrance = map.optional("entrance") {
                 scenario.entrance = try entrance.map(readEntrance)
@@ -79,12 +89,11 @@ public struct CapacityFile: Sendable {
         if let value = map.optional("replicas") { scenario.replicas = try value.count(in: 1...3) }
         if let value = map.optional("entry") { scenario.entry = try value.choice() }
         if let zones = map.optional("zones") {
+            guard scenario.regions.isEmpty else {
+                throw zones.error("give either zones or regions")
+            }
             scenario.zones = try zones.list { (zone) throws(StrictYAMLError) in
-                try zone.map { (map) throws(StrictYAMLError) in
-                    CapacityScenario.Zone(
-                        users: try map.required("users").ratio(),
-                        nodes: try map.required("nodes").ratio())
-                }
+                try zone.map(readZone)
             }
         }
         if let links = map.optional("links") {
@@ -102,6 +111,19 @@ public struct CapacityFile: Sendable {
             }
         }
         if let store = map.optional("store") { try store.map(readStore, into: &scenario) }
+    }
+
+    private static func readZone(
+        _ map: inout StrictMap
+    ) throws(StrictYAMLError) -> CapacityScenario.Zone {
+        CapacityScenario.Zone(
+            users: try map.required("users").ratio(), nodes: try map.required("nodes").ratio())
+    }
+
+    private static func readRegion(
+        _ map: inout StrictMap
+    ) throws(StrictYAMLError) -> (name: String, zone: CapacityScenario.Zone) {
+        (try map.required("name").word(), try readZone(&map))
     }
 
     private static func readStore(
@@ -153,7 +175,7 @@ public struct CapacityFile: Sendable {
     }
 
     private static func readPool(
-        _ map: inout StrictMap, _ load: (String) throws -> String?
+        _ map: inout StrictMap, _ regions: [String], _ load: (String) throws -> String?
     ) throws(StrictYAMLError) -> CapacityScenario.Pool {
         let isSale = try map.required("kind").choice(PoolWord.self) == .sale
         let name = try map.required("name").word()
@@ -175,6 +197,12 @@ public struct CapacityFile: Sendable {
             amountFen: try map.required(isSale ? "price" : "amount").fen(),
             slices: UInt32(try map.required("slices").count(in: 1...Limits.slices)),
             arrivals: times)
+        if let value = map.optional("region") {
+            guard let index = regions.firstIndex(of: try value.word()) else {
+                throw value.unexpected("one of the scenario's regions is needed")
+            }
+            pool.region = index
+        }
         if let value = map.optional("limit") {
             pool.limit = UInt32(try value.count(in: 1...Int(Limits.packetsPerUser)))
         }

@@ -25,6 +25,8 @@ struct LoadPrediction: Encodable {
         scenario.replicas = min(scenario.replicas, nodes)
         scenario.cpus = scenario.cpus.map { min($0, scenario.loops) }
         scenario.zones = [CapacityScenario.Zone(users: 1, nodes: 1)]
+        scenario.regions = []
+        for index in scenario.pools.indices { scenario.pools[index].region = nil }
         scenario.losses = []
         scenario.mostDoorsNs = nil
         if scenario.entrance.connections != .each {

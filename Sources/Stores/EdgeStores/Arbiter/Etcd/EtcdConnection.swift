@@ -77,7 +77,8 @@ final class EtcdConnection {
             throw failure(problem)
         }
         let line = String(decoding: received.prefix(160).prefix { $0 >= 0x20 }, as: UTF8.self)
-        let text = "etcd at \(member): the reply is not from a JSON gateway (HTTP \(status): \(line))"
+        let text =
+            "etcd at \(member): the reply is not from a JSON gateway (HTTP \(status): \(line))"
         throw status >= 500 ? StoreError.unreachable(text) : StoreError.badURL(text)
     }
 

@@ -1,0 +1,45 @@
+import EdgeCluster
+import EdgeMemory
+import EdgeTypes
+import Simulator
+
+/// Regions are zones that keep their users' slices, and the copies of their shards.
+extension CapacityRun where Queue: ~Copyable {
+    @inline(__always)
+    func zone(of flight: InFlight) -> Int {
+        if let region = scenario.pools[Int(flight.pool)].region { return region }
+        let entity = CapacityScenario.entity(Int(flight.pool), flight.user)
+        return zones.zone(ofUser: random.word(.clients, ~entity))
+    }
+
+    /// Gives each region the pool's slices on its shards, as a cluster does at the pool's creation.
+    /// The cores cannot do so here, because they take themselves for the cores of one node.
+    func shareAmongRegions(_ definition: inout PoolDefinition, pool index: Int) {
+        let home = scenario.pools[index].region
+        let served = home.map { [$0] } ?? Array(scenario.regions.indices)
+        guard scenario.regions.count > 1, Int(definition.slices) >= served.count else { return }
+        definition.regions = served.map {
+            RegionShare(
+                name: Text64(scenario.regions[$0]), weight: UInt32(zones.nodes(in: $0).count))
+        }
+        definition.hasDefaultRegions = home == nil
+        definition.hasBranches = true
+        let placement = Placement(shards: scenario.shards, cores: scenario.loops)
+        var (missing, uncovered) = (Int(definition.slices), Set(served))
+        let most = min(max(missing, scenario.shards), 4_096)
+        while !uncovered.isEmpty || (missing > 0 && definition.sliceRegions.count < most) {
+            let slice = UInt32(definition.sliceRegions.count)
+            let region = zone(
+                ofLoop: placement.core(of: placement.shard(of: pools[index].key, slice: slice)))
+            definition.sliceRegions.append(UInt8(served.firstIndex(of: region) ?? served.count))
+            if served.contains(region) { missing -= 1 }
+            uncovered.remove(region)
+        }
+        definition.slices = UInt32(definition.sliceRegions.count)
+    }
+
+    @inline(__always)
+    func crossesRegions(_ loop: Int, _ other: Int) -> Bool {
+        regionKeys.count > 1 && zone(ofLoop: loop) != zone(ofLoop: other)
+    }
+}
