@@ -10,7 +10,6 @@ import Testing
 @Suite("Small rains are packed, and closed rains of one slice retire")
 struct RetirementTests {
     private static let afterMs: Int64 = 60_000
-    private static let ticket = Ticket(core: 0, generation: 0, connection: 0, position: 0)
 
     private static func node(cores: Int = 1, unpacked: Int = 0, live: Int = 100) -> TestNode {
         var settings = SmallRainSettings(protocolAtStart: ProtocolVersion.newest)
@@ -31,28 +30,11 @@ struct RetirementTests {
         }
     }
 
-    /// The reply as a client gets it, with the entries of `store` in the place of a store.
-    private static func heard(_ node: TestNode, _ ask: Ask, store: [Entry]) throws -> Answer {
-        var told = node.send(ask)
-        told.waits = false
-        guard told.shape == .archived else { return told }
-        let question = try #require(RetiredQuestion(told.body))
-        var rain: RetiredRain?
-        var claims: [ArchivedClaim] = []
-        for entry in store {
-            if case .retirement(question.pool, .recorded(let found)) = entry { rain = found }
-            guard case .claim(let claim) = entry, claim.pool == question.pool,
-                claim.user == ask.request.user
-            else { continue }
-            claims.append(
-                ArchivedClaim(
-                    packet: claim.packet, amountFen: claim.amountFen, timeMs: TestNode.startMs,
-                    requestHash: claim.requestHash))
-        }
-        switch question.answer(ticket, rain, claims, asOf: EntryID.sequence(of: question.last)) {
-        case .reply(let reply, let body): return Answer(reply, body ?? .null)
-        case .create(let request, let payload): return node.send(Ask(request, payload))
-        }
+    /// The reply as a client gets it from a node with this store.
+    private static func heard(_ node: TestNode, _ ask: Ask, store: JournalStore) throws -> Answer {
+        let stored = StoredNode(node)
+        (stored.store, stored.follows) = (store, false)
+        return try stored.hear(ask)
     }
 
     @Test(
@@ -70,7 +52,8 @@ struct RetirementTests {
         asks += [.alter("a", "more", limit: 2), .alter("a", "other", limit: 2)]
         asks += [.on(.poolClose, "a"), .on(.poolPause, "a"), .on(.poolWarm, "a")]
         func hear(_ other: TestNode) throws -> [Answer] {
-            let store = try node.entries()
+            var store = JournalStore()
+            try store.take(node)
             return try asks.map { try Self.heard(other, $0, store: store).without("archived") }
         }
         let before = try hear(node)
@@ -103,20 +86,23 @@ struct RetirementTests {
         node.send([create, .on(.poolClose, "a")])
         Self.retire(node)
         // A store without the record makes the hit a false one.
-        #expect(try Self.heard(node, .grab("a", 1), store: []).failure == .noRain)
-        #expect(try Self.heard(node, create, store: []).isOK)
+        var store = JournalStore()
+        try store.take(node)
+        store.records = [:]
+        #expect(try Self.heard(node, .grab("a", 1), store: store).failure == .noRain)
+        #expect(try Self.heard(node, create, store: store).isOK)
         #expect(node.send(.grab("a", 1)).result == .granted)
     }
 
-    @Test("the limit counts live pools only, and SKUs and sliced rains stay in memory")
+    @Test("the limit counts live pools only, and a SKU stays in memory with its orders")
     func limit() {
         let node = Self.node(live: 3)
         node.send([.rain("a", fen: 9, count: 9), .rain("b", fen: 9, count: 9, slices: 2)])
         node.send(.stock("c", units: 1))
         #expect(node.send(.rain("d", fen: 9, count: 9)).failure == .full)
         node.send([.on(.poolClose, "a"), .on(.poolClose, "b"), .on(.poolClose, "c", .stock)])
-        Self.retire(node)
-        #expect(Self.held(node) == 2)
+        Self.retire(node, rounds: 4)
+        #expect(Self.held(node) == 1)
         let more = node.send(["d", "e", "f", "g"].map { Ask.rain($0, fen: 9, count: 9) })
         #expect(more.map(\.failure) == [nil, nil, nil, .full])
     }

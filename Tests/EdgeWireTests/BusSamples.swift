@@ -15,7 +15,7 @@ struct BusSamples {
     /// How many kinds `sample(_:)` tells apart.
     static let kinds = 14 + payloads + frames + replicas
     private static let payloads = 10
-    private static let frames = 23
+    private static let frames = 24
     private static let replicas = 7
 
     mutating func below(_ bound: Int) -> Int { Int(random.next() % UInt64(bound)) }
@@ -194,6 +194,12 @@ struct BusSamples {
             let recall = Recall(
                 pool: pool, part: random.any(), round: random.any(), after: random.any())
             return .recallBranch(recall, random.any(), wanted: random.any())
+        case 23:
+            let messages: [RetirementMessage] = [
+                .archived(random.retiredSlice()), .verify(nonce: random.any()),
+                .live(nonce: random.any()), .drop, .forget,
+            ]
+            return .retirement(pool, holder: slice, messages[below(messages.count)])
         case 18: return .renew(pool, part: random.any())
         case 12:
             var totals = SliceTotals()

@@ -107,7 +107,7 @@ struct SampleRandom: RandomNumberGenerator {
         return order
     }
 
-    static let kinds = 40
+    static let kinds = 42
 
     /// One entry of each kind for `kind` in `0 ..< kinds`.
     mutating func entry(_ kind: Int) -> Entry {
@@ -185,6 +185,8 @@ struct SampleRandom: RandomNumberGenerator {
                     pool: pool(), units: any(), wanted: any(), isDone: flag(), requestHash: any(),
                     actor: text()))
         case 39: .sliceControlled(pool(), slice: any(), controlWithOffer())
+        case 40: .retirement(pool(), .recorded(retiredPool()))
+        case 41: .retirement(pool(), .decided(.init(hash: any(), value: any())))
         case 35: .retirement(pool(), .dropped(recordedAt: any()))
         default: .branch(pool(), any(), branchEntry())
         }
@@ -202,8 +204,23 @@ struct SampleRandom: RandomNumberGenerator {
             origin: flag() ? DomainRecord.Origin(shard: any(), number: any()) : nil)
     }
 
-    private mutating func retiredRain() -> RetiredRain {
-        var rain = RetiredRain(definition(), terms: control().terms)
+    mutating func retiredSlice() -> RetiredSlice {
+        var slice = RetiredSlice(shard: any())
+        (slice.openedAt, slice.sealedAt, slice.isLost) = (any(), any(), flag())
+        (slice.granted, slice.grantedFen, slice.retired) = (any(), any(), any())
+        return slice
+    }
+
+    private mutating func retiredPool() -> RetiredPool {
+        var pool = retiredRain()
+        pool.funded = any()
+        if flag() { pool.offer = Offer(priceFen: any(), holdMs: any()) }
+        pool.slices = [retiredSlice(), retiredSlice()]
+        return pool
+    }
+
+    private mutating func retiredRain() -> RetiredPool {
+        var rain = RetiredPool(definition(), terms: control().terms)
         (rain.createdMs, rain.granted, rain.grantedFen) = (any(), any(), any())
         (rain.returned, rain.openedAt, rain.sealedAt) = (any(), any(), any())
         rain.isLost = flag()

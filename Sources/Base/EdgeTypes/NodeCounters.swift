@@ -30,6 +30,8 @@ public struct NodeCounters: Sendable {
     public var archivedQuestions: UInt64 = 0
     /// Rains that were retired from this core's memory.
     public var retiredRains: UInt64 = 0
+    /// Likewise SKUs.
+    public var retiredSales: UInt64 = 0
     /// Payments and refunds of archived orders: those that were decided, and those that had to be
     /// retried because the order had changed.
     public var recalledOrders: UInt64 = 0

@@ -1,13 +1,45 @@
-/// The two steps in which a closed rain of one slice leaves memory.
+/// The entries with which a closed pool leaves memory.
 public enum Retirement: Hashable, Sendable {
-    /// Gives the store all that replies about the rain need. It may be written more than once.
-    indirect case recorded(RetiredRain)
-    /// The rain leaves memory. The store has its record, which is the shard's entry `recordedAt`.
+    /// Gives the store all that replies about the pool need. It may be written more than once.
+    indirect case recorded(RetiredPool)
+    /// The shard forgets its parts of the pool. The store has the shard's entry `recordedAt`, which
+    /// on the home shard is the record.
     case dropped(recordedAt: UInt64)
+    /// Adds a RESOLVE of a retired SKU to the requests of its record.
+    case decided(RetiredPool.OperatorRequest)
 }
 
-/// The final state of a rain that has left memory, as the store keeps it.
-public struct RetiredRain: Hashable, Sendable {
+/// A message between a pool's home and one of its slices or branches about its retirement.
+public enum RetirementMessage: Hashable, Sendable {
+    /// To the home: the slice is archived. It is repeated until the home replies with `drop`.
+    indirect case archived(RetiredSlice)
+    /// To the home: an `open` has come for a pool that this shard may have dropped.
+    case verify(nonce: UInt64)
+    /// The reply to `verify` for a pool that has not retired.
+    case live(nonce: UInt64)
+    /// To a slice or branch: the pool has retired.
+    case drop
+    /// To every core: the pool's definition is not needed any more.
+    case forget
+}
+
+/// The final state of one slice.
+public struct RetiredSlice: Hashable, Sendable {
+    public var shard: ShardID
+    /// All claims or orders lie between these two entries of the shard.
+    public var openedAt: UInt64 = 0
+    public var sealedAt: UInt64 = 0
+    public var isLost = false
+    /// A refund can still change a SKU's totals, so the store's count while it has them.
+    public var granted: Int64 = 0
+    public var grantedFen: Fen = 0
+    public var retired: Int64 = 0
+
+    public init(shard: ShardID) { self.shard = shard }
+}
+
+/// The final state of a pool that has left memory, as the store keeps it.
+public struct RetiredPool: Hashable, Sendable {
     /// An operator's request id, as a hash, and a digest of the values that came with it.
     public struct OperatorRequest: Hashable, Sendable {
         public var hash: UInt64
@@ -21,6 +53,10 @@ public struct RetiredRain: Hashable, Sendable {
 
     /// The most request ids that a record keeps, so that it fits in a journal entry.
     public static let mostRequests = 1_024
+    /// The most slices of a rain that retires, for the same reason.
+    public static let mostRainSlices: UInt32 = 1_024
+    /// The most slices of a SKU that retires. Its INFO visits them one after the other.
+    public static let mostStockSlices: UInt32 = 32
 
     /// Without its `userSecret`, which no store shows.
     public var definition: PoolDefinition
@@ -37,17 +73,35 @@ public struct RetiredRain: Hashable, Sendable {
     public var sealedAt: UInt64 = 0
     /// The latest requests, oldest first.
     public var requests: [OperatorRequest] = []
+    /// Empty for a rain of one slice, whose slice the fields above describe.
+    public var slices: [RetiredSlice] = []
+    /// A SKU's units after refills and withdrawals, and its altered price and hold.
+    public var funded: Int64
+    public var offer: Offer?
 
     public init(_ definition: PoolDefinition, terms: PoolTerms) {
         self.definition = definition
         self.terms = terms
+        funded = definition.units
+    }
+
+    /// Applies `Retirement.decided`.
+    public mutating func add(_ request: OperatorRequest) {
+        requests.removeAll { $0.hash == request.hash }
+        requests.append(request)
     }
 }
 
 extension PoolDefinition {
     /// True for a rain with one slice. All of it lies on its home shard, so one entry can drop it.
-    public var canRetire: Bool { kind != .stock && slices == 1 }
+    public var isSingleRain: Bool { kind != .stock && slices == 1 }
+
+    /// True for a pool that retires once each of its slices has reported that it is archived.
+    public var retiresBySlice: Bool {
+        let most = kind == .stock ? RetiredPool.mostStockSlices : RetiredPool.mostRainSlices
+        return !isSingleRain && slices <= most
+    }
 
     /// True for a rain that only the nodes of its home shard need to know.
-    public var isSmallRain: Bool { canRetire && units <= Limits.smallRainPackets }
+    public var isSmallRain: Bool { isSingleRain && units <= Limits.smallRainPackets }
 }

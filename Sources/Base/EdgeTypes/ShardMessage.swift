@@ -47,13 +47,16 @@ public enum ShardMessage: Sendable {
     /// Home → every core: what is left of a part of the pool, or that this is no longer so.
     case soldOut(PoolKey, SoldOut)
 
+    /// Between the home and the slice or branch `holder`, in either direction.
+    case retirement(PoolKey, holder: UInt32, RetirementMessage)
+
     /// Whether whoever hears it counts on it for good: it is said once, or tells that what was said
     /// once has come. So does a slice that asks for more: the lease that it had last has come.
     public var isCounted: Bool {
         switch self {
         case .open, .control, .allotment, .returnTaken, .opened, .controlled, .allotmentTaken,
             .returned,
-            .ask, .resolve, .resolved, .announce, .outbox:
+            .ask, .resolve, .resolved, .announce, .outbox, .retirement:
             true
         case .recall, .recallBranch, .inquire, .swept, .freed, .report, .soldOut, .askWinners,
             .winners, .renew:
@@ -76,7 +79,8 @@ public enum ShardMessage: Sendable {
         case .allotment(let transfer): Holder.isBranch(transfer.slice) ? transfer.slice : nil
         case .recall, .resolve, .askWinners, .winners, .renew, .opened, .controlled,
             .allotmentTaken,
-            .returned, .ask, .swept, .freed, .report, .resolved, .announce, .soldOut, .outbox:
+            .returned, .ask, .swept, .freed, .report, .resolved, .announce, .soldOut, .outbox,
+            .retirement:
             nil
         }
     }
@@ -85,6 +89,7 @@ public enum ShardMessage: Sendable {
     public var isForEveryCore: Bool {
         switch self {
         case .announce, .recall, .soldOut: true
+        case .retirement(_, _, let message): message == .forget
         case .open, .control, .allotment, .returnTaken, .inquire, .resolve, .opened, .controlled,
             .allotmentTaken, .returned, .ask, .swept, .freed, .report, .resolved, .askWinners,
             .winners, .renew, .recallBranch, .outbox:

@@ -182,6 +182,7 @@ extension BusCodec {
         case .resolved: 20
         case .recallBranch: 22
         case .outbox: 23
+        case .retirement: 24
         }
     }
 
@@ -218,6 +219,9 @@ extension BusCodec {
             sink.integer(told.quarantines)
             sink.integer(told.resolution.rawValue)
             sink.text(told.actor)
+        case .retirement(let pool, let holder, let message):
+            place(pool, holder, to: &sink)
+            write(message, to: &sink)
         case .opened(let pool, let slice): place(pool, slice, to: &sink)
         case .ask(let asked):
             place(asked.pool, asked.slice, to: &sink)
@@ -268,7 +272,7 @@ extension BusCodec {
         case 18: return .renew(JournalCodec.readPool(&reader), part: reader.integer())
         case 16: return .askWinners(readWinnersAsked(&reader))
         case 17: return readWinners(&reader).map { .winners($0) }
-        case 1, 3, 5...8, 10, 12, 14, 19...21:
+        case 1, 3, 5...8, 10, 12, 14, 19...21, 24:
             return readSliceFrame(
                 tag, JournalCodec.readPool(&reader), slice: reader.integer(), &reader)
         default: return nil
@@ -308,6 +312,7 @@ extension BusCodec {
                 Resolve(
                     inquiry: reader.integer(), quarantines: reader.integer(),
                     resolution: JournalCodec.readResolution(&reader), actor: reader.text()))
+        case 24: readRetirement(&reader).map { .retirement(pool, holder: slice, $0) }
         case 20: .resolved(pool, slice: slice, inquiry: reader.integer())
         default: nil
         }

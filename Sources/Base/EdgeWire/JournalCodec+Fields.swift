@@ -139,6 +139,8 @@ extension JournalCodec {
                 requestHash: reader.integer(), actor: reader.text())
         case .poolMoved: .poolMoved(readMove(&reader))
         case .rainRecorded: .retirement(readPool(&reader), .recorded(readRetiredRain(&reader)))
+        case .poolRecorded: .retirement(readPool(&reader), .recorded(readRetiredPool(&reader)))
+        case .retiredDecision: .retirement(readPool(&reader), .decided(readRequest(&reader)))
         case .rainDropped: .retirement(readPool(&reader), .dropped(recordedAt: reader.integer()))
         case .record: .record(EnvelopeCodec.readRecord(&reader))
         case .branch: readBranch(&reader)

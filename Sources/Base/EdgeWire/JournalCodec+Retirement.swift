@@ -5,6 +5,7 @@ extension JournalCodec {
     static func write(_ step: Retirement, to sink: inout some JournalFieldSink) {
         switch step {
         case .dropped(let recordedAt): sink.integer(recordedAt)
+        case .decided(let request): write(request, to: &sink)
         case .recorded(let rain):
             write(rain.definition, to: &sink)
             sink.integer(rain.terms.opensMs)
@@ -18,15 +19,65 @@ extension JournalCodec {
             sink.integer(rain.openedAt)
             sink.integer(rain.sealedAt)
             sink.integer(UInt16(rain.requests.count))
-            for request in rain.requests {
-                sink.integer(request.hash)
-                sink.integer(request.value)
+            for request in rain.requests { write(request, to: &sink) }
+            guard !rain.slices.isEmpty else { return }
+            sink.integer(rain.funded)
+            sink.integer(UInt8(rain.offer == nil ? 0 : 1))
+            if let offer = rain.offer {
+                sink.integer(offer.priceFen)
+                sink.integer(offer.holdMs)
             }
+            sink.integer(UInt16(rain.slices.count))
+            for slice in rain.slices { write(slice, to: &sink) }
         }
     }
 
-    static func readRetiredRain(_ reader: inout JournalFieldReader) -> RetiredRain {
-        var rain = RetiredRain(
+    private static func write(
+        _ request: RetiredPool.OperatorRequest, to sink: inout some JournalFieldSink
+    ) {
+        sink.integer(request.hash)
+        sink.integer(request.value)
+    }
+
+    static func readRequest(_ reader: inout JournalFieldReader) -> RetiredPool.OperatorRequest {
+        RetiredPool.OperatorRequest(hash: reader.integer(), value: reader.integer())
+    }
+
+    static func write(_ slice: RetiredSlice, to sink: inout some JournalFieldSink) {
+        sink.integer(slice.shard)
+        sink.integer(slice.openedAt)
+        sink.integer(slice.sealedAt)
+        sink.integer(UInt8(slice.isLost ? 1 : 0))
+        sink.integer(slice.granted)
+        sink.integer(slice.grantedFen)
+        sink.integer(slice.retired)
+    }
+
+    static func readRetiredSlice(_ reader: inout JournalFieldReader) -> RetiredSlice {
+        var slice = RetiredSlice(shard: reader.integer())
+        slice.openedAt = reader.integer()
+        slice.sealedAt = reader.integer()
+        slice.isLost = reader.flag()
+        slice.granted = reader.integer()
+        slice.grantedFen = reader.integer()
+        slice.retired = reader.integer()
+        return slice
+    }
+
+    static func readRetiredPool(_ reader: inout JournalFieldReader) -> RetiredPool {
+        var pool = readRetiredRain(&reader)
+        pool.funded = reader.integer()
+        if reader.flag() {
+            pool.offer = Offer(priceFen: reader.integer(), holdMs: reader.integer())
+        }
+        let count = reader.integer(UInt16.self)
+        if count == 0 || count > RetiredPool.mostRainSlices { reader.fail() }
+        for _ in 0..<count where reader.isIntact { pool.slices.append(readRetiredSlice(&reader)) }
+        return pool
+    }
+
+    static func readRetiredRain(_ reader: inout JournalFieldReader) -> RetiredPool {
+        var rain = RetiredPool(
             readDefinition(&reader),
             terms: PoolTerms(
                 opensMs: reader.integer(), closesMs: reader.integer(), limit: reader.integer()))
@@ -38,9 +89,9 @@ extension JournalCodec {
         rain.openedAt = reader.integer()
         rain.sealedAt = reader.integer()
         let count = Int(reader.integer(UInt16.self))
-        if count > RetiredRain.mostRequests { reader.fail() }
+        if count > RetiredPool.mostRequests { reader.fail() }
         for _ in 0..<count where reader.isIntact {
-            rain.requests.append(.init(hash: reader.integer(), value: reader.integer()))
+            rain.requests.append(readRequest(&reader))
         }
         return rain
     }

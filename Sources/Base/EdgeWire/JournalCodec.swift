@@ -108,7 +108,9 @@ public enum JournalCodec {
         case .poolSoldOut: .poolSoldOut
         case .poolResolved: .poolResolved
         case .poolMoved: .poolMoved
-        case .retirement(_, .recorded): .rainRecorded
+        case .retirement(_, .recorded(let pool)):
+            pool.slices.isEmpty ? .rainRecorded : .poolRecorded
+        case .retirement(_, .decided): .retiredDecision
         case .retirement(_, .dropped): .rainDropped
         case .branch: .branch
         case .record: .record

@@ -44,6 +44,9 @@ public enum JournalKind: UInt8, Sendable, CaseIterable {
 
     case rainRecorded = 40
     case rainDropped = 41
+    /// The record of a SKU, or of a rain of several slices.
+    case poolRecorded = 42
+    case retiredDecision = 43
 
     // A refund of a payment that bought nothing, and the same for an archived order.
     case refundSettled = 44

@@ -185,11 +185,12 @@ extension PoolMachine {
     }
 
     @inline(never)
-    func notifyGranted(
+    mutating func notifyGranted(
         _ slot: Int, _ user: UserID, _ text: UserText?, _ fen: Fen, _ log: inout ShardLog
     ) {
         guard let escrow = pools[slices[slot].poolIndex].escrow else { return }
         let user = WalletName(user: text.map(UserName.text) ?? .number(user))
+        exemptIfSpent(slot)
         log.notify(.granted(escrow: escrow, user: user, fen), on: slices[slot].shard)
     }
 

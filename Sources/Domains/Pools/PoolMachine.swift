@@ -49,7 +49,7 @@ public struct PoolMachine: ~Copyable {
     var rejections: RejectionFilters
     var winners: WinnersFilters
     var archive: Archive
-    var retired: RetiredRains
+    var retired: RetiredPools
     var small: SmallRains
 
     /// The number of grabs that are prefetched together before they are applied.
@@ -67,7 +67,7 @@ public struct PoolMachine: ~Copyable {
         rejections = RejectionFilters(settings, log.placement)
         winners = WinnersFilters(settings, log.placement)
         archive = Archive(settings, shards: count)
-        retired = RetiredRains(shards: count)
+        retired = RetiredPools(shards: count)
         small = SmallRains(settings.smallRains, shards: count)
         for local in 0..<count {
             books.append(StockBook(shard: log.shards[local].id, touchLimit: settings.touchedOrders))

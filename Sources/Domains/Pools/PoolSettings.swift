@@ -36,6 +36,11 @@ public struct SmallRainSettings: Sendable {
     public var unpacked = 1_024
     /// After this many `soldout` replies a small rain is announced to all nodes.
     public var hotRefusals: UInt32 = 128
+    /// The most open rains from one user's wallet on a core; nil for no limit.
+    public var openRedPackets: Int?
 
-    public init(protocolAtStart: UInt16) { self.protocolAtStart = protocolAtStart }
+    public init(protocolAtStart: UInt16, openRedPackets: Int? = nil) {
+        self.protocolAtStart = protocolAtStart
+        self.openRedPackets = openRedPackets
+    }
 }

@@ -50,6 +50,15 @@ struct KnownPool: ~Copyable {
     /// The sequence of the entry in which this core, as primary, recorded the rain for the store; 0
     /// if there is none.
     var recordedAt: UInt64 = 0
+    /// At the home: the slices that have reported that they are archived.
+    var archivedSlices: [UInt32: RetiredSlice] = [:]
+    /// When this core's archived slices next report, by the monotonic clock, and how often they have.
+    var reportDueNs: UInt64 = 0
+    var reports: UInt64 = 0
+    /// True for a pool of one slice that another core holds, and for a sold-out red packet.
+    fileprivate(set) var isExempt = true
+    /// True if the pool counts against the limit of live pools.
+    var isLive: Bool { !isClosed && !isExempt }
     /// A small rain's count of `soldout` replies, and when they last caused an announcement.
     var refusals: UInt32 = 0
     var announcedNs: UInt64 = 0
@@ -163,7 +172,7 @@ struct PoolTable: ~Copyable {
     private(set) var sorted: [[Int32]] = [[], []]
 
     private var free: [Int] = []
-    private(set) var closedCount = 0
+    private(set) var live = LivePools()
 
     var count: Int { pools.count - free.count }
     /// The upper bound of pool numbers. Some numbers below it are free.
@@ -173,8 +182,18 @@ struct PoolTable: ~Copyable {
     func only(_ key: PoolKey) -> Int? { find(key).flatMap { pools[$0].next < 0 ? $0 : nil } }
 
     mutating func setClosed(_ pool: Int, _ isClosed: Bool) {
-        if isClosed != pools[pool].isClosed { closedCount += isClosed ? 1 : -1 }
-        pools[pool].isClosed = isClosed
+        change(pool) { $0.isClosed = isClosed }
+    }
+
+    mutating func setExempt(_ pool: Int, _ isExempt: Bool) {
+        change(pool) { $0.isExempt = isExempt }
+    }
+
+    private mutating func change(_ pool: Int, _ body: (inout KnownPool) -> Void) {
+        let wasLive = pools[pool].isLive
+        body(&pools[pool])
+        guard wasLive != pools[pool].isLive else { return }
+        live.add(wasLive ? -1 : 1, sender: pools[pool].definition.sender)
     }
 
     /// Forgets a definition. The caller has dropped all that refers to its number.
@@ -196,11 +215,24 @@ struct PoolTable: ~Copyable {
             pools[before].next = next
         }
         setClosed(pool, false)
+        setExempt(pool, true)
+        pools[pool].archivedSlices = [:]
         pools[pool].isFree = true
         free.append(pool)
     }
 
     func find(_ key: PoolKey) -> Int? { byKey.find(key.rawValue) }
+
+    /// All definitions of a name.
+    func all(_ key: PoolKey) -> [Int] {
+        var all: [Int] = []
+        var pool = find(key) ?? -1
+        while pool >= 0 {
+            all.append(pool)
+            pool = pools[pool].next
+        }
+        return all
+    }
 
     /// The definition whose slice this core serves or replicates, and the slice's slot.
     func find(_ key: PoolKey, slice: UInt32) -> (pool: Int, slot: Int)? {
@@ -275,9 +307,10 @@ struct PoolTable: ~Copyable {
         }
         if unused >= 0 {
             let next = pools[unused].next
-            setClosed(unused, false)
+            setExempt(unused, true)
             pools[unused] = KnownPool(definition, key: key, control: control)
             pools[unused].next = next
+            setExempt(unused, definition.slices == 1)
             return unused
         }
         let index: Int
@@ -287,6 +320,7 @@ struct PoolTable: ~Copyable {
         } else {
             index = pools.append(KnownPool(definition, key: key, control: control))
         }
+        setExempt(index, definition.slices == 1)
         if last >= 0 {
             pools[last].next = index
             return index

@@ -182,6 +182,9 @@ enum MetricsText {
                 "downpour_retired_rains_total", "counter",
                 "Rains that have left memory altogether.", label, Double(counters.retiredRains))
             text.add(
+                "downpour_retired_skus_total", "counter",
+                "SKUs that have left memory altogether.", label, Double(counters.retiredSales))
+            text.add(
                 "downpour_stock_compactions_total", "counter",
                 "Shards' stock books built anew without the orders that have left.", label,
                 Double(counters.compactions))

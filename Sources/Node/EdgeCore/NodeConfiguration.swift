@@ -23,7 +23,7 @@ public struct NodeConfiguration: Sendable {
     /// Likewise how long after the last thing that happened to its orders a closed SKU's slice does.
     public var archiveOrdersAfterMs = Int64.max
     /// nil: every core knows every pool, and no rain retires. A shell that sets it completes the
-    /// replies that hold a `RetiredQuestion` or a `RainListing`.
+    /// replies that hold a `RetiredQuestion` or a `PoolListing`.
     public var smallRains: SmallRainSettings?
     /// Most pools that the core knows and that are not closed.
     public var livePools = Limits.pools

@@ -127,6 +127,9 @@ struct NodeSettings {
         try take("archive-orders-after") {
             options.archiveOrdersAfterMs = $0 == "off" ? .max : try Self.durationMs($0)
         }
+        try take("open-red-packets") {
+            options.openRedPackets = $0 == "off" ? nil : try Self.integer($0, 1...Limits.pools)
+        }
         try take("trusted-proxies") { text in
             options.trustedProxies = try text.split(separator: ",").map { part in
                 guard let network = IPNetwork(String(part)) else {

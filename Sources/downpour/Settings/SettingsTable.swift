@@ -295,6 +295,9 @@ enum JournalSection: SettingSection {
             "archive-orders-after", "duration", default: "`30d`",
             "When a closed SKU's orders leave memory, or `off`."),
         .value(
+            "open-red-packets", "n", default: "`off`",
+            "The most red packets of one user that are not sold out, on one event loop, or `off`."),
+        .value(
             "wallet-retention", "duration", default: "`24h`",
             "How long wallets remember request ids and ended holds, 1s to 365d."),
         .value(

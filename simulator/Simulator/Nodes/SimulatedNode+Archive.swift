@@ -18,6 +18,10 @@ struct AskedStore {
             self = question
         }
 
+        var failure: ErrorCode {
+            if case .retired(let question) = self { question.failure } else { .tryAgain }
+        }
+
         var last: Int64 {
             switch self {
             case .archived(let question): question.last
@@ -53,20 +57,22 @@ extension SimulatedNode {
         let shard = EntryID.shard(of: question.last)
         guard !store.faults.isDown else {
             world.probe(.archiveUnanswered)
-            return refuse(reply, "the store does not answer")
+            return refuse(reply, "the store does not answer", question.failure)
         }
         guard store.marks[shard].sequence >= EntryID.sequence(of: question.last) else {
             world.probe(.archiveAheadOfStore)
-            return refuse(reply, "the store has not come as far again")
+            return refuse(reply, "the store has not come as far again", question.failure)
         }
         switch question {
         case .retired(let question):
-            let rain = store.retiredRains[question.pool]
-            let claims = rain.flatMap(question.claimsQuestion).map(store.claims) ?? []
-            if !claims.isEmpty { world.probe(.archivedWinnerAnswered) }
-            switch question.answer(reply.ticket, rain, claims, asOf: store.marks[shard].sequence) {
-            case .reply(let answer, let body): self.answer(answer, body)
-            case .create(let request, let payload): askAgain(reply, request, payload)
+            switch try? question.answer(reply.ticket, from: ModelRows(store: store)) {
+            case .reply(let answer, let body):
+                if answer.shape == .grab, answer.outcome == .repeat {
+                    world.probe(.archivedWinnerAnswered)
+                }
+                self.answer(answer, body)
+            case .again(let request, let payload): askAgain(reply, request, payload)
+            case nil: world.fail("archive", "the store's model has thrown an error")
             }
         case .archived(.claims(let question)):
             let claims = store.claims(question)
@@ -86,18 +92,38 @@ extension SimulatedNode {
         }
     }
 
-    private func askAgain(_ reply: Reply, _ request: Request, _ payload: Payload) {
+    private func askAgain(_ reply: Reply, _ request: Request, _ payload: Payload?) {
         let core = Int(reply.ticket.core)
         guard !isHalted, cores.indices.contains(core) else {
             return refuse(reply, "the node stops")
         }
-        cores[core].batch.append(request, payload: payload)
+        if let payload {
+            cores[core].batch.append(request, payload: payload)
+        } else {
+            cores[core].batch.requests.append(request)
+        }
         scheduleTick(core)
     }
 
-    private func refuse(_ reply: Reply, _ text: String) {
-        answer(Reply(ticket: reply.ticket, shape: .error, error: .tryAgain), .text(text))
+    private func refuse(_ reply: Reply, _ text: String, _ code: ErrorCode = .tryAgain) {
+        answer(Reply(ticket: reply.ticket, shape: .error, error: code), .text(text))
     }
+}
+
+private struct ModelRows: RetiredRows {
+    let store: StoreModel
+
+    func record(of pool: PoolKey) -> RetiredPool? { store.retiredRains[pool] }
+
+    func sliceBooks(of pool: PoolKey) -> [SliceBooks] {
+        store.fold.slices.filter { $0.pool == pool }.sorted { $0.slice < $1.slice }.map(\.books)
+    }
+
+    func sequence(of shard: ShardID) -> UInt64 { store.marks[shard].sequence }
+
+    func claims(_ question: ArchivedQuestion) -> [ArchivedClaim] { store.claims(question) }
+
+    func orders(_ question: ArchivedOrders) -> [StoredOrder] { store.orders(question) }
 }
 
 extension Scenario {

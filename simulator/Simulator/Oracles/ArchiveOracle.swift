@@ -1,5 +1,6 @@
 import EdgeCore
 import EdgeLedger
+import EdgeMemory
 import EdgeTypes
 import Pools
 
@@ -11,6 +12,13 @@ final class ArchiveOracle: Oracle {
     func wrote(_ world: World, _ node: Int, _ header: EntryHeader, _ entry: Entry) {
         if case .retirement(let pool, .dropped(let recordedAt)) = entry {
             return dropped(world, node, header, pool, recordedAt)
+        }
+        if case .sliceOpened(let definition, let slice, _) = entry,
+            world.histories[node].live.slice(.of(definition.kind.family, definition.name), slice)?
+                .isDropped == true
+        {
+            return world.fail(
+                name, "slice \(slice) of \(definition.name) opens after it was dropped")
         }
         guard case .sliceArchived(let pool, let slice, let first) = entry else { return }
         world.probe(.archived)
@@ -41,17 +49,25 @@ final class ArchiveOracle: Oracle {
         }
     }
 
-    /// A rain retires only when it is closed for good and the store has its record.
+    /// A pool retires only when it is closed for good and the store has its record.
     private func dropped(
         _ world: World, _ node: Int, _ header: EntryHeader, _ pool: PoolKey, _ recordedAt: UInt64
     ) {
         world.probe(.archived)
-        let known = world.histories[node].live.slice(pool, 0)
-        guard let known, known.isSealed, known.totals.held + known.totals.quarantined == 0 else {
-            return world.fail(name, "rain \(pool.rawValue) retires before it is closed for good")
+        let live = world.histories[node].live
+        guard let definition = live.definitions[pool], let first = live.slice(pool, 0) else {
+            return world.fail(name, "pool \(pool.rawValue) retires, and is in no entry")
+        }
+        let isOver =
+            definition.isSingleRain
+            ? first.isSealed && first.totals.held + first.totals.quarantined == 0
+            : (0..<definition.slices).allSatisfy { live.slice(pool, $0)?.isArchived == true }
+        if !isOver { world.fail(name, "\(definition.name) retires before it is closed for good") }
+        if first.shard != header.shard, !first.isDropped {
+            world.fail(name, "shard \(header.shard) drops \(definition.name) before its home")
         }
         if world.nodes[node].store.highest[header.shard].sequence < recordedAt {
-            world.fail(name, "rain \(pool.rawValue) retires before the store has its record")
+            world.fail(name, "\(definition.name) retires before the store has its record")
         }
     }
 
@@ -96,7 +112,7 @@ final class ArchiveOracle: Oracle {
                     continue
                 }
                 let told = core.node.pools.claims(ofSlice: key.slice, key.pool)
-                if told == nil, slice.isArchived, world.scenario.retiresRains { continue }
+                if told == nil, slice.isDropped { continue }
                 let held = slice.isArchived ? 0 : Int(slice.totals.granted)
                 if told?.isArchived != slice.isArchived || told?.held != held {
                     world.fail(
@@ -123,6 +139,7 @@ final class ArchiveOracle: Oracle {
                 let told = core.node.pools.orders(ofSlice: key.slice, key.pool)
                 let held = slice.isArchived ? 0 : slice.orders
                 live[shard, default: 0] += held
+                if told == nil, slice.isDropped { continue }
                 if told?.isArchived != slice.isArchived || told?.held != held {
                     world.fail(
                         name,

@@ -54,7 +54,7 @@ public final class StoreModel: LedgerStore {
     /// Claims by their user, where they are asked for.
     private var claims: [ClaimKey: [ClaimRecord]] = [:]
     private let keepsClaims: Bool
-    private(set) var retiredRains: [PoolKey: RetiredRain] = [:]
+    private(set) var retiredRains: [PoolKey: RetiredPool] = [:]
     /// Most transactions that one batch is written in.
     private let writers: Int
     /// The highest that each shard ever stood at, also before a backup was restored.
@@ -72,7 +72,7 @@ public final class StoreModel: LedgerStore {
     private struct Backup {
         var id: UInt64
         var claims: [ClaimKey: [ClaimRecord]]
-        var retiredRains: [PoolKey: RetiredRain]
+        var retiredRains: [PoolKey: RetiredPool]
         var requests: [OrderID: UInt64]
         var refunds: [OrderID: [OrderRefunded]]
         var fold: LedgerFold
@@ -314,6 +314,7 @@ public final class StoreModel: LedgerStore {
             try fold.apply(other.header, other.entry)
             switch other.entry {
             case .retirement(let pool, .recorded(let rain)): retiredRains[pool] = rain
+            case .retirement(let pool, .decided(let request)): retiredRains[pool]?.add(request)
             case .retirement(_, .dropped): break
             case .record(let record):
                 let output = try Projection.output(of: record, other.header)

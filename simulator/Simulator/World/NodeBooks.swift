@@ -51,6 +51,8 @@ struct NodeBooks {
         var lastEntry: UInt64 = 0
         var sealedMs: UnixMs = 0
         var isArchived = false
+        /// Its pool has retired, and its shard has forgotten it.
+        var isDropped = false
         /// The last entry about one of its orders, or that took its units out of play, and when that
         /// was; and how many orders it has.
         var touchedAt: UInt64 = 0
@@ -159,9 +161,13 @@ struct NodeBooks {
             .poolTookBack, .poolClosed,
             .poolSoldOut, .poolResolved, .poolMoved:
             applyHome(entry)
-        case .retirement(_, .recorded): break
+        case .retirement(_, .recorded), .retirement(_, .decided): break
         case .retirement(let pool, .dropped):
-            change(SliceKey(pool: pool, slice: 0)) { $0.isArchived = true }
+            for slice in 0..<(definitions[pool]?.slices ?? 0) {
+                let key = SliceKey(pool: pool, slice: slice)
+                guard slices[key]?.shard == header.shard else { continue }
+                change(key) { ($0.isArchived, $0.isDropped) = (true, true) }
+            }
         case .branch(let pool, let branch, let entry): apply(entry, pool, branch)
         case .sliceOpened, .sliceControlled, .sliceCredited, .sliceReturned, .sliceQuarantined,
             .sliceResolved, .sliceArchived:

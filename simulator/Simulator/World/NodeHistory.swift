@@ -408,15 +408,25 @@ final class NodeHistory {
         }
     }
 
-    /// The first slice that is closed for good and not archived; nil: there is none.
+    /// The first slice that is closed for good and still in memory; nil: there is none.
     var unarchived: String? {
         let rains = world.scenario.archiveAfterNs > 0 ? rainSlices : []
         let stock = world.scenario.archiveOrdersAfterNs > 0 ? stockSlices : []
-        return (rains + stock).first { _, slice in
-            slice.isSealed && !slice.isArchived && slice.totals.quarantined == 0
+        return (rains + stock).first { key, slice in
+            slice.isArchived
+                ? !slice.isDropped && mustRetire(key.pool)
+                : slice.isSealed && slice.totals.quarantined == 0
         }.map { key, _ in
             "slice \(key.slice) of \(live.definitions[key.pool]?.name.description ?? "?")"
         }
+    }
+
+    private func mustRetire(_ pool: PoolKey) -> Bool {
+        guard world.scenario.retiresRains, let definition = live.definitions[pool],
+            definition.retiresBySlice,
+            world.nodes.allSatisfy({ $0.newestVersion >= ProtocolVersion.lifecycle })
+        else { return false }
+        return (0..<definition.slices).allSatisfy { live.slice(pool, $0)?.isArchived == true }
     }
 
     /// The shard of a slice; nil as long as the pool is not known.

@@ -42,7 +42,7 @@ public struct Scenario: Sendable, Hashable, Codable {
     public var archiveOrdersAfterNs: UInt64 = 0
     /// How long each of two half-failures of links lasts; nil if there are none. Of replicas only.
     public var halfFailureNs: UInt64?
-    /// Most rains have one slice; they are packed after every step, and retire when archived.
+    /// Most rains have one slice and are packed after every step. Archived pools retire.
     public var retiresRains = false
     var isArchiving: Bool { archiveAfterNs > 0 || archiveOrdersAfterNs > 0 }
     /// Entries that each core keeps for replicas which miss a few, in bytes.

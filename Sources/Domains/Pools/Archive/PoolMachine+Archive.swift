@@ -36,7 +36,7 @@ extension PoolMachine {
         effects.nextDeadlineMs = min(effects.nextDeadlineMs, archive.dueMs)
     }
 
-    /// Continues the scans for rains to archive, rains to retire and SKUs to archive.
+    /// Continues the scans for rains to archive, pools to retire and SKUs to archive.
     ///
     /// - Returns: true if all three are complete.
     private mutating func scanForArchive(_ log: inout ShardLog, into effects: inout EffectBuffer)
@@ -50,6 +50,7 @@ extension PoolMachine {
                 into: &effects)
         }
         if !retireSome(&log, into: &effects) { isComplete = false }
+        if messenger.hasLocalFrames { settle(&log, into: &effects) }
         if log.spoken >= ProtocolVersion.archiveOrders || has(.writesUnread),
             !archive.scanOrders(&books, pools, &messenger.unconfirmed, &log, into: &effects)
         {

@@ -4,24 +4,26 @@ import EdgeMachine
 import EdgeMemory
 import EdgeTypes
 
-/// Retirement removes a closed rain of one slice from memory and snapshots, and keeps only its key
-/// in a filter.
+/// Retirement removes a closed pool from memory and snapshots, and keeps only its key in a filter.
 ///
-/// When the rain is due for the archive, the primary journals its final state (`recorded`). Once
-/// the store has that entry, the primary journals `dropped`, and every replica forgets the rain. A
-/// primary that takes over in between records the rain again. A request that hits the filter is
-/// passed to the store as a `RetiredQuestion`.
+/// When the pool is due, the home's primary journals its final state (`recorded`). Once the store
+/// has that entry, the primary journals `dropped`, and every replica forgets the pool. A primary
+/// that takes over in between records the pool again. A request that hits the filter is passed to
+/// the store as a `RetiredQuestion`.
 ///
-/// Rains of several slices and SKUs do not retire. A late message could reopen a slice that was
-/// forgotten on another shard, and an order can be refunded at any time.
+/// A rain of one slice is due when it could be archived. For all other pools, see
+/// `PoolMachine+SliceRetirement.swift`.
 extension PoolMachine {
-    /// Retires some of the rains that are due.
+    /// Retires some of the pools that are due.
     ///
-    /// - Returns: true if all rains were looked at.
+    /// - Returns: true if all pools were looked at.
     mutating func retireSome(_ log: inout ShardLog, into effects: inout EffectBuffer) -> Bool {
-        guard small.isOn, configuration.archiveAfterMs != .max else { return true }
-        let end = slices.count + (small.packed.closedCount > 0 ? small.packed.items.count : 0)
-        let lastEntry = log.counters.entries &+ UInt64(RetiredRains.entriesPerStep)
+        guard small.isOn else { return true }
+        let scansPacked = small.packed.closedCount > 0 || hasTooManySpent
+        let slicesEnd = slices.count
+        let packedEnd = slicesEnd + (scansPacked ? small.packed.items.count : 0)
+        let end = packedEnd + (small.includesSales ? pools.places : 0)
+        let lastEntry = log.counters.entries &+ UInt64(RetiredPools.entriesPerStep)
         var looked = 0
         while retired.continuesScan(below: end) {
             guard looked < Archive.looksPerStep, log.counters.entries < lastEntry else {
@@ -29,10 +31,14 @@ extension PoolMachine {
             }
             looked += 1
             let place = retired.advanceScan()
-            if place < slices.count {
+            if place < slicesEnd {
                 retire(slot: place, &log, into: &effects)
+            } else if place < packedEnd {
+                retire(packed: place - slicesEnd, &log, into: &effects)
             } else {
-                retire(packed: place - slices.count, &log, into: &effects)
+                // A report may cause an entry on its way back, so it counts like one.
+                let reports = retire(pool: place - packedEnd, &log, into: &effects)
+                looked += reports * (Archive.looksPerStep / RetiredPools.entriesPerStep)
             }
         }
         return true
@@ -45,7 +51,7 @@ extension PoolMachine {
         let pool = slices[slot].poolIndex
         let treasury = pools[pool].treasury
         // The claims of a large rain are archived first: they take long to free and to index.
-        guard pools[pool].definition.canRetire, treasury >= 0, treasuries[treasury].isClosed,
+        guard pools[pool].definition.isSingleRain, treasury >= 0, treasuries[treasury].isClosed,
             slices[slot].isArchived
                 || (pools[pool].definition.isSmallRain && slices[slot].canArchive),
             archive.mayRetire(local, slices[slot].sealedAt, slices[slot].sealedMs, log),
@@ -54,7 +60,7 @@ extension PoolMachine {
         guard pools[pool].recordedAt == 0 else {
             return drop(pools[pool].key, pools[pool].recordedAt, local, &log, into: &effects)
         }
-        let sequence = RetiredRains.record(
+        let sequence = RetiredPools.record(
             treasuries[treasury], &slices[slot], local, &log, into: &effects)
         pools[pool].recordedAt = sequence
     }
@@ -62,7 +68,10 @@ extension PoolMachine {
     private mutating func retire(
         packed index: Int, _ log: inout ShardLog, into effects: inout EffectBuffer
     ) {
-        guard small.packed.items[index].isClosed else { return }
+        guard small.packed.items[index].isClosed else {
+            if hasTooManySpent { closeIfSpent(small.packed.items[index], &log, into: &effects) }
+            return
+        }
         let rain = small.packed.items[index]
         let local = placement.localIndex(of: placement.home(of: rain.key))
         guard !rain.isFree, !rain.hasQuarantined,
@@ -78,25 +87,40 @@ extension PoolMachine {
             definition: treasury.definition, pool: rain.key, slice: 0, shard: log.shards[local].id,
             poolIndex: -1, localShard: -1, control: rain.control, openedAt: 0)
         rain.restore(&slice, units: treasury.definition.units)
-        let sequence = RetiredRains.record(treasury, &slice, local, &log, into: &effects)
+        let sequence = RetiredPools.record(treasury, &slice, local, &log, into: &effects)
         small.packed.noteRecorded(index, at: sequence)
     }
 
-    private mutating func drop(
+    private mutating func closeIfSpent(
+        _ rain: PackedRain, _ log: inout ShardLog, into effects: inout EffectBuffer
+    ) {
+        let home = placement.home(of: rain.key)
+        guard !rain.isFree, !rain.isLive, log.isLocal(home), log.isLeased(home) else { return }
+        closeByItself(rain.key, at: rain.control.terms.closesMs, &log, into: &effects)
+    }
+
+    /// Drops a served shard's parts of a pool, once the store has the shard up to `recordedAt`.
+    mutating func drop(
         _ key: PoolKey, _ recordedAt: UInt64, _ local: Int, _ log: inout ShardLog,
         into effects: inout EffectBuffer
     ) {
         guard archive.isStored(local, upTo: recordedAt) else { return }
         let entry = Entry.retirement(key, .dropped(recordedAt: recordedAt))
-        log.append(entry, to: log.shards[local].id, into: &effects)
-        let isDropped = applyDrop(key, recordedAt, local, &log)
-        precondition(isDropped, "a rain that was due cannot be dropped")
+        let header = log.append(entry, to: log.shards[local].id, into: &effects)
+        let isDropped = applyDrop(key, recordedAt, header, &log)
+        precondition(isDropped, "a pool that was due cannot be dropped")
     }
 
-    /// - Returns: false if there is no such closed rain; nothing has changed then.
+    /// - Returns: false if there is no such closed pool; nothing has changed then.
     private mutating func applyDrop(
-        _ key: PoolKey, _ recordedAt: UInt64, _ local: Int, _ log: inout ShardLog
+        _ key: PoolKey, _ recordedAt: UInt64, _ header: EntryHeader, _ log: inout ShardLog
     ) -> Bool {
+        if let pool = archivedPool(key, on: header.shard) {
+            applyDrop(pool: pool, recordedAt, header, &log)
+            return true
+        }
+        guard placement.home(of: key) == header.shard else { return false }
+        let local = placement.localIndex(of: header.shard)
         let claims: Int
         let wasArchived: Bool
         if let index = small.packed.find(key) {
@@ -105,14 +129,14 @@ extension PoolMachine {
             let rain = small.packed.remove(index, local)
             (claims, wasArchived) = (Int(rain.claimCount), rain.isArchived)
         } else {
-            guard let pool = pools.home(key), pools[pool].definition.canRetire,
+            guard let pool = pools.home(key), pools[pool].definition.isSingleRain,
                 treasuries[pools[pool].treasury].isClosed, let slot = pools[pool].held(0),
                 slices[slot].isArchived || slices[slot].canArchive
             else { return false }
             (claims, wasArchived) = (slices[slot].claimCount, slices[slot].isArchived)
-            removeRain(pool)
+            removeParts(pool, on: header.shard)
         }
-        retired.insert(key, local, recordedAt: recordedAt)
+        retired.shards[local].rains.insert(key, recordedAt: recordedAt)
         log.counters.retiredRains &+= 1
         log.counters.archivedClaims &+= UInt64(claims)
         if !wasArchived { log.counters.archivedSlices &+= 1 }
@@ -122,37 +146,62 @@ extension PoolMachine {
     mutating func replay(
         _ step: Retirement, _ key: PoolKey, _ header: EntryHeader, _ log: inout ShardLog
     ) throws(ReplayError) {
-        guard case .dropped(let recordedAt) = step else { return }
-        guard placement.home(of: key) == header.shard, recordedAt > 0,
-            recordedAt < header.sequence,
-            applyDrop(key, recordedAt, placement.localIndex(of: header.shard), &log)
-        else { throw ReplayError(header: header, reason: "a rain is retired that is not closed") }
+        switch step {
+        case .recorded: break
+        case .decided:
+            guard books[placement.localIndex(of: header.shard)].applyRetiredChange(header) else {
+                throw ReplayError(header: header, reason: "a decision about an unknown SKU")
+            }
+        case .dropped(let recordedAt):
+            guard recordedAt > 0, recordedAt < header.sequence,
+                applyDrop(key, recordedAt, header, &log)
+            else {
+                throw ReplayError(header: header, reason: "a pool is retired that is not closed")
+            }
+        }
     }
 
-    // MARK: The limit
-
-    /// Why this core cannot take another pool; nil if it can.
-    func capacityProblem(_ definition: PoolDefinition, home: ShardID) -> String? {
-        let held = heldPools
-        let closed = small.isOn ? pools.closedCount + small.packed.closedCount : 0
-        if held - closed >= configuration.livePools {
-            return "this event loop has \(configuration.livePools) live pools, which is the limit; "
-                + "close some, or add nodes"
-        }
-        if definition.funder?.kind == .user, held - closed >= configuration.livePools / 2 {
-            return "this event loop has \(held - closed) live pools, and rains from users' wallets "
-                + "may take only half of its places; try again later"
-        }
-        if held >= Limits.heldPools {
-            return "this event loop has \(Limits.heldPools) pools in memory, which is the limit; "
-                + "wait until closed rains are archived, or add nodes"
-        }
-        let skus = books[placement.localIndex(of: home)].sliceCount
-        guard definition.kind == .stock, skus >= Limits.pools else { return nil }
-        return "shard \(home) has \(Limits.pools) slices of SKUs, which is the limit; "
-            + "use another id"
+    /// Has a pool recorded again before it is dropped, because its treasury has changed.
+    mutating func outdateRecord(_ key: PoolKey) {
+        if let pool = pools.home(key) { pools[pool].recordedAt = 0 }
     }
 
-    /// How many pools this core has in memory, in any form.
-    public var heldPools: Int { pools.count + small.packed.count }
+    // MARK: Freeing memory
+
+    /// Removes a shard's slices and treasuries of a pool from all tables, and the pool itself if
+    /// this core holds no other part of it.
+    ///
+    /// - Precondition: no request waits for them.
+    mutating func removeParts(_ pool: Int, on shard: ShardID) {
+        let key = pools[pool].key
+        for slice in 0..<pools[pool].definition.slices
+        where placement.shard(of: key, slice: slice) == shard {
+            guard let slot = pools[pool].held(slice) else { continue }
+            if pools[pool].definition.kind == .stock {
+                books[placement.localIndex(of: shard)].drop(slot: slot)
+            } else {
+                _ = slices[slot].free()
+                freeSlices.append(slot)
+            }
+            pools[pool].close(slice)
+            messenger.unconfirmed.returnTaken(key, slice, .max)
+            queues.remove(SliceName(pool: key, slice: slice))
+        }
+        for treasury in pools[pool].treasuries where treasuries.shard(of: treasury) == shard {
+            pools[pool][seat: treasuries[treasury].seat] = -1
+            treasuries.cancelRounds(of: treasury)
+            treasuries.remove(treasury)
+            messenger.unconfirmed.isStale = true
+        }
+        if pools[pool].soldOut.contains(where: { $0.generation > 0 }) { winners.forget(pool: pool) }
+        forget(pool)
+    }
+
+    /// Forgets a pool's definition, unless this core holds a part of the pool.
+    mutating func forget(_ pool: Int) {
+        guard !pools[pool].hasSlices, pools[pool].treasuries.isEmpty else { return }
+        rejections.remove(pools[pool].doors)
+        pools.remove(pool)
+        lastPoolIndex = -1
+    }
 }

@@ -3,37 +3,48 @@ import EdgeMemory
 import EdgeTypes
 import EdgeWire
 
-/// A request for a rain whose key is in its shard's filter of retired rains.
+/// A request for a pool whose key is in a shard's filter of retired pools.
 ///
-/// A core sends it as a reply of shape `archived`. The shell at the client's node looks the rain up
+/// A core sends it as a reply of shape `archived`. The shell at the client's node looks the pool up
 /// in the store, and gives the reply that the core would have given.
 public struct RetiredQuestion: Sendable {
-    /// What the shell does once the store has replied.
-    public enum Answer: Sendable {
-        case reply(Reply, Value?)
-        /// The filter hit was a false positive, so the creation is sent to the home shard again.
-        case create(Request, Payload)
-    }
-
     public let pool: PoolKey
-    /// An `EntryID`. A store that lacks this entry may lack the rain's record.
+    /// An `EntryID`. A store that lacks this entry may lack the pool's record or a later change.
     public let last: Int64
-    private let operation: Operation
-    private let user: UserName
-    private let requestHash: UInt64
-    /// For ALTER, the fingerprint of its values; for RESOLVE, the resolution.
-    private let argument: Int64
+    let operation: Operation
+    let user: UserName
+    let requestHash: UInt64
+    /// For ALTER, the fingerprint of its values; otherwise the request's `quantity`.
+    let argument: Int64
     /// For CREATE, the entry that it would write.
-    private let creation: Entry?
+    let creation: Entry?
 
-    init(_ request: Request, _ payload: Payload?, last: Int64) {
+    /// The cluster's number of shards; nil if the pool can only be a rain of one slice. This and
+    /// the following fields are not sent then, so that earlier releases can read the query.
+    private(set) var shards: Int?
+    private(set) var family = PoolFamily.rain
+    private(set) var region: UInt32 = 0
+    private(set) var actor = Text64()
+    /// Only the home's `last` covers the record, so only then does a missing record prove anything.
+    private(set) var isFromHome = true
+    /// The visit that this query is the reply to.
+    private(set) var visit: SliceVisit?
+
+    init(_ request: Request, _ payload: Payload?, last: Int64, shards: Int?, isFromHome: Bool) {
         pool = request.pool
         self.last = last
+        self.shards = shards
+        self.isFromHome = isFromHome
         operation = request.operation
+        family = request.family
+        region = request.region
+        visit = SliceVisit(request)
         user = payload?.userText.map(UserName.text) ?? .number(request.user)
         requestHash = request.requestHash
         if case .alteration(let opens, let closes, let limit, _) = payload {
-            argument = PoolMachine.fingerprint(opens, closes, limit)
+            let terms = PoolMachine.fingerprint(opens, closes, limit)
+            argument =
+                request.altersOffer ? PoolMachine.fingerprint(terms, offerOf: request) : terms
         } else {
             argument = request.quantity
         }
@@ -42,21 +53,34 @@ public struct RetiredQuestion: Sendable {
         } else {
             creation = nil
         }
+        if case .actor(let name) = payload { actor = name }
     }
+
+    /// The error for a store that cannot be read: `unknown` once the request has written entries.
+    public var failure: ErrorCode { (visit?.purpose ?? .look) == .look ? .tryAgain : .unknown }
+
+    /// True if `last` may have been written just now, so that the store is worth waiting for.
+    public var followsRefunds: Bool { SliceVisit.applies(to: operation, family) }
 
     /// The query, encoded as the body of a reply.
     var value: Value {
-        .array([
+        let items: [Value] = [
             .text("retired"), .integer(Int64(bitPattern: pool.rawValue)), .integer(last),
             .integer(Int64(operation.rawValue)), UserName.value(user.storedNumber, user.text),
             .integer(Int64(bitPattern: requestHash)), .integer(argument),
             .text(creation.map(JournalCodec.text(of:)) ?? ""),
-        ])
+        ]
+        guard let shards else { return .array(items) }
+        let numbers: [Int64] = [
+            Int64(shards), family == .stock ? 1 : 0, Int64(region), isFromHome ? 1 : 0,
+            visit?.encoded ?? -1,
+        ]
+        return .array(items + numbers.map(Value.integer) + [.text(actor.description)])
     }
 
     /// Decodes a query; nil if the value is not one.
     public init?(_ value: Value) {
-        guard case .array(let items) = value, items.count == 8, items[0] == .text("retired"),
+        guard case .array(let items) = value, items.count >= 8, items[0] == .text("retired"),
             case .integer(let key) = items[1], case .integer(let last) = items[2], last >= 0,
             case .integer(let kind) = items[3], let raw = UInt8(exactly: kind),
             let operation = Operation(rawValue: raw), let user = UserName(value: items[4]),
@@ -70,89 +94,17 @@ public struct RetiredQuestion: Sendable {
         requestHash = UInt64(bitPattern: hash)
         self.argument = argument
         creation = JournalCodec.entry(text: text)
-    }
-
-    /// The query for the user's claims; nil if the reply needs none.
-    public func claimsQuestion(_ rain: RetiredRain) -> ArchivedQuestion? {
-        guard operation == .grab || operation == .claims else { return nil }
-        let shard = EntryID.shard(of: last)
-        return ArchivedQuestion(
-            pool: rain.definition.name, user: user.storedNumber, isGrab: operation == .grab,
-            requestHash: requestHash, limit: rain.terms.limit,
-            first: EntryID.of(shard: shard, sequence: rain.openedAt),
-            last: EntryID.of(shard: shard, sequence: rain.sealedAt), userText: user.text)
-    }
-
-    /// - Parameters:
-    ///   - rain: the store's record; nil if it has none.
-    ///   - claims: what `claimsQuestion` found.
-    ///   - asOf: the store's watermark of the home shard, read together with the record.
-    public func answer(
-        _ ticket: Ticket, _ rain: RetiredRain?, _ claims: [ArchivedClaim], asOf: UInt64
-    ) -> Answer {
-        guard let rain else {
-            guard case .poolCreated(let definition, let actor) = creation else {
-                return error(ticket, .noRain, "no such rain")
-            }
-            let request = Request(
-                ticket: ticket, operation: .poolCreate, pool: pool, quantity: Int64(asOf))
-            return .create(request, .definition(definition, actor: actor))
-        }
-        if let question = claimsQuestion(rain) {
-            if question.isGrab, rain.terms.limit > 1, requestHash == 0 {
-                return error(ticket, .badArgument, "a request id is required where LIMIT > 1")
-            }
-            let refusal = Reply(
-                ticket: ticket, shape: .archived, outcome: rain.isLost ? .lost : .closed,
-                waitsForJournal: false, timeMs: rain.isLost ? 0 : rain.terms.closesMs)
-            let (reply, body) = question.answer(refusal, claims)
-            return .reply(reply, body)
-        }
-        return answerOperator(ticket, rain)
-    }
-
-    private func answerOperator(_ ticket: Ticket, _ rain: RetiredRain) -> Answer {
-        let ok = Answer.reply(Reply(ticket: ticket, shape: .ok, waitsForJournal: false), nil)
-        let name = rain.definition.name
-        switch operation {
-        case .poolInfo:
-            let reply = Reply(ticket: ticket, shape: .body, waitsForJournal: false)
-            return .reply(reply, .map(PoolInfo.fields(rain)))
-        case .poolWarm, .poolClose: return ok
-        case .poolCreate:
-            guard case .poolCreated(var wanted, _) = creation else {
-                return error(ticket, .tryAgain, "the command was damaged; send it again")
-            }
-            wanted.initial = wanted.initial.resolved(from: rain.createdMs)
-            // The number of shards matters only to pools of several slices.
-            if rain.definition.matches(wanted, shards: 1) { return ok }
-            return error(ticket, .exists, PoolMachine.existsDetail(wanted, rain.definition))
-        default: break
-        }
-        if let seen = rain.requests.first(where: { $0.hash == requestHash }) {
-            guard isRetry(of: seen.value) else {
-                return error(ticket, .mismatch, "the same request id came with other values before")
-            }
-            return ok
-        }
-        let isResolve = operation == .poolResolve
-        return error(
-            ticket, .badArgument,
-            isResolve ? PoolTexts.nothingQuarantined(name) : PoolTexts.closed(name))
-    }
-
-    private func isRetry(of value: Int64) -> Bool {
-        guard operation == .poolResolve else { return value == argument }
-        guard let resolution = UInt8(exactly: argument).flatMap(Resolution.init) else {
-            return false
-        }
-        let decision = Decision(resolution: resolution, requestHash: requestHash, actor: Text64())
-        return value == decision.value(isDone: true) || value == decision.value(isDone: false)
-    }
-
-    private func error(_ ticket: Ticket, _ code: ErrorCode, _ detail: String) -> Answer {
-        .reply(
-            Reply(ticket: ticket, shape: .error, error: code, waitsForJournal: false), .text(detail)
-        )
+        if items.count == 8 { return }
+        guard items.count == 14, case .integer(let count) = items[8], count >= 1,
+            count <= Limits.shards,
+            case .integer(let regionKey) = items[10], case .integer(let encoded) = items[12],
+            case .text(let name) = items[13]
+        else { return nil }
+        shards = Int(count)
+        family = items[9] == .integer(1) ? .stock : .rain
+        region = UInt32(truncatingIfNeeded: regionKey)
+        isFromHome = items[11] == .integer(1)
+        actor = Text64(name.utf8) ?? Text64()
+        visit = SliceVisit(encoded: encoded)
     }
 }

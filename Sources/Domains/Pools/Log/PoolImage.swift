@@ -6,7 +6,7 @@ import EdgeWire
 
 /// The pools' part of a snapshot, decoded and validated but not yet installed in a node.
 package struct PoolImage: ~Copyable {
-    let retired: RetiredNames
+    let retired: RetiredShard
     let treasuries: [Treasury]
     /// The rain slices. `definitions` holds their definitions in the same order.
     var rains: SlotArray<RainSlice>
@@ -19,9 +19,7 @@ package struct PoolImage: ~Copyable {
         touchedOrders: Int
     ) throws {
         let (shard, sequence) = (header.shard, header.sequence)
-        let retired =
-            try version < SnapshotVersion.retiredRains
-            ? RetiredNames() : RetiredNames(reading: &reader, sequence: sequence)
+        let retired = try RetiredShard(reading: &reader, version: version, sequence: sequence)
         var treasuries: [Treasury] = []
         for _ in 0..<(try reader.count(limit: Limits.heldPools, itemBytes: 64)) {
             let (definition, control, seat) = try Self.pool(&reader, shard)
@@ -51,6 +49,7 @@ package struct PoolImage: ~Copyable {
         }
         var book = StockBook(shard: shard, touchLimit: touchedOrders)
         try book.loadSnapshot(reader.slice(reader.remaining), sequence: sequence)
+        book.retired.hasDropped = !retired.others.isEmpty
         self.retired = retired
         self.treasuries = treasuries
         self.rains = rains

@@ -30,7 +30,8 @@ extension PoolMachine {
     ) -> [PoolDefinition] {
         let shard = log.shards[local].id
         var remade: [PoolDefinition] = []
-        for pool in sharedOpenPools() {
+        for pool in sharedOpenPools()
+        where !retired.shards[local].others.mayContain(pools[pool].key) {
             let (key, definition) = (pools[pool].key, pools[pool].definition)
             let first = PoolControl(version: 1, terms: definition.initial)
             for slice in 0..<definition.slices

@@ -68,9 +68,15 @@ extension PoolMachine {
             }
             _ = addTreasury(definition, key: key, createdMs: header.timeMs, log)
             notifyCreated(definition, key, &log)
+        case .poolResolved(let key, _, _, _, _) where isDropped(key, slice: 0, local): break
+        case .sliceResolved(let key, let slice, _, _) where isDropped(key, slice: slice, local):
+            guard books[local].apply(entry, header) else {
+                throw ReplayError(header: header, reason: "a decision about an unknown SKU")
+            }
         case .poolControlled, .poolFunded, .stockWithdrawn, .poolLeased, .poolTookBack,
             .poolSoldOut, .poolClosed,
             .poolResolved, .poolMoved:
+            if case .poolResolved(let key, _, _, _, _) = entry { outdateRecord(key) }
             if let treasury = try treasuries.replay(entry, header, &pools) {
                 watchClosing(treasury, log)
             }

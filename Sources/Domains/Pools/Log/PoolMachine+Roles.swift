@@ -26,6 +26,7 @@ extension PoolMachine {
         let shard = log.shards[local].id
         winners.forget(local)
         hide(local)
+        retired.verifications = [:]
         let resting = treasuries.indices.filter { treasuries.lies($0, on: shard, pools) }
         for treasury in resting {
             commands.failAll(of: treasury, &treasuries, into: &effects)
@@ -61,7 +62,10 @@ extension PoolMachine {
         for treasury in treasuries.indices where treasuries.lies(treasury, on: shard, pools) {
             commands.failAll(of: treasury, &treasuries, into: &effects)
             let (key, seat) = (treasuries[treasury].pool, treasuries[treasury].seat)
-            if let (pool, _) = pools.treasury(key, seat: seat) { pools[pool][seat: seat] = -1 }
+            if let (pool, _) = pools.treasury(key, seat: seat) {
+                pools[pool][seat: seat] = -1
+                pools.setExempt(pool, pools[pool].definition.slices == 1)
+            }
             if let pool = pools.unseen(key) { show(pool, log) }
             treasuries.remove(treasury)
         }

@@ -20,10 +20,11 @@ extension PoolMachine {
     /// The oldest snapshot format that can represent the shard. O(pools and slices of the core).
     private func version(of shard: ShardID, homes: [Int], isPlain: Bool) -> UInt32 {
         let local = placement.localIndex(of: shard)
+        if !retired.shards[local].others.isEmpty { return SnapshotVersion.lifecycle }
         if books[local].hasCorrections || homes.contains(where: { treasuries[$0].hasCorrections }) {
             return SnapshotVersion.corrections
         }
-        if retired.shards[local].recordedAt > 0 || books[local].hasSettlements {
+        if !retired.shards[local].rains.isEmpty || books[local].hasSettlements {
             return SnapshotVersion.retiredRains
         }
         var hasSecret =
@@ -72,7 +73,7 @@ extension PoolMachine {
             homes.append(index)
         }
         let version = max(oldest, version(of: shard, homes: homes, isPlain: isPlain))
-        if version >= SnapshotVersion.retiredRains { retired.shards[local].write(into: &sink) }
+        retired.shards[local].write(version: version, into: &sink)
         let packed = small.packed.sorted[local].map(Int.init)
         sink.append(integer: UInt32(homes.count + packed.count))
         for index in packed { small.packed.items[index].writeTreasury(into: &sink) }
@@ -162,7 +163,7 @@ extension PoolMachine {
     ) throws(SnapshotError) {
         let shard = header.shard
         let local = placement.localIndex(of: shard)
-        retired.replace(local, with: image.retired)
+        retired.shards[local] = image.retired
         for treasury in image.treasuries {
             unpack(treasury.pool, log)
             if let problem = treasuryProblem(
@@ -186,6 +187,7 @@ extension PoolMachine {
                 preconditionFailure("a slice that was just opened is not there")
             }
             slices[slot].become(&image.rains[index])
+            exemptIfSpent(slot)
         }
         swap(&books[local], &image.book)
         try adoptBook(local, log)

@@ -40,13 +40,14 @@ extension PoolMachine {
             guard Int(shard) < placement.shards, placement.core(of: shard) == configuration.core
             else { return CommitStream.disk }
             let local = placement.localIndex(of: shard)
-            // If the order is no longer in memory, the request names its SKU.
+            // If the order is no longer in memory, the request names its SKU. A retired SKU's
+            // durability is unknown, so the stricter one applies.
             let isJournaled =
                 books[local].slot(of: request.order).map {
                     books[local].durability(slot: $0) == .journal
                 } ?? pools.find(request.pool).map {
                     pools[$0].definition.durability == .journal
-                } ?? false
+                } ?? books[local].retired.hasDropped
             return log.shards[local].stream | log.shards[local].givenFlag
                 | (isJournaled ? CommitStream.andDisk : 0)
         case .poolCreate, .poolInfo, .poolWarm, .poolAlter, .poolPause, .poolResume, .poolClose,

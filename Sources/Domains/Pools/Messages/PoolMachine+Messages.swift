@@ -18,6 +18,11 @@ extension PoolMachine {
         // This core does not serve the message's shard. The sender will resend the message.
         if let shard = messenger.shard(of: frame, pools), !log.isLocal(shard) { return }
         if small.packed.count > 0 { unpack(frame.poolKey, log) }
+        if case .open(_, let holder, _) = frame,
+            !mayOpen(frame.poolKey, holder, log, into: &effects)
+        {
+            return
+        }
         if let branch = frame.branch {
             if case .open(let definition, _, _) = frame,
                 !openBranch(definition, frame.poolKey, branch, &log, into: &effects)
@@ -49,6 +54,8 @@ extension PoolMachine {
             report(key, slice, inquiry, log, into: &effects)
         case .resolve(let key, let slice, let told):
             resolve(key, slice, told, &log, into: &effects)
+        case .retirement(let key, let holder, let message):
+            receive(message, key, holder, &log, into: &effects)
         case .recall(let recall): sweep(recall, &log, into: &effects)
         case .recallBranch, .outbox: log.rejectFrame()
         case .soldOut(let key, let soldOut): learn(key, soldOut, &log, into: &effects)
@@ -345,7 +352,8 @@ extension PoolMachine {
         case .ask(let wish): asked(wish, treasury, &log, into: &effects)
         case .swept(let sweep): swept(sweep, treasury, &log, into: &effects)
         case .open, .control, .allotment, .returnTaken, .recall, .recallBranch, .inquire, .resolve,
-            .askWinners, .winners, .renew, .freed, .report, .resolved, .announce, .soldOut, .outbox:
+            .askWinners, .winners, .renew, .freed, .report, .resolved, .announce, .soldOut, .outbox,
+            .retirement:
             preconditionFailure("not a frame for a treasury")
         }
         if treasuries[treasury].isBranch {
@@ -374,7 +382,7 @@ extension PoolMachine {
             answer(inquiry, &log, into: &effects)
         case .open, .control, .allotment, .returnTaken, .recall, .recallBranch, .inquire, .resolve,
             .askWinners, .winners, .renew, .opened, .controlled, .allotmentTaken, .returned, .ask,
-            .swept, .announce, .soldOut, .outbox:
+            .swept, .announce, .soldOut, .outbox, .retirement:
             preconditionFailure("not a frame for a home")
         }
     }

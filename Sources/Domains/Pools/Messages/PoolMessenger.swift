@@ -179,6 +179,8 @@ struct PoolMessenger: ~Copyable {
         case .recall(let recall), .recallBranch(let recall, _, _):
             return placement.home(of: recall.pool)
         case .outbox(let batch): return batch.from
+        case .retirement(let key, let holder, let message):
+            return placement.shard(of: key, slice: message.isForHome ? holder : 0)
         case .swept, .askWinners, .renew: return nil
         case .winners(let winners):
             return placement.shard(of: winners.pool, slice: winners.slice)
@@ -219,6 +221,9 @@ struct PoolMessenger: ~Copyable {
         case .askWinners(let asked):
             return placement.shard(of: asked.pool, slice: asked.slice)
         case .outbox(let batch): return batch.to
+        case .retirement(_, _, .forget): return nil
+        case .retirement(let key, let holder, let message):
+            return placement.shard(of: key, slice: message.isForHome ? 0 : holder)
         case .announce, .recall, .soldOut, .winners: return nil
         }
     }
@@ -240,7 +245,8 @@ extension ShardMessage {
         case .control(let key, _, _), .returnTaken(let key, _, _), .inquire(let key, _, _),
             .opened(let key, _), .controlled(let key, _, _), .allotmentTaken(let key, _, _),
             .freed(let key, _, _), .report(let key, _, _, _, _), .soldOut(let key, _),
-            .renew(let key, _), .resolve(let key, _, _), .resolved(let key, _, _):
+            .renew(let key, _), .resolve(let key, _, _), .resolved(let key, _, _),
+            .retirement(let key, _, _):
             return key
         case .outbox: preconditionFailure("`EdgeNode` gives these to the domains")
         case .askWinners(let asked): return asked.pool
@@ -249,6 +255,15 @@ extension ShardMessage {
         case .recall(let recall), .recallBranch(let recall, _, _): return recall.pool
         case .swept(let sweep): return sweep.pool
         case .allotment(let transfer), .returned(let transfer): return transfer.pool
+        }
+    }
+}
+
+extension RetirementMessage {
+    fileprivate var isForHome: Bool {
+        switch self {
+        case .archived, .verify: true
+        case .live, .drop, .forget: false
         }
     }
 }

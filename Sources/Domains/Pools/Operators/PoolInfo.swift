@@ -1,4 +1,5 @@
 import EdgeCluster
+import EdgeLedger
 import EdgeMemory
 import EdgeTypes
 
@@ -69,16 +70,29 @@ enum PoolInfo {
         var offer: Offer?
     }
 
-    static func fields(_ rain: RetiredRain) -> [Value.Field] {
+    /// - Parameter books: the store's totals of a SKU's slices; if empty, those of the record count.
+    static func fields(_ pool: RetiredPool, _ books: [SliceBooks]) -> [Value.Field] {
         let home = Home(
-            definition: rain.definition, state: .closed, terms: rain.terms,
-            createdMs: rain.createdMs, funded: rain.definition.units, unallotted: 0,
-            returned: rain.returned)
+            definition: pool.definition, state: .closed, terms: pool.terms,
+            createdMs: pool.createdMs, funded: pool.funded, unallotted: 0,
+            returned: pool.returned, offer: pool.offer)
         var totals = SliceTotals()
-        totals.granted = rain.granted
-        totals.grantedFen = rain.grantedFen
+        totals.granted = pool.granted
+        totals.grantedFen = pool.grantedFen
+        for slice in pool.slices where books.isEmpty {
+            totals.granted += slice.granted
+            totals.grantedFen += slice.grantedFen
+            totals.retired += slice.retired
+        }
+        for slice in books {
+            totals.granted += slice.sold
+            totals.quarantined += slice.quarantined
+            totals.retired += slice.retired
+        }
+        let lost = pool.isLost ? 1 : pool.slices.count(where: \.isLost)
         return fields(
-            home, totals, inBranches: SliceTotals(), lost: rain.isLost ? 1 : 0, archived: 1)
+            home, totals, inBranches: SliceTotals(), lost: lost,
+            archived: Int(pool.definition.slices))
     }
 
     static func fields(

@@ -23,7 +23,9 @@ extension PoolMachine {
             }
             return commands.awaitSettled(request, pools[known].treasury, &messenger, log)
         }
-        if retired.ask(request, .definition(wanted, actor: actor), &log, into: &effects) { return }
+        if retired.ask(request, .definition(wanted, actor: actor), books, &log, into: &effects) {
+            return
+        }
         guard !pools.isMade(request.pool) else {
             return effects.fail(
                 request.ticket, .exists,
@@ -110,6 +112,8 @@ extension PoolMachine {
     ) {
         // A record in a log that was discarded may never reach the store.
         pools[pool].recordedAt = 0
+        pools[pool].archivedSlices = [:]
+        pools.setExempt(pool, false)
         pools[pool][seat: treasury.seat] = treasuries.add(treasury)
         if watchesClosing, !treasury.isBranch { watchClosing(pools[pool].treasury, log) }
     }

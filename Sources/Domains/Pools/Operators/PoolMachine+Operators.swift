@@ -14,6 +14,9 @@ extension PoolMachine {
         _ log: inout ShardLog, into effects: inout EffectBuffer
     ) {
         if rejectsRelativeTime(request, payload, log, into: &effects) { return }
+        if let visit = SliceVisit(request) {
+            return serve(visit, request, payload, &log, into: &effects)
+        }
         let home = placement.home(of: request.pool)
         guard log.isLocal(home) else {
             return log.forward(request, payload, to: home, into: &effects)
@@ -33,7 +36,7 @@ extension PoolMachine {
                 request, definition, actor, isFull: batch.storageIsFull, &log, into: &effects)
         }
         guard let index = pools.home(request.pool) else {
-            if retired.ask(request, payload, &log, into: &effects) { return }
+            if retired.ask(request, payload, books, &log, into: &effects) { return }
             return fail(request, request.family == .rain ? .noRain : .noStock, &log, into: &effects)
         }
         let treasury = pools[index].treasury

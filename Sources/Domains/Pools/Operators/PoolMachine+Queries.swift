@@ -46,13 +46,11 @@ extension PoolMachine {
         guard case .listing(let after, let state) = payload else {
             preconditionFailure("a listing without its cursor")
         }
-        let most = Int(min(max(request.quantity, 1), Int64(RainListing.mostNames)))
-        if request.family == .rain {
-            let listing = RainListing(after: after, state: state, count: most)
-            if request.user != 0 { return listShard(request, listing, &log, into: &effects) }
-            if listsByShard(log) {
-                return effects.passToShell(request.ticket, listing.value)
-            }
+        let most = Int(min(max(request.quantity, 1), Int64(PoolListing.mostNames)))
+        let listing = PoolListing(request.family, after: after, state: state, count: most)
+        if request.user != 0 { return listShard(request, listing, &log, into: &effects) }
+        if listsByShard(request.family, log) {
+            return effects.passToShell(request.ticket, listing.value)
         }
         let order = pools.sorted[Int(request.family.rawValue)]
         var place = after.isEmpty ? 0 : pools.position(after: after, family: request.family)
@@ -67,7 +65,7 @@ extension PoolMachine {
             if let state, state != actual { continue }
             names.append(.text(last.description))
         }
-        let page = RainListing.reply(names, last: place < order.count ? last.description : nil)
+        let page = PoolListing.reply(names, last: place < order.count ? last.description : nil)
         effects.answer(request.ticket, page)
     }
 }

@@ -81,14 +81,9 @@ extension PoolMachine {
 
     private func problem(_ decision: Decision, _ treasury: Int) -> String? {
         guard decision.resolution == .release else { return nil }
-        let name = treasuries.name(of: treasury)
-        if treasuries[treasury].definition.funder != nil {
-            return "rain '\(name)' pays into wallets, so its quarantined packets can "
-                + "only be returned; use RETURN"
-        }
-        guard treasuries[treasury].control.closing else { return nil }
-        return "the pool is closed, so quarantined units of '\(name)' can only be "
-            + "returned; use RETURN"
+        let definition = treasuries[treasury].definition
+        guard definition.funder != nil || treasuries[treasury].control.closing else { return nil }
+        return PoolTexts.cannotRelease(definition)
     }
 
     /// Sends a decision to the affected slices, once all slices have reported.
@@ -125,6 +120,7 @@ extension PoolMachine {
             .poolResolved(
                 key, decision.resolution, isDone: isDone, requestHash: decision.requestHash,
                 actor: decision.actor), to: placement.home(of: key), into: &effects)
+        outdateRecord(key)
         treasuries[treasury].applyDecision(
             decision.requestHash, value: decision.value(isDone: isDone))
     }

@@ -79,7 +79,7 @@ extension PoolMachine {
         return Int64(bitPattern: hash)
     }
 
-    private static func fingerprint(_ terms: Int64, offerOf request: Request) -> Int64 {
+    static func fingerprint(_ terms: Int64, offerOf request: Request) -> Int64 {
         let hash = Hash64.keyed(
             UInt64(bitPattern: request.amountFen), salt: UInt64(bitPattern: terms))
         return Int64(bitPattern: Hash64.keyed(UInt64(bitPattern: request.quantity), salt: hash))

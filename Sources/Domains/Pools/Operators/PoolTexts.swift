@@ -14,6 +14,15 @@ enum PoolTexts {
         "nothing is quarantined in pool '\(name)'"
     }
 
+    /// Why a funded rain or a closed pool rejects RELEASE.
+    static func cannotRelease(_ pool: PoolDefinition) -> String {
+        let subject =
+            pool.funder != nil
+            ? "rain '\(pool.name)' pays into wallets, so its quarantined packets"
+            : "the pool is closed, so quarantined units of '\(pool.name)'"
+        return "\(subject) can only be returned; use RETURN"
+    }
+
     static func tooManyChanges(_ name: Text64) -> String {
         "pool '\(name)' has had \(Limits.operatorRequestsPerPool) ALTER, REFILL, WITHDRAW "
             + "and RESOLVE commands, which is the limit; close it and create another"

@@ -22,7 +22,11 @@ struct PackedRain: Sendable {
     let isArchived: Bool
     let hasQuarantined: Bool
     let hasSecret: Bool
+    /// See `KnownPool.isLive`.
+    let isLive: Bool
     let claimCount: Int32
+    /// See `PoolDefinition.sender`.
+    let sender: UInt64
 
     /// - Parameter sink: scratch space.
     init(_ treasury: Treasury, _ slice: inout RainSlice, _ sink: inout ByteSink) {
@@ -48,6 +52,8 @@ struct PackedRain: Sendable {
         hasQuarantined = slice.books.quarantined > 0
         hasSecret = treasury.definition.userSecret != nil
         claimCount = Int32(slice.claimCount)
+        sender = treasury.definition.sender
+        isLive = !treasury.isClosed && !treasury.definition.isSpent(granted: slice.books.granted)
     }
 
     var isFree: Bool { bytes.isEmpty }
@@ -118,6 +124,7 @@ struct PackedRains: ~Copyable {
     /// For each local shard, its indices in `items`, sorted by name.
     private(set) var sorted: [[Int32]]
     private(set) var closedCount = 0
+    private(set) var live = LivePools()
     /// For each local shard, the total size of its blocks.
     private(set) var sizeBytes: [Int]
 
@@ -127,6 +134,8 @@ struct PackedRains: ~Copyable {
     }
 
     var count: Int { byKey.count }
+    /// The red packets that are sold out and not closed.
+    var spentCount: Int { count - closedCount - live.count }
 
     func find(_ key: PoolKey) -> Int? { byKey.find(key.rawValue) }
 
@@ -139,6 +148,7 @@ struct PackedRains: ~Copyable {
         sorted[local].insert(Int32(index), at: place)
         sizeBytes[local] += rain.bytes.count
         if rain.isClosed { closedCount += 1 }
+        if rain.isLive { live.add(1, sender: rain.sender) }
     }
 
     @discardableResult
@@ -152,6 +162,7 @@ struct PackedRains: ~Copyable {
         free.append(Int32(index))
         sizeBytes[local] -= rain.bytes.count
         if rain.isClosed { closedCount -= 1 }
+        if rain.isLive { live.add(-1, sender: rain.sender) }
         return rain
     }
 

@@ -260,23 +260,20 @@ extension PoolMachine {
             guard log.isLeased(placement.home(of: request.pool)) else {
                 return log.refuseUnleased(request.ticket, into: &effects)
             }
-            if retired.ask(request, payload, &log, into: &effects) { return }
+            if retired.ask(request, payload, books, &log, into: &effects) { return }
             log.counters.errors &+= 1
             effects.fail(request.ticket, .noRain, "no such rain", waits: false)
         case GrabPlan.Miss.unknownRegion:
             log.counters.errors &+= 1
             effects.fail(request.ticket, .badArgument, "no such region", waits: false)
         case GrabPlan.Miss.notOpened:
-            // This core may have missed the retirement of a rain whose shard it has since taken
-            // over.
-            if let pool = pools.find(request.pool), isOnlyKnown(pool),
-                retired.ask(request, payload, &log, into: &effects)
-            {
+            if asksAtSlice(request, payload, on: ShardID(plan.hash), &log, into: &effects) {
                 return
             }
             log.counters.errors &+= 1
             effects.fail(request.ticket, .tryAgain, "the rain is being set up", waits: false)
         default:
+            if asksAtHome(request, payload, &log, into: &effects) { return }
             if isRejectedLocally(request, &log, into: &effects) { return }
             log.forward(request, payload, to: ShardID(plan.hash), into: &effects)
         }

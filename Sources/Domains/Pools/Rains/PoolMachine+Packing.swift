@@ -7,6 +7,10 @@ import EdgeTypes
 struct SmallRains: ~Copyable {
     /// True while small rains are packed, and are known only to their own shard's nodes.
     var isOn: Bool
+    /// True while SKUs of one slice are not announced either, and all kinds of pools retire.
+    var includesSales: Bool
+    /// True if that has ever been so, as far as this process knows.
+    var hasIncludedSales: Bool
     /// The keys of unpacked small rains from `first` on, oldest first. Some may be gone.
     private var queue: [PoolKey] = []
     private var first = 0
@@ -19,6 +23,8 @@ struct SmallRains: ~Copyable {
 
     init(_ settings: SmallRainSettings?, shards: Int) {
         isOn = (settings?.protocolAtStart ?? 0) >= ProtocolVersion.retiredPools
+        includesSales = (settings?.protocolAtStart ?? 0) >= ProtocolVersion.lifecycle
+        hasIncludedSales = includesSales
         mostUnpacked = settings?.unpacked ?? 0
         packed = PackedRains(shards: shards)
     }
@@ -104,6 +110,7 @@ extension PoolMachine {
         openSlice(treasury.definition, key, 0, rain.control, header, log)
         guard let slot = pools[pool].held(0) else { preconditionFailure("the slice is not open") }
         rain.restore(&slices[slot], units: treasury.definition.units)
+        exemptIfSpent(slot)
     }
 
     /// Packs the rains that were unpacked longest ago. The caller must not hold the index of a
@@ -126,7 +133,7 @@ extension PoolMachine {
             var rain = PackedRain(treasury, &slices[slot], &small.scratch)
             rain.recordedAt = pools[pool].recordedAt
             let local = slices[slot].localShard
-            removeRain(pool)
+            removeParts(pool, on: placement.home(of: key))
             small.packed.add(rain, local)
         }
     }
@@ -143,30 +150,6 @@ extension PoolMachine {
             return false
         }
         return !commands.isWaiting(for: index) && !treasuries.isRecalling(for: index)
-    }
-
-    /// Removes a rain of one slice from all tables, and frees its indices for other pools.
-    ///
-    /// - Precondition: no request waits for the rain.
-    mutating func removeRain(_ pool: Int) {
-        precondition(pools[pool].definition.canRetire)
-        let key = pools[pool].key
-        if let slot = pools[pool].held(0) {
-            _ = slices[slot].free()
-            freeSlices.append(slot)
-            messenger.unconfirmed.returnTaken(key, 0, .max)
-            queues.remove(SliceName(pool: key, slice: 0))
-        }
-        let treasury = pools[pool].treasury
-        if treasury >= 0 {
-            treasuries.cancelRounds(of: treasury)
-            treasuries.remove(treasury)
-            messenger.unconfirmed.isStale = true
-        }
-        if pools[pool].soldOut[0].generation > 0 { winners.forget(pool: pool) }
-        rejections.remove(pools[pool].doors)
-        pools.remove(pool)
-        lastPoolIndex = -1
     }
 
     // MARK: Whole shards
@@ -201,7 +184,7 @@ extension PoolMachine {
     /// Drops the packed and retired rains of a shard that this core no longer holds.
     mutating func discardSmallRains(_ local: Int, _ log: borrowing ShardLog) {
         small.packed.removeAll(local)
-        retired.replace(local, with: RetiredNames())
+        retired.shards[local] = RetiredShard()
         scheduleSweep(log)
     }
 }

@@ -3,12 +3,12 @@ import EdgeMachine
 import EdgeMemory
 import EdgeTypes
 
-/// Decides which nodes know a rain of one slice.
+/// Decides which nodes know a pool of one slice.
 ///
-/// A small rain is not announced. A core that does not know it forwards requests to the home shard,
-/// which holds the slice. The rain is announced only after many `soldout` replies, so that other
-/// nodes can reject non-winners locally. Cores that do not hold a rain of one slice forget it when
-/// it closes.
+/// A small rain or a SKU of one slice is not announced. A core that does not know it forwards
+/// requests to the home shard, which holds the slice. The pool is announced only after many
+/// `soldout` replies, so that other nodes can reject non-winners locally. Cores that do not hold a
+/// pool of one slice forget it when it closes.
 extension PoolMachine {
     private static let sweepDelayNs: UInt64 = 1_000_000_000
     private static let announceAgainNs: UInt64 = 250_000_000
@@ -16,36 +16,49 @@ extension PoolMachine {
     /// True while a core that does not know a rain must ask its home shard whether it exists.
     public var keepsSmallRainsAtHome: Bool { small.isOn }
 
+    /// True if the pool is announced only once it has a sold-out certificate.
+    private func staysHome(_ definition: PoolDefinition) -> Bool {
+        definition.kind == .stock
+            ? small.includesSales && definition.slices == 1 : small.isOn && definition.isSmallRain
+    }
+
     /// True if the pool is announced to every node.
     func isShared(_ treasury: Int) -> Bool {
-        !small.isOn || !treasuries[treasury].definition.isSmallRain
+        !staysHome(treasuries[treasury].definition)
             || treasuries[treasury].parts[0].soldOut.generation > 0
     }
 
     /// Follows a change of the cluster's protocol, in either direction.
     package mutating func noteProtocol(_ log: inout ShardLog, into effects: inout EffectBuffer) {
         let isOn = configuration.smallRains != nil && log.spoken >= ProtocolVersion.retiredPools
-        guard isOn != small.isOn else { return }
+        let includesSales = isOn && log.spoken >= ProtocolVersion.lifecycle
+        guard isOn != small.isOn || includesSales != small.includesSales else { return }
+        let sharesRains = small.isOn && !isOn
+        let sharesSales = small.includesSales && !includesSales
         small.isOn = isOn
-        if isOn { return scheduleSweep(log) }
-        for index in small.packed.items.indices where !small.packed.items[index].isFree {
+        small.includesSales = includesSales
+        if includesSales { small.hasIncludedSales = true }
+        guard sharesRains || sharesSales else { return scheduleSweep(log) }
+        for index in small.packed.items.indices
+        where sharesRains && !small.packed.items[index].isFree {
             unpack(at: index, log)
         }
         for treasury in treasuries.indices
         where treasuries.isServedHere(treasury, pools, log)
-            && treasuries[treasury].definition.canRetire
+            && treasuries[treasury].definition.slices == 1
+            && (treasuries[treasury].definition.kind == .stock ? sharesSales : sharesRains)
         {
             announce(treasury, log, into: &effects)
         }
     }
 
-    /// Counts a `soldout` reply of a small rain.
+    /// Counts a `soldout` reply of a pool that stays at its home.
     ///
-    /// - Returns: true if the rain has had enough such replies to get a sold-out certificate.
+    /// - Returns: true if the pool has had enough such replies to get a sold-out certificate.
     mutating func noteRefusal(_ pool: Int, _ log: inout ShardLog, into effects: inout EffectBuffer)
         -> Bool
     {
-        guard small.isOn, pools[pool].definition.isSmallRain,
+        guard staysHome(pools[pool].definition),
             let most = configuration.smallRains?.hotRefusals
         else { return true }
         guard pools[pool].refusals >= most else {
@@ -63,17 +76,18 @@ extension PoolMachine {
         return true
     }
 
-    /// Forgets an announced rain if it is closed. An open small rain is kept only if a certificate
-    /// follows.
+    /// Forgets an announced pool if it is closed. One that stays at its home is kept only if a
+    /// certificate follows.
     mutating func noteAnnounced(_ pool: Int, _ log: borrowing ShardLog) {
         guard small.isOn, isOnlyKnown(pool) else { return }
-        if pools[pool].isClosed { return removeRain(pool) }
-        if pools[pool].definition.isSmallRain { scheduleSweep(log) }
+        if pools[pool].isClosed { return forget(pool) }
+        if staysHome(pools[pool].definition) { scheduleSweep(log) }
     }
 
-    /// True for a rain of one slice of which this core holds nothing but the definition.
+    /// True for a pool of one slice of which this core holds nothing but the definition.
     func isOnlyKnown(_ pool: Int) -> Bool {
-        pools[pool].definition.canRetire && pools[pool].treasury < 0 && !pools[pool].hasSlices
+        pools[pool].definition.slices == 1 && pools[pool].treasury < 0 && !pools[pool].hasSlices
+            && (small.includesSales || pools[pool].definition.kind != .stock)
     }
 
     mutating func scheduleSweep(_ log: borrowing ShardLog) {
@@ -90,8 +104,8 @@ extension PoolMachine {
         for pool in small.sweepCursor..<end
         where small.isOn && !pools[pool].isFree && isOnlyKnown(pool) {
             let isCold =
-                pools[pool].definition.isSmallRain && pools[pool].soldOut[0].generation == 0
-            if isCold || pools[pool].isClosed { removeRain(pool) }
+                staysHome(pools[pool].definition) && pools[pool].soldOut[0].generation == 0
+            if isCold || pools[pool].isClosed { forget(pool) }
         }
         small.sweepCursor = end
         if end == pools.places { small.sweepNs = .max }

@@ -61,7 +61,8 @@ extension PoolMachine {
     ) {
         let key = books[local].poolKey(slot: slot)
         guard books[local].holdings(slot: slot) == 0, !books[local].isSealed(slot: slot),
-            let pool = pools.find(stock: slot, local, books)
+            configuration.forwardsRequests(log), let pool = pools.find(stock: slot, local, books),
+            noteRefusal(pool, &log, into: &effects)
         else { return }
         seekCertificate(
             SliceName(pool: key, slice: books[local].sliceNumber(slot: slot)),

@@ -76,7 +76,7 @@ extension PoolMachine {
                 log.forward(request, payload, to: placement.home(of: request.pool), into: &effects)
             } else if !log.isLeased(placement.home(of: request.pool)) {
                 log.refuseUnleased(request.ticket, into: &effects)
-            } else {
+            } else if !retired.ask(request, payload, books, &log, into: &effects) {
                 effects.fail(request.ticket, .noStock, "no such SKU")
             }
             return nil
@@ -87,6 +87,7 @@ extension PoolMachine {
         }
         let shard = placement.shard(of: request.pool, slice: slice)
         guard log.isLocal(shard) else {
+            if asksAtHome(request, payload, &log, into: &effects) { return nil }
             if isRejectedLocally(request, &log, into: &effects) { return nil }
             log.forward(request, payload, to: shard, into: &effects)
             return nil
@@ -97,6 +98,7 @@ extension PoolMachine {
         }
         let slot = Int(pools[pool].slots[Int(slice)])
         guard slot >= 0 else {
+            if asksAtSlice(request, payload, on: shard, &log, into: &effects) { return nil }
             effects.fail(request.ticket, .tryAgain, "the SKU is being set up")
             return nil
         }
@@ -278,6 +280,9 @@ extension PoolMachine {
         _ request: Request, _ payload: Payload?, _ log: inout ShardLog,
         into effects: inout EffectBuffer
     ) {
+        if let visit = SliceVisit(request) {
+            return serve(visit, request, payload, &log, into: &effects)
+        }
         guard let (local, slot) = stockPlace(request, payload, &log, into: &effects) else { return }
         if books[local].isArchived(slot: slot) {
             return askArchive(request, payload, stock: slot, local, &log, into: &effects)

@@ -53,7 +53,10 @@ extension StockBook {
             .retirement, .record, .branch:
             return false
         }
-        guard let slot = slot(of: pool, slice: slice) else { return false }
+        guard let slot = slot(of: pool, slice: slice) else {
+            guard case .sliceResolved(_, _, .retire, _) = entry else { return false }
+            return applyRetiredChange(header)
+        }
         if case .sliceArchived(_, _, let first) = entry {
             return applyArchived(slot, first: first, header)
         }

@@ -77,6 +77,7 @@ extension StockBook {
         archivedLedger += Int(slices[slot].payments + slices[slot].refused + slices[slot].refunds)
         refusedCount -= Int(slices[slot].refused)
         refundCount -= Int(slices[slot].refunds)
+        slices[slot].hasStaleOrders = slices[slot].orders > 0
         slices[slot].orders = 0
         slices[slot].payments = 0
         slices[slot].refused = 0
@@ -115,7 +116,7 @@ extension StockBook {
     /// book, and is not older than the last entry about the order.
     public func believes(_ recalled: RecalledOrder, _ order: OrderID) -> Bool {
         guard place(of: order) == .archived,
-            let slot = slot(of: recalled.place.pool, slice: recalled.place.slice),
+            touchedAt(order: order) <= recalled.asOf,
             // The record comes from another node, so its values must be within an entry's limits.
             (1...UInt32(Limits.unitsPerOrder)).contains(recalled.quantity),
             recalled.restocked <= recalled.quantity, recalled.refundedFen >= 0,
@@ -125,13 +126,17 @@ extension StockBook {
                 by: Fen(recalled.quantity)),
             !total.overflow, total.partialValue <= Limits.amountFen
         else { return false }
+        guard let slot = slot(of: recalled.place.pool, slice: recalled.place.slice) else {
+            return retired.hasDropped
+        }
         let slice = slices[slot]
         return slice.isArchived && priceFen(slot: slot, number: order.number) == recalled.priceFen
-            && touchedAt(order: order) <= recalled.asOf && slice.bears(recalled)
+            && slice.bears(recalled)
     }
 
-    private mutating func touch(_ order: OrderID, _ slot: Int, _ header: EntryHeader) {
-        note(slot, header)
+    private mutating func touch(_ order: OrderID, _ place: ArchivedSlice, _ header: EntryHeader) {
+        noteTime(header)
+        if let slot = slot(of: place.pool, slice: place.slice) { note(slot, header) }
         let touch = OrderTouch(number: order.number, sequence: header.sequence)
         if touches.count < touchLimit { return touches.append(touch) }
         touchedFloor = max(touchedFloor, touches[nextTouch].sequence)
@@ -189,12 +194,11 @@ extension StockBook {
                 archived: recalled.place))
     }
 
-    /// The slot of the slice that an entry names; nil unless the order and the slice are archived.
-    private func archivedSlot(_ order: OrderID, _ place: ArchivedSlice) -> Int? {
-        guard self.place(of: order) == .archived,
-            let slot = slot(of: place.pool, slice: place.slice), slices[slot].isArchived
-        else { return nil }
-        return slot
+    /// True if the order is archived, and the slice that its entry names is archived or dropped.
+    private func isArchived(_ order: OrderID, _ place: ArchivedSlice) -> Bool {
+        guard self.place(of: order) == .archived else { return false }
+        guard let slot = slot(of: place.pool, slice: place.slice) else { return retired.hasDropped }
+        return slices[slot].isArchived
     }
 
     /// Applies a payment for an archived order.
@@ -202,10 +206,10 @@ extension StockBook {
     mutating func applyArchived(
         _ entry: PaymentRefused, _ place: ArchivedSlice, _ header: EntryHeader
     ) -> Bool {
-        guard let slot = archivedSlot(entry.order, place), !entry.payment.isEmpty,
+        guard isArchived(entry.order, place), !entry.payment.isEmpty,
             entry.amountFen >= 0, entry.amountFen <= Limits.amountFen
         else { return false }
-        touch(entry.order, slot, header)
+        touch(entry.order, place, header)
         return true
     }
 
@@ -216,18 +220,24 @@ extension StockBook {
         _ entry: OrderRefunded, _ place: ArchivedSlice, _ header: EntryHeader
     ) -> Bool {
         if let due = entry.settles {
-            guard let slot = archivedSlot(entry.order, place), Self.isSound(entry, due) else {
+            guard isArchived(entry.order, place), Self.isSound(entry, due) else {
                 return false
             }
-            touch(entry.order, slot, header)
+            touch(entry.order, place, header)
             return true
         }
-        guard let slot = archivedSlot(entry.order, place), !entry.request.isEmpty,
-            entry.amountFen >= 0,
-            entry.amountFen <= slices[slot].paidFen - slices[slot].refundedFen,
+        guard isArchived(entry.order, place), !entry.request.isEmpty,
+            entry.amountFen >= 0
+        else { return false }
+        guard let slot = slot(of: place.pool, slice: place.slice) else {
+            // Only the store has the totals of a retired SKU.
+            touch(entry.order, place, header)
+            return true
+        }
+        guard entry.amountFen <= slices[slot].paidFen - slices[slot].refundedFen,
             Int64(entry.restock) <= slices[slot].sold
         else { return false }
-        touch(entry.order, slot, header)
+        touch(entry.order, place, header)
         slices[slot].refundedFen += entry.amountFen
         slices[slot].sold -= Int64(entry.restock)
         slices[slot].release(Int64(entry.restock))

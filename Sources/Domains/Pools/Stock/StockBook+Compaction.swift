@@ -149,6 +149,7 @@ extension StockBook {
         swap(&holds, &other.holds)
         swap(&compaction, &other.compaction)
         copies = []
+        freeSlots(compactedIn: other)
         return other
     }
 

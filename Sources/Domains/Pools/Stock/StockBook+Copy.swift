@@ -65,6 +65,8 @@ public struct StockCopy: ~Copyable, Sendable {
     /// For each slot, whether it was archived when the copy began. Empty if no order in the log was
     /// archived.
     let wasArchived: [Bool]
+    /// For each slot, its slice's index in the snapshot.
+    let sliceIndices: [UInt32]
     /// For each log position, the order's index in the snapshot. Empty if `wasArchived` is.
     var places = RecordLog<UInt32>(chunkBits: 12)
     var nextPlace: UInt32 = 0
@@ -94,7 +96,10 @@ extension StockBook {
         precondition(!isPlain || !hasSettlements)
         precondition(!isPlain || !hasCorrections)
         var head = ByteSink()
-        writeHead(isPlain: isPlain, forgetsArchive: forgetsArchive, into: &head)
+        let slots = heldSlots
+        var sliceIndices = [UInt32](repeating: 0, count: slices.count)
+        for (index, slot) in slots.enumerated() { sliceIndices[slot] = UInt32(index) }
+        writeHead(slots: slots, isPlain: isPlain, forgetsArchive: forgetsArchive, into: &head)
         var bodyBytes = head.count + liveOrders * StockSnapshot.orderBytes(isPlain: isPlain)
         bodyBytes += (ledger.count - archivedLedger) * StockSnapshot.ledgerBytes
         var wasArchived: [Bool] = []
@@ -108,6 +113,7 @@ extension StockBook {
         return StockCopy(
             totalBytes: bodyBytes + MemoryLayout<UInt64>.size, isPlain: isPlain, head: head,
             before: before, unreadLedger: 0..<ledger.count, wasArchived: wasArchived,
+            sliceIndices: sliceIndices,
             hash: Hash64.Running(count: bodyBytes, salt: StockSnapshot.salt))
     }
 
@@ -130,7 +136,8 @@ extension StockBook {
             guard copy.placeOrder(of: orders[position].slot) else { continue }
             let end = sink.count + StockSnapshot.orderBytes(isPlain: copy.isPlain)
             write(
-                order: position, before[position] ?? status(position),
+                order: position, slot: copy.sliceIndices[Int(orders[position].slot)],
+                before[position] ?? status(position),
                 expiresMs: before.expiriesMs[position] ?? orders[position].expiresMs,
                 isPlain: copy.isPlain,
                 into: &sink)

@@ -107,8 +107,7 @@ struct StockLoader: ~Copyable {
         guard StockBook.isSound(definition, slice: number),
             book.slot(of: pool, slice: number) == nil
         else { throw .inconsistent("slice") }
-        book.addSlice(definition, number)
-        let slot = book.slices.count - 1
+        let slot = book.addSlice(definition, number)
         let version = try integer(UInt32.self)
         let terms = try terms()
         book.slices[slot].take(

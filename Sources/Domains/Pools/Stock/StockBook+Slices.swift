@@ -16,7 +16,7 @@ extension StockBook {
     public func decideOpen(_ definition: PoolDefinition, slice: UInt32) -> FrameDecision {
         if slot(of: PoolKey.of(.stock, definition.name), slice: slice) != nil { return .known }
         guard Self.isSound(definition, slice: slice) else { return .error(.badArgument) }
-        return slices.count < Limits.pools ? .take : .error(.full)
+        return heldSlices < Limits.pools ? .take : .error(.full)
     }
 
     static func isSound(_ definition: PoolDefinition, slice: UInt32) -> Bool {
@@ -148,29 +148,41 @@ extension StockBook {
         let pool = PoolKey.of(.stock, definition.name)
         guard Self.isSound(definition, slice: slice) else { return false }
         if slot(of: pool, slice: slice) != nil { return true }
-        guard slices.count < Limits.pools else { return false }
-        addSlice(definition, slice)
-        slices[slices.count - 1].take(control)
+        guard heldSlices < Limits.pools else { return false }
+        let slot = addSlice(definition, slice)
+        slices[slot].take(control)
         return true
     }
 
-    mutating func addSlice(_ definition: PoolDefinition, _ slice: UInt32) {
+    /// - Returns: the slot of the new slice.
+    mutating func addSlice(_ definition: PoolDefinition, _ slice: UInt32) -> Int {
         let pool = PoolKey.of(.stock, definition.name)
         // The salt is as secret as the pool's seed, so an attacker cannot aim ids at one bucket.
         let seed = definition.seed.words
         let salt = Hash64.keyed(
             Hash64.mix(seed.0 ^ seed.2, seed.1 ^ seed.3),
             salt: Hash64.keyed(pool.rawValue, salt: UInt64(slice)))
+        var record = SliceRecord(
+            pool: pool, slice: slice, salt: salt, priceFen: definition.amountFen,
+            holdMs: definition.holdMs)
+        record.ordinal = retired.nextOrdinal
+        retired.nextOrdinal += 1
+        // A compaction under way may have noted that the orders of a free slot are to be dropped.
+        if compaction == nil, let slot = retired.free.popLast() {
+            slotIndex.insert(Self.slotHash(pool, slice), slot)
+            slices[slot] = record
+            definitions[slot / Self.definitionsPerBlock][slot % Self.definitionsPerBlock] =
+                definition
+            return slot
+        }
         slotIndex.insert(Self.slotHash(pool, slice), slices.count)
-        slices.append(
-            SliceRecord(
-                pool: pool, slice: slice, salt: salt, priceFen: definition.amountFen,
-                holdMs: definition.holdMs))
+        slices.append(record)
         if definitions.last.map({ $0.count == Self.definitionsPerBlock }) ?? true {
             definitions.append([])
             definitions[definitions.count - 1].reserveCapacity(Self.definitionsPerBlock)
         }
         definitions[definitions.count - 1].append(definition)
+        return slices.count - 1
     }
 
     mutating func applyControlled(_ slot: Int, _ control: PoolControl) -> Bool {

@@ -66,7 +66,7 @@ extension StockBook {
     }
 
     /// Appends the part of the snapshot that precedes the orders. O(slices).
-    func writeHead(isPlain: Bool, forgetsArchive: Bool, into sink: inout ByteSink) {
+    func writeHead(slots: [Int], isPlain: Bool, forgetsArchive: Bool, into sink: inout ByteSink) {
         sink.append(integer: StockSnapshot.magic)
         var version = hasTextUsers ? StockSnapshot.textUsersVersion : StockSnapshot.version
         if hasSettlements { version = StockSnapshot.settlementsVersion }
@@ -75,14 +75,14 @@ extension StockBook {
         sink.append(integer: isPlain ? StockSnapshot.plainVersion : version)
         sink.append(integer: shard)
         sink.append(integer: timeMs)
-        sink.append(integer: UInt32(slices.count))
+        sink.append(integer: UInt32(slots.count))
         sink.append(integer: UInt32(orders.count - archivedCount))
         sink.append(integer: UInt32(ledger.count - archivedLedger))
         if !isPlain {
             sink.append(integer: nextNumber)
             sink.append(integer: snapshotFloor)
         }
-        for slot in 0..<slices.count {
+        for slot in slots {
             write(slice: slot, isPlain: isPlain, forgetsArchive, into: &sink)
             if hasCorrections { writeOffer(of: slot, into: &sink) }
         }
@@ -162,7 +162,7 @@ extension StockBook {
     }
 
     func write(
-        order position: Int, _ status: OrderStatus, expiresMs: UnixMs, isPlain: Bool,
+        order position: Int, slot: UInt32, _ status: OrderStatus, expiresMs: UnixMs, isPlain: Bool,
         into sink: inout ByteSink
     ) {
         let record = orders[position]
@@ -170,7 +170,7 @@ extension StockBook {
         region.storeBytes(of: record.user.littleEndian, toByteOffset: 0, as: UInt64.self)
         region.storeBytes(of: expiresMs.littleEndian, toByteOffset: 8, as: Int64.self)
         region.storeBytes(of: record.requestHash.littleEndian, toByteOffset: 16, as: UInt64.self)
-        region.storeBytes(of: record.slot.littleEndian, toByteOffset: 24, as: UInt32.self)
+        region.storeBytes(of: slot.littleEndian, toByteOffset: 24, as: UInt32.self)
         region.storeBytes(of: record.quantity.littleEndian, toByteOffset: 28, as: UInt16.self)
         region.storeBytes(of: status.restocked.littleEndian, toByteOffset: 30, as: UInt16.self)
         let state = status.state.rawValue | (record.hasUserText ? StockSnapshot.userTextFlag : 0)

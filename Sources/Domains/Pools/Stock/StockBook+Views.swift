@@ -69,7 +69,7 @@ extension StockBook {
 
     // MARK: Slices
 
-    /// Slots are 0 ..< `sliceCount`, in the order in which slices were opened.
+    /// Slots are 0 ..< `sliceCount`, including those of dropped slices, which match no pool.
     public var sliceCount: Int { slices.count }
 
     public func definition(slot: Int) -> PoolDefinition {
@@ -138,7 +138,7 @@ extension StockBook {
         var payments = 0
         for slot in 0..<slices.count { payments += Int(slices[slot].payments) }
         return StockCounts(
-            slices: slices.count, orders: orders.count - archivedCount,
+            slices: heldSlices, orders: orders.count - archivedCount,
             openOrders: holds.count, payments: payments, refused: refusedCount,
             refunds: refundCount,
             allocatedBytes: slices.allocatedBytes + orders.allocatedBytes + ledger.allocatedBytes

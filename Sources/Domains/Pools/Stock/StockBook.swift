@@ -76,6 +76,7 @@ public struct StockBook: ~Copyable {
     /// A ring buffer of the latest entries about archived orders. The oldest is at `nextTouch`.
     var touches: [OrderTouch] = []
     var nextTouch = 0
+    var retired = RetiredSlots()
 
     /// - Parameters:
     ///   - orderLimit: the most orders; further reservations get `full`. Serving and replay must

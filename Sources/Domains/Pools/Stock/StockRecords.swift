@@ -167,6 +167,10 @@ struct SliceRecord: BitwiseCopyable {
     @usableFromInline var touchedMs: UnixMs = 0
     /// True once the slice's orders are only in the store.
     @usableFromInline var isArchived = false
+    /// True from then until a compaction has removed them from the log.
+    var hasStaleOrders = false
+    /// Ascends in the order in which the book's slices were opened.
+    var ordinal = 0
 
     /// The numbers of the last allotment received and of the last return sent.
     @usableFromInline var creditNumber: UInt32 = 0

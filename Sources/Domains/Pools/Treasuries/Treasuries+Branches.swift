@@ -62,7 +62,8 @@ extension Treasuries {
                 into: &effects)
         case .recall, .resolve, .askWinners, .winners, .renew, .opened, .controlled,
             .allotmentTaken,
-            .returned, .ask, .swept, .freed, .report, .resolved, .announce, .soldOut, .outbox:
+            .returned, .ask, .swept, .freed, .report, .resolved, .announce, .soldOut, .outbox,
+            .retirement:
             preconditionFailure("not a frame for a branch")
         }
         tendBranch(treasury, pools, &messenger, &log, into: &effects)

@@ -2,9 +2,10 @@ public import EdgeLedger
 public import EdgeMachine
 import EdgeReconciler
 public import EdgeStores
-public import EdgeTypes
+import EdgeTypes
 import Glibc
 import NIOPosix
+public import Pools
 import Synchronization
 
 /// Puts questions about archived slices to the store, in threads that may block. Any thread.
@@ -28,9 +29,8 @@ public final class ArchiveReader: Sendable {
         case claims([ArchivedClaim])
         /// What `ArchivedOrders` asks for, and how far the store had their shard.
         case orders([StoredOrder], asOf: UInt64)
-        /// What a `RetiredQuestion` needs.
-        case rain(RetiredRain?, [ArchivedClaim], asOf: UInt64)
-        /// The names of closed rains.
+        case retired(RetiredQuestion.Answer)
+        /// The names of closed pools.
         case names([String])
         /// The result of a `RowQuery`.
         case rows([[Projection.Cell]])
@@ -65,11 +65,7 @@ public final class ArchiveReader: Sendable {
     public func ask(_ question: StoreQuestion, then: @escaping @Sendable (Found) -> Void) {
         let query: Query = { history in
             switch question {
-            case .claims(let question):
-                .claims(
-                    try history.claims(
-                        of: question.user, text: question.userText, pool: question.pool,
-                        from: question.first, through: question.last))
+            case .claims(let question): .claims(try history.claims(question))
             case .orders(let question):
                 .orders(
                     try history.orders(question),
@@ -114,6 +110,7 @@ public final class ArchiveReader: Sendable {
         }
     }
 
+    static let behind = "it has left memory, and the store has not come as far again"
     private static let tooLong = "the store takes too long for all who ask"
 
     private func find(_ seen: [Int64], _ query: Query, _ asked: ContinuousClock.Instant) -> Found {
@@ -128,7 +125,7 @@ public final class ArchiveReader: Sendable {
             return found
         } catch StoreError.behind {
             told.withLock { $0.failed += 1 }
-            return .nothing("it has left memory, and the store has not come as far again")
+            return .nothing(Self.behind)
         } catch {
             told.withLock { $0.failed += 1 }
             return .nothing("it has left memory, and the store does not answer")

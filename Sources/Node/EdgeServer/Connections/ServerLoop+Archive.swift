@@ -16,7 +16,7 @@ extension ServerLoop {
         if let question = body.flatMap(RetiredQuestion.init) {
             return askStore(reply.ticket, question)
         }
-        if let listing = body.flatMap(RainListing.init) { return list(reply.ticket, listing) }
+        if let listing = body.flatMap(PoolListing.init) { return list(reply.ticket, listing) }
         guard let archive = shared.settings.archive, let body,
             let question = StoreQuestion(body)
         else { return answerArchived(reply, nil, .nothing(RESPEncoder.archivedDetail)) }
@@ -39,16 +39,20 @@ extension ServerLoop {
             case .decide(let request, let payload): askAgain(request, payload)
             }
         case (.nothing(let why), _): refuse(reply.ticket, why)
-        case (.claims, _), (.orders, _), (.rain, _), (.names, _), (.rows, _):
+        case (.claims, _), (.orders, _), (.retired, _), (.names, _), (.rows, _):
             preconditionFailure("an answer to another question")
         }
         closeRun()
     }
 
     /// The owner of an order decides with what the store has said; whoever asked goes on waiting.
-    final func askAgain(_ request: Request, _ payload: Payload) {
+    final func askAgain(_ request: Request, _ payload: Payload?) {
         guard !isHalted else { return refuse(request.ticket, "the node stops") }
-        batch.append(request, payload: payload)
+        if let payload {
+            batch.append(request, payload: payload)
+        } else {
+            batch.requests.append(request)
+        }
         scheduleTick()
     }
 

@@ -6,44 +6,43 @@ import EdgeTypes
 import NIOCore
 import Pools
 
-/// Replies about rains that this node does not hold: retired ones, and small ones of other shards.
+/// Replies about pools that this node does not hold: retired ones, and small ones of other shards.
 extension ServerLoop {
     /// The most listings that wait on one loop. They run one at a time.
     private static let mostListings = 1_024
     /// How many shards a listing asks at once.
     private static let shardsAtOnce = 256
-    private static let noStore = "the rain is archived, and this node has no store to read it from"
+    private static let noStore = "the pool is archived, and this node has no store to read it from"
+    /// How often, and after which pause, a query is repeated for a store that lacks a recent entry.
+    private static let storeAttempts = 20
+    private static let storePause = TimeAmount.milliseconds(100)
 
-    /// Looks a rain up in the store, and replies as the core would have.
-    final func askStore(_ ticket: Ticket, _ question: RetiredQuestion) {
+    /// Looks a pool up in the store, and replies as the core would have.
+    final func askStore(_ ticket: Ticket, _ question: RetiredQuestion, attempt: Int = 1) {
         guard let archive = shared.settings.archive else {
             return finish(ticket, .error(.tryAgain, Self.noStore))
         }
         archive.read(seen: [question.last]) { history in
-            guard let rain = try history.retiredRain(question.pool) else {
-                let shard = EntryID.shard(of: question.last)
-                return .rain(nil, [], asOf: try history.watermarks()[shard].sequence)
-            }
-            let claims = try question.claimsQuestion(rain).map { asked in
-                try history.claims(
-                    of: asked.user, text: asked.userText, pool: asked.pool, from: asked.first,
-                    through: asked.last)
-            }
-            return .rain(rain, claims ?? [], asOf: 0)
+            .retired(try question.answer(ticket, from: history))
         } then: { [self] found in
-            eventLoop.execute { [self] in answerRetired(ticket, question, found) }
+            eventLoop.execute { [self] in answerRetired(ticket, question, found, attempt) }
         }
     }
 
     private final func answerRetired(
-        _ ticket: Ticket, _ question: RetiredQuestion, _ found: ArchiveReader.Found
+        _ ticket: Ticket, _ question: RetiredQuestion, _ found: ArchiveReader.Found, _ attempt: Int
     ) {
-        guard case .rain(let rain, let claims, let asOf) = found else {
-            return finish(ticket, .error(.tryAgain, found.problem))
-        }
-        switch question.answer(ticket, rain, claims, asOf: asOf) {
-        case .reply(let reply, let body): deliver(reply, body: body, needs: .now)
-        case .create(let request, let payload): askAgain(request, payload)
+        switch found {
+        case .retired(.reply(let reply, let body)): deliver(reply, body: body, needs: .now)
+        case .retired(.again(let request, let payload)): askAgain(request, payload)
+        case .nothing(ArchiveReader.behind)
+        where question.followsRefunds && attempt < Self.storeAttempts && !isHalted:
+            eventLoop.scheduleTask(in: Self.storePause) { [self] in
+                askStore(ticket, question, attempt: attempt + 1)
+            }
+        default:
+            let refusal = Reply(ticket: ticket, shape: .error, error: question.failure)
+            deliver(refusal, body: .text(found.problem), needs: .now)
         }
         closeRun()
     }
@@ -64,24 +63,38 @@ extension ServerLoop {
         closeRun()
     }
 
-    /// Replies with `value` if the rain's home shard knows it as a rain of one slice.
-    final func reply(_ value: Value, to ticket: Ticket, ifRainExists key: PoolKey) {
+    /// Replies with the row of a pool's home shard, if that shard serves all of the pool: it has
+    /// one slice or has retired. A rain comes before a SKU of the same name.
+    final func reply(to ticket: Ticket, homeOf name: Text64, rain: Value, stock: Value) {
         Task { [self] in
-            let info = await ask(
-                Request(ticket: ticket, operation: .poolInfo, pool: key), payload: nil)
-            var found = info
-            if case .body(.map(let fields)) = info {
-                found =
-                    fields.contains(Value.Field("slices", .integer(1)))
-                    ? .body(value) : .error(.tryAgain, "the rain is being set up")
+            var found = await home(.rain, name, rain, ticket)
+            if case .error(.noRain, _) = found {
+                let sale = await home(.stock, name, stock, ticket)
+                switch sale {
+                case .error(.noStock, _): break
+                default: found = sale
+                }
             }
             eventLoop.execute { [self, found] in finish(ticket, found) }
         }
     }
 
+    private final func home(_ family: PoolFamily, _ name: Text64, _ row: Value, _ ticket: Ticket)
+        async -> CoreAnswer
+    {
+        let request = Request(
+            ticket: ticket, operation: .poolInfo, family: family, pool: .of(family, name))
+        let info = await ask(request, payload: nil)
+        guard case .body(.map(let fields)) = info else { return info }
+        let isAtHome =
+            fields.contains(.init("slices", .integer(1)))
+            || fields.contains(.init("state", .text("closed")))
+        return isAtHome ? .body(row) : .error(.tryAgain, "the pool is being set up")
+    }
+
     // MARK: Listings
 
-    final func list(_ ticket: Ticket, _ listing: RainListing) {
+    final func list(_ ticket: Ticket, _ listing: PoolListing) {
         guard listings.count < Self.mostListings else {
             let text = "\(Self.mostListings) listings are waiting, which is the limit; try again"
             return finish(ticket, .error(.tryAgain, text))
@@ -105,17 +118,17 @@ extension ServerLoop {
     }
 
     private final func page(
-        _ listing: RainListing, _ ticket: Ticket, shards: Int, _ archive: ArchiveReader?
+        _ listing: PoolListing, _ ticket: Ticket, shards: Int, _ archive: ArchiveReader?
     ) async -> CoreAnswer {
         for share in listing.shares(shards: shards) {
-            var parts: [RainListing.Part] = []
+            var parts: [PoolListing.Part] = []
             for first in stride(from: 0, to: shards, by: Self.shardsAtOnce) {
                 let some = first..<min(shards, first + Self.shardsAtOnce)
                 for answer in await ask(
                     some.map { listing.request(ShardID($0), share: share, ticket) })
                 {
                     guard case .body(let value) = answer else { return answer }
-                    guard let part = RainListing.Part(value) else {
+                    guard let part = PoolListing.Part(value) else {
                         return .error(.tryAgain, "a node runs an earlier release; try again")
                     }
                     parts.append(part)
@@ -124,11 +137,11 @@ extension ServerLoop {
             let seen = parts.compactMap(\.recorded)
             if !seen.isEmpty, listing.state == nil || listing.state == .closed {
                 guard let archive else { return .error(.tryAgain, Self.noStore) }
-                let found = await Self.closedRains(listing, seen: seen, archive)
+                let found = await Self.closedPools(listing, seen: seen, archive)
                 guard case .names(let names) = found else {
                     return .error(.tryAgain, found.problem)
                 }
-                parts.append(RainListing.Part(names, count: listing.count))
+                parts.append(PoolListing.Part(names, count: listing.count))
             }
             if let page = listing.page(parts) { return .body(page) }
         }
@@ -147,12 +160,14 @@ extension ServerLoop {
         }
     }
 
-    private static func closedRains(
-        _ listing: RainListing, seen: [Int64], _ archive: ArchiveReader
+    private static func closedPools(
+        _ listing: PoolListing, seen: [Int64], _ archive: ArchiveReader
     ) async -> ArchiveReader.Found {
         await withCheckedContinuation { continuation in
             archive.read(seen: seen) { history in
-                .names(try history.closedRains(after: listing.after, limit: listing.count + 1))
+                .names(
+                    try history.closedPools(
+                        listing.family, after: listing.after, limit: listing.count + 1))
             } then: { found in
                 continuation.resume(returning: found)
             }

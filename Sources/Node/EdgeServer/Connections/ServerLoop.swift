@@ -94,7 +94,7 @@ public class ServerLoop: @unchecked Sendable {
     final var asks: [UInt32: (CoreAnswer) -> Void] = [:]
     final var nextAsk: UInt32 = 0
     /// Listings of rains, of which the first is running.
-    final var listings: [(ticket: Ticket, listing: RainListing)] = []
+    final var listings: [(ticket: Ticket, listing: PoolListing)] = []
     final var heldAnswers: [Held<HeldAnswer>] = []
     final var heldReplies: [Held<RemoteReply>] = []
     final var heldFrames: [Held<OutboundFrame>] = []

@@ -71,6 +71,8 @@ public struct NodeOptions: Sendable {
     public var archiveAfterMs: Int64 = 600_000
     /// Likewise a closed SKU after the last thing that happened to one of its orders.
     public var archiveOrdersAfterMs: Int64 = 30 * 24 * 3_600_000
+    /// The most open red packets of one user on an event loop; nil for no limit.
+    public var openRedPackets: Int?
     var isArchiving: Bool { archiveAfterMs != .max || archiveOrdersAfterMs != .max }
     public var limits = ServerLimits()
     /// Above this, new work is rejected; nil if there is no such limit.

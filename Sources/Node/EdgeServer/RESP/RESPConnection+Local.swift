@@ -226,7 +226,7 @@ extension RESPConnection {
         }
     }
 
-    /// A name that this node does not know may be a small rain, which lies on its home shard.
+    /// A name that this node does not know may be a pool that only its home shard knows.
     ///
     /// - Returns: true if the home shard was asked, and the reply follows.
     private func asksHome(of name: Text64, _ user: UserName, region: UInt32) -> Bool {
@@ -235,8 +235,10 @@ extension RESPConnection {
             case .noPool = loop.shard(of: user, in: key, region: region),
             case .noPool = loop.shard(of: user, in: .of(.stock, name), region: region)
         else { return false }
-        let home = Placement(shards: loop.shared.settings.profile.shards, cores: 1).home(of: key)
-        loop.reply(row(Int(home)), to: ticket, ifRainExists: key)
+        let placement = Placement(shards: loop.shared.settings.profile.shards, cores: 1)
+        loop.reply(
+            to: ticket, homeOf: name, rain: row(Int(placement.home(of: key))),
+            stock: row(Int(placement.home(of: .of(.stock, name)))))
         sent()
         return true
     }

@@ -97,7 +97,8 @@ final class NodeStart: RecoveryHost {
             archiveOrdersAfterMs: options.archiveOrdersAfterMs,
             smallRains: SmallRainSettings(
                 protocolAtStart: min(
-                    options.newestProtocol, cluster == nil ? .max : directory.spoken)),
+                    options.newestProtocol, cluster == nil ? .max : directory.spoken),
+                openRedPackets: options.openRedPackets),
             orderSalt: PoolSeed.random().words.0,
             configure: { [wallets = options.wallets] in
                 $0.domains = Domain.all(

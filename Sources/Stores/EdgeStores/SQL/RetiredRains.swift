@@ -1,11 +1,11 @@
-import EdgeLedger
+public import EdgeLedger
 import EdgeReconciler
 public import EdgeTypes
 import EdgeWire
 
-/// The table `retired_rains`: the final state of rains that have left the nodes' memory.
+/// The table `retired_rains`: the final state of rains and SKUs that have left the nodes' memory.
 ///
-/// `record` is the journal entry as text. A rain may have several rows, of which the last counts.
+/// `record` is the journal entry as text. A pool's last record counts, with the decisions after it.
 enum RetiredRains {
     private static let table = SQLTable(.retiredRains, .replace)
     /// How many rains one scan of a shard's claims looks for.
@@ -13,17 +13,20 @@ enum RetiredRains {
 
     /// Writes the records of a batch, after its claims.
     static func write(_ batch: EntryBatch, _ engine: any SQLEngine) throws {
-        var records: [(header: EntryHeader, key: PoolKey, rain: RetiredRain)] = []
+        var steps: [(header: EntryHeader, key: PoolKey, step: Retirement)] = []
+        var records: [(header: EntryHeader, rain: RetiredPool)] = []
         for other in batch.others {
-            guard case .retirement(let key, .recorded(let rain)) = other.entry else { continue }
-            records.append((other.header, key, rain))
+            guard case .retirement(let key, let step) = other.entry else { continue }
+            if case .dropped = step { continue }
+            steps.append((other.header, key, step))
+            if case .recorded(let rain) = step { records.append((other.header, rain)) }
         }
-        guard !records.isEmpty else { return }
-        try engine.write(table, rows: records.count) { index, sink in
-            let (header, key, rain) = records[index]
+        guard !steps.isEmpty else { return }
+        try engine.write(table, rows: steps.count) { index, sink in
+            let (header, key, step) = steps[index]
             sink.put(EntryID.of(shard: header.shard, sequence: header.sequence))
             sink.put(Int64(bitPattern: key.rawValue))
-            sink.put(JournalCodec.text(of: .retirement(key, .recorded(rain))))
+            sink.put(JournalCodec.text(of: .retirement(key, step)))
         }
         guard !engine.indexesUsers else { return }
         // The claims of a larger rain were indexed when its slice was archived.
@@ -39,7 +42,7 @@ enum RetiredRains {
     /// Indexes the claims of small rains by user. The claims of many rains are interleaved, so one
     /// scan serves them all. O(the shard's claims while these rains were open).
     private static func index(
-        _ rains: [RetiredRain], _ shard: ShardID, _ engine: any SQLEngine
+        _ rains: [RetiredPool], _ shard: ShardID, _ engine: any SQLEngine
     ) throws {
         var firstIDs: [Text64: Int64] = [:]
         var (from, through) = (Int64.max, Int64.min)
@@ -70,26 +73,54 @@ enum RetiredRains {
     }
 }
 
-extension StoreHistory {
-    /// The record of a retired rain; nil if the store has none. O(log n).
-    public func retiredRain(_ key: PoolKey) throws -> RetiredRain? {
+extension StoreHistory: RetiredRows {
+    public func record(of pool: PoolKey) throws -> RetiredPool? {
+        let key = Int64(bitPattern: pool.rawValue)
         let texts = try fetch(
-            "SELECT record FROM retired_rains WHERE pool_key = ? ORDER BY entry_id DESC LIMIT 1",
-            [.integer(Int64(bitPattern: key.rawValue))]
+            "SELECT record FROM retired_rains WHERE pool_key = ? ORDER BY entry_id", [.integer(key)]
         ) { $0.text(0) }
-        guard let text = texts.first else { return nil }
-        guard case .retirement(key, .recorded(let rain))? = JournalCodec.entry(text: text) else {
-            throw StoreError.badRow("retired_rains, pool_key \(Int64(bitPattern: key.rawValue))")
+        var record: RetiredPool?
+        for text in texts {
+            switch JournalCodec.entry(text: text) {
+            case .retirement(pool, .recorded(let found))?: record = found
+            case .retirement(pool, .decided(let request))?: record?.add(request)
+            default: throw StoreError.badRow("retired_rains, pool_key \(key)")
+            }
         }
-        return rain
+        return record
     }
 
-    /// The names of closed rains after a cursor, in byte order, at most `limit`.
-    public func closedRains(after cursor: Text64, limit: Int) throws -> [String] {
+    public func sliceBooks(of pool: PoolKey) throws -> [SliceBooks] {
+        try fetch(
+            LedgerTables.selectSlices + " WHERE pool_key = ? ORDER BY slice",
+            [.integer(Int64(bitPattern: pool.rawValue))]
+        ) { try LedgerTables.slice($0).books }
+    }
+
+    public func claims(_ question: ArchivedQuestion) throws -> [ArchivedClaim] {
+        try claims(
+            of: question.user, text: question.userText, pool: question.pool, from: question.first,
+            through: question.last)
+    }
+
+    public func sequence(of shard: ShardID) throws -> UInt64 {
+        try fetch("SELECT sequence FROM watermarks WHERE shard = ?", [.integer(Int64(shard))]) {
+            UInt64(clamping: $0.integer(0))
+        }.first ?? 0
+    }
+}
+
+extension StoreHistory {
+    /// The names of closed rains or SKUs after a cursor, in byte order, at most `limit`.
+    public func closedPools(_ family: PoolFamily, after cursor: Text64, limit: Int) throws
+        -> [String]
+    {
+        let (name, table) = family == .rain ? ("pool", "rains") : ("sku", "stock")
         // Names are printable ASCII, and MySQL compares their column with nothing else.
         let after = String(decoding: cursor.bytes.map { min(max($0, 0x21), 0x7e) }, as: UTF8.self)
         return try fetch(
-            "SELECT pool FROM rains WHERE pool > ? AND state = 'closed' ORDER BY pool LIMIT ?",
+            "SELECT \(name) FROM \(table) WHERE \(name) > ? AND state = 'closed' "
+                + "ORDER BY \(name) LIMIT ?",
             [.text(after), .integer(Int64(limit))]
         ) { $0.text(0) }
     }

@@ -4,19 +4,19 @@ import EdgeMachine
 import EdgeMemory
 import EdgeTypes
 
-/// A listing of rains for a cluster in which no core knows them all.
+/// A listing of rains or SKUs for a cluster in which no core knows them all.
 ///
 /// A core sends it as a reply of shape `archived`. The shell at the client's node queries the
-/// primary of every shard for its names, then the store for closed rains, and merges the results.
-/// That order ensures that a rain which retires meanwhile is not missed.
-public struct RainListing: Sendable {
+/// primary of every shard for its names, then the store for closed pools, and merges the results.
+/// That order ensures that a pool which retires meanwhile is not missed.
+public struct PoolListing: Sendable {
     /// The names that one shard, or the store, has after the cursor, in byte order.
     public struct Part: Sendable {
         public var names: [String]
         /// True if more names follow.
         public var hasMore: Bool
-        /// The `EntryID` that the store must reach to know the shard's retired rains; nil if no
-        /// rain has retired.
+        /// The `EntryID` that the store must reach to know the shard's retired pools; nil if
+        /// none has retired.
         public var recorded: Int64?
 
         /// - Parameter names: up to `count + 1` names; the last only shows that there are more.
@@ -42,6 +42,7 @@ public struct RainListing: Sendable {
         }
     }
 
+    public let family: PoolFamily
     public let after: Text64
     public let state: PoolState?
     /// The most names in one page.
@@ -49,7 +50,8 @@ public struct RainListing: Sendable {
 
     static let mostNames = 10_000
 
-    init(after: Text64, state: PoolState?, count: Int) {
+    init(_ family: PoolFamily, after: Text64, state: PoolState?, count: Int) {
+        self.family = family
         self.after = after
         self.state = state
         self.count = count
@@ -58,14 +60,19 @@ public struct RainListing: Sendable {
     /// The listing, encoded as the body of a reply.
     var value: Value {
         .array([
-            .text("listing"), .array(after.bytes.map { .integer(Int64($0)) }),
+            Self.tag(family), .array(after.bytes.map { .integer(Int64($0)) }),
             .integer(state.map { Int64($0.rawValue) } ?? -1), .integer(Int64(count)),
         ])
     }
 
+    private static func tag(_ family: PoolFamily) -> Value {
+        .text(family == .rain ? "listing" : "stock listing")
+    }
+
     /// Decodes a listing; nil if the value is not one.
     public init?(_ value: Value) {
-        guard case .array(let items) = value, items.count == 4, items[0] == .text("listing"),
+        guard case .array(let items) = value, items.count == 4,
+            let family = [PoolFamily.rain, .stock].first(where: { Self.tag($0) == items[0] }),
             case .array(let numbers) = items[1], case .integer(let raw) = items[2],
             case .integer(let count) = items[3], count >= 1, count <= Self.mostNames
         else { return nil }
@@ -74,7 +81,8 @@ public struct RainListing: Sendable {
         }
         guard let after = Text64(bytes) else { return nil }
         self.init(
-            after: after, state: UInt8(exactly: raw).flatMap(PoolState.init), count: Int(count))
+            family, after: after, state: UInt8(exactly: raw).flatMap(PoolState.init),
+            count: Int(count))
     }
 
     /// How many names to request from each shard in each round. Names are spread by a hash, so the
@@ -87,7 +95,8 @@ public struct RainListing: Sendable {
     /// The request for one shard's part. Its `user` is the shard's number plus one.
     public func request(_ shard: ShardID, share: Int, _ ticket: Ticket) -> (Request, Payload) {
         let request = Request(
-            ticket: ticket, operation: .poolList, user: UserID(shard) + 1, quantity: Int64(share))
+            ticket: ticket, operation: .poolList, family: family, user: UserID(shard) + 1,
+            quantity: Int64(share))
         return (request, .listing(after: after, state: state))
     }
 
@@ -111,15 +120,17 @@ public struct RainListing: Sendable {
 }
 
 extension PoolMachine {
-    /// True if this core may not know every rain. A node assumes the oldest protocol until it has
-    /// the versions of all peers, but those may already keep small rains on their home shards.
-    func listsByShard(_ log: borrowing ShardLog) -> Bool {
-        small.isOn || (configuration.smallRains != nil && log.spoken == ProtocolVersion.oldest)
+    /// True if this core may not know every pool. A node assumes the oldest protocol until it has
+    /// the versions of all peers, but those may already keep pools on their home shards.
+    func listsByShard(_ family: PoolFamily, _ log: borrowing ShardLog) -> Bool {
+        let isUnknown = configuration.smallRains != nil && log.spoken == ProtocolVersion.oldest
+        return family == .rain
+            ? small.isOn || isUnknown : small.includesSales || (isUnknown && small.hasIncludedSales)
     }
 
     /// Replies with one shard's part of a listing. O(log rains + names that are looked at).
     mutating func listShard(
-        _ request: Request, _ listing: RainListing, _ log: inout ShardLog,
+        _ request: Request, _ listing: PoolListing, _ log: inout ShardLog,
         into effects: inout EffectBuffer
     ) {
         guard request.user <= UserID(placement.shards) else {
@@ -133,11 +144,13 @@ extension PoolMachine {
         guard log.isLeased(shard) else { return log.refuseUnleased(request.ticket, into: &effects) }
         let local = placement.localIndex(of: shard)
         var names: [String] = []
-        let unpacked = pools.sorted[Int(PoolFamily.rain.rawValue)]
-        for place in unpacked[pools.position(after: listing.after, family: .rain)...] {
+        let unpacked = pools.sorted[Int(listing.family.rawValue)]
+        for place in unpacked[pools.position(after: listing.after, family: listing.family)...] {
             guard names.count <= listing.count else { break }
             let pool = Int(place)
-            guard placement.home(of: pools[pool].key) == shard, !isOnlyKnown(pool) else { continue }
+            guard placement.home(of: pools[pool].key) == shard, !isOnlyKnown(pool),
+                !isDropped(pools[pool].key, slice: 0, local)
+            else { continue }
             let state =
                 pools[pool].isClosed ? .closed : pools[pool].control.state(nowMs: log.now.wallMs)
             guard listing.state == nil || listing.state == state else { continue }
@@ -145,14 +158,14 @@ extension PoolMachine {
         }
         let most = names.count + listing.count
         let first = small.packed.position(after: listing.after.bytes[...], local)
-        for place in small.packed.sorted[local][first...] {
+        for place in small.packed.sorted[local][first...] where listing.family == .rain {
             guard names.count <= most else { break }
             let state = small.packed.items[Int(place)].state(nowMs: log.now.wallMs)
             guard listing.state == nil || listing.state == state else { continue }
             names.append(String(decoding: small.packed.items[Int(place)].name, as: UTF8.self))
         }
-        var part = RainListing.Part(names.sorted(), count: listing.count)
-        let recordedAt = retired.shards[local].recordedAt
+        var part = PoolListing.Part(names.sorted(), count: listing.count)
+        let recordedAt = retired.shards[local].recordedAt(listing.family)
         if recordedAt > 0 { part.recorded = EntryID.of(shard: shard, sequence: recordedAt) }
         effects.answer(request.ticket, part.value)
     }

@@ -1,0 +1,131 @@
+import EdgeCluster
+import EdgeLedger
+import EdgeMachine
+import EdgeMemory
+import EdgeTypes
+
+/// One step of a request for a retired SKU, which the shell sends to the shard of one slice.
+///
+/// A refund can change a retired SKU's orders and totals, and only the order's shard knows whether
+/// the store has that entry. The shard replies to a visit with another `RetiredQuestion`, which
+/// names the entry to wait for. RESOLVE journals its entries in visits too; each follows from the
+/// store's rows, so a retry continues where the last attempt ended.
+///
+/// A visit travels in `Request.amountFen`, which these commands do not use. For one that writes,
+/// `Request.user` is the sequence up to which the store had the shard.
+struct SliceVisit: Sendable {
+    enum Purpose: Int64 {
+        case look
+        /// At the home: journals that a RESOLVE has begun.
+        case begin
+        /// Returns the slice's quarantined units.
+        case resolve
+        /// At the home: journals that the RESOLVE is done.
+        case finish
+    }
+
+    let purpose: Purpose
+    let slice: UInt32
+
+    init(_ purpose: Purpose, slice: UInt32 = 0) {
+        self.purpose = purpose
+        self.slice = slice
+    }
+
+    /// Returns nil for a request as its client sent it.
+    init?(_ request: Request) {
+        guard Self.applies(to: request.operation, request.family) else { return nil }
+        self.init(encoded: request.amountFen)
+    }
+
+    init?(encoded: Fen) {
+        guard let purpose = Purpose(rawValue: encoded >> 32) else { return nil }
+        self.init(purpose, slice: UInt32(truncatingIfNeeded: encoded))
+    }
+
+    var encoded: Fen { (purpose.rawValue << 32) | Int64(slice) }
+
+    /// True if a refund can change the reply.
+    static func applies(to operation: Operation, _ family: PoolFamily) -> Bool {
+        family == .stock
+            && (operation == .orders || operation == .poolInfo || operation == .poolResolve)
+    }
+}
+
+extension PoolMachine {
+    @inline(never)
+    mutating func serve(
+        _ visit: SliceVisit, _ request: Request, _ payload: Payload?, _ log: inout ShardLog,
+        into effects: inout EffectBuffer
+    ) {
+        let shard = placement.shard(of: request.pool, slice: visit.slice)
+        guard log.isLocal(shard) else {
+            return log.forward(request, payload, to: shard, into: &effects)
+        }
+        guard log.isLeased(shard) else { return log.refuseUnleased(request.ticket, into: &effects) }
+        let local = placement.localIndex(of: shard)
+        if visit.purpose != .look {
+            var actor = Text64()
+            if case .actor(let name) = payload { actor = name }
+            let decision = Decision(
+                resolution: .retire, requestHash: request.requestHash, actor: actor)
+            guard request.user >= lastChange(request.pool, visit.slice, local),
+                write(decision, visit, request.pool, local, &log, into: &effects)
+            else {
+                return effects.fail(
+                    request.ticket, visit.purpose == .begin ? .tryAgain : .unknown,
+                    "an order has just changed; retry with the same request id")
+            }
+        }
+        if visit.purpose == .finish {
+            return effects.replies.append(
+                Reply(ticket: request.ticket, shape: .ok, stream: commands.stream))
+        }
+        log.counters.archivedQuestions &+= 1
+        let last = EntryID.of(shard: shard, sequence: lastChange(request.pool, visit.slice, local))
+        let question = RetiredQuestion(
+            request, payload, last: last, shards: placement.shards, isFromHome: false)
+        effects.passToShell(request.ticket, question.value)
+    }
+
+    /// The home drops a SKU before its other shards do, so the slice may still be here.
+    private func lastChange(_ key: PoolKey, _ slice: UInt32, _ local: Int) -> UInt64 {
+        guard let slot = books[local].slot(of: key, slice: slice) else {
+            return books[local].lastArchivedChange
+        }
+        return books[local].touchedAt(slot: slot)
+    }
+
+    /// - Returns: false if the shard's state does not allow the step; nothing is journaled then.
+    private mutating func write(
+        _ decision: Decision, _ visit: SliceVisit, _ key: PoolKey, _ local: Int,
+        _ log: inout ShardLog,
+        into effects: inout EffectBuffer
+    ) -> Bool {
+        if let slot = books[local].slot(of: key, slice: visit.slice) {
+            guard visit.purpose == .resolve, books[local].canResolve(slot: slot, .retire) else {
+                return false
+            }
+        } else {
+            guard books[local].retired.hasDropped, isDropped(key, slice: visit.slice, local) else {
+                return false
+            }
+        }
+        if visit.purpose == .resolve {
+            apply(
+                .sliceResolved(key, slice: visit.slice, .retire, actor: decision.actor), local,
+                &log, into: &effects)
+            return true
+        }
+        let (home, isDone) = (log.shards[local].id, visit.purpose == .finish)
+        log.append(
+            .poolResolved(
+                key, .retire, isDone: isDone, requestHash: decision.requestHash,
+                actor: decision.actor),
+            to: home, into: &effects)
+        let request = RetiredPool.OperatorRequest(
+            hash: decision.requestHash, value: decision.value(isDone: isDone))
+        let header = log.append(.retirement(key, .decided(request)), to: home, into: &effects)
+        return books[local].applyRetiredChange(header)
+    }
+}
