@@ -29,6 +29,8 @@ final class TestCluster {
     var leader = ShardLeader(node: 0, epoch: 1, isLeased: true)
     /// Messages to and from this node are lost.
     var cutOff: UInt16?
+    /// The state of every pool.
+    var poolState = PoolAnnouncement.State.open
     /// The calls that the cores have passed to their shells.
     private(set) var poolCalls: [RoomEffects.PoolCall] = []
 
@@ -71,6 +73,14 @@ final class TestCluster {
         return results.popLast()
     }
 
+    /// Submits the calls at once, and returns their results in any order.
+    func call(_ calls: [RoomCall]) -> [RoomResult] {
+        results = []
+        for call in calls { nodes[0].core.submit(call, token: 0, now: now) }
+        pass(ms: 20)
+        return results
+    }
+
     func publish(_ json: String) { call(.publish(Self.room, request: 0, data: Array(json.utf8))) }
 
     /// What the node's viewer has received since the last call, without the counts.
@@ -94,7 +104,7 @@ final class TestCluster {
         results += effects.results.map(\.result)
         poolCalls += effects.poolCalls
         for pool in effects.poolQueries {
-            nodes[number].core.poolReported(pool, .found(.open, opensAtMs: 0), now: now)
+            nodes[number].core.poolReported(pool, .found(poolState, opensAtMs: 0), now: now)
         }
         for (id, _) in effects.storeQueries {
             nodes[number].core.storeReplied(id, .rows([]), now: now)

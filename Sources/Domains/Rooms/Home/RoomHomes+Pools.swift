@@ -45,6 +45,8 @@ struct PoolWatch {
     var attaching: [(room: RoomID, caller: Caller)] = []
     /// When the next query is due; nil while one is under way.
     var dueMs: Int64? = .max
+    /// True for a viewer's red packet that is sold out. Only its closing is left to announce.
+    var isSpent = false
 }
 
 /// Rains and sales that are attached to rooms.
@@ -54,13 +56,26 @@ extension RoomHomes {
         _ slot: Int, _ pool: PoolName, _ caller: Caller, _ context: inout RoomContext
     ) -> RoomResult? {
         let index = watches.slot(of: pool)
-        guard index != nil || watches.count < RoomLimits.watchedPoolsPerCore else {
+        guard index != nil || watches.count < RoomLimits.watchedPoolsPerCore || dropSpentWatch()
+        else {
             let limit = RoomLimits.watchedPoolsPerCore
             return .failure(.full, "\(limit) pools are attached on one core; close some")
         }
         let watch = poll(pool, atMs: context.nowMs)
         watches[watch].attaching.append((rooms[slot].id, caller))
         return nil
+    }
+
+    /// Makes room for another watch. O(watches).
+    ///
+    /// - Returns: false if no sold-out red packet is watched.
+    private mutating func dropSpentWatch() -> Bool {
+        for slot in watches.slots
+        where watches.isUsed(slot) && watches[slot].isSpent && watches[slot].attaching.isEmpty {
+            watches.remove(at: slot)
+            return true
+        }
+        return false
     }
 
     mutating func watch(_ pool: PoolName, for room: RoomID, _ context: inout RoomContext) {
@@ -104,6 +119,9 @@ extension RoomHomes {
         watch.rooms.removeAll { !update($0, pool, report, &context) }
         guard !watch.rooms.isEmpty else { return watches.remove(at: index) }
         watches[index] = PoolWatch(rooms: watch.rooms)
+        if case .found(.soldout, _) = report {
+            watches[index].isSpent = pool.id.utf8.starts(with: MoneyCall.rainPrefix.utf8)
+        }
         let isWatched = watch.rooms.contains { id in
             rooms.slot(of: id).map { rooms[$0].hasMembers } ?? false
         }
