@@ -48,6 +48,8 @@ enum StarterFiles {
             DOWNPOUR_ADMIN_READ_TOKEN=\(randomHex(bytes: 32))
             # The store that all nodes share; mysql://USER:PASSWORD@HOST/DATABASE for several machines.
             DOWNPOUR_STORE_URL=\(quoted("sqlite:" + storePath))
+            # The most open red packets of one user on an event loop.
+            DOWNPOUR_OPEN_RED_PACKETS=100
 
             """
     }
