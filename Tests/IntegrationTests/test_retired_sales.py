@@ -1,0 +1,170 @@
+"""Closed SKUs and rains of several slices leave memory, and keep their replies and refunds."""
+
+import os
+import shutil
+
+import pytest
+
+from cluster import Cluster, free_ports
+from node import downpour, eventually
+from servers import MariaDB
+from test_retired import USERS, metric, pipe
+
+ARCHIVE = {"DOWNPOUR_ARCHIVE_AFTER": "200ms", "DOWNPOUR_ARCHIVE_ORDERS_AFTER": "200ms"}
+PREVIOUS = os.environ.get("DOWNPOUR_PREVIOUS_BINARY")
+SLICES = {"one": 1, "three": 3}
+RAIN = ("RAIN.CREATE", "rain", "AMOUNT", 9_000, "COUNT", 90, "SLICES", 4)
+
+
+@pytest.fixture
+def maria(directory):
+    server = MariaDB(directory / "maria", free_ports(1)[0]).start()
+    yield server
+    server.kill()
+
+
+def fields(flat):
+    return dict(zip(flat[::2], flat[1::2]))
+
+
+def changes(sku):
+    return [("STOCK.CREATE", sku, "UNITS", 60, "PRICE", 90, "LIMIT", 2, "SLICES", SLICES[sku]),
+            ("STOCK.ALTER", sku, "dearer", "PRICE", 100), ("STOCK.REFILL", sku, 5, "more"),
+            ("STOCK.WITHDRAW", sku, 3, "fewer")]
+
+
+def sell_and_close(node):
+    """Returns the paid orders of each SKU."""
+    orders = {}
+    for sku in SLICES:
+        assert [pipe(node, [change])[0] for change in changes(sku)] == ["OK", "OK", "OK", 3]
+        reserved = pipe(node, [("STOCK.RESERVE", sku, user, 2, "r") for user in USERS])
+        orders[sku] = [reply[1] for reply in reserved]
+        pipe(node, [("ORDER.PAY", order, "p") for order in orders[sku]])
+    pipe(node, [RAIN, ("STOCK.CREATE", "open", "UNITS", 1)])
+    pipe(node, [("RAIN.GRAB", "rain", user) for user in USERS[:2]])
+    pools = [("RAIN", "rain"), *(("STOCK", sku) for sku in SLICES)]
+    pipe(node, [(f"{family}.CLOSE", name) for family, name in pools])
+    eventually(lambda: all(fields(info)["state"] == "closed" for info in pipe(
+        node, [(f"{family}.INFO", name) for family, name in pools])))
+    return orders
+
+
+def replies(node, orders):
+    """The replies to commands that change nothing, without INFO's `archived`."""
+    commands = [RAIN, ("RAIN.INFO", "rain"), ("RAIN.LIST",), ("STOCK.INFO", "none")]
+    commands += [(name, "rain", user) for name in ("RAIN.GRAB", "RAIN.CLAIMS") for user in USERS]
+    commands += [("STOCK.LIST", *more) for more in ((), ("STATE", "closed"), ("COUNT", 2))]
+    for sku, own in orders.items():
+        commands += [*changes(sku), ("STOCK.INFO", sku), ("STOCK.CREATE", sku, "UNITS", 1),
+                     ("STOCK.ALTER", sku, "dearer", "PRICE", 7), ("STOCK.REFILL", sku, 1, "new")]
+        for user, order in zip(USERS, own):
+            commands += [("STOCK.RESERVE", sku, user, 2, request) for request in ("r", "new")]
+            commands += [("STOCK.ORDERS", sku, user), ("ORDER.INFO", order),
+                         ("ORDER.PAY", order, "p")]
+    found = pipe(node, commands)
+    for reply in found:
+        if isinstance(reply, list) and "archived" in reply:
+            reply[reply.index("archived") + 1] = None
+    return dict(zip(commands, found))
+
+
+def wait_until_retired(nodes, copies=1):
+    eventually(lambda: metric(nodes, "downpour_retired_skus_total") >= 2 * copies
+               and metric(nodes, "downpour_retired_rains_total") >= copies, 60, "the retirement")
+
+
+def refund(node, orders):
+    def totals(sku):
+        info = fields(pipe(node, [("STOCK.INFO", sku)])[0])
+        return [info[name] for name in ("sold", "quarantined", "returned")]
+
+    for sku, own in orders.items():
+        assert pipe(node, [("ORDER.PAY", own[0], "late")]) == [["refund"]]
+        refunds = [("ORDER.REFUND", order, "x", 200, "RESTOCK", 1) for order in own]
+        assert {reply[0] for reply in pipe(node, refunds)} <= {"refunded", "repeat"}
+        assert totals(sku) == [3, 3, 56]
+        assert pipe(node, refunds) == [["repeat"]] * 3
+        for _ in range(2):
+            assert pipe(node, [("STOCK.RESOLVE", sku, "back", "RETURN")]) == ["OK"]
+        assert totals(sku) == [3, 0, 59]
+
+
+def stop_and_audit(nodes, store):
+    for node in nodes:
+        assert node.stop(60) == 0
+    data = [word for node in nodes for word in ("--data", node.data)]
+    audit = downpour("audit", *data, "--store", store, timeout=120)
+    assert audit.returncode == 0, audit.stdout + audit.stderr
+
+
+@pytest.mark.parametrize("closed_by", ["this", pytest.param("previous", marks=[
+    pytest.mark.long, pytest.mark.skipif(not PREVIOUS, reason="needs DOWNPOUR_PREVIOUS_BINARY")])])
+def test_retired_pools_keep_their_replies_and_take_refunds(make_node, closed_by):
+    node = make_node("--cores", "2", "--shards", "8")
+    if closed_by == "previous":
+        node.binary, node.env = PREVIOUS, node.env | ARCHIVE
+    orders = sell_and_close(node.start())
+    if closed_by == "previous":
+        eventually(lambda: metric([node], "downpour_archived_orders_total") == 6, 60)
+    before = replies(node, orders)
+    assert node.stop() == 0
+    node.binary, node.env = None, node.env | ARCHIVE
+    wait_until_retired([node.start()])
+    assert replies(node, orders) == before
+    for row in pipe(node, [("SHARDS", name, 7) for name in ("open", "one", "three", "rain")]):
+        assert "shard" in fields(row)
+    refund(node, orders)
+    after = replies(node, orders)
+    node.kill()
+    assert replies(node.start(), orders) == after
+    stop_and_audit([node], f"sqlite:{node.data}/store.sqlite")
+    assert replies(node.start(), orders) == after
+
+
+@pytest.mark.long
+def test_a_node_is_rebuilt_from_the_store_with_its_retired_pools(directory, make_node):
+    store = f"sqlite:{directory}/store.sqlite"
+    node = make_node("--shards", "8", env=ARCHIVE | {"DOWNPOUR_STORE_URL": store}).start()
+    assert node.stop() == 0
+    shutil.copytree(node.data, directory / "early")
+    orders = sell_and_close(node.start())
+    wait_until_retired([node])
+    refund(node, orders)
+    before = replies(node, orders)
+    assert node.stop() == 0
+    shutil.rmtree(node.data)
+    shutil.copytree(directory / "early", node.data)
+    assert replies(node.start(), orders) == before
+    stop_and_audit([node], store)
+
+
+@pytest.mark.long
+def test_refunds_of_retired_sales_go_on_after_a_failover(directory, make_node, maria):
+    cluster = Cluster(directory, make_node, replicas=2, store=maria.url, env=ARCHIVE).start()
+    cluster.wait_settled()
+    first, second, third = nodes = list(cluster.nodes.values())
+    orders = sell_and_close(first)
+    before = replies(second, orders)
+    wait_until_retired(nodes, copies=2)
+    second.kill()
+    assert replies(third, orders) == before
+    refund(first, orders)
+    after = replies(third, orders)
+    second.start()
+    cluster.wait_settled()
+    assert replies(second, orders) == after
+    stop_and_audit(nodes, maria.url)
+
+
+def test_a_user_may_have_only_so_many_open_red_packets(make_node):
+    node = make_node("--cores", "1", "--open-red-packets", "1").start()
+
+    def send(name):
+        return pipe(node, [("RAIN.CREATE", name, "AMOUNT", 9, "COUNT", 1, "FROM", "user:7")])[0]
+
+    pipe(node, [("WALLET.TRANSFER", "external:bank", "user:7", 100, "top-up")])
+    assert send("first") == "OK"
+    assert send("second").code == "FULL"
+    assert pipe(node, [("RAIN.GRAB", "first", 8)])[0][0] == "granted"
+    assert send("second") == "OK"
