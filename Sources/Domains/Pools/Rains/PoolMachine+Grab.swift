@@ -273,8 +273,8 @@ extension PoolMachine {
             log.counters.errors &+= 1
             effects.fail(request.ticket, .tryAgain, "the rain is being set up", waits: false)
         default:
-            if asksAtHome(request, payload, &log, into: &effects) { return }
             if isRejectedLocally(request, &log, into: &effects) { return }
+            if asksAtHome(request, payload, &log, into: &effects) { return }
             log.forward(request, payload, to: ShardID(plan.hash), into: &effects)
         }
     }

@@ -87,8 +87,8 @@ extension PoolMachine {
         }
         let shard = placement.shard(of: request.pool, slice: slice)
         guard log.isLocal(shard) else {
-            if asksAtHome(request, payload, &log, into: &effects) { return nil }
             if isRejectedLocally(request, &log, into: &effects) { return nil }
+            if asksAtHome(request, payload, &log, into: &effects) { return nil }
             log.forward(request, payload, to: shard, into: &effects)
             return nil
         }
