@@ -42,8 +42,11 @@ class Shop(Cluster):
     """A cluster with one rain, which remembers what each winner was told."""
 
     def __init__(self, directory, make_node, etcd, arbiter="etcd", **options):
+        self.secret = directory / "etcd-urls"
+        self.secret.write_text(etcd.urls)
+        self.secret.chmod(0o600)
         super().__init__(directory, make_node, cores=1, replicas=2, shards=8, arbiter=arbiter,
-                         env={"DOWNPOUR_ETCD_URLS": etcd.urls}, **options)
+                         env={"DOWNPOUR_ETCD_URLS_FILE": str(self.secret)}, **options)
         self.told = {}
         self.start()
         eventually(lambda: self.call("n1", "RAIN.CREATE", "rain", "AMOUNT", 1_000_000, "COUNT",
@@ -99,12 +102,15 @@ def test_a_node_fails_over_with_tls_and_a_login_while_etcd_loses_its_leader(
                              (etcd.urls.split("?")[0], 78, "check ca=")):
         fails(code, text, "cluster", "arbiter", "status", env={"DOWNPOUR_ETCD_URLS": urls})
     # A change of the password ends the nodes' logins.
-    etcd.control("user", "passwd", "downpour", "--interactive=false", typed="s3,cret\n")
+    etcd.control("user", "passwd", "downpour", "--interactive=false", typed="s3,new\n")
+    shop.secret.write_text(etcd.urls.replace("cret", "new"))
+    for node in shop.nodes.values():
+        node.signal(signal.SIGHUP)
     etcd.control("compact", etcd.statuses()[0]["header"]["revision"])
     eventually(etcd.leader).kill()
     shop.nodes["n3"].kill()
     shop.serves("n2")
-    assert not any("s3%2C" in node.log() or "s3,cret" in node.log() for node in shop.nodes.values())
+    assert not any("s3%2C" in node.log() or "s3," in node.log() for node in shop.nodes.values())
 
 
 def test_a_node_needs_valid_urls_of_etcd(directory, make_node):
@@ -217,8 +223,8 @@ def test_a_backup_replaces_a_lost_etcd_or_the_whole_cluster(make_etcd, directory
     shop.restart("n3")
     shop.serves("n3")
 
-    shop.env = {"DOWNPOUR_STORE_URL": f"sqlite:{directory}/restored.sqlite",
-                "DOWNPOUR_ETCD_URLS": etcd.urls + "?name=restored"}
+    shop.env["DOWNPOUR_STORE_URL"] = f"sqlite:{directory}/restored.sqlite"
+    shop.secret.write_text(etcd.urls + "?name=restored")
     restore = ["restore", backup, "--store", shop.env["DOWNPOUR_STORE_URL"]]
     for name, node in shop.nodes.items():
         node.kill()
@@ -227,7 +233,7 @@ def test_a_backup_replaces_a_lost_etcd_or_the_whole_cluster(make_etcd, directory
         restore += ["--node", name, "--data", node.data]
     fails(64, "with --etcd", *restore)
     fails(78, "nothing is overwritten", *restore, "--etcd", etcd.urls)
-    succeeds(*restore, "--etcd", shop.env["DOWNPOUR_ETCD_URLS"])
+    succeeds(*restore, "--etcd", shop.secret.read_text())
     shop.told = backed_up
     shop.start()
     shop.serves("n2")

@@ -14,7 +14,7 @@ package enum ServerAccounts {
     enum Server: Hashable {
         /// Nil for a Unix domain socket.
         case mysql(MySQLAddress.Endpoint?)
-        case redis, sentinel
+        case redis, sentinel, etcd
     }
 
     /// By the original account, newest first.
@@ -39,6 +39,16 @@ package enum ServerAccounts {
         guard rest == old else { return false }
         add(new.account, for: old.account, at: .redis)
         add(new.sentinelAccount, for: old.sentinelAccount, at: .sentinel)
+        return true
+    }
+
+    /// The same for etcd.
+    package static func replace(_ original: EtcdAddress?, by fresh: EtcdAddress?) -> Bool {
+        guard let old = original, var new = fresh else { return false }
+        let account = new.account
+        new.account = old.account
+        guard new == old else { return false }
+        add(account, for: old.account, at: .etcd)
         return true
     }
 

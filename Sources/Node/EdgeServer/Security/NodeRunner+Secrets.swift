@@ -44,6 +44,8 @@ extension NodeRunner {
         case "DOWNPOUR_STORE_READ_URL":
             try require(
                 ServerAccounts.replace(options.storeReadURLs.first, by: newest.storeReadURLs.first))
+        case "DOWNPOUR_ETCD_URLS":
+            try require(ServerAccounts.replace(options.etcd, by: newest.etcd))
         case "DOWNPOUR_REDIS_URL":
             try require(ServerAccounts.replace(options.redis, by: newest.redis))
         default: throw SecretSource.Rejection("restart the node to change this secret")

@@ -11,6 +11,13 @@ public struct EtcdAddress: Hashable, Sendable, CustomStringConvertible {
 
     var user: String? { settings["user"] }
     var password: String? { settings["password"] }
+    var account: ServerAccounts.Account {
+        get { .init(user: user, password: password) }
+        set {
+            settings["user"] = newValue.user
+            settings["password"] = newValue.password
+        }
+    }
     var authorityFile: String? { settings["ca"] }
     var certificateFile: String? { settings["cert"] }
     var keyFile: String? { settings["key"] }

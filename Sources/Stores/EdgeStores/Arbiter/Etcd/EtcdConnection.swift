@@ -54,10 +54,17 @@ final class EtcdConnection {
         curl_slist_free_all(headers)
     }
 
-    func logIn(user: String, password: String) throws {
-        let body = try EtcdRecords.json(["name": user, "password": password])
-        let login: Login = try post("auth/authenticate", body)
-        add(header: "Authorization: " + login.token)
+    /// Does nothing for an account without a user.
+    func logIn(as original: ServerAccounts.Account) throws {
+        func isDenial(_ error: any Error) -> Bool {
+            if case StoreError.denied = error { true } else { false }
+        }
+        try ServerAccounts.connect(to: .etcd, as: original, isDenial: isDenial) { account in
+            guard let user = account.user, let password = account.password else { return }
+            let body = try EtcdRecords.json(["name": user, "password": password])
+            let login: Login = try post("auth/authenticate", body)
+            add(header: "Authorization: " + login.token)
+        }
     }
 
     /// - Throws: `Expired` or `StoreError`. After `Expired` and `.unreachable`, the request may

@@ -67,6 +67,10 @@ final class EtcdSession {
             } catch let error as StoreError {
                 switch error {
                 case .unreachable, .badURL: problem = error
+                case .denied:
+                    // The next call logs in again, perhaps with a replaced account.
+                    connection = nil
+                    throw error
                 default: throw error
                 }
                 leaveMember(&failures)
@@ -94,9 +98,7 @@ final class EtcdSession {
         let counted = replies
         defer { replies = counted }
         do {
-            if let user = address.user, let password = address.password {
-                try opened.logIn(user: user, password: password)
-            }
+            try opened.logIn(as: address.account)
             // The index is read after the revision, so the lead is never underestimated.
             let revision = try refresh()
             if let lead = mirror.state?.indexLead, let index = try raftIndex(),
