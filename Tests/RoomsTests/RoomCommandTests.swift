@@ -31,8 +31,9 @@ struct RoomCommandTests {
     func reply(command: RoomCommand) throws {
         let cluster = TestCluster(nodes: 1)
         cluster.join(0)
+        let plain = command.example.filter { $0.key != "wallet_region" }
         let records = cluster.records
-        let result = try #require(cluster.call(try command.call(command.example)))
+        let result = try #require(cluster.call(try command.call(plain)))
         let (shape, _, body) = result.reply(isForHTTP: false)
         switch (command.spec.reply, body) {
         case (.ok, nil): #expect(shape == .ok)

@@ -89,12 +89,60 @@ extension PoolKey {
     }
 
     public static func of(_ family: PoolFamily, _ name: Text64) -> PoolKey {
-        PoolKey(rawValue: Hash64.text(name, salt: salt(family)))
+        withUnsafeBytes(of: name.words) {
+            of(family, bytes: UnsafeRawBufferPointer(rebasing: $0[..<Int(name.count)]))
+        }
     }
 
+    /// `Hash64.bytes` of a name without a region. The same pass looks for an `@`, a word at a time.
     @inlinable
     public static func of(_ family: PoolFamily, bytes: UnsafeRawBufferPointer) -> PoolKey {
-        PoolKey(rawValue: Hash64.bytes(bytes, salt: salt(family)))
+        let ones: UInt64 = 0x0101_0101_0101_0101
+        var (state, found, offset) = (Hash64.mix(UInt64(bytes.count), salt(family)), UInt64(0), 0)
+        while offset < bytes.count {
+            var word: UInt64 = 0
+            if offset &+ 8 <= bytes.count {
+                // SAFETY: the load stays below `bytes.count`.
+                word = bytes.loadUnaligned(fromByteOffset: offset, as: UInt64.self).littleEndian
+            } else {
+                var index = bytes.count
+                while index > offset {
+                    index &-= 1
+                    word = (word << 8) | UInt64(bytes[index])
+                }
+            }
+            state = Hash64.keyed(word, salt: state)
+            let masked = word ^ (0x40 &* ones)
+            found |= (masked &- ones) & ~masked
+            offset &+= 8
+        }
+        let key = PoolKey(rawValue: state == 0 ? 1 : state)
+        return found & (0x80 &* ones) == 0 ? key : key.moved(toRegionOf: bytes)
+    }
+
+    /// The low bits of this hash are the pool's home shard.
+    @inlinable @inline(__always)
+    public var homeHash: UInt64 { Hash64.keyed(rawValue, salt: 1) }
+
+    /// The first key from this one on whose home is in the region's group; 16 tries on average.
+    ///
+    /// Requests and entries carry only the key, so the key itself has to lead to the region.
+    @usableFromInline @inline(never)
+    func moved(toRegionOf name: UnsafeRawBufferPointer) -> PoolKey {
+        let group = ShardGroup(region: name.drop { $0 != UInt8(ascii: "@") }.dropFirst())
+        var key = self
+        while ShardGroup(of: ShardID(truncatingIfNeeded: key.homeHash)) != group {
+            key.rawValue &+= 1
+        }
+        return key
+    }
+}
+
+extension HomeRegion {
+    /// Its `RegionKey`.
+    public var key: UInt32 {
+        var name = description
+        return name.withUTF8 { RegionKey.of(bytes: UnsafeRawBufferPointer($0)) }
     }
 }
 

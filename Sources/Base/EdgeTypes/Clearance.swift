@@ -72,6 +72,8 @@ public struct ArchiveCheck: Sendable {
 public enum PoolNotice: Sendable {
     /// The entry of a `Clearance`. `slices` is a new rain's number of slices.
     case applied(subject: UInt64, slices: UInt32)
+    /// The next grant is paid into this wallet. Only the primary gets it; backups apply the record.
+    case payee(escrow: WalletName, wallet: WalletName)
     case granted(escrow: WalletName, user: WalletName, Fen)
     /// A slice will grant no more. What is quarantined there stays in escrow.
     case sealed(escrow: WalletName, quarantinedFen: Fen)

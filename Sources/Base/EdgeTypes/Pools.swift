@@ -44,10 +44,16 @@ public struct ClusterRegions: Hashable, Sendable {
     public var names: [Text64]
     /// By node's number: the number of its region.
     public var ofNode: [UInt16]
+    /// The regions that names may carry: those of the nodes, and the topology file's `homes`.
+    public private(set) var homes: [HomeRegion] = []
 
-    public init(names: [Text64], ofNode: [UInt16]) {
+    public init(names: [Text64], ofNode: [UInt16], homes listed: [HomeRegion] = []) {
         self.names = names
         self.ofNode = ofNode
+        for home in names.compactMap({ HomeRegion($0.bytes) }) + listed where !homes.contains(home)
+        {
+            homes.append(home)
+        }
     }
 }
 
@@ -134,6 +140,9 @@ public struct PoolDefinition: Hashable, Sendable {
 }
 
 extension PoolDefinition {
+    /// The region in the pool's name.
+    public var homeRegion: HomeRegion? { HomeRegion(inID: name.bytes) }
+
     /// Whether every slice is told of and every region has one, where that is told at all.
     public var hasSoundSliceRegions: Bool {
         if sliceRegions.isEmpty { return !hasBranches }

@@ -79,6 +79,16 @@ public struct Request: BitwiseCopyable, Sendable {
     }
 }
 
+extension Request {
+    /// For a grab or a payment: the `HomeRegion.key` of the user's wallet, or 0.
+    ///
+    /// It travels in `quantity`, which neither request has a use for.
+    @inlinable public var walletRegion: UInt32 {
+        get { (quantity >> 32) == 1 ? UInt32(truncatingIfNeeded: quantity) : 0 }
+        set { quantity = newValue == 0 ? 0 : (1 << 32) | Int64(newValue) }
+    }
+}
+
 /// The part of a request that has no fixed size.
 public enum Payload: Sendable {
     /// `poolCreate`. `slices` 0 asks the core to choose.

@@ -1,6 +1,7 @@
-/// A wallet's name, `kind:id`. Two names are equal only if kind and id are.
+/// A wallet's name, `kind:id` or `kind@region:id`. Two names are equal only if all parts are.
 ///
-/// A numeric user and an id of up to 14 bytes are held inline, so they cost no allocation.
+/// A numeric user and an id of up to 14 bytes are held inline, so they cost no allocation,
+/// unless the name has a region.
 public struct WalletName: Hashable, Sendable {
     public enum Kind: UInt8, CaseIterable, Sendable {
         case user = 1
@@ -27,6 +28,12 @@ public struct WalletName: Hashable, Sendable {
         "a wallet such as user:42: user, merchant, platform or external, a colon, and an id of 1 to "
         + "\(Limits.userBytes) bytes"
 
+    /// The error message for a user whose id is too long for a wallet with a region.
+    public static let regionalRule =
+        "a wallet's region and id may have \(Limits.userBytes - 1) bytes together"
+
+    /// The bit of `high` that says that `long` is `region:id`.
+    private static let regional: UInt64 = 1 << 63
     private static let inlineBytes = 14
     private static let numeric: UInt64 = 0xff
 
@@ -65,7 +72,7 @@ public struct WalletName: Hashable, Sendable {
         self.init(kind, checked: id)
     }
 
-    /// Reads `kind:id`.
+    /// Reads `kind:id` or `kind@region:id`.
     public init?(_ text: UnsafeRawBufferPointer) {
         for raw in Kind.user.rawValue...Kind.external.rawValue {
             guard let kind = Kind(rawValue: raw), case let size = kind.prefix.utf8CodeUnitCount,
@@ -74,7 +81,25 @@ public struct WalletName: Hashable, Sendable {
             self.init(kind, id: UnsafeRawBufferPointer(rebasing: text[size...]))
             return
         }
-        return nil
+        guard let colon = text.firstIndex(of: UInt8(ascii: ":")),
+            let region = HomeRegion(inID: text[..<colon])
+        else { return nil }
+        let plain = Array(text.prefix { $0 != UInt8(ascii: "@") }) + text[colon...]
+        guard let name = plain.withUnsafeBytes({ Self($0) })?.at(region) else { return nil }
+        self = name
+    }
+
+    /// The wallet of the same kind and id in a region, or without one.
+    ///
+    /// - Returns: nil if `regionalRule` is broken, and for an escrow, which lives with its rain.
+    public func at(_ region: HomeRegion?) -> WalletName? {
+        guard let region else {
+            return isRegional ? id.withUnsafeBytes { Self(kind, id: $0) } : self
+        }
+        let bytes = region.bytes + [UInt8(ascii: ":")] + id
+        guard kind != .escrow, bytes.count <= Limits.userBytes else { return nil }
+        let high = Self.regional | (UInt64(kind.rawValue) << 56) | (UInt64(bytes.count) << 48)
+        return Self(low: 0, high: high, long: bytes)
     }
 
     public init?(_ text: String) {
@@ -83,9 +108,15 @@ public struct WalletName: Hashable, Sendable {
         self = name
     }
 
+    /// The name of a user's wallet as a command's argument. It is not checked.
+    public static func text(user: some Sequence<UInt8>, in region: HomeRegion?) -> [UInt8] {
+        Array((region.map { "user@\($0):" } ?? "user:").utf8) + user
+    }
+
     /// Rebuilds a name from its stored properties; nil if they cannot be those of a name.
     public init?(low: UInt64, high: UInt64, long: [UInt8]?) {
-        guard Kind(rawValue: UInt8(high >> 56)) != nil, Self.isLong(high: high) == (long != nil),
+        guard Kind(rawValue: UInt8(high >> 56) & 0x7f) != nil,
+            Self.isLong(high: high) == (long != nil),
             long.map({ $0.count == Int((high >> 48) & 0xff) }) ?? true
         else { return nil }
         (self.low, self.high, self.long) = (low, high, long)
@@ -106,12 +137,21 @@ public struct WalletName: Hashable, Sendable {
     /// True if a name with this `high` word has a `long` id.
     public static func isLong(high: UInt64) -> Bool {
         let count = (high >> 48) & 0xff
-        return count > inlineBytes && count != numeric
+        return (count > inlineBytes && count != numeric) || high & regional != 0
     }
 
-    public var kind: Kind { Kind(rawValue: UInt8(high >> 56)) ?? .user }
+    public var kind: Kind { Kind(rawValue: UInt8(high >> 56) & 0x7f) ?? .user }
 
+    private var isRegional: Bool { high & Self.regional != 0 }
+
+    public var region: HomeRegion? {
+        guard isRegional, let long else { return nil }
+        return HomeRegion(long.prefix { $0 != UInt8(ascii: ":") })
+    }
+
+    /// Without the region.
     public var id: [UInt8] {
+        if isRegional, let long { return Array(long.drop { $0 != UInt8(ascii: ":") }.dropFirst()) }
         let count = (high >> 48) & 0xff
         if count == Self.numeric { return Array(String(low).utf8) }
         return long
@@ -128,6 +168,9 @@ public struct WalletName: Hashable, Sendable {
 
 extension WalletName: CustomStringConvertible {
     public var description: String {
-        kind.prefix.description + String(decoding: id, as: UTF8.self)
+        if isRegional, let long {
+            return "\(kind.prefix.description.dropLast())@" + String(decoding: long, as: UTF8.self)
+        }
+        return kind.prefix.description + String(decoding: id, as: UTF8.self)
     }
 }

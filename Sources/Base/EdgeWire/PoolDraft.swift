@@ -42,7 +42,7 @@ public struct PoolDraft: Hashable, Sendable {
 
     /// Why the draft cannot be a pool; nil where it can.
     public var refusal: String? {
-        guard Self.isName(name) else {
+        guard Self.isID(name) else {
             return "the id \(QuantityError.quoted(name.description)) must be \(Self.nameRule)"
         }
         guard units >= 1, units <= Limits.unitsPerPool else {
@@ -80,6 +80,10 @@ public struct PoolDraft: Hashable, Sendable {
     }
 
     private var regionsRefusal: String? {
+        guard Self.isName(name) || (slices <= 1 && regions.isEmpty) else {
+            return
+                "\(name) has a region in its id, so it has one slice; leave out SLICES and REGIONS"
+        }
         guard regions.count <= Limits.regions else {
             return "REGIONS names \(regions.count) regions; the limit is \(Limits.regions)"
         }
@@ -138,7 +142,19 @@ public struct PoolDraft: Hashable, Sendable {
         return nil
     }
 
-    /// Whether a text may name a pool or a region: 1–64 of `A-Z a-z 0-9 . _ : -`.
+    /// True for the id of a pool or a room: a name, which may be followed by `@` and a `HomeRegion`.
+    public static func isID(_ text: Text64) -> Bool {
+        let count = Int(text.count)
+        guard let at = (0..<count).first(where: { !isNameByte(text.byte($0)) }) else {
+            return count > 0
+        }
+        let region = (at + 1)..<count
+        return at > 0 && text.byte(at) == UInt8(ascii: "@")
+            && (1...HomeRegion.mostBytes).contains(region.count)
+            && region.allSatisfy { HomeRegion.isNameByte(text.byte($0)) }
+    }
+
+    /// Whether a text is a name: 1–64 of `A-Z a-z 0-9 . _ : -`.
     public static func isName(_ text: Text64) -> Bool {
         !text.isEmpty && (0..<Int(text.count)).allSatisfy { isNameByte(text.byte($0)) }
     }

@@ -16,7 +16,28 @@ extension RESPRequests {
         return key
     }
 
+    /// Reads a grab's `[REGION r] [WALLET_REGION r]`, in either order.
+    static func readRegions(
+        _ bytes: RawSpan, _ arguments: borrowing RESPArguments, from first: Int,
+        into request: inout Request
+    ) throws(RESPRefusal) {
+        for index in stride(from: first, to: arguments.count, by: 2) {
+            guard index + 1 < arguments.count else { throw .syntax }
+            let (keyword, value) = (
+                NameKey(bytes, arguments.range(index)), arguments.range(index + 1)
+            )
+            if keyword == regionKeyword, request.region == 0 {
+                request.region = RegionKey.of(try name(bytes, value))
+            } else if keyword == walletRegionKeyword, request.walletRegion == 0 {
+                request.walletRegion = RegionKey.of(try name(bytes, value))
+            } else {
+                throw .syntax
+            }
+        }
+    }
+
     private static let regionKeyword = NameKey("region")
+    private static let walletRegionKeyword = NameKey("wallet_region")
 
     /// Nil if the word exceeds 64 bytes.
     public static func text(_ bytes: RawSpan, _ range: Range<Int>) -> Text64? {
@@ -25,7 +46,7 @@ extension RESPRequests {
 
     /// The id of a pool or a region.
     public static func name(_ bytes: RawSpan, _ range: Range<Int>) throws(RESPRefusal) -> Text64 {
-        guard let text = text(bytes, range), PoolDraft.isName(text) else {
+        guard let text = text(bytes, range), PoolDraft.isID(text) else {
             throw .argument(
                 "\(quoted(bytes, range)) is not an id; ids are 1-64 of A-Z a-z 0-9 . _ : -")
         }

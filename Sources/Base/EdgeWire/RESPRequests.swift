@@ -117,7 +117,7 @@ public enum RESPRequests {
             request.requestHash = try requestHash(bytes, arguments.range(next))
             next += 1
         }
-        request.region = try region(bytes, arguments, from: next)
+        try readRegions(bytes, arguments, from: next, into: &request)
         return RESPRequest(request, of: user)
     }
 

@@ -99,8 +99,9 @@ extension PoolMachine {
             order: request.order, payment: payment, amountFen: request.amountFen, nowMs: nowMs)
         {
         case .pay(let entry):
+            guard let payer = wallet(of: buyer, request, &log, into: &effects) else { return }
             let need = Clearance.Need.payment(
-                request.order, buyer: WalletName(user: buyer), payee: payee, entry.amountFen)
+                request.order, buyer: payer, payee: payee, entry.amountFen)
             guard isCleared(clearance(need), &log, into: &effects) else { return }
             apply(.orderPaid(entry), local, &log, into: &effects)
             answer(request, entry.late ? .late : .paid, &log, into: &effects)

@@ -50,6 +50,11 @@ extension PoolMachine {
             request.user = number(of: batch.userTexts[Int(request.userText)], in: request.pool)
         }
         if rejectsWallet(request, payload, log, into: &effects) { return }
+        if request.operation == .poolCreate || request.operation == .orderPay,
+            rejectsRegion(request, payload, log, into: &effects)
+        {
+            return
+        }
         if log.spoken < ProtocolVersion.wallets, rejectsCorrection(request, into: &effects) {
             return
         }

@@ -12,7 +12,7 @@ public enum RoomCommand: CaseIterable, Sendable {
     case userSend, userInfo, userDisconnect, userFollow, userUnfollow
 
     public var spec: CommandSpec {
-        let room = CommandSpec.Argument("room", .id, help: "The room's id.")
+        let room = CommandSpec.Argument("room", .id, help: "The room's id.").withRegion(.inID)
         let user = CommandSpec.Argument("user", .user, help: "The user's id.")
         let request = CommandSpec.Argument(
             "request", .request, help: "An id that makes a retry safe, or - for none.")
@@ -51,7 +51,7 @@ public enum RoomCommand: CaseIterable, Sendable {
                 "room.attach",
                 [
                     room, .init("kind", .choice(["rain", "stock"]), help: "rain or stock."),
-                    .init("id", .id, help: "The id of the rain or the SKU."),
+                    .init("id", .id, help: "The id of the rain or the SKU.").withRegion(.inID),
                 ], role: .app, reply: .ok, route: .post("/v1/rooms/{room}/attach"),
                 help: "Announces a rain or a sale in a room, and each change of its state.",
                 replyHelp: "`OK`")
@@ -89,6 +89,7 @@ public enum RoomCommand: CaseIterable, Sendable {
                     .init(
                         "cover", .text, .option, value: "url",
                         help: "Up to \(RoomLimits.coverBytes) bytes."),
+                    .region("wallet_region", help: "The region of the host's wallet."),
                 ], help: "Puts a room first in the live list, and tells the host's followers.")
         case .close: edit("close", [], help: "Takes a room off the live list. Its viewers stay.")
         case .list:
@@ -173,11 +174,18 @@ public enum RoomCommand: CaseIterable, Sendable {
                 arguments.room, .members(cursor: arguments.number("cursor") ?? 0, count: count))
         case .kick: return try .visit(arguments.room, .kick(arguments.user))
         case .open:
+            let (host, region) = (
+                try arguments.user(named: "host"), arguments.region("wallet_region")
+            )
+            guard host.wallet(in: region) != nil else {
+                throw ArgumentError(WalletName.regionalRule)
+            }
             return try edit(
                 .open(
-                    host: arguments.user(named: "host"),
+                    host: host,
                     title: arguments.line("title", limit: RoomLimits.titleBytes),
-                    cover: arguments.line("cover", limit: RoomLimits.coverBytes)))
+                    cover: arguments.line("cover", limit: RoomLimits.coverBytes),
+                    walletRegion: region))
         case .close: return try edit(.close)
         case .set:
             guard number("slow") != nil || number("rate") != nil else {

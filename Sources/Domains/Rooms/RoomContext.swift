@@ -43,6 +43,7 @@ struct RoomContext: ~Copyable {
     var settings: RoomSettings
     /// False until every node of the cluster speaks a protocol that has rooms.
     var isEnabled = true
+    var regions = KnownRegions()
     /// The monotonic clock.
     var nowMs: Int64 = 0
     var nowNs: UInt64 = 0

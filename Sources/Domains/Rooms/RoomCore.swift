@@ -130,6 +130,12 @@ public struct RoomCore: ~Copyable {
         set { context.isEnabled = newValue }
     }
 
+    /// The regions that subscribes and calls may name.
+    public var regions: KnownRegions {
+        get { context.regions }
+        set { context.regions = newValue }
+    }
+
     // MARK: What follows from it
 
     /// Delivers messages, runs what is due, and sends one slice of fan-out.

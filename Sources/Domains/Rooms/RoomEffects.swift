@@ -30,6 +30,7 @@ public struct RoomEffects: ~Copyable {
         public var method: ViewerMethod
         public var task: Task
         public var user: RoomUser
+        public var walletRegion: HomeRegion?
     }
 
     /// A message for another event loop or node. The event loop is `key` modulo that node's loops.

@@ -42,7 +42,12 @@ public enum WalletCommand: UInt8, CaseIterable, Sendable {
             spec.locate = { given, shards in
                 ShardID(Int(given["hold"].flatMap(HoldID.init)?.shard ?? 0) % shards)
             }
-        case .giftSet, .giftList, .giftSend: spec.locate = { _, _ in Gift.catalogueShard }
+        case .giftList:
+            // Every shard has a copy of the catalogue.
+            spec.locate = { given, shards in
+                given.region("region")?.group.shard(for: 0, of: shards) ?? Gift.catalogueShard
+            }
+        case .giftSet, .giftSend: spec.locate = { _, _ in Gift.catalogueShard }
         case .paymentTake: spec.locate = { given, shards in given.paymentName.shard(of: shards) }
         case .suspend, .resume, .cut, .repair, .survey, .erase:
             spec.locate = { given, shards in ShardID(Int(given.number("shard") ?? 0) % shards) }
@@ -58,14 +63,15 @@ public enum WalletCommand: UInt8, CaseIterable, Sendable {
     private static let request = Argument(
         "request", .request, help: "An id that makes a retry safe. It is scoped to the payer.")
     private static let payment: [Argument] = [
-        .init("from", .text, help: "The wallet that pays, such as user:42."),
-        .init("to", .text, help: "The wallet that is paid."),
+        .init("from", .text, help: "The wallet that pays, such as user:42.").withRegion(.inWallet),
+        .init("to", .text, help: "The wallet that is paid.").withRegion(.inWallet),
         .init("fen", .text, help: "The amount."), request,
     ]
     private static let holdID = Argument("hold", .id, help: "The id that WALLET.HOLD gave.")
     private static let wallet = Argument("wallet", .text, help: "A wallet, such as user:42.")
+        .withRegion(.inWallet)
     private static let gift = Argument("gift", .id, help: "The gift's id.")
-    private static let room = Argument("room", .id, help: "The room's id.")
+    private static let room = Argument("room", .id, help: "The room's id.").withRegion(.inID)
     private static let count = Argument(
         "count", .number(1...WalletLimits.giftCount), help: "How many of the gift.")
     private static let points = Argument.Kind.number(0...10_000)
@@ -103,7 +109,8 @@ public enum WalletCommand: UInt8, CaseIterable, Sendable {
                     Self.holdID,
                     .init("fen", .text, .optional, help: "The part to pay; all by default."),
                     .init(
-                        "fee", .text, .option, value: "wallet", help: "The wallet that gets a fee."),
+                        "fee", .text, .option, value: "wallet", help: "The wallet that gets a fee."
+                    ).withRegion(.inWallet),
                     .init(
                         "points", Self.points, .second, value: "basis-points",
                         help: "The fee, in 10,000ths of the captured amount."),
@@ -152,7 +159,8 @@ public enum WalletCommand: UInt8, CaseIterable, Sendable {
                 "payment.take",
                 [
                     .init("provider", .id), .init("payment", .label), .init("fen", .text),
-                    .init("wallet", .text, .option), .init("order", .id, .option),
+                    .init("wallet", .text, .option).withRegion(.inWallet),
+                    .init("order", .id, .option),
                     .init("checked", .number(0 ... .max), .option),
                 ], role: .pay, reply: .custom, route: .custom, help: "",
                 replyHelp:
@@ -192,7 +200,8 @@ public enum WalletCommand: UInt8, CaseIterable, Sendable {
                 help: "Adds a gift to the catalogue, or changes it.", replyHelp: "`OK`")
         case .giftList:
             CommandSpec(
-                "gift.list", [], role: .app, reply: .value("gifts"), route: .get("/v1/gifts"),
+                "gift.list", [.region("region", help: "Read this region's copy.")], role: .app,
+                reply: .value("gifts"), route: .get("/v1/gifts"),
                 help: "Lists the catalogue, cheapest first.",
                 replyHelp: "An array of maps: `id`, `name`, `price`, `share`.")
         case .giftSend:
@@ -201,6 +210,7 @@ public enum WalletCommand: UInt8, CaseIterable, Sendable {
                 [
                     Self.room, .init("user", .user, help: "The user who pays."), Self.gift,
                     Self.count, Self.request,
+                    .region("wallet_region", help: "The region of the user's wallet."),
                 ], role: .pay, reply: .array(["outcome", "balance"]),
                 route: .post("/v1/rooms/{room}/gifts"), effect: .message,
                 help: "Pays for a gift from a user's wallet, and shows it in the room.",
@@ -211,6 +221,7 @@ public enum WalletCommand: UInt8, CaseIterable, Sendable {
                 [
                     Self.wallet, Self.room, Self.gift, Self.request, Self.count,
                     .init("host", .user, .option), .init("opened", .number(0...(1 << 62)), .option),
+                    .region("host_region"),
                 ], role: .pay, reply: .custom, route: .custom, help: "",
                 replyHelp: "As GIFT.SEND. Without HOST the room is closed.")
         }

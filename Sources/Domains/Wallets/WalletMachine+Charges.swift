@@ -36,6 +36,10 @@ extension WalletMachine {
         guard let wanted = try charge(for: clearance, step) else {
             return step.resume(clearance, .unneeded)
         }
+        let payee = wanted.hold.to
+        step.sendsOnly(
+            to: wanted.hold.from.region,
+            and: payee.kind == .escrow ? HomeRegion(inID: payee.id) : payee.region)
         guard step.mayWait else {
             throw WalletError(.tryAgain, "too many payments are under way; try again")
         }
@@ -128,6 +132,9 @@ extension WalletMachine {
         parked.resuming[subject] = left > 0 ? left : nil
         if left == 0 { abandon(subject, &step) }
         guard let outcome = cleared.outcome else { return }
+        if case .payment(_, let buyer, let payee, _) = cleared.clearance.need {
+            step.sendsOnly(to: buyer.region, and: payee.region)
+        }
         let ticket = cleared.clearance.request.ticket
         step.reply(whenDelivered: Reply(ticket: ticket, shape: .outcome, outcome: outcome))
     }
@@ -141,7 +148,8 @@ extension WalletMachine {
     public mutating func observe(_ notice: PoolNotice, _ step: inout ShardStep) {
         switch notice {
         case .granted(let escrow, let user, let fen):
-            accounts.transit.add(.payout(escrow: escrow, user: user, fen))
+            accounts.transit.addPayout(fen, from: escrow, to: user)
+        case .payee(let escrow, let wallet): accounts.transit.expectPayout(from: escrow, to: wallet)
         case .sealed(let escrow, let fen):
             accounts.transit.add(.sealed(escrow: escrow, quarantinedFen: fen))
         case .returned(let escrow, let fen, let isSealed):

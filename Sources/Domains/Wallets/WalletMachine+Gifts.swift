@@ -52,9 +52,13 @@ extension WalletMachine {
         guard let gift = gifts.find(id).map({ gifts[$0] }) else {
             throw WalletError(.noGift, "there is no gift \(id); see GIFT.LIST")
         }
-        guard let host = given.read(at: 5, { WalletName(.user, id: $0) }) else {
+        guard let hostUser = given.read(at: 5, { WalletName(.user, id: $0) }) else {
             return reply("closed")
         }
+        guard let host = hostUser.at(given.read(at: 7, { HomeRegion($0) })) else {
+            throw ArgumentError(WalletName.regionalRule)
+        }
+        step.sendsOnly(to: room.region, and: host.region)
         let fen = gift.priceFen * Fen(count)
         guard try mayDebit(fen, giver, balance: accounts.balance(of: giver), step) else {
             return reply("insufficient")

@@ -7,6 +7,7 @@ extension WalletMachine {
     mutating func hold(_ command: Command, _ step: inout ShardStep) throws {
         let given = command.arguments
         let (from, to, fen) = try Self.parties(given)
+        step.sendsOnly(to: from.region, and: to.region)
         let seconds = given.number(at: 4) ?? 0
         let request = try given.request(
             at: 3, of: from,

@@ -7,6 +7,7 @@ extension WalletMachine {
     mutating func transfer(_ command: Command, _ step: inout ShardStep) throws {
         let given = command.arguments
         let (from, to, fen) = try Self.parties(given)
+        step.sendsOnly(to: from.region, and: to.region)
         let memo = try given.text(at: 4, "MEMO", mostBytes: WalletLimits.memoBytes)
         let terms = Hash64.keyed(UInt64(fen), salt: to.key)
         let request = try given.request(

@@ -215,6 +215,9 @@ public struct WalletMachine: ShardStateMachine, ~Copyable {
         case .userErased:
             guard let erasure = Erasure(record) else { return false }
             apply(erasure)
+        case .grantPayee:
+            guard let payee = GrantPayee(record) else { return false }
+            accounts.transit.expectPayout(from: payee.escrow, to: payee.wallet)
         case .flushed: accounts.transit.flush(&step)
         case .parcels:
             guard let parcels = Parcels(record) else { return false }

@@ -25,7 +25,10 @@ extension WalletName: TableKey {
 
     /// An escrow wallet lies on its rain's home shard.
     public func shard(of shards: Int) -> ShardID {
-        guard kind == .escrow else { return ShardID(Hash64.reduce(key, below: UInt64(shards))) }
+        guard kind == .escrow else {
+            let shard = ShardID(Hash64.reduce(key, below: UInt64(shards)))
+            return region?.group.shard(for: shard, of: shards) ?? shard
+        }
         let rain = id.withUnsafeBytes { PoolKey.of(.rain, bytes: $0) }
         return Placement(shards: shards, cores: 1).home(of: rain)
     }

@@ -21,7 +21,7 @@ public struct Placement: Sendable {
     /// The shard that holds a pool's treasury.
     @inlinable
     public func home(of pool: PoolKey) -> ShardID {
-        ShardID(truncatingIfNeeded: Hash64.keyed(pool.rawValue, salt: 1) & UInt64(shards - 1))
+        ShardID(truncatingIfNeeded: pool.homeHash & UInt64(shards - 1))
     }
 
     /// The shard of one slice: the first beside the treasury, the others by a permutation of all

@@ -205,14 +205,17 @@ public struct CommandArguments: Sendable {
                 if !declared[place].isRequired || declared[place].kind == .request { continue }
                 throw ArgumentError("\(declared[place].name) is required")
             }
-            if let rule = brokenRule(declared[place].kind, range) {
+            if let rule = brokenRule(declared[place].kind, declared[place].regionPlace, range) {
                 throw ArgumentError("\(declared[place].name) must be \(rule)")
             }
         }
     }
 
     /// What the value must be; nil if it is that.
-    private func brokenRule(_ kind: CommandSpec.Argument.Kind, _ range: Range<Int>) -> String? {
+    private func brokenRule(
+        _ kind: CommandSpec.Argument.Kind, _ region: CommandSpec.Argument.RegionPlace?,
+        _ range: Range<Int>
+    ) -> String? {
         func consists(ofAtMost most: Int, _ isAllowed: (UInt8) -> Bool) -> Bool {
             (1...most).contains(range.count)
                 && encoded.withUnsafeBufferPointer { $0[range].allSatisfy(isAllowed) }
@@ -220,8 +223,12 @@ public struct CommandArguments: Sendable {
         func isPrintable(most: Int) -> Bool { consists(ofAtMost: most) { $0 >= 0x20 && $0 < 0x7f } }
         switch kind {
         case .user, .json, .text: return nil
+        case .id where region == .whole:
+            return HomeRegion(encoded[range]) == nil ? HomeRegion.rule : nil
         case .id:
-            let isName = consists(ofAtMost: Text64.capacity, PoolDraft.isNameByte)
+            let isName =
+                consists(ofAtMost: Text64.capacity, PoolDraft.isNameByte)
+                || (region == .inID && Text64(encoded, range).map(PoolDraft.isID) == true)
             return isName ? nil : "1 to 64 of A-Z a-z 0-9 . _ : -"
         case .label: return isPrintable(most: 64) ? nil : "1 to 64 printable ASCII characters"
         case .request:

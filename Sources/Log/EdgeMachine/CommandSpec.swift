@@ -52,6 +52,8 @@ public struct CommandSpec: Sendable {
         /// The value of an option that is left out, as the manual words it.
         public var defaultValue: String?
         public var help: String
+        /// Nil if its value cannot name a region.
+        public internal(set) var regionPlace: RegionPlace?
 
         /// True if it may be left out, and its name comes before its value in RESP.
         public var isOption: Bool { form == .option }

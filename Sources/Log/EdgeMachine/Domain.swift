@@ -64,6 +64,8 @@ public final class DeclaredCommand: Sendable {
     let arguments: [CommandSpec.Argument]
     let protocolVersion: UInt16
     let locate: CommandSpec.Locator?
+    /// The arguments that may name a region.
+    let regionPlaces: [(index: Int, place: CommandSpec.Argument.RegionPlace)]
     private let arity: Int
     private let domain: DomainID
     private let verb: UInt8
@@ -73,6 +75,9 @@ public final class DeclaredCommand: Sendable {
         (role, effect, isListing) = (spec.role, spec.effect, spec.isListing)
         (arguments, protocolVersion, arity) = (spec.arguments, spec.protocolVersion, spec.arity)
         (locate, inListener) = (spec.locate, spec.inListener)
+        regionPlaces = spec.arguments.indices.compactMap { index in
+            spec.arguments[index].regionPlace.map { (index, $0) }
+        }
         mayWait = spec.arguments.contains { $0.name == "wait" }
         self.domain = domain
         self.verb = verb

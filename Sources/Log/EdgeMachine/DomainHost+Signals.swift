@@ -46,9 +46,14 @@ extension DomainHost {
         for timed in step.signals {
             let (time, body) = (timed.time, timed.body)
             if time == .delivered, outboxes[local].count > 0 {
+                var marks = outboxes[local].marks
+                if step.staysInGroup {
+                    let group = ShardGroup(of: step.shard)
+                    marks.removeAll { ShardGroup(of: $0.shard) != group }
+                }
                 undelivered[local].append(
                     UndeliveredSignal(
-                        marks: outboxes[local].marks,
+                        marks: marks,
                         deadlineMs: step.monotonicMs + Self.deliveryMs, body: body))
                 if sending.last != local { sending.append(local) }
             } else {

@@ -90,6 +90,9 @@ public struct DomainHost: ~Copyable {
             arguments = try CommandArguments(declared.arguments, encoded: envelope.arguments)
             if let locate = declared.locate { shard = try locate(arguments, log.placement.shards) }
         } catch { return reject(request, .badArgument, error.description, &effects) }
+        if let rejection = arguments.regionRejection(declared, log) {
+            return reject(request, rejection.code, rejection.text, &effects)
+        }
         guard log.isLocal(shard) else {
             var request = request
             request.user = UserID(shard) + 1
@@ -304,6 +307,10 @@ public struct DomainHost: ~Copyable {
         step.spoken = log.spoken
         step.mayWait = waiting < Self.waitingLimit
         step.maySend = outboxes[local].count < ShardOutbox.limit
+        step.maySendInGroup =
+            step.maySend
+            || outboxes[local].count(to: ShardGroup(of: step.shard)) < ShardOutbox.limit
+        step.staysInGroup = false
     }
 
     /// Appends the call's records, and passes on its replies and messages.

@@ -95,6 +95,11 @@ struct ShardOutbox: Sendable {
         markPending(index)
     }
 
+    /// The number of unacknowledged records for the shards of a group. O(peers).
+    func count(to group: ShardGroup) -> Int {
+        peers.reduce(0) { $0 + (ShardGroup(of: $1.shard) == group ? $1.queue.count : 0) }
+    }
+
     /// The number of the last record for each peer that has unacknowledged ones. O(peers).
     var marks: [DomainRecord.Origin] {
         peers.filter { !$0.queue.isEmpty }.map {

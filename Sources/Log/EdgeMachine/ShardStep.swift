@@ -34,6 +34,9 @@ public struct ShardStep: Sendable {
     public internal(set) var mayWait = true
     /// False while the shard's outbox is full. Check it before committing a record that sends.
     public internal(set) var maySend = true
+    /// The same for the records that go to the shard's own `ShardGroup`.
+    var maySendInGroup = true
+    var staysInGroup = false
     /// The newest cluster protocol that every node speaks. A record that no command asks for must not
     /// be committed before the protocol that introduced it.
     public internal(set) var spoken = ProtocolVersion.oldest
@@ -88,6 +91,15 @@ public struct ShardStep: Sendable {
 
     /// `timeMs` for tokens and ids, which must keep growing when the time is set back.
     public var sortableMs: UnixMs { setBack?.sortableMs(timeMs) ?? timeMs }
+
+    /// Declares that this call sends only to names in these two regions.
+    ///
+    /// If both are the shard's own, `maySend` and `SignalTime.delivered` ignore the records that wait
+    /// for other regions, so that a dead region does not hold up local payments.
+    public mutating func sendsOnly(to first: HomeRegion?, and second: HomeRegion?) {
+        guard let first, first == second, first.group.contains(shard, of: shards) else { return }
+        (staysInGroup, maySend) = (true, maySendInGroup)
+    }
 
     public mutating func reply(_ ticket: Ticket, _ body: Value) {
         replies.append(Answer(ticket: ticket, body: body))

@@ -1,4 +1,5 @@
 public import EdgeCluster
+import EdgeTypes
 public import StrictYAML
 
 /// Where a node listens, as others reach it.
@@ -29,11 +30,12 @@ public struct NodeAddress: Sendable, Hashable {
 ///     regions:
 ///       - name: hangzhou
 ///         weight: 60
+///         homes: [hangzhou]
 ///         nodes:
 ///           - {name: hz-1, zone: a, host: 10.0.0.11, weight: 1.5}
 ///           - {name: hz-2, zone: b, host: 10.0.0.12, bus: 7702}
 ///
-/// Everything but `weight` (1), `arbiter` (`store`), `public` and ports is required.
+/// Everything but `weight` (1), `homes`, `arbiter` (`store`), `public` and ports is required.
 public struct TopologyFile: Sendable {
     /// The format that this reads.
     public static let version = 1
@@ -128,13 +130,14 @@ private struct Part {
         try value.map { (map) throws(StrictYAMLError) in
             let name = try map.required("name").word()
             let weightMilli = try map.optional("weight").map(weightMilli) ?? 1_000
+            let homes = try map.optional("homes")?.list(home) ?? []
             let nodes = try map.required("nodes").list { (value) throws(StrictYAMLError) in
                 try node(value)
             }
             return Part(
                 value: value,
                 region: Topology.Region(
-                    name: name, weightMilli: weightMilli, nodes: nodes.map(\.node)),
+                    name: name, weightMilli: weightMilli, nodes: nodes.map(\.node), homes: homes),
                 nodes: nodes)
         }
     }
@@ -156,6 +159,13 @@ private struct Part {
                     node: name, host: host, http: ports[0], resp: ports[1], bus: ports[2],
                     admin: ports[3], publicURL: try map.optional("public").map(PublicURL.read)))
         }
+    }
+
+    private static func home(_ value: StrictValue) throws(StrictYAMLError) -> HomeRegion {
+        guard let home = HomeRegion(try value.text().utf8) else {
+            throw value.unexpected("a region's name is needed: \(HomeRegion.rule)")
+        }
+        return home
     }
 
     private static func port(_ value: StrictValue) throws(StrictYAMLError) -> UInt16 {

@@ -20,6 +20,10 @@ extension MetricsText {
                 "downpour_connections_shed_total", "counter",
                 "Connections closed to keep buffers within --max-buffered-bytes.", label,
                 Double(numbers.shed))
+            text.add(
+                "downpour_token_unknown_regions_total", "counter",
+                "Tokens whose wallet_region is not a region of the cluster.", label,
+                Double(numbers.unknownWalletRegions))
         }
         let shared = runner.shared
         let limits = shared.settings.limits

@@ -179,7 +179,7 @@ struct LoadCommand: ParsableCommand {
     private func checkedPrefix(_ wanted: CapacityScenario) throws -> String {
         let prefix = prefix ?? "load-\(Int(Date().timeIntervalSince1970))-"
         for own in wanted.pools.map(\.name) + wanted.rooms.map(\.name) {
-            guard let name = Text64((prefix + own).utf8), PoolDraft.isName(name) else {
+            guard let name = Text64((prefix + own).utf8), PoolDraft.isID(name) else {
                 throw ValidationError("--prefix: \(prefix + own) cannot name a pool or a room")
             }
         }

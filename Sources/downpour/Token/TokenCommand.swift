@@ -19,6 +19,8 @@ struct TokenCommand: ParsableCommand {
     @Option(help: ArgumentHelp("How long the token is valid.", valueName: "duration"))
     var ttl = "1h"
     @Option(help: "The user's home region (claim reg).") var region: String?
+    @Option(help: "The region of the user's wallet (claim wallet_region).") var walletRegion:
+        String?
     @Option(help: "A room that the user may enter; repeat it for more. The default is all rooms.")
     var room: [String] = []
     @Option(help: "A room that the user moderates, or * for all; repeat it for more.")
@@ -36,6 +38,7 @@ struct TokenCommand: ParsableCommand {
         let aud: String?
         let iss: String?
         let reg: String?
+        let walletRegion: String?
         let rooms: [String]?
         let mod: [String]?
     }
@@ -51,6 +54,7 @@ struct TokenCommand: ParsableCommand {
             throw Exit.configuration
         }
         let encoder = JSONEncoder()
+        encoder.keyEncodingStrategy = .convertToSnakeCase
         encoder.outputFormatting = [.sortedKeys, .withoutEscapingSlashes]
         let token: String
         do {
@@ -77,12 +81,17 @@ struct TokenCommand: ParsableCommand {
         if let region, Text64(region.utf8).map({ PoolDraft.isName($0) }) != true {
             throw ValidationError("--region: expected 1-64 of A-Z a-z 0-9 . _ : -, got '\(region)'")
         }
+        if let walletRegion, HomeRegion(walletRegion.utf8) == nil {
+            throw ValidationError(
+                "--wallet-region: expected \(HomeRegion.rule), got '\(walletRegion)'")
+        }
         let environment = ProcessInfo.processInfo.environment
         let audiences = NodeSettings.audiences(environment["DOWNPOUR_TOKEN_AUDIENCE"] ?? "")
         let now = Int64(Date().timeIntervalSince1970)
         return Claims(
             sub: user, iat: now, exp: now + ttlMs / 1_000, aud: audience ?? audiences.first,
             iss: issuer ?? environment["DOWNPOUR_TOKEN_ISSUER"], reg: region,
+            walletRegion: walletRegion,
             rooms: room.isEmpty ? nil : room, mod: mod.isEmpty ? nil : mod)
     }
 }

@@ -37,6 +37,7 @@ enum TopologyPlan {
                     http: Int(address.http), resp: Int(address.resp), bus: Int(address.bus),
                     admin: Int(address.admin)))
         }
+        let homes = topology.regions.flatMap(\.homes)
         guard let number = map.number(ofNode: own) else {
             let known = map.nodes.joined(separator: ", ")
             throw Refusal(description: "\(path): no node \(own); there are \(known)")
@@ -44,13 +45,13 @@ enum TopologyPlan {
         if topology.arbiter != .none {
             var plan = ClusterPlan(
                 name: topology.cluster, nodes: nodes,
-                replicas: replicas(map, copies: topology.replicas), own: number)
+                replicas: replicas(map, copies: topology.replicas), own: number, homes: homes)
             plan.usesEtcd = topology.arbiter == .etcd
             return plan
         }
         return ClusterPlan(
             name: topology.cluster, nodes: nodes,
-            owners: map.owners.map { UInt16($0.primary) }, own: number)
+            owners: map.owners.map { UInt16($0.primary) }, own: number, homes: homes)
     }
 
     /// Who should hold each shard. Who stands in is found once the arbiter has numbered the nodes.

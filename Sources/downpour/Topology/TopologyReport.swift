@@ -156,7 +156,8 @@ struct TopologyReport {
 
     private var regionLines: [[String]] {
         let map = plan.target
-        var lines = [["region", "weight", "nodes", "shards"]]
+        let hasHomes = plan.topology.regions.contains { !$0.homes.isEmpty }
+        var lines = [["region", "weight", "nodes", "shards"] + (hasHomes ? ["homes"] : [])]
         for (number, name) in map.regions.enumerated() {
             let region = plan.topology.regions.first { $0.name == name }
             let before = plan.start?.owners.count { $0.region == number } ?? 0
@@ -165,6 +166,9 @@ struct TopologyReport {
                 "\(region?.nodes.count ?? 0)",
                 change(before, map.owners.count { $0.region == number }),
             ])
+            guard hasHomes else { continue }
+            let homes = region?.homes.map { "@\($0)" } ?? []
+            lines[lines.count - 1].append(homes.isEmpty ? "none" : homes.joined(separator: " "))
         }
         return lines
     }

@@ -90,6 +90,8 @@ extension PoolArgument {
     static let order = Self("order", .order)
     static let user = Self("user", .user)
     static let region = Self("region", .region, .option, value: "r")
+    static let walletRegion = Self(
+        "wallet_region", .region, .option, value: "r", help: "The region of the user's wallet.")
     static let idempotencyKey = Self("request", .request(isHeader: true), help: retryHelp)
 
     static func request(_ form: CommandSpec.Argument.Form = .positional) -> Self {

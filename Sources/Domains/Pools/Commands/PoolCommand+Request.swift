@@ -127,6 +127,7 @@ extension PoolArguments {
         guard let payment else { preconditionFailure("a payment needs its id") }
         var request = ofOrder(.orderPay, ticket)
         request.requestHash = Hash64.text(payment)
+        request.walletRegion = region
         guard let wallet else { return .payload(request, .text(payment)) }
         return .payload(request, .walletPayment(payment, to: wallet))
     }

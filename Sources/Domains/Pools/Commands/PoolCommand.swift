@@ -20,7 +20,8 @@ public enum PoolCommand: UInt8, CaseIterable, Sendable {
         case .rainCreate: Family.rain.create(PoolArgument.rainCreation)
         case .rainGrab:
             PoolDeclaration(
-                "rain.grab", [.rain, .user, .request(.optional), .region], role: .app,
+                "rain.grab", [.rain, .user, .request(.optional), .region, .walletRegion],
+                role: .app,
                 reply: .custom, route: .custom, effect: .take,
                 help: "Grabs a packet for a user. Where LIMIT is above 1, it needs a request id.",
                 replyHelp: "`[outcome, fen, packet, ms]`")
@@ -95,7 +96,7 @@ public enum PoolCommand: UInt8, CaseIterable, Sendable {
                 subcommand: ("show", "Show an order."))
         case .orderPay:
             PoolDeclaration(
-                "order.pay", [.order, .payment, .paidFen, .payee], role: .pay,
+                "order.pay", [.order, .payment, .paidFen, .payee, .walletRegion], role: .pay,
                 reply: .array(["outcome"]), route: .post("/v1/orders/{id}/pay"), effect: .take,
                 help: "Reports a captured payment, or pays from the buyer's wallet into WALLET.",
                 replyHelp: "`[outcome]`: `paid`, `repeat`, `late` or `refund`; see "

@@ -69,6 +69,8 @@ extension PoolMachine {
     /// region. A small pool gets one slice, so it is first come, first served to the last unit.
     private func automaticSlices(_ definition: PoolDefinition, _ log: borrowing ShardLog) -> UInt32
     {
+        // Only the first slice lies on the home shard, and so in the name's region.
+        if definition.homeRegion != nil { return 1 }
         let most = min(4 * log.nodes, Limits.slices)
         let bySize = definition.units / Self.unitsPerSlice
         return UInt32(max(1, definition.regions.count, Int(min(Int64(most), bySize))))

@@ -125,6 +125,11 @@ extension PoolMachine {
         if log.now.monotonicNs >= log.shards[local].leaseUntilNs {
             return log.refuseUnleased(batch.requests[index].ticket, into: &effects)
         }
+        if pools[poolIndex].isFunded, batch.requests[index].walletRegion != 0,
+            !namePayee(batch, index, plan, requestHash: requestHash, &log, into: &effects)
+        {
+            return
+        }
         if !log.shards[local].isTouched { log.touch(local) }
         let stream = log.shards[local].stream | givenFlag | pools[poolIndex].streamFlags
         let header = log.shards[local].following(log.now.wallMs)
@@ -250,6 +255,10 @@ extension PoolMachine {
         _ request: Request, _ payload: Payload?, _ plan: GrabPlan, _ log: inout ShardLog,
         into effects: inout EffectBuffer
     ) {
+        // A primary of an earlier release would ignore the region, and pay another wallet.
+        if request.walletRegion != 0, let early = log.knownRegions.tooEarly {
+            return effects.fail(request.ticket, early.code, early.text, waits: false)
+        }
         switch plan.slot {
         case GrabPlan.Miss.textTooEarly: rejectTextUser(request.ticket, &log, into: &effects)
         case GrabPlan.Miss.unknownPool:

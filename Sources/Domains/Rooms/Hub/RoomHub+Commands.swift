@@ -1,3 +1,4 @@
+import EdgeMachine
 import EdgeMemory
 import EdgeTypes
 import JSON
@@ -103,6 +104,10 @@ extension RoomHub {
             throw .overLimit("a connection may be in \(limit) rooms; leave one first")
         }
         guard context.isEnabled else { throw .unavailable(RoomResult.notEnabledText) }
+        if let rejection = context.regions.rejection(of: room.region) {
+            throw rejection.code == .tryAgain
+                ? .unavailable(rejection.text) : .badRequest(rejection.text)
+        }
         let (ref, identity) = (self[slot].ref, self[slot].identity)
         let caller = calls.add(
             .viewer(

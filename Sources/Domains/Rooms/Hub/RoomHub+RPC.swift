@@ -28,7 +28,7 @@ extension RoomHub {
             context.effects.poolCalls.append(
                 .init(
                     slot: UInt32(slot), commandID: command.id, method: entry.method, task: task,
-                    user: user))
+                    user: user, walletRegion: self[slot].identity?.walletRegion))
         case .like:
             context.send(
                 .like(given.room, count: UInt32(given.count)), to: context.roster(of: given.room))
@@ -89,6 +89,7 @@ extension RoomHub {
         case .rainGrab:
             var request = poolRequest(.grab, .rain, given, slot)
             request.pool = given.pool
+            request.walletRegion = self[slot].identity?.walletRegion?.key ?? 0
             return .shell(.request(request))
         case .stockReserve:
             var request = poolRequest(.reserve, .stock, given, slot)

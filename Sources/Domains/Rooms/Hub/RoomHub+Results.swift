@@ -1,3 +1,4 @@
+import EdgeMachine
 import EdgeMemory
 import EdgeTypes
 import JSON
@@ -10,6 +11,9 @@ extension RoomHub {
         _ call: RoomCall, _ purpose: PendingCalls.Purpose, _ context: inout RoomContext
     ) {
         guard context.isEnabled else { return finish(purpose, .notEnabled, &context) }
+        if let rejection = call.rejection(context.regions) {
+            return finish(purpose, .failure(rejection.code, rejection.text), &context)
+        }
         guard !calls.isFull, !list.isFull else { return finish(purpose, .busy, &context) }
         if case .list(let cursor, let count, _) = call {
             let key = ListCache.Key(cursor: cursor, count: count)
@@ -49,6 +53,7 @@ extension RoomHub {
             switch command {
             case .publish, .query: self[slot].write(&context) { $0.channelResult(id: id, result) }
             case .rpc: self[slot].write(&context) { $0.rpcResult(id: id, result) }
+            case .connect where self[slot].phase == .connected: admitLate(slot, result, &context)
             case .connect:
                 self[slot].wait = nil
                 admit(id, slot, result, &context)
@@ -103,6 +108,7 @@ extension ReplyEncoder {
         case .failure(.mismatch, _): error(id: id, .unrecoverablePosition)
         case .failure(.full, let text): error(id: id, .overLimit(text))
         case .failure(.noPermission, let text): error(id: id, .notAllowed(text))
+        case .failure(.badArgument, let text): error(id: id, .badRequest(text))
         case .failure(_, let text): error(id: id, .unavailable(text))
         case .muted(let untilMs): error(id: id, .muted(untilMs: untilMs))
         case .published, .members, .connections, .sent, .userInfo, .messages, .list:
@@ -136,6 +142,7 @@ extension ReplyEncoder {
         case .failure(.throttled, let text): error(id: id, .http(429, text))
         case .failure(.mismatch, let text): error(id: id, .http(422, text))
         case .failure(.unknown, let text): error(id: id, .http(504, text))
+        case .failure(.badArgument, let text): error(id: id, .http(400, text))
         case .failure(_, let text): error(id: id, .http(503, text))
         case .published, .info, .history, .presence, .connections, .userInfo, .muted:
             error(id: id, .http(504, RoomResult.unexpectedText))

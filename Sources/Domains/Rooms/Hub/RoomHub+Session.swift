@@ -42,11 +42,17 @@ extension RoomHub {
 
     /// The connect reply waits for the user's directory, so that a message that is sent right after
     /// it finds the user, and so that the limit of connections holds for the whole cluster.
+    ///
+    /// A user with a wallet region does not wait, because the directory may be in another region.
     private mutating func signIn(
         _ identity: ViewerIdentity, _ id: UInt32, _ slot: Int, _ context: inout RoomContext
     ) {
         self[slot].identity = identity
-        self[slot].wait = .admission
+        if identity.walletRegion == nil {
+            self[slot].wait = .admission
+        } else {
+            welcome(id, slot, &context)
+        }
         let ref = self[slot].ref
         let caller = calls.add(
             .viewer(ref, commandID: id, .connect, sinceNs: context.nowNs),
@@ -64,6 +70,13 @@ extension RoomHub {
         }
         signOut(slot, &context)
         reject(id, .overLimit("this user already has \(limit) connections"), slot, &context)
+    }
+
+    /// Closes a connection that was welcomed at once, if it turns out to be one too many.
+    mutating func admitLate(_ slot: Int, _ result: RoomResult, _ context: inout RoomContext) {
+        guard case .connections(let count) = result, count > context.settings.connectionsPerUser
+        else { return }
+        close(slot, .connectionLimit, &context)
     }
 
     mutating func signOut(_ slot: Int, _ context: inout RoomContext) {

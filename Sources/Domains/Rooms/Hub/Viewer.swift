@@ -14,6 +14,8 @@ public struct ViewerIdentity: Sendable {
     public var moderated: [RoomID]? = []
     /// The hash of the home region's name, or 0.
     public var region: UInt32 = 0
+    /// The claim `wallet_region`.
+    public var walletRegion: HomeRegion?
     /// `UnixMs.max` for never.
     public var expiresMs: UnixMs = .max
 

@@ -140,9 +140,11 @@ struct Decision {
     {
         let nowMs = step.timeMs
         switch edit {
-        case .open(let host, let title, let cover):
+        case .open(let host, let title, let cover, let region):
             return open(
-                Broadcast(host: host, title: title, cover: cover, openedMs: nowMs), room, step)
+                Broadcast(
+                    host: host, title: title, cover: cover, openedMs: nowMs, walletRegion: region),
+                room, step)
         case .close:
             if room.isLive, let broadcast = room.broadcast { changes = [(.closed(broadcast), [])] }
         case .set(let slowMs, let rate):
@@ -206,6 +208,7 @@ struct Decision {
             broadcast.openedMs = present.openedMs
             if broadcast.title.isEmpty { broadcast.title = present.title }
             if broadcast.cover.isEmpty { broadcast.cover = present.cover }
+            if broadcast.walletRegion == nil { broadcast.walletRegion = present.walletRegion }
             if broadcast == present { return .ok }
         }
         guard !step.isDiskFull else { return Self.diskFull }

@@ -15,7 +15,7 @@ public enum GiftCommand: UInt8, CaseIterable, Sendable {
     public var declared: DeclaredCommand { Domain.rooms.commands[Int(rawValue)] }
 
     public var spec: CommandSpec {
-        let room = CommandSpec.Argument("room", .id, help: "The room's id.")
+        let room = CommandSpec.Argument("room", .id, help: "The room's id.").withRegion(.inID)
         var spec =
             switch self {
             case .survey: Erasure.surveySpec("room.survey")
@@ -37,7 +37,7 @@ public enum GiftCommand: UInt8, CaseIterable, Sendable {
                     reply: .custom,
                     route: .custom, effect: .read, help: "",
                     replyHelp:
-                        "`[host, opened-ms]`; null if the room is not live. `-NOPERM` if the "
+                        "`[host, [wallet-region,] opened-ms]`; null if the room is not live. `-NOPERM` if the "
                         + "viewer is banned.")
             }
         if self == .survey || self == .erase { return spec }

@@ -69,7 +69,9 @@ public struct RoomMachine: ShardStateMachine, ~Copyable {
         guard room?.isLive == true, let live = room?.broadcast else {
             return step.reply(command.ticket, .null)
         }
-        step.reply(command.ticket, .array([.text(live.host.description), .integer(live.openedMs)]))
+        var fields: [Value] = [.text(live.host.description), .integer(live.openedMs)]
+        if let region = live.walletRegion { fields.insert(.text(region.description), at: 1) }
+        step.reply(command.ticket, .array(fields))
     }
 
     public mutating func serve(_ call: any Sendable, _ step: inout ShardStep) {

@@ -39,10 +39,20 @@ public struct Broadcast: Hashable, Sendable {
     public var title: String
     public var cover: String
     public var openedMs: UnixMs
+    /// The region of the host's wallet. Replies to other nodes leave it out.
+    var walletRegion: HomeRegion?
 
-    var encodedBytes: Int { host.encodedBytes + 12 + title.utf8.count + cover.utf8.count }
+    var encodedBytes: Int {
+        let regionBytes = walletRegion.map { 4 + $0.description.utf8.count } ?? 0
+        return regionBytes + host.encodedBytes + 12 + title.utf8.count + cover.utf8.count
+    }
 
     func write(to fields: inout FieldWriter) {
+        if let walletRegion {
+            // No host is empty, so this marks the region.
+            fields.put(blob: [])
+            fields.put(blob: walletRegion.bytes)
+        }
         fields.put(host)
         fields.put(blob: Array(title.utf8))
         fields.put(blob: Array(cover.utf8))
@@ -52,9 +62,14 @@ public struct Broadcast: Hashable, Sendable {
 
 extension Broadcast {
     init?(reading reader: inout FieldReader) {
-        guard let host = reader.user() else { return nil }
+        var (host, region) = (reader.user(), HomeRegion?.none)
+        if host == nil, let named = HomeRegion(reader.blob()) {
+            (host, region) = (reader.user(), named)
+        }
+        guard let host else { return nil }
         self.init(
-            host: host, title: reader.string(), cover: reader.string(), openedMs: reader.integer())
+            host: host, title: reader.string(), cover: reader.string(), openedMs: reader.integer(),
+            walletRegion: region)
     }
 }
 

@@ -1,4 +1,5 @@
 import EdgeMemory
+import EdgeTypes
 import RoomTypes
 
 // The form on the bus of what belongs to moderation, history, inboxes and the live list.
@@ -13,13 +14,20 @@ extension RoomEdit: WireValue {
         case 5: self = try .ban(reader.get(), seconds: reader.get())
         case 6: self = try .unban(reader.get())
         case 7: self = try .delete(id: reader.get())
+        case 16:
+            let name: [UInt8] = try reader.get()
+            let region = try reader.required(HomeRegion(name))
+            self = try .open(
+                host: reader.get(), title: reader.get(), cover: reader.get(), walletRegion: region)
         default: throw MalformedRoomMessage()
         }
     }
 
     func write(to sink: inout ByteSink) {
         switch self {
-        case .open(let host, let title, let cover): sink.put(tag: 1, host, title, cover)
+        case .open(let host, let title, let cover, nil): sink.put(tag: 1, host, title, cover)
+        case .open(let host, let title, let cover, let region?):
+            sink.put(tag: 16, region.bytes, host, title, cover)
         case .close: sink.put(tag: 2)
         case .set(let slowMs, let rate): sink.put(tag: 3, slowMs, rate)
         case .mute(let user, let seconds): sink.put(tag: 4, user, seconds)

@@ -1,3 +1,4 @@
+import EdgeMachine
 public import EdgeTypes
 import RoomTypes
 public import ViewerProtocol
@@ -28,6 +29,22 @@ public enum RoomCall: Hashable, Sendable {
     case userInfo(RoomUser)
     case disconnect(RoomUser)
 
+    /// The error for the first region that the call may not name.
+    func rejection(_ known: KnownRegions) -> KnownRegions.Rejection? {
+        switch self {
+        case .attach(let room, let pool):
+            known.rejection(of: room.region) ?? known.rejection(of: HomeRegion(inID: pool.id.utf8))
+        case .edit(let room, .open(_, _, _, let walletRegion), _):
+            known.rejection(of: room.region) ?? known.rejection(of: walletRegion)
+        case .publish(let room, _, _), .chat(let room, _, _, _), .info(let room),
+            .history(let room, _, _, _), .visit(let room, _), .edit(let room, _, _),
+            .messages(let room, _):
+            known.rejection(of: room.region)
+        case .asViewer(_, let call): call.rejection(known)
+        case .list, .direct, .deliver, .userInfo, .disconnect, .inbox: nil
+        }
+    }
+
     /// The shard whose primary runs the call.
     public func shard(of shards: Int) -> ShardID {
         switch self {
@@ -54,7 +71,7 @@ public struct Participant: Hashable, Sendable {
 /// A change of a room's state or its moderation.
 public enum RoomEdit: Hashable, Sendable {
     /// An empty title or cover means none.
-    case open(host: RoomUser, title: String, cover: String)
+    case open(host: RoomUser, title: String, cover: String, walletRegion: HomeRegion? = nil)
     case close
     case set(slowMs: UInt32?, rate: UInt32?)
     /// 0 seconds lift the mute.

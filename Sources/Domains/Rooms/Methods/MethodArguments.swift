@@ -112,7 +112,7 @@ struct MethodArguments {
         _ family: PoolFamily, _ value: JSONSlice?, _ name: StaticString
     ) throws(ReplyError) -> PoolKey {
         let key = value?.text?.withBytes { bytes -> PoolKey? in
-            guard let id = Text64(bytes), PoolDraft.isName(id) else { return nil }
+            guard let id = Text64(bytes), PoolDraft.isID(id) else { return nil }
             return PoolKey.of(family, bytes: bytes)
         }
         guard let key else { throw .http(400, "\(name) must be a string of \(idRule)") }

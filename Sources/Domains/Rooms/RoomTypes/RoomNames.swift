@@ -3,17 +3,21 @@ import EdgeMemory
 import EdgeTypes
 import EdgeWire
 
-/// A room's id: 1 to 64 of `A-Z a-z 0-9 . _ : -`.
+/// A room's id: 1 to 64 of `A-Z a-z 0-9 . _ : -`, of which the end may be `@` and a region.
 public struct RoomID: Hashable, Sendable, TableKey {
     public let name: String
     private let key: UInt64
+    private let group: ShardGroup?
 
     public init?(_ bytes: some Sequence<UInt8>) {
-        guard let text = Text64(bytes), PoolDraft.isName(text) else { return nil }
+        guard let text = Text64(bytes), PoolDraft.isID(text) else { return nil }
         var name = text.description
         key = name.withUTF8 { Hash64.bytes(UnsafeRawBufferPointer($0), salt: 0x726f_6f6d) }
+        group = HomeRegion(inID: name.utf8)?.group
         self.name = name
     }
+
+    public var region: HomeRegion? { group == nil ? nil : HomeRegion(inID: name.utf8) }
 
     public var channel: String { "room:" + name }
     public var tableHash: UInt32 { UInt32(truncatingIfNeeded: key) }
@@ -21,7 +25,8 @@ public struct RoomID: Hashable, Sendable, TableKey {
 
     /// The shard whose primary is the room's home.
     public func shard(of shards: Int) -> ShardID {
-        ShardID(Hash64.reduce(key, below: UInt64(shards)))
+        let shard = ShardID(Hash64.reduce(key, below: UInt64(shards)))
+        return group?.shard(for: shard, of: shards) ?? shard
     }
 
     /// The hash by which a request id of this room is remembered.
@@ -54,6 +59,11 @@ public struct RoomUser: Hashable, Comparable, Sendable, CustomStringConvertible,
     /// The shard that has the user's inbox, and whose primary knows the user's connections.
     public func shard(of shards: Int) -> ShardID {
         ShardID(Hash64.reduce(key, below: UInt64(shards)))
+    }
+
+    /// Nil if the name would break `WalletName.regionalRule`.
+    public func wallet(in region: HomeRegion?) -> WalletName? {
+        bytes.withUnsafeBytes { WalletName(.user, id: $0) }?.at(region)
     }
 
     /// An order that is the same on every node, and quick to compare.

@@ -62,6 +62,7 @@ public enum CloseCode: UInt16, Sendable {
     case badRequest = 3501
     case stale = 3502
     case disconnected = 3503
+    case connectionLimit = 3504
 
     public var reason: String {
         switch self {
@@ -74,6 +75,7 @@ public enum CloseCode: UInt16, Sendable {
         case .badRequest: "bad request"
         case .stale: "no connect command in time"
         case .disconnected: "force disconnect"
+        case .connectionLimit: "connection limit"
         }
     }
 }

@@ -38,7 +38,7 @@ struct RecordCredits: Books {
             case .escrowReturned: EscrowReturn(record)?.enter(in: &self)
             case .held, .requestsForgotten, .holdForgotten, .giftSet, .paymentForgotten,
                 .chargeBegun, .chargeAsked, .holdShortened, .purchasesWritten, .purchasesForgotten,
-                .userErased:
+                .userErased, .grantPayee:
                 ()
             }
         if added == nil { return nil }

@@ -33,6 +33,18 @@ struct Transit: Sendable {
     mutating func add(_ parcel: Parcel) { parcels.append(parcel) }
     mutating func add(_ gift: GiftNote) { gifts.append(gift) }
 
+    /// Names the regional wallet of the next grant, as a payout of 0 fen that `addPayout` fills in.
+    mutating func expectPayout(from escrow: WalletName, to wallet: WalletName) {
+        parcels.append(.payout(escrow: escrow, user: wallet, 0))
+    }
+
+    mutating func addPayout(_ fen: Fen, from escrow: WalletName, to user: WalletName) {
+        guard case .payout(escrow, let wallet, 0)? = parcels.last, wallet.at(nil) == user else {
+            return parcels.append(.payout(escrow: escrow, user: user, fen))
+        }
+        parcels[parcels.count - 1] = .payout(escrow: escrow, user: wallet, fen)
+    }
+
     /// Lets an encoded `Receipt` travel with the parcel that was added last.
     mutating func add(receipt: ArraySlice<UInt8>, sequence: UInt64) {
         receipts.add(receipt, of: parcels.count - 1, sequence: sequence)
@@ -80,6 +92,8 @@ struct Transit: Sendable {
     }
 
     private static func merge(_ parcel: Parcel, into parcels: inout [Parcel]) {
+        // The log ended between a `GrantPayee` and its grant.
+        if case .payout(_, _, 0) = parcel { return }
         if case .credit(let wallet, let fen) = parcel {
             for index in parcels.indices.suffix(mergeWindow) {
                 guard case .credit(wallet, let earlier) = parcels[index] else { continue }

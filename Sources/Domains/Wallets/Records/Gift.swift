@@ -43,7 +43,8 @@ struct PaidGift {
         var memo: [UInt8] { Array("\(note.count) × \(note.gift) in \(note.room.name)".utf8) }
         books.change(giver, balance: -note.fen, held: 0)
         books.pay(hostFen, from: giver, to: host, .gift, memo: memo)
-        books.pay(note.fen - hostFen, from: giver, to: .gifts, .giftShare, memo: memo)
+        let platform = WalletName.gifts.at(note.room.region) ?? .gifts
+        books.pay(note.fen - hostFen, from: giver, to: platform, .giftShare, memo: memo)
     }
 }
 

@@ -42,6 +42,8 @@ enum WalletRecordType: UInt8 {
     case corrected
     /// An open `HoldRow` that ends earlier, because the shard's time was set back.
     case holdShortened = 32
+    /// A `GrantPayee`, which the pools append.
+    case grantPayee = 40
     /// A `PurchaseList` for the store. It needs `ProtocolVersion.lifecycle`, as do those below.
     case purchasesWritten = 48
     /// The last sequence that wrote one of them, and the orders whose purchases leave memory.
@@ -49,7 +51,7 @@ enum WalletRecordType: UInt8 {
     /// An `Erasure`.
     case userErased
 
-    static let domain = DomainID(rawValue: 6)
+    static let domain = GrantPayee.domain
 
     func record(_ bytes: [UInt8]) -> DomainRecord {
         DomainRecord(domain: Self.domain, type: rawValue, bytes: bytes)

@@ -97,7 +97,8 @@ private struct WalletRows: Books {
             case .escrowReturned: EscrowReturn(record)?.enter(in: &self)
             case .purchasesWritten: PurchaseList(record).map { add($0) }
             case .flushed, .requestsForgotten, .holdForgotten, .giftSet, .paymentForgotten,
-                .lossChanged, .chargeBegun, .chargeAsked, .purchasesForgotten, .userErased:
+                .lossChanged, .chargeBegun, .chargeAsked, .purchasesForgotten, .userErased,
+                .grantPayee:
                 ()
             }
         return added != nil

@@ -1,4 +1,5 @@
 import EdgeMemory
+import EdgeTypes
 
 /// 128 bits that tell one content from another: the same on every machine, for comparing, not
 /// against forgery.
@@ -64,6 +65,7 @@ extension Topology {
         for region in regions {
             hash.combine(region.name)
             hash.combine(region.weightMilli)
+            for home in region.homes { hash.combine(home.description) }
             hash.combine(region.nodes.count)
             for node in region.nodes {
                 hash.combine(node.name)

@@ -14,6 +14,8 @@ public enum PlacementViolation: Sendable, Hashable {
     case zone(shard: Int)
     /// A node shares shards with more others than it may.
     case partners(node: Int)
+    /// The shard is not in the region whose `homes` have it.
+    case home(shard: Int)
 }
 
 extension Topology {
@@ -127,6 +129,12 @@ extension ShardMap {
         for shard in owners.indices {
             if let violation = violation(of: shard, stands, replicas: topology.replicas) {
                 return violation
+            }
+        }
+        for region in topology.regions {
+            for shard in region.homeShards(of: topology.shards)
+            where regions[owners[shard].region] != region.name {
+                return .home(shard: shard)
             }
         }
         for (node, count) in partners().enumerated()

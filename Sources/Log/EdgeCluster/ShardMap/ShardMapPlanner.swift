@@ -242,12 +242,18 @@ private struct Drafting {
             members: members, wanted: start?.owners.map(\.primary) ?? members.map { _ in -1 },
             replicas: topology.replicas, nodeCount: nodeNames.count)
         primaries.balance()
+        let planned = (0..<topology.shards).map { shard in
+            ShardMap.Owner(
+                region: layout.region(of: shard), epoch: 1,
+                primary: primaries.primary[shard], members: members[shard])
+        }
+        var homes = HomeShards(planned, start: start?.owners, nodeCount: nodeNames.count)
+        for (number, name) in regionNames.enumerated() {
+            let region = topology.regions.first { $0.name == name }
+            homes.pin(region?.homeShards(of: topology.shards) ?? [], to: number)
+        }
+        let owners = homes.owners
         guard let start else {
-            let owners = (0..<topology.shards).map { shard in
-                ShardMap.Owner(
-                    region: layout.region(of: shard), epoch: 1,
-                    primary: primaries.primary[shard], members: members[shard])
-            }
             let made = ShardMap(
                 nodes: nodeNames, regions: regionNames, owners: owners, settledFor: hash)
             precondition(made.violation(of: topology) == nil)
@@ -256,10 +262,8 @@ private struct Drafting {
         }
         var (moves, made) = ([ShardMove](), start)
         for (shard, before) in start.owners.enumerated() {
-            var after = before
-            after.region = layout.region(of: shard)
-            after.members = members[shard]
-            after.primary = primaries.primary[shard]
+            var after = owners[shard]
+            after.epoch = before.epoch
             guard after != before else { continue }
             after.epoch += 1
             let move = ShardMove(shard: ShardID(shard), before: before, after: after)

@@ -1,3 +1,5 @@
+import EdgeTypes
+
 /// Which nodes there are, where they stand and how much each should carry: what a topology file
 /// says, as far as placement needs it.
 ///
@@ -23,11 +25,15 @@ public struct Topology: Sendable, Hashable {
         /// In thousandths, 0 ... `Topology.weightLimit`; 0 drains the region.
         public let weightMilli: Int
         public let nodes: [Node]
+        /// Names that carry one of these are served by this region.
+        public let homes: [HomeRegion]
 
-        public init(name: String, weightMilli: Int = 1_000, nodes: [Node]) {
+        public init(name: String, weightMilli: Int = 1_000, nodes: [Node], homes: [HomeRegion] = [])
+        {
             self.name = name
             self.weightMilli = weightMilli
             self.nodes = nodes
+            self.homes = Set(homes).sorted { $0.description < $1.description }
         }
     }
 
@@ -78,7 +84,7 @@ public struct Topology: Sendable, Hashable {
         self.regions = regions.sorted { $0.name < $1.name }.map { region in
             Region(
                 name: region.name, weightMilli: region.weightMilli,
-                nodes: region.nodes.sorted { $0.name < $1.name })
+                nodes: region.nodes.sorted { $0.name < $1.name }, homes: region.homes)
         }
     }
 
@@ -142,7 +148,7 @@ extension Topology {
                 }
             }
         }
-        return shareless(regions, shards: shards)
+        return shareless(regions, shards: shards) ?? homesProblem(regions, shards: shards)
     }
 
     /// A region has a weight and yet would own no shard.

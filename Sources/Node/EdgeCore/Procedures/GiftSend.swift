@@ -22,14 +22,20 @@ public struct GiftSend: Procedure {
             throw ArgumentError(UserName.rule)
         }
         for name in ["room", "gift", "count", "request"] { given[name] = arguments[name] }
-        given["wallet"] = Array(giver.description.utf8)
+        guard let wallet = giver.at(arguments.region("wallet_region")) else {
+            throw ArgumentError(WalletName.regionalRule)
+        }
+        given["wallet"] = Array(wallet.description.utf8)
     }
 
     /// A viewer's call. A viewer who is banned from the room is rejected.
-    public init(room: RoomID, viewer: RoomUser, gift: [UInt8], count: UInt64, key: [UInt8]) {
+    public init(
+        room: RoomID, viewer: RoomUser, walletRegion: HomeRegion? = nil, gift: [UInt8],
+        count: UInt64, key: [UInt8]
+    ) {
         given = [
             "room": Array(room.name.utf8), "viewer": viewer.bytes,
-            "wallet": Array("user:".utf8) + viewer.bytes, "gift": gift,
+            "wallet": WalletName.text(user: viewer.bytes, in: walletRegion), "gift": gift,
             "count": Array(String(count).utf8), "request": key,
         ]
     }
@@ -44,6 +50,7 @@ public struct GiftSend: Procedure {
                 case .integer(let openedMs)? = fields.last
             {
                 (given["host"], given["opened"]) = (Array(host.utf8), Array(String(openedMs).utf8))
+                if case .text(let region) = fields[1] { given["host_region"] = Array(region.utf8) }
             }
             // The giver's shard is asked even if the room is closed, because this may be a retry.
             state = .paying

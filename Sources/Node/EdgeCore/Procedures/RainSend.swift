@@ -35,16 +35,19 @@ public struct RainSend: Procedure {
     private let waitMs: Int64
 
     /// - Parameters:
-    ///   - id: from `RainSend.id`.
+    ///   - id: from `RainSend.id`. The room's region is added to it.
     ///   - waitMs: how long the viewer must still wait under `rate`. A retry need not wait.
     ///   - define: checks the draft, and draws its seed.
     public init(
-        id: Text64, room: RoomID, viewer: RoomUser, fen: Fen, packets: Int64, waitMs: Int64,
+        id: Text64, room: RoomID, viewer: RoomUser, walletRegion: HomeRegion? = nil, fen: Fen,
+        packets: Int64, waitMs: Int64,
         define: (PoolDraft) -> Result<PoolDefinition, ArgumentError>
     ) throws(ArgumentError) {
-        var draft = PoolDraft(rain: id, kind: .luck, amountFen: fen, packets: packets)
+        let name = room.region.map { Text64("\(id)@\($0)") } ?? id
+        var draft = PoolDraft(rain: name, kind: .luck, amountFen: fen, packets: packets)
         draft.terms.closesMs = RelativeTime.encoded(.after(ms: Self.lifeMs))
-        draft.funder = viewer.bytes.withUnsafeBytes { WalletName(.user, id: $0) }
+        draft.funder = viewer.wallet(in: walletRegion)
+        guard draft.funder != nil else { throw ArgumentError(WalletName.regionalRule) }
         definition = try define(draft).get()
         self.room = room
         self.viewer = viewer

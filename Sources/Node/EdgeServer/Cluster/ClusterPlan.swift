@@ -22,27 +22,32 @@ public struct ClusterPlan: Sendable, Hashable {
     public var own: Int
     /// Where phones reach this node; nil if they are not to be told.
     public var publicURL: String?
+    /// The `homes` of all regions in this node's topology file.
+    public var homes: [HomeRegion]
 
     public var shards: Int { replicas?.shards ?? owners.count }
 
     /// A cluster whose arbiter says who has each shard, of which there may be several copies.
     ///
     /// - Precondition: 1 to `Limits.nodes` nodes, of which `own` is one.
-    public init(name: String, nodes: [Node], replicas: ReplicaPlan, own: Int) {
-        self.init(name: name, nodes: nodes, owners: [], own: own)
+    public init(
+        name: String, nodes: [Node], replicas: ReplicaPlan, own: Int, homes: [HomeRegion] = []
+    ) {
+        self.init(name: name, nodes: nodes, owners: [], own: own, homes: homes)
         self.replicas = replicas
     }
 
     /// A cluster without an arbiter: one copy of each shard, on the same node for good.
     ///
     /// - Precondition: 1 to `Limits.nodes` nodes; each owner is one of them, and so is `own`.
-    public init(name: String, nodes: [Node], owners: [UInt16], own: Int) {
+    public init(name: String, nodes: [Node], owners: [UInt16], own: Int, homes: [HomeRegion] = []) {
         precondition(nodes.indices.contains(own) && nodes.count <= Limits.nodes)
         precondition(owners.allSatisfy { Int($0) < nodes.count })
         self.name = name
         self.nodes = nodes
         self.owners = owners
         self.own = own
+        self.homes = homes
     }
 
     /// Where the nodes are, for their cores.
@@ -53,7 +58,7 @@ public struct ClusterPlan: Sendable, Hashable {
             names.append(node.region)
             return UInt16(names.count - 1)
         }
-        return ClusterRegions(names: names.map { Text64($0) }, ofNode: ofNode)
+        return ClusterRegions(names: names.map { Text64($0) }, ofNode: ofNode, homes: homes)
     }
 
     public func number(of name: Text64?) -> Int? {

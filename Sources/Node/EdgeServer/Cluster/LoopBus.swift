@@ -105,6 +105,7 @@ final class LoopBus: BusOwner, @unchecked Sendable {
     func start() {
         for link in links + (opensOnDemand ? [] : beaconLinks) { link?.start() }
         loop.batch.regions = plan.regions
+        loop.homeRegions = plan.regions.homes
         speak()
         let regions = plan.regions.ofNode
         monitor.withHealth { health, _ in health.grow(regions: regions) }

@@ -18,7 +18,7 @@ public final class CoreLoop<Core: SteppingCore & ~Copyable>: ServerLoop, @unchec
 
     override func stepCore(now: Instant) { core.step(batch, now: now, into: &effects) }
 
-    override var speaksRooms: Bool { core.spoken >= ProtocolVersion.rooms }
+    override var spoken: UInt16 { core.spoken }
 
     override var keepsSmallRainsAtHome: Bool { core.keepsSmallRainsAtHome }
 

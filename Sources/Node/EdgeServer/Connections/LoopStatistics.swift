@@ -10,6 +10,8 @@ public struct LoopStatistics: Sendable {
     /// Requests refused by a rate limit.
     public var throttled: UInt64 = 0
     public var protocolErrors: UInt64 = 0
+    /// Verified tokens whose `wallet_region` is not a region of the cluster.
+    public var unknownWalletRegions: UInt64 = 0
     /// Frames that found no room among those that wait for the journal.
     public var droppedFrames: UInt64 = 0
     /// Times that reading stopped for the journal's backlog.

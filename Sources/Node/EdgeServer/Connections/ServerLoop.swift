@@ -154,7 +154,11 @@ public class ServerLoop: @unchecked Sendable {
     }
 
     /// True once every node of the cluster has rooms.
-    var speaksRooms: Bool { preconditionFailure("a loop without a core") }
+    final var speaksRooms: Bool { spoken >= ProtocolVersion.rooms }
+    var spoken: UInt16 { preconditionFailure("a loop without a core") }
+    /// The regions that names may carry. The bus keeps it up to date.
+    final var homeRegions: [HomeRegion] = []
+    final var knownRegions: KnownRegions { KnownRegions(homeRegions, spoken: spoken) }
 
     /// True while only a small rain's home shard knows that it exists.
     var keepsSmallRainsAtHome: Bool { preconditionFailure("a loop without a core") }

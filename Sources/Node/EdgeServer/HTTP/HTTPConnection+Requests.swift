@@ -167,6 +167,7 @@ extension HTTPConnection {
         switch route {
         case .grab(let name):
             current.shape = .grab
+            if let region = caller.walletRegion { request.walletRegion = region.key }
             request.pool = .of(.rain, name)
             guard let hash = requestHash(isRequired: false) else { return }
             request.requestHash = hash

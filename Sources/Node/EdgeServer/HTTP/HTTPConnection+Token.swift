@@ -32,6 +32,7 @@ extension HTTPConnection {
         switch result {
         case .success(let claims)?:
             lastToken = LastToken(authorization: header, claims: claims, generation: generation)
+            loop.noteWalletRegion(claims.walletRegion)
             return claims
         case .failure(let failure)?:
             if failure == .signature { lastToken.isSuspect = true }

@@ -96,7 +96,7 @@ enum HTTPRoute: Hashable {
             return .unknown
         }
         let id = UnsafeRawBufferPointer(rebasing: rest[0..<slash])
-        guard let name = unescape(id), PoolDraft.isName(name) else { return .badID }
+        guard let name = unescape(id), PoolDraft.isID(name) else { return .badID }
         switch (family, which) {
         case (.rain, 0): return .rain(name)
         case (.rain, 1): return .grab(name)

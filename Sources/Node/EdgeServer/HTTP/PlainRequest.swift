@@ -90,9 +90,9 @@ struct PlainRequest {
 
     @inline(__always)
     private static func isTargetByte(_ byte: UInt8) -> Bool {
-        // A-Z, a-z, the digits, and - . / : % & = ? _
+        // A-Z, a-z, the digits, and - . / : % & = ? @ _
         isNameByte(byte) || byte &- 0x2e < 2 || byte == 0x3a || byte &- 0x25 < 2 || byte == 0x3d
-            || byte == 0x3f || byte == 0x5f
+            || byte &- 0x3f < 2 || byte == 0x5f
     }
 
     /// - Parameter lower: letters in lower case, and `-`.

@@ -75,6 +75,7 @@ package final class RoomLoop {
 
     func receive(_ message: UnsafeRawBufferPointer, from viewer: ViewerConnection) {
         core.isEnabled = loop.speaksRooms
+        core.regions = loop.knownRegions
         core.receive(message, slot: viewer.slot, now: now)
         // Grabs join this tick's batch, and need no run of the core.
         core.takePoolCalls { viewer.send($0) }
@@ -111,6 +112,7 @@ package final class RoomLoop {
         nextToken += 1
         waiters[nextToken] = waiter
         core.isEnabled = loop.speaksRooms
+        core.regions = loop.knownRegions
         core.submit(call, token: nextToken, now: now)
         wake()
     }
@@ -165,6 +167,7 @@ package final class RoomLoop {
         needsRun = false
         let now = now
         core.isEnabled = loop.speaksRooms
+        core.regions = loop.knownRegions
         core.run(now: now) { [loop] in loop.leader(of: $0, now: now) }
         execute()
         setTimer(nowMs: Int64(now.monotonicNs / 1_000_000))
@@ -224,7 +227,9 @@ package final class RoomLoop {
             tokens.issuerKeys.map { $0.isRefreshing || $0.generation != generation } ?? false
         }
         switch tokens.viewer(token, nowMs: now.wallMs, gate: loop.signatures) {
-        case .success(let identity): core.verified(slot: slot, .valid(identity))
+        case .success(let identity):
+            loop.noteWalletRegion(identity.walletRegion)
+            core.verified(slot: slot, .valid(identity))
         case .failure(.expired): core.verified(slot: slot, .expired)
         case .failure(.unknownKey) where mayWait && mayBeNew():
             // SDKs do not reconnect after a bad token, so a key that is merely new must not fail.

@@ -14,6 +14,7 @@ extension TokenVerifier {
             else { return .failure(.malformed) }
             var identity = ViewerIdentity(user: user)
             identity.region = claims.region
+            identity.walletRegion = claims.walletRegion
             identity.expiresMs = claims.expiresSeconds * 1_000
             if payload.withUnsafeBytes({ identity.readClaims($0) }) { return .success(identity) }
             if identity.info.count > RoomLimits.infoBytes { return .failure(.info) }

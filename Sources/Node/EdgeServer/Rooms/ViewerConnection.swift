@@ -144,7 +144,7 @@ final class ViewerConnection: ClientConnection, ChannelInboundHandler {
         case .request(var request):
             request.ticket = ticket
             call.user.bytes.withUnsafeBytes { loop.enqueue(request, user: $0) }
-        case .money(let task): loop.serve(task, of: call.user, to: ticket)
+        case .money(let task): loop.serve(task, of: call.user, in: call.walletRegion, to: ticket)
         }
         commandIDs.set(call.commandID, at: nextIn, oldest: released)
         nextIn &+= 1

@@ -12,6 +12,8 @@ public struct TokenClaims: Hashable, Sendable {
     public var expiresSeconds: Int64
     /// The id of a text user; nil for a numeric user.
     public var text: String?
+    /// The claim `wallet_region`.
+    public var walletRegion: HomeRegion?
 
     /// The user's canonical id: the text, or a number's digits without leading zeros. Two names
     /// are the same user only if their UTF-8 bytes are equal, which `==` does not check.
@@ -49,6 +51,7 @@ public enum TokenFailure: String, Error, Hashable, Sendable {
     case expiry = "the token needs an exp claim: a number of Unix seconds"
     case notBefore = "the token's nbf claim must be a number of Unix seconds"
     case region = "the token's reg claim must be a region's name"
+    case walletRegion = "the token's wallet_region claim must be 1 to 24 of A-Z a-z 0-9 . _ -"
     case audience = "the token's aud claim does not name this service's audience"
     case issuer = "the token's iss claim does not name this service's issuer"
     case rooms = "the token's rooms claim must be a list of room ids"

@@ -187,6 +187,7 @@ public final class TokenVerifier: Sendable {
         var expires: Int64?
         var notBefore: Int64 = 0
         var region: UInt32 = 0
+        var walletRegion: HomeRegion?
         var (hasAudience, isForUs, isFromIssuer) = (false, false, false)
         while let key = try json.key() {
             switch key {
@@ -206,6 +207,16 @@ public final class TokenVerifier: Sendable {
                     PoolDraft.isName(name)
                 else { throw .region }
                 region = RegionKey.of(name)
+            case "wallet_region":
+                try names.add(9)
+                // Issuers write null or an empty text for a user who has none.
+                switch try json.value() {
+                case .text(let text) where !text.bytes.isEmpty:
+                    walletRegion = HomeRegion(text.bytes)
+                    if walletRegion == nil { throw .walletRegion }
+                case .number: throw .walletRegion
+                case .text, .other: break
+                }
             case "aud":
                 try names.add(4)
                 hasAudience = true
@@ -235,6 +246,7 @@ public final class TokenVerifier: Sendable {
         guard nowSeconds < expires else { throw .expired }
         if hasAudience, audiences.isEmpty { reportUncheckedAudience() }
         caller.region = region
+        caller.walletRegion = walletRegion
         caller.expiresSeconds = expires
         return caller
     }

@@ -8,7 +8,7 @@ extension HTTPConnection {
     /// `GET /v1/wallet` and `GET /v1/wallet/history`.
     func readWallet(_ query: WalletCommand, of caller: TokenClaims) {
         var given = RequestTarget(fields.target).parameters
-        given["wallet"] = Array("user:\(caller.text ?? String(caller.user))".utf8)
+        given["wallet"] = WalletName.text(user: caller.name.utf8, in: caller.walletRegion)
         let command = query.declared
         current.shape = .pool
         loop.run(command, given) { [loop, ticket] in

@@ -9,7 +9,9 @@ import Wallets
 
 /// A viewer's rpcs about money.
 extension ServerLoop {
-    final func serve(_ call: MoneyCall, of user: RoomUser, to ticket: Ticket) {
+    final func serve(
+        _ call: MoneyCall, of user: RoomUser, in region: HomeRegion?, to ticket: Ticket
+    ) {
         func reply(as command: DeclaredCommand) -> (CoreAnswer) -> Void {
             { [self] in deliver($0.named(as: command.spec.reply), to: ticket) }
         }
@@ -18,21 +20,27 @@ extension ServerLoop {
         }
         switch call {
         case .wallet:
-            query(WalletCommand.info.declared, ["wallet": Array("user:".utf8) + user.bytes])
-        case .catalogue: query(WalletCommand.giftList.declared, [:])
+            query(
+                WalletCommand.info.declared,
+                ["wallet": WalletName.text(user: user.bytes, in: region)])
+        case .catalogue:
+            let nearby = knownRegions.rejection(of: region) == nil ? region : nil
+            query(WalletCommand.giftList.declared, nearby.map { ["region": $0.bytes] } ?? [:])
         case .top(let room, let count):
             query(
                 GiftCommand.top.declared,
                 ["room": Array(room.name.utf8), "count": Array(String(count).utf8)])
         case .sendGift(let room, let gift, let count, let key):
             run(
-                GiftSend(room: room, viewer: user, gift: gift, count: count, key: key),
+                GiftSend(
+                    room: room, viewer: user, walletRegion: region, gift: gift, count: count,
+                    key: key),
                 then: reply(as: WalletCommand.giftSend.declared))
         case .sendRain(let room, let fen, let count, let key):
             do {
                 let procedure = try RainSend(
                     id: RainSend.id(viewer: user, key: key, digest: Self.sha256), room: room,
-                    viewer: user, fen: fen, packets: count,
+                    viewer: user, walletRegion: region, fen: fen, packets: count,
                     waitMs: rainBuckets.take(user.key, nowMs: nowMs)
                 ) {
                     PoolSeed.definition(of: $0, profile: shared.settings.profile)
