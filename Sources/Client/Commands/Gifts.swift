@@ -11,8 +11,10 @@ extension Command<Void> {
 
 extension Command<[Gift]> {
     /// `GIFT.LIST`: lists the catalogue, cheapest first.
-    public static func giftList() -> Self {
-        Self(Request("GIFT.LIST", .readOnly), cacheKey: CacheKey(.gifts, "")) {
+    public static func giftList(region: String? = nil) -> Self {
+        Self(
+            Request("GIFT.LIST", .readOnly).option("REGION", region), cacheKey: CacheKey(.gifts, "")
+        ) {
             try $0.array().map(Gift.init)
         }
     }
@@ -21,11 +23,13 @@ extension Command<[Gift]> {
 extension Command<GiftReceipt> {
     /// `GIFT.SEND`: pays for a gift from a user's wallet, and shows it in the room.
     public static func giftSend(
-        _ gift: String, room: String, user: String, count: Int = 1, request: String? = nil
+        _ gift: String, room: String, user: String, count: Int = 1, request: String? = nil,
+        walletRegion: String? = nil
     ) -> Self {
         let command = Request("GIFT.SEND", .idempotent).with(room).with(user).with(gift)
-            .with(count).requestID(request)
-        return Self(command, changes: [CacheKey(.wallet, "user:" + user)]) { try GiftReceipt($0) }
+            .with(count).requestID(request).option("WALLET_REGION", walletRegion)
+        let wallet = walletRegion.map { "user@\($0):\(user)" } ?? "user:\(user)"
+        return Self(command, changes: [CacheKey(.wallet, wallet)]) { try GiftReceipt($0) }
     }
 }
 

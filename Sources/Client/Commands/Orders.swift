@@ -5,11 +5,13 @@ extension Command<PayOutcome> {
     ///   - payment: the payment's id, which makes a retry safe.
     ///   - fen: if given, it must be the order's quantity times its price.
     ///   - wallet: if given, the buyer's own wallet pays into this one.
+    ///   - walletRegion: the region of the buyer's wallet, if it has one.
     public static func orderPay(
-        _ order: String, payment: String, fen: Int64? = nil, toWallet wallet: String? = nil
+        _ order: String, payment: String, fen: Int64? = nil, toWallet wallet: String? = nil,
+        walletRegion: String? = nil
     ) -> Self {
         let command = Request("ORDER.PAY", .idempotent).with(order).with(payment).with(fen)
-            .option("WALLET", wallet)
+            .option("WALLET", wallet).option("WALLET_REGION", walletRegion)
         let wallets = wallet == nil ? [] : [CacheKey(all: .wallet)]
         return Self(command, changes: [CacheKey(.order, order)] + wallets) { try $0[0].word() }
     }

@@ -28,10 +28,11 @@ extension Command<Void> {
 extension Command<Grab> {
     /// `RAIN.GRAB`: grabs a packet for a user.
     public static func rainGrab(
-        _ id: String, user: String, request: String? = nil, region: String? = nil
+        _ id: String, user: String, request: String? = nil, region: String? = nil,
+        walletRegion: String? = nil
     ) -> Self {
         let command = Request("RAIN.GRAB", .idempotent).with(id).with(user).requestID(request)
-            .option("REGION", region)
+            .option("REGION", region).option("WALLET_REGION", walletRegion)
         return Self(consume command) { try Grab($0) }
     }
 }

@@ -14,10 +14,11 @@ extension Command<Void> {
 
     /// `ROOM.OPEN`: puts a room in the live list, and notifies the host's followers.
     public static func roomOpen(
-        _ room: String, host: String, title: String? = nil, cover: String? = nil
+        _ room: String, host: String, title: String? = nil, cover: String? = nil,
+        walletRegion: String? = nil
     ) -> Self {
         let command = Request("ROOM.OPEN", .idempotent).with(room).option("HOST", host)
-            .option("TITLE", title).option("COVER", cover)
+            .option("TITLE", title).option("COVER", cover).option("WALLET_REGION", walletRegion)
         return Self(command, changes: [CacheKey(.room, room)])
     }
 
