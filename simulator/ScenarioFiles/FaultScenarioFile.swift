@@ -235,6 +235,10 @@ public enum FaultScenarioFile {
             scenario.extras = try extras.list { item throws(StrictYAMLError) in try item.choice() }
         }
         if let links = map.optional("links") { scenario.links = try Self.links(links) }
+        if let names = map.optional("regional-names") {
+            scenario.regionalNames = try names.choice(RegionalNames.self)
+            if let problem = scenario.regionalNamesProblem { throw names.error(problem) }
+        }
         return scenario
     }
 

@@ -20,6 +20,7 @@ final class DomainDriver {
     unowned let world: World
     private(set) var workloads: [any DomainWorkload] = []
     private var dueTimes: DueTimeWorkload?
+    private var localShow: LocalShowOracle?
     /// Nil in a run without wallets.
     private(set) var books: BooksOperator?
     /// Counts new primaries.
@@ -34,6 +35,7 @@ final class DomainDriver {
         for type in DomainWorkloads.all where names.contains(type.name) {
             workloads.append(type.init(self))
         }
+        if world.scenario.regionalNames == .local { localShow = LocalShowOracle(self) }
         dueTimes = world.trueTime.map { DueTimeWorkload(self, $0) }
     }
 
@@ -93,6 +95,7 @@ final class DomainDriver {
         guard !node.cores[core].isHeldBack else { return }
         world.received.insert(call.name)
         calls[number].watcher?.delivered()
+        localShow?.delivered(call, number: number, node: node.index)
         switch call.work {
         case .request(let request, let payload):
             submit(request, payload, number, copy: copy, at: node, core: core)
@@ -149,6 +152,7 @@ final class DomainDriver {
             world.probe(.domainAwaitedUpgrade)
         }
         calls[number].watcher?.replied(result)
+        localShow?.replied(result, to: number)
         guard below(30) != 0 else { return }
         after(ms: below(4)) { [unowned self] in
             if result.value != nil { world.progressed(1) }

@@ -59,6 +59,8 @@ public struct Scenario: Sendable, Hashable, Codable {
     /// Regions that the nodes of a cluster are in by turns, named as pools name theirs; 0: they know
     /// of none.
     public var regions = 0
+    /// Nil if no name carries a region.
+    public var regionalNames: RegionalNames?
     /// Bytes of a journal segment; 0: each node draws its own.
     public var segmentBytes = 0
     /// Whether each store has a Redis behind it, with consumers of its events.
@@ -110,7 +112,7 @@ public struct Scenario: Sendable, Hashable, Codable {
             replicas: replicas,
             candidates: (0..<shards).map { shard in
                 // A shard stays in its region.
-                let first = shard % nodes
+                let first = firstNode(of: shard)
                 let peers = (0..<nodes).filter { $0 % max(1, regions) == first % max(1, regions) }
                 // From the node whose turn it is, one way round or the other.
                 let step = shard / nodes % 2 == 0 ? 1 : peers.count - 1
@@ -130,6 +132,6 @@ public struct Scenario: Sendable, Hashable, Codable {
     /// Who has a shard.
     func owner(of shard: ShardID) -> Int {
         if let topology { return Int(topology.members[Int(shard)][0]) }
-        return isCluster ? Int(shard) % nodes : 0
+        return isCluster ? firstNode(of: Int(shard)) : 0
     }
 }

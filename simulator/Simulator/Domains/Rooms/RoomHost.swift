@@ -121,6 +121,8 @@ final class RoomHost {
         let token = tokens.next()
         waiters[token] = reply
         if let name = rooms.commandNames[call] { world.received.insert(.command(name)) }
+        machine.core.regions = KnownRegions(
+            world.scenario.clusterRegions?.homes ?? [], spoken: node.cores[core].spoken ?? 0)
         machine.submit(call, token: token, now: node.now)
         wake()
     }

@@ -15,6 +15,7 @@ struct WalletOracle {
 
     let requests: [WalletRequest]
     let users: [String]
+    let walletOfUser: (String) -> String
     let store: StoredWallets
     /// How long a shard must remember a request id.
     let retentionMs: Int64
@@ -60,7 +61,7 @@ struct WalletOracle {
             for user in users {
                 let granted = store.grants(of: user, in: rain.key)?.fen ?? 0
                 let paid = store.creditedFen("rain_payout") {
-                    $0.peer == escrow && $0.wallet == "user:\(user)"
+                    $0.peer == escrow && $0.wallet == walletOfUser(user)
                 }
                 guard paid == granted else {
                     return "\(escrow) paid \(paid) fen to user \(user), who was granted \(granted)"
@@ -92,7 +93,7 @@ struct WalletOracle {
             let funder = rain.definition.funder?.description ?? ""
             for user in users {
                 let fen = store.grants(of: user, in: rain.key)?.fen ?? 0
-                moves.append(.init(from: funder, to: "user:\(user)", fen: fen))
+                moves.append(.init(from: funder, to: walletOfUser(user), fen: fen))
             }
         }
         var balances: [String: Fen] = [:]

@@ -27,7 +27,7 @@ extension WalletWorkload {
 
     private func payee(of payer: String) -> String {
         pick(
-            (Self.users.map { "user:\($0)" } + [Self.hotWallet, Self.hotWallet]).filter {
+            (userWallets + [Self.hotWallet, Self.hotWallet].map(scenario.wallet(_:))).filter {
                 $0 != payer
             })
     }
@@ -82,12 +82,12 @@ extension WalletWorkload {
             move.fen = 1 + Fen(driver.below(UInt64(held.fen)))
             words.append("\(move.fen)")
         }
-        var fee = WalletRequest.Move(from: held.from, to: Self.feeWallet, fen: 0)
+        var fee = WalletRequest.Move(from: held.from, to: scenario.wallet(Self.feeWallet), fen: 0)
         if driver.below(2) == 0 {
             let points = Fen(driver.below(10_001))
             fee.fen = move.fen * points / 10_000
             move.fen -= fee.fen
-            words += ["fee", Self.feeWallet, "\(points)"]
+            words += ["fee", scenario.wallet(Self.feeWallet), "\(points)"]
         }
         let request = record(
             WalletRequest("the capture of \(hold)", first: ["captured"], moves: [move, fee]) {

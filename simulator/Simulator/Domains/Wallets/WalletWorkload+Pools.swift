@@ -12,13 +12,20 @@ extension WalletWorkload {
     private static let priceFen: Fen = 210
     private static let holdMs: UInt64 = 2_000
 
+    /// A pool with a region in its id has one slice.
+    private func slices(_ count: UInt64, _ id: String) -> String {
+        HomeRegion(inID: id.utf8) == nil ? "\(count)" : "1"
+    }
+
     // MARK: Rains
 
     /// Creates a rain that its funder may not be able to afford. Sometimes two funders race for its id.
     func rain() {
-        let name = "wallet-rain-\(nextSerial())"
+        let name = scenario.id("wallet-rain-\(nextSerial())")
         let (fen, packets) = (100 + driver.below(1_200), 3 + driver.below(5))
-        let terms = ["AMOUNT", "\(fen)", "COUNT", "\(packets)", "SLICES", "\(1 + driver.below(3))"]
+        let terms = [
+            "AMOUNT", "\(fen)", "COUNT", "\(packets)", "SLICES", slices(1 + driver.below(3), name),
+        ]
         wallets.append("escrow:\(name)")
         let (funder, rival) = (anyPayer(), anyPayer())
         create(name, terms, from: funder)
@@ -58,11 +65,13 @@ extension WalletWorkload {
             WalletRequest(label, first: ["granted"]) {
                 Int($0.grants(of: user, in: key)?.packets ?? 0)
             })
-        submit(["RAIN.GRAB", name, user], request, finalErrors: [.noRain]) { [unowned self] reply in
+        let wallet = scenario.wallet(ofUser: user)
+        let words = ["RAIN.GRAB", name, user] + scenario.walletOption(ofUser: user)
+        submit(words, request, finalErrors: [.noRain]) { [unowned self] reply in
             guard let fen = reply[1].number, fen > 0 else { return }
             expect("the payout of \(fen) fen for \(label)") {
                 $0.credits("rain_payout").count {
-                    ($0.peer, $0.wallet, $0.fen) == ("escrow:\(name)", "user:\(user)", fen)
+                    ($0.peer, $0.wallet, $0.fen) == ("escrow:\(name)", wallet, fen)
                 }
             }
         }
@@ -85,11 +94,12 @@ extension WalletWorkload {
     /// With replicas, a blackout can lose the second SKU's unpaid orders. Where orders are archived,
     /// the SKUs close while payments and refunds are still coming.
     func createSKUs() {
-        for (number, sku) in Self.skus.enumerated() {
+        for (number, sku) in Self.skus.map(scenario.id).enumerated() {
             let isReplicated = number == 1 && driver.world.scenario.replicas > 1
             insist([
                 "STOCK.CREATE", sku, "UNITS", "60", "LIMIT", "20",
-                "PRICE", "\(Self.priceFen)", "HOLD", "\(Self.holdMs / 1_000)", "SLICES", "2",
+                "PRICE", "\(Self.priceFen)", "HOLD", "\(Self.holdMs / 1_000)", "SLICES",
+                slices(2, sku),
                 "DURABILITY", isReplicated ? "replicated" : "journal",
             ]) { [unowned self] _ in
                 guard driver.world.scenario.archiveOrdersAfterNs > 0 else { return }
@@ -103,13 +113,16 @@ extension WalletWorkload {
     func order() {
         let sku = pick(Self.skus)
         let (user, quantity) = (pick(Self.users), 1 + Fen(driver.below(2)))
-        let words = ["STOCK.RESERVE", sku, user, "\(quantity)", "reserve-\(nextSerial())"]
+        let words = [
+            "STOCK.RESERVE", scenario.id(sku), user, "\(quantity)", "reserve-\(nextSerial())",
+        ]
         insist(words, finalErrors: [.noStock], mayGiveUp: true) { [unowned self] reply in
             guard ["reserved", "repeat"].contains(reply[0].text), let order = reply[1].text else {
                 return
             }
             let move = WalletRequest.Move(
-                from: "user:\(user)", to: Self.shop, fen: quantity * Self.priceFen)
+                from: scenario.wallet(ofUser: user), to: scenario.wallet(Self.shop),
+                fen: quantity * Self.priceFen)
             // The payment comes at once, as the order expires, or late.
             let waitMs = pick([0, 0, 0, Self.holdMs - driver.below(20), Self.holdMs + 300])
             guard sku != Self.providerSKU else {
@@ -144,7 +157,8 @@ extension WalletWorkload {
             WalletRequest("\(payment) of order \(order)", first: ["paid", "late"], moves: [move]) {
                 $0.payments.count { $0.payment == Text64(payment) }
             })
-        let words = ["ORDER.PAY", order, payment, "WALLET", move.to]
+        let option = WalletName(move.from)?.region.map { ["WALLET_REGION", "\($0)"] } ?? []
+        let words = ["ORDER.PAY", order, payment, "WALLET", move.to] + option
         duplicate(words, request)
         // The wallets forget a purchase once it is refunded in full, and the pools once it is archived.
         if driver.world.scenario.archiveOrdersAfterNs > 0 { request.lateOutcomes = ["returned"] }

@@ -7,9 +7,11 @@ import Rooms
 
 /// The clients of gifts, and of viewers' red packets.
 extension WalletWorkload {
-    private static let rooms = [(id: "gifts-a", host: "1"), (id: "gifts-b", host: "ann")]
+    private var rooms: [(id: String, host: String)] {
+        [(scenario.id("gifts-a"), "1"), (scenario.id("gifts-b"), "ann")]
+    }
     /// In some runs this room has no place for a red packet.
-    private static let crowdedRoom = "crowded"
+    private var crowdedRoom: String { scenario.id("crowded") }
     private static let poolsPerRoom = 16
     private static let gifts: [(id: String, priceFen: Fen, share: Fen)] = [
         ("rose", 1, 5_000), ("star", 3, 3_333),
@@ -31,13 +33,15 @@ extension WalletWorkload {
         for gift in Self.gifts {
             insist(["gift.set", gift.id, "price", "\(gift.priceFen)", "share", "\(gift.share)"])
         }
-        for (index, room) in Self.rooms.enumerated() {
+        for (index, room) in rooms.enumerated() {
             func edit(_ edit: RoomEdit, afterMs: UInt64) {
                 later(ms: afterMs) { [unowned self] in
                     driver.world.rooms?.insist(.edit(Self.room(room.id), edit, by: nil)) { _ in }
                 }
             }
-            let open = RoomEdit.open(host: Self.user(room.host), title: "t", cover: "")
+            let open = RoomEdit.open(
+                host: Self.user(room.host), title: "t", cover: "",
+                walletRegion: scenario.walletRegion(ofUser: room.host))
             let atMs = 3_000 + driver.below(4_000)
             edit(open, afterMs: 0)
             if index == 0 {
@@ -48,9 +52,9 @@ extension WalletWorkload {
             }
         }
         guard driver.below(3) == 0 else { return }
-        for name in (0..<Self.poolsPerRoom).map({ "filler-\($0)" }) {
+        for name in (0..<Self.poolsPerRoom).map({ scenario.id("filler-\($0)") }) {
             insist(["RAIN.CREATE", name, "AMOUNT", "1", "COUNT", "1"]) { [unowned self] _ in
-                let attach = RoomCall.attach(Self.room(Self.crowdedRoom), PoolName(.rain, name))
+                let attach = RoomCall.attach(Self.room(crowdedRoom), PoolName(.rain, name))
                 driver.world.rooms?.insist(attach) { _ in }
             }
         }
@@ -60,30 +64,36 @@ extension WalletWorkload {
 
     /// Sends up to three gifts to one room, so that its events must merge them.
     func sendGift() {
-        let room = pick(Self.rooms)
+        let room = pick(rooms)
+        let platform = Self.room(room.id).region.map { "platform@\($0):gifts" } ?? Self.giftWallet
+        if !wallets.contains(platform) { wallets.append(platform) }
         for _ in 0...driver.below(3) {
             // The count identifies the gift in the store.
             let (user, gift, count) = (pick(Self.users), pick(Self.gifts), Fen(nextSerial()))
-            let (giver, fen, key) = ("user:\(user)", count * gift.priceFen, "gift-\(count)")
+            let (giver, fen, key) = (
+                scenario.wallet(ofUser: user), count * gift.priceFen, "gift-\(count)"
+            )
             let hostFen = fen * gift.share / 10_000
             let moves: [WalletRequest.Move] = [
-                .init(from: giver, to: "user:\(room.host)", fen: hostFen),
-                .init(from: giver, to: Self.giftWallet, fen: fen - hostFen),
+                .init(from: giver, to: scenario.wallet(ofUser: room.host), fen: hostFen),
+                .init(from: giver, to: platform, fen: fen - hostFen),
             ]
             let request = record(
                 WalletRequest(forgettable: key, first: ["sent"], moves: moves) {
                     $0.gifts.filter { $0.number("count") == count }.map { $0.number("sent_at") }
                 })
             request.inspect = { [unowned self] in checkBalance($0[1], of: giver) }
+            let region = scenario.walletRegion(ofUser: user)
+            let words = ["gift.send", room.id, user, gift.id, "\(count)", key]
             let isViewer = driver.below(2) == 0
             let call =
                 isViewer
                 ? DomainCall("gift.send \(key) of viewer \(user)") {
                     GiftSend(
-                        room: Self.room(room.id), viewer: Self.user(user),
+                        room: Self.room(room.id), viewer: Self.user(user), walletRegion: region,
                         gift: Array(gift.id.utf8), count: UInt64(count), key: Array(key.utf8))
                 }
-                : DomainCall(["gift.send", room.id, user, gift.id, "\(count)", key], driver.world)
+                : DomainCall(words + scenario.walletOption(ofUser: user), driver.world)
             later(ms: driver.below(300)) { [unowned self] in
                 submit(call, request, finalErrors: isViewer ? [.noGift, .noPermission] : [.noGift])
             }
@@ -96,7 +106,7 @@ extension WalletWorkload {
     func sendRedPacket() {
         // The amount identifies the red packet in the store, whichever id it has got.
         let (user, fen) = (pick(Self.users), nextAmount())
-        let room = pick(Self.rooms.map(\.id) + [Self.crowdedRoom])
+        let room = pick(rooms.map(\.id) + [crowdedRoom])
         let (key, packets) = ("packet-\(fen)", min(fen, 2 + Int64(driver.below(4))))
         let request = record(
             WalletRequest("\(key) of viewer \(user)", first: [], repeated: ["sent"]) {
@@ -104,11 +114,13 @@ extension WalletWorkload {
             })
         // This error reports a red packet that was created and is closed.
         request.repeatErrors = [.exists]
-        let name = redPacketID(user, key)
+        let suffix = Self.room(room).region.map { "@\($0)" } ?? ""
+        let name = redPacketID(user, key).description + suffix
         wallets.append("escrow:\(name)")
         let call = DomainCall("rain.send \(request.label)") { [unowned self] in
             try RainSend(
                 id: redPacketID(user, key), room: Self.room(room), viewer: Self.user(user),
+                walletRegion: scenario.walletRegion(ofUser: user),
                 fen: fen, packets: packets,
                 waitMs: redPacketRates.take(
                     Self.user(user).key, nowMs: Int64(driver.nowNs / 1_000_000))
@@ -120,7 +132,7 @@ extension WalletWorkload {
         submit(call, request, finalErrors: [.insufficient, .noPermission, .exists]) {
             [unowned self] reply in
             guard request.isAcknowledged else { return }
-            guard let id = reply["id"].text else { return checkReturned(name.description, room) }
+            guard let id = reply["id"].text else { return checkReturned(name, room) }
             expectAnnouncement(of: id, in: room)
             grabAndClose(id)
         }

@@ -28,9 +28,7 @@ final class WalletWorkload: DomainWorkload {
     unowned let driver: DomainDriver
     private var requests: [WalletRequest] = []
     /// All wallets that a request has named.
-    var wallets =
-        WalletWorkload.users.map { "user:\($0)" }
-        + [hotWallet, shop, feeWallet, giftWallet, "external:\(provider)"]
+    var wallets: [String] = []
     var redPacketRates = UserBuckets(RainSend.rate, users: 16)
     private var serial = 0
     /// The requests without a final reply, and the steps that clients have scheduled.
@@ -41,7 +39,11 @@ final class WalletWorkload: DomainWorkload {
 
     init(_ driver: DomainDriver) {
         self.driver = driver
-        for user in Self.users { later(ms: 0) { [unowned self] in topUp("user:\(user)") } }
+        let others = [Self.hotWallet, Self.shop, Self.feeWallet, Self.giftWallet]
+        wallets = userWallets + others.map(scenario.wallet(_:)) + ["external:\(Self.provider)"]
+        for user in Self.users {
+            later(ms: 0) { [unowned self] in topUp(scenario.wallet(ofUser: user)) }
+        }
         later(ms: 0) { [unowned self] in
             prepareRooms()
             createSKUs()
@@ -51,6 +53,8 @@ final class WalletWorkload: DomainWorkload {
     }
 
     var isFinished: Bool { pending == 0 }
+    var scenario: Scenario { driver.world.scenario }
+    var userWallets: [String] { Self.users.map(scenario.wallet(ofUser:)) }
 
     func fail(_ problem: String) { driver.world.fail(Self.name, problem) }
 
@@ -75,7 +79,7 @@ final class WalletWorkload: DomainWorkload {
     func pick<Item>(_ items: [Item]) -> Item { items[Int(driver.below(UInt64(items.count)))] }
 
     func anyPayer() -> String {
-        pick(Self.users.map { "user:\($0)" } + [Self.hotWallet, Self.shop])
+        pick(userWallets + [Self.hotWallet, Self.shop].map(scenario.wallet(_:)))
     }
 
     /// A number that no other request has.
@@ -219,11 +223,11 @@ final class WalletWorkload: DomainWorkload {
     }
 
     private func problem(in store: StoredWallets) -> String? {
-        let scenario = driver.world.scenario
         // A step of the clock must not pass for the end of a retention.
         let retentionMs = scenario.mayForgetRequests ? scenario.walletSettings.retentionMs : .max
         return WalletOracle(
-            requests: requests, users: Self.users, store: store, retentionMs: retentionMs,
+            requests: requests, users: Self.users, walletOfUser: scenario.wallet(ofUser:),
+            store: store, retentionMs: retentionMs,
             memory: memory
         ).problem
     }
