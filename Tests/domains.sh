@@ -41,7 +41,7 @@ select_domain() {
         cluster)
             domain_units=(EdgeClusterTests TopologyFileTests)
             domain_files=(
-                'cluster*' 'clocks*' replicas regions arbiter 'topology*' 'upgrade*' namespaces
+                'cluster*' 'clocks*' replicas 'region*' arbiter 'topology*' 'upgrade*' namespaces
             )
             ;;
         stores)
