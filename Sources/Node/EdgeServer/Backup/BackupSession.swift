@@ -79,7 +79,7 @@ package final class BackupSession: Sendable {
                 release: NodeRunner.version, hasArbiter: hasArbiter,
                 store: dump.map {
                     BackupSource.Store(
-                        engine: $0.engine, identity: $0.identity, schema: StoreDump.schema,
+                        engine: $0.engine, identity: $0.identity, schema: $0.schema,
                         isInDataDirectory: options.storeURL == nil)
                 })
         } catch {

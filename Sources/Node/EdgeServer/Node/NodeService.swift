@@ -69,6 +69,7 @@ public enum NodeService {
             ])
         let secrets = SecretReloader(runner)
         let limits = Task { await runner.limits.run(runner) }
+        let schema = Task { await runner.publishSchema() }
         for await signal in signals {
             guard signal == .sighup else { break }
             await secrets.reload()
@@ -76,6 +77,7 @@ public enum NodeService {
             await runner.reloadBannedWords()
         }
         limits.cancel()
+        schema.cancel()
         log.info("draining", metadata: ["milliseconds": "\(options.drainMs)"])
         await runner.drain(ms: options.drainMs)
         reports.cancel()

@@ -37,14 +37,19 @@ enum StorePart: String, CaseIterable {
     }
 
     /// The tables that the migrations create. Other programs' tables may be in the same database.
-    func tables(_ engine: StoreEngine) -> [String] { names(after: "CREATE TABLE ", engine) }
+    func tables(_ engine: StoreEngine, upTo version: Int = .max) -> [String] {
+        names(after: "CREATE TABLE ", engine, upTo: version)
+    }
 
     func views(_ engine: StoreEngine) -> [String] { names(after: " VIEW ", engine) }
 
-    private func names(after keyword: String, _ engine: StoreEngine) -> [String] {
+    private func names(after keyword: String, _ engine: StoreEngine, upTo version: Int = .max)
+        -> [String]
+    {
         let statements =
             engine == .mysql
-            ? mysqlSchema.migrations.flatMap(\.statements) : sqliteMigrations.map(\.sql)
+            ? mysqlSchema.migrations.prefix(version).flatMap(\.statements)
+            : sqliteMigrations.prefix(version).map(\.sql)
         let names = statements.flatMap { $0.components(separatedBy: keyword).dropFirst() }.map {
             $0.trimmingPrefix("IF NOT EXISTS ").drop { $0 == "`" }
                 .prefix { $0.isLetter || $0.isNumber || $0 == "_" }

@@ -7,6 +7,7 @@ public final class StoreDump: @unchecked Sendable {
     // SAFETY: the caller does not use the connections from two threads at once.
     private struct Source {
         let part: StorePart
+        let version: Int
         let connection: any DumpConnection
     }
 
@@ -17,6 +18,9 @@ public final class StoreDump: @unchecked Sendable {
 
     /// The store's schema version in this release.
     public static var schema: Int { StorePart.store.version(.sqlite) }
+
+    /// The version of the rows that `write` hands over: see `DeferredSchema`.
+    public var schema: Int { sources[0].version }
 
     /// Connects, so that `freeze` is quick.
     ///
@@ -30,16 +34,17 @@ public final class StoreDump: @unchecked Sendable {
                 let file = part.sqlitePath(ofStore: path)
                 let connection = try SQLiteDumpConnection(file)
                 try connection.execute("PRAGMA query_only = 1")
-                try Self.check(part, .sqlite, try connection.texts("PRAGMA user_version"), at: file)
-                return Source(part: part, connection: connection)
+                let version = try Self.check(
+                    part, .sqlite, try connection.texts("PRAGMA user_version"), at: file)
+                return Source(part: part, version: version, connection: connection)
             }
         case .mysql(let address):
             let connection = try Self.connect(address, hasArbiter: hasArbiter)
             sources = try parts.map { part in
                 let found = try connection.texts(
                     "SELECT max(number) FROM `\(part.mysqlSchema.ledger)`")
-                try Self.check(part, .mysql, found, at: "\(address)")
-                return Source(part: part, connection: connection)
+                let version = try Self.check(part, .mysql, found, at: "\(address)")
+                return Source(part: part, version: version, connection: connection)
             }
         }
         var identity: String?
@@ -76,10 +81,12 @@ public final class StoreDump: @unchecked Sendable {
 
     private static func check(
         _ part: StorePart, _ engine: StoreEngine, _ version: [String], at place: String
-    ) throws {
+    ) throws -> Int {
         let (found, known) = (version.first.flatMap { Int($0) } ?? 0, part.version(engine))
+        if part == .store, found == DeferredSchema.earlier { return found }
         if found > known { throw StoreError.newerSchema(found: found, known: known, path: place) }
         if found < known { throw StoreError.olderSchema(found: found, known: known, path: place) }
+        return found
     }
 
     /// Fixes the moment that `write` shows. Writers of the store do not wait.
@@ -96,6 +103,9 @@ public final class StoreDump: @unchecked Sendable {
                 // The first read starts the snapshot.
                 try source.connection.execute("SELECT count(*) FROM schema_migrations")
             }
+        }
+        if schema == DeferredSchema.earlier {
+            try DeferredSchema.requireUnused(sources[0].connection)
         }
         guard let arbiter = sources.first(where: { $0.part == .arbiter })?.connection else {
             return []
@@ -117,8 +127,8 @@ public final class StoreDump: @unchecked Sendable {
     public func write(_ emit: @escaping ([UInt8]) throws -> Void) throws {
         var writer = RowsWriter(engine, emit: emit)
         for source in sources {
-            writer.begin(source.part, version: source.part.version(engine))
-            for table in source.part.tables(engine) {
+            writer.begin(source.part, version: source.version)
+            for table in source.part.tables(engine, upTo: source.version) {
                 let columns = try columns(of: table, source.connection)
                 writer.begin(table: table, columns)
                 try source.connection.query("SELECT \(RowsFile.list(columns)) FROM `\(table)`") {

@@ -54,7 +54,8 @@ struct MySQLSchema: Sendable {
                 // Again, under the lock: another node may have done it meanwhile.
                 let done = try reached(connection, address)
                 let collation = try exactCollation(connection)
-                for migration in migrations where migration.number > done {
+                for var migration in migrations where migration.number > done {
+                    migration.number = DeferredSchema.recorded(migration.number, found: done)
                     try bringUp(migration, collation, connection)
                 }
             }
@@ -91,7 +92,7 @@ struct MySQLSchema: Sendable {
             }
             pipeline.query(
                 """
-                SELECT coalesce(max(number), 0),
+                SELECT coalesce(max(abs(number)), 0),
                     coalesce(sum(number > \(migrations.count) AND name LIKE '+%'), 0)
                 FROM `\(ledger)`
                 """

@@ -109,7 +109,7 @@ enum SQLiteFile {
             try queue.inDatabase { database in
                 try identify(
                     database, path, SQLiteSchema.migrations, SQLiteSchema.applicationID)
-                let version = try Int.fetchOne(database, sql: "PRAGMA user_version") ?? 0
+                let version = try applied(database)
                 let known = SQLiteSchema.migrations.count
                 guard version >= known else {
                     throw StoreError.olderSchema(found: version, known: known, path: path)
@@ -189,20 +189,30 @@ enum SQLiteFile {
             arguments: [known]) == version - known
     }
 
+    /// The last migration that the file has, even if its number is deferred.
+    private static func applied(_ database: Database) throws -> Int {
+        let version = try Int.fetchOne(database, sql: "PRAGMA user_version") ?? 0
+        guard version == DeferredSchema.earlier else { return version }
+        return try Int.fetchOne(database, sql: "SELECT max(abs(number)) FROM schema_migrations")
+            ?? version
+    }
+
     /// Applies the migrations that are missing, each in its own transaction with its number.
     private static func migrate(
         _ database: Database, _ path: String, _ migrations: [SchemaMigration],
         _ applicationID: Int32
     ) throws {
+        let found = try applied(database)
         for (index, migration) in migrations.enumerated() {
             precondition(migration.number == index + 1, "migrations are numbered from 1")
             // A store that is up to date opens without the write lock.
-            let reached = try Int.fetchOne(database, sql: "PRAGMA user_version") ?? 0
+            let reached = try applied(database)
             if reached >= migration.number { continue }
             try database.inTransaction(.immediate) {
                 // Read again under the lock: another process may be migrating too.
-                let version = try Int.fetchOne(database, sql: "PRAGMA user_version") ?? 0
+                let version = try applied(database)
                 guard version < migration.number else { return .commit }
+                let number = DeferredSchema.recorded(migration.number, found: found)
                 try database.execute(
                     sql: """
                         PRAGMA application_id = \(applicationID);
@@ -218,9 +228,9 @@ enum SQLiteFile {
                             (?, ?, unixepoch() * 1000)
                         """,
                     arguments: [
-                        migration.number, (migration.isAdditive ? "+" : "") + migration.name,
+                        number, (migration.isAdditive ? "+" : "") + migration.name,
                     ])
-                try database.execute(sql: "PRAGMA user_version = \(migration.number)")
+                if number > 0 { try database.execute(sql: "PRAGMA user_version = \(number)") }
                 return .commit
             }
         }

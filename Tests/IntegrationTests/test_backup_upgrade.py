@@ -1,0 +1,76 @@
+"""Backups work with both releases until an upgrade from 79132b5 is complete."""
+
+import json
+import sqlite3
+import subprocess
+from contextlib import closing
+
+import pytest
+
+import backups
+from backups import back_up, succeeds
+from node import clean_environment, eventually
+from operators import admin_url
+from rooms import command
+from servers import wait_for_lag
+from test_backup_cluster import ENV, maria  # noqa: F401
+from test_store_schema import load_sqlite
+from test_upgrade_previous import PREVIOUS
+
+
+def versions(node, path):
+    """Those of a new backup's manifest and store."""
+    back_up(node, path)
+    manifest = json.loads((path / "manifest.json").read_text())
+    return manifest["version"], manifest["stores"][0]["schema"]
+
+
+def test_the_store_shows_its_new_schema_only_with_the_new_protocol(directory, start_node):
+    def shown():
+        with closing(sqlite3.connect(path)) as store:
+            return store.execute("PRAGMA user_version").fetchone()[0]
+
+    path = load_sqlite(directory / "store", 14)
+    node = start_node("--protocol", 16, env=ENV | {"DOWNPOUR_STORE_URL": f"sqlite:{path}"})
+    command(node, "WALLET.TRANSFER external:bank user:1 5 t")
+    wait_for_lag([node])
+    assert (versions(node, directory / "before"), shown()) == ((1, 14), 14)
+    succeeds("backup", "verify", directory / "before")
+    assert node.stop() == 0
+    del node.options[-2:]
+    node.start()
+    eventually(lambda: shown() == 15)
+    assert versions(node, directory / "after") == (2, 15)
+
+
+@pytest.mark.long
+@pytest.mark.parametrize("engine", ["sqlite", "mariadb"])
+def test_each_release_reads_the_others_backup_around_a_rollback(
+        request, directory, make_node, engine):
+    def previous(*words):
+        subprocess.run([PREVIOUS, *words], check=True, timeout=120, env=clean_environment())
+
+    assert PREVIOUS, "set DOWNPOUR_PREVIOUS_BINARY, or use ./Tests/run --long"
+    server = request.getfixturevalue("maria") if engine == "mariadb" else None
+    env = ENV | ({"DOWNPOUR_STORE_URL": server.url} if server else {})
+    node = make_node("--protocol", 16, env=env)
+    node.binary = PREVIOUS
+    backups.prepare(node.start())
+    for user, binary in enumerate((None, PREVIOUS)):
+        wait_for_lag([node])
+        assert node.stop() == 0
+        node.binary = binary
+        command(node.start(), "RAIN.GRAB", "rain", user)
+        wait_for_lag([node])
+        assert versions(node, directory / f"new-{user}") == (1, 14)
+        previous("backup", "verify", directory / f"new-{user}")
+        previous("backup", directory / f"old-{user}", "--admin", admin_url(node))
+    node.kill()
+
+    if server:
+        server.sql("DROP DATABASE dp; CREATE DATABASE dp")
+    restored = make_node(name="restored", env=env)
+    restored.directory.mkdir()
+    succeeds("restore", directory / "old-1", "--data", restored.data, env=env)
+    backups.check_restored(restored.start(), [], env=env)
+    assert versions(restored, directory / "after") == (2, 15)
