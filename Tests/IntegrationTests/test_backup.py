@@ -32,7 +32,7 @@ def source():
     with shared_nodes() as (directory, make):
         node = make(*SMALL_SEGMENTS).start()
         backups.prepare(node)
-        back_up(node, directory / "first")
+        back_up(node, directory / "first", "--uncompressed")
         command(node, "RAIN.GRAB", "rain", 1)
         back_up(node, directory / "second")
         yield node, directory / "first", directory / "second"
@@ -135,7 +135,7 @@ def replace_rows(backup, change):
 def test_verify_audits_the_rows_against_the_journal(source, directory):
     node = source[0]
     wait_for_lag([node])
-    back_up(node, directory / "copy")
+    back_up(node, directory / "copy", "--uncompressed")
     replace_rows(directory / "copy", lambda content: content.replace(
         f"\train\t{backups.LARGE_USER}\t".encode(), b"\train\t5\t"))
     result = downpour("backup", "verify", directory / "copy")
@@ -147,8 +147,21 @@ def test_a_restore_that_fails_leaves_nothing(source, directory):
     replace_rows(copy, lambda content: content[:content.rindex(b"Z\t")])
     fails(65, "incomplete", "restore", copy, "--data", directory / "data")
     assert not (directory / "data").exists()
-    rewrite_manifest(copy, lambda manifest: manifest.update(version=2))
+    rewrite_manifest(copy, lambda manifest: manifest.update(version=3))
     fails(78, "newer release", "restore", copy, "--data", directory / "data")
+
+
+def test_compressed_rows_are_checked_to_their_end(source, directory):
+    _, plain, packed = source
+    assert [json.loads((one / "manifest.json").read_text())["version"]
+            for one in (plain, packed)] == [1, 2]
+    copy = shutil.copytree(packed, directory / "copy")
+    content = (copy / "store-1.rows.zst").read_bytes()[:-2]
+    assert content.startswith(bytes.fromhex("28b52ffd")), "the magic number of zstd"
+    (copy / "store-1.rows.zst").write_bytes(content)
+    rewrite_manifest(copy, lambda manifest: manifest["files"][0].update(
+        bytes=len(content), sha256=hashlib.sha256(content).hexdigest()))
+    fails(65, "incomplete", "restore", copy, "--data", directory / "data")
 
 
 def test_nothing_is_overwritten(source, directory):

@@ -4,6 +4,7 @@ extension AdminBackup {
         let id = "{$ref: \"#/components/parameters/id\"}"
         let index = "{name: index, in: path, required: true, schema: {type: integer, minimum: 0}}"
         let from = "{name: from, in: query, schema: {type: integer, minimum: 0}}"
+        let store = "{name: store, in: query, schema: {type: string, enum: [with, without]}}"
         let body = """
                   requestBody:
                     content:
@@ -18,7 +19,7 @@ extension AdminBackup {
             """
         return [
             "  /v1/backup:\n",
-            operation("post", "Begins a backup, and pins the node's files.", []), body,
+            operation("post", "Begins a backup, and pins the node's files.", [store]), body,
             "  /v1/backup/{id}:\n",
             operation("get", "Renews the backup's lease, as each of its requests does.", [id]),
             operation("delete", "Ends the backup.", [id]),

@@ -14,8 +14,14 @@ enum AdminBackup {
                 id.allSatisfy({ $0.isASCII && $0.isHexDigit })
             else { throw AdminProblem.badRequest("id must be 1 to 32 hexadecimal digits") }
             let lease = Duration.seconds(try body.integer("lease", in: 1...600) ?? 30)
+            let store = request.uri.queryParameters["store"] ?? "with"
+            guard store == "with" || store == "without" else {
+                throw AdminProblem.badRequest("store must be with or without")
+            }
             return try await translating {
-                try json(try await BackupSession.begin(runner, id: id, lease: lease))
+                try json(
+                    try await BackupSession.begin(
+                        runner, id: id, lease: lease, withoutStore: store == "without"))
             }
         }
         router.delete("v1/backup/:id") { _, context in

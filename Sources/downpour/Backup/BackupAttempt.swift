@@ -1,4 +1,6 @@
+import EdgeJournal
 import EdgeServer
+import EdgeStores
 import Foundation
 
 /// One attempt at a backup: a consistent cut through all nodes and stores, and its download.
@@ -13,6 +15,8 @@ struct BackupAttempt {
     }
 
     private let peers: BackupPeers
+    private let compresses: Bool
+    private let withoutStore: Bool
     private let id = RestoreFile.text(ofBackup: .random(in: (1 << 60)...Int64.max))
     private var base: String { "/v1/backup/" + id }
 
@@ -21,7 +25,11 @@ struct BackupAttempt {
     /// For the steps of the pause. Nodes resume by themselves much earlier.
     private static let stepSeconds = 5.0
 
-    init(_ peers: BackupPeers) { self.peers = peers }
+    init(_ peers: BackupPeers, compresses: Bool, withoutStore: Bool) {
+        self.peers = peers
+        self.compresses = compresses
+        self.withoutStore = withoutStore
+    }
 
     /// Keeps the nodes' leases alive during `body`, and ends the backup on all of them afterwards.
     func holdingLeases<Value>(_ body: () async throws -> Value) async throws -> Value {
@@ -63,6 +71,7 @@ struct BackupAttempt {
                 name: $0.node, folder: "node-" + AdminClient.escaped($0.node), release: $0.release)
         }
         let manifest = BackupManifest(
+            version: stores.contains { $0.isCompressed || $0.isLeftOut == true } ? 2 : 1,
             id: id, time: time.formatted(Date.ISO8601FormatStyle(includingFractionalSeconds: true)),
             cluster: sources[0].cluster, shards: sources[0].shards, nodes: nodes,
             absentNodes: peers.absent, stores: stores)
@@ -71,11 +80,17 @@ struct BackupAttempt {
 
     private func begin() async throws -> [BackupSource] {
         let body = Data("{\"id\":\"\(id)\",\"lease\":\(Self.leaseSeconds)}".utf8)
+        let path = "/v1/backup" + (withoutStore ? "?store=without" : "")
         let sources = try await BackupPeer.all(peers.present) { peer in
-            let reply = try await peer.call("POST", "/v1/backup", body: body, timeoutSeconds: 60)
+            let reply = try await peer.call("POST", path, body: body, timeoutSeconds: 60)
             return try peer.decode(BackupSource.self, reply)
         }
         for (peer, source) in zip(peers.present, sources) {
+            if withoutStore, let store = source.store, store.isLeftOut == nil {
+                throw BackupFailure(
+                    "\(peer.label) runs a release without --without-store; upgrade all nodes first",
+                    Exit.configuration)
+            }
             let isNamed = peer.name.map { $0 == source.node } ?? (source.cluster == nil)
             guard isNamed, source.cluster == sources[0].cluster,
                 !source.hasArbiter || source.store?.identity == sources[0].store?.identity
@@ -111,11 +126,14 @@ struct BackupAttempt {
                 continue
             }
             places[store.identity] = stores.count
+            // Until an upgrade is complete, the release before it has to be able to restore.
+            let isCompressed = compresses && store.schema > DeferredSchema.earlier
+            let file = "store-\(stores.count + 1).rows" + (isCompressed ? ZstdFile.suffix : "")
             stores.append(
                 BackupManifest.Store(
-                    file: "store-\(stores.count + 1).rows", engine: store.engine,
+                    file: file, engine: store.engine,
                     schema: store.schema, isInDataDirectory: store.isInDataDirectory,
-                    nodes: [source.node]))
+                    nodes: [source.node], isLeftOut: store.isLeftOut == true ? true : nil))
             storePeers.append(peer)
         }
         return (stores, storePeers)
@@ -137,7 +155,9 @@ struct BackupAttempt {
         // Stores come first, since each keeps a transaction open until it has been read.
         for (store, peer) in zip(manifest.stores, cut.storePeers) {
             manifest.files.append(
-                try await copy(base + "/rows", of: peer, to: store.file, bytes: nil, folder))
+                try await copy(
+                    base + "/rows", of: peer, to: store.file, bytes: nil, folder,
+                    compresses: store.isCompressed))
         }
         for (node, peer) in zip(manifest.nodes, peers.present) {
             try folder.makeFolder(node.folder)
@@ -163,21 +183,24 @@ struct BackupAttempt {
     /// - Parameter bytes: nil if the size is not known before an empty chunk arrives.
     private func copy(
         _ route: String, of peer: BackupPeer, to path: String, bytes: UInt64?,
-        _ folder: TargetFolder
+        _ folder: TargetFolder, compresses: Bool = false
     ) async throws -> BackupManifest.File {
         let file = try folder.makeFile(path)
         var digest = FileDigest()
-        while digest.bytes < bytes ?? .max {
-            let chunk = try await peer.download(route + "?from=\(digest.bytes)")
+        var received: UInt64 = 0
+        while received < bytes ?? .max {
+            var chunk = try await peer.download(route + "?from=\(received)")
             if chunk.isEmpty { break }
+            received += UInt64(chunk.count)
+            if compresses { chunk = Data(try chunk.withUnsafeBytes { try ZstdFile.frame(of: $0) }) }
             try chunk.withUnsafeBytes { (content: UnsafeRawBufferPointer) in
                 try file.append(content)
                 digest.add(content)
             }
         }
-        if let bytes, bytes != digest.bytes {
+        if let bytes, bytes != received {
             throw BackupFailure(
-                "\(peer.label) sent \(digest.bytes) of the \(bytes) bytes of \(path)",
+                "\(peer.label) sent \(received) of the \(bytes) bytes of \(path)",
                 Exit.unreachable)
         }
         try file.sync()

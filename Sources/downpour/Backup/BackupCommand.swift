@@ -27,6 +27,10 @@ struct BackupCommand: AsyncParsableCommand {
                 "A node's admin API, if the topology's address does not reach it. May be repeated.",
                 valueName: "name=url"))
         var peer: [String] = []
+        @Flag(
+            help: "Leave the store's rows to the database's own backup, which must be made first.")
+        var withoutStore = false
+        @Flag(help: "Write the store's rows as plain text.") var uncompressed = false
         @OptionGroup var options: AdminOptions
 
         private static let attempts = 5
@@ -53,7 +57,9 @@ struct BackupCommand: AsyncParsableCommand {
             var attempt = 0
             while true {
                 attempt += 1
-                let run = BackupAttempt(try await BackupPeers(options.client, overrides: overrides))
+                let run = BackupAttempt(
+                    try await BackupPeers(options.client, overrides: overrides),
+                    compresses: !uncompressed, withoutStore: withoutStore)
                 let copied = try await run.holdingLeases { () -> (BackupManifest, Duration)? in
                     let cut: BackupAttempt.Cut
                     do {
@@ -81,6 +87,9 @@ struct BackupCommand: AsyncParsableCommand {
                     "downpour backup: node \(name) did not reply; it holds no shard and is left out"
                 )
             }
+            if withoutStore, manifest.stores.contains(where: \.isInDataDirectory) {
+                Console.note("downpour backup: a store in a data directory is always copied")
+            }
             let pauseMs = Int((pause / .milliseconds(1)).rounded(.up))
             try manifest.show(
                 json: options.json,
@@ -106,7 +115,9 @@ struct BackupCommand: AsyncParsableCommand {
             try await BackupFailure.reporting("backup verify") {
                 let manifest = try CheckedBackup(directory).manifest
                 try CheckedBackup.checkContent(of: manifest, in: directory)
-                let reports = try manifest.stores.map { try audit($0, of: manifest) }
+                let reports = try manifest.stores.filter { $0.isLeftOut != true }.map {
+                    try audit($0, of: manifest)
+                }
                 let isClean = reports.allSatisfy(\.isClean)
                 let audits = try reports.map {
                     try JSONSerialization.jsonObject(with: Data(JSONText.of(AuditJSON.of($0)).utf8))

@@ -1,3 +1,4 @@
+import EdgeJournal
 import EdgeStores
 import Foundation
 
@@ -18,6 +19,10 @@ struct BackupManifest: Codable {
         let isInDataDirectory: Bool
         /// The nodes that use it.
         var nodes: [String]
+        /// True if the file has only the arbiter and the store's position: see `SeparateStore`.
+        let isLeftOut: Bool?
+
+        var isCompressed: Bool { file.hasSuffix(ZstdFile.suffix) }
     }
 
     struct File: Codable {
@@ -27,7 +32,8 @@ struct BackupManifest: Codable {
         let sha256: String
     }
 
-    var version = BackupManifest.currentVersion
+    /// 1 unless a store is compressed or left out, so that earlier releases read what they can.
+    let version: Int
     /// In hexadecimal.
     let id: String
     /// When the nodes were paused, in ISO 8601.
@@ -41,7 +47,7 @@ struct BackupManifest: Codable {
     let stores: [Store]
     var files: [File] = []
 
-    static let currentVersion = 1
+    static let currentVersion = 2
     static let name = "manifest.json"
     /// Has the manifest's own checksum, in the form of `sha256sum`.
     static let checksumName = "manifest.sha256"

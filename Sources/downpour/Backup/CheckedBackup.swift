@@ -46,9 +46,9 @@ struct CheckedBackup {
             throw BackupFailure.damaged(
                 "\(file) is damaged: it does not match \(BackupManifest.checksumName)")
         }
-        guard version == BackupManifest.currentVersion else {
+        guard (1...BackupManifest.currentVersion).contains(version) else {
             throw BackupFailure(
-                "the backup has format \(version), and this release reads format "
+                "the backup has format \(version), and this release reads formats up to "
                     + "\(BackupManifest.currentVersion); use a newer release", Exit.configuration)
         }
         guard let manifest = try? JSONDecoder().decode(BackupManifest.self, from: data) else {

@@ -26,7 +26,8 @@ struct RestoreCommand: AsyncParsableCommand {
     @Option(
         help: """
             An empty database, or a new SQLite file. DOWNPOUR_STORE_URL stands in for it with a \
-            single node, and without --data.
+            single node, and without --data. After `backup --without-store`: the copy that the \
+            database's own tools have restored; the variable is then never used.
             """)
     var store: String?
     @Option(help: "With --store, if the arbiter was in etcd: URLs as in DOWNPOUR_ETCD_URLS.")
@@ -41,6 +42,8 @@ struct RestoreCommand: AsyncParsableCommand {
     private struct StoreTarget {
         let store: BackupManifest.Store
         let url: StoreURL
+        /// Nil if the backup has the store's rows.
+        let separate: SeparateStore?
     }
 
     func run() async throws {
@@ -49,7 +52,9 @@ struct RestoreCommand: AsyncParsableCommand {
             let nodes = try nodeTargets(backup.manifest)
             let external = try storeTarget(backup.manifest, nodes)
             for target in nodes { try TargetFolder.requireEmpty(target.path) }
-            if let external { try StoreRestore.requireEmpty(external.url) }
+            if let external, external.separate == nil {
+                try StoreRestore.requireEmpty(external.url)
+            }
             let restoreEtcd = try backup.prepareEtcd(etcd, store: external?.url)
             try write(backup, nodes, external)
             try restoreEtcd()
@@ -111,6 +116,12 @@ struct RestoreCommand: AsyncParsableCommand {
             throw Self.usage("a single node is restored with one command; add --data DIRECTORY")
         }
         let kind = found.engine == .mysql ? "mysql://" : "sqlite:"
+        // The variable usually names the live store, and this restore takes one that is not empty.
+        guard store != nil || found.isLeftOut != true else {
+            throw Self.usage(
+                "the backup leaves its store to the database's own tools; restore a copy with "
+                    + "those, and name it with --store")
+        }
         guard let text = try store ?? Secret.read("STORE_URL") else {
             throw Self.usage("name the new store with --store or DOWNPOUR_STORE_URL (\(kind)…)")
         }
@@ -120,7 +131,10 @@ struct RestoreCommand: AsyncParsableCommand {
                 "the backup's store needs a \(kind) URL; a restore does not convert it",
                 Exit.configuration)
         }
-        return StoreTarget(store: found, url: url)
+        let separate =
+            found.isLeftOut == true
+            ? try SeparateStore(url, file: directory + "/" + found.file) : nil
+        return StoreTarget(store: found, url: url, separate: separate)
     }
 
     // MARK: Writing
@@ -137,7 +151,12 @@ struct RestoreCommand: AsyncParsableCommand {
                 folders.append(folder)
                 marks.append(try fill(folder, target.node, backup))
             }
-            if let external { try load(external.store, into: external.url, backup) }
+            if let external, let separate = external.separate {
+                try separate.adopt(
+                    backup: backup.id, nodes: external.store.nodes + backup.manifest.absentNodes)
+            } else if let external {
+                try load(external.store, into: external.url, backup)
+            }
             for (folder, var mark) in zip(folders, marks) {
                 mark.isComplete = true
                 try folder.commit(RestoreFile.name, try JSONEncoder().encode(mark))

@@ -9,6 +9,8 @@ package struct BackupSource: Codable, Sendable {
         package let schema: Int
         /// True for the default store, `store.sqlite` in the data directory.
         package let isInDataDirectory: Bool
+        /// True if its rows are left out, as was asked. Nil from a release that cannot do that.
+        package let isLeftOut: Bool?
     }
 
     package let node: String

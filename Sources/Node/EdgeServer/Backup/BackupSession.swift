@@ -26,6 +26,7 @@ package final class BackupSession: Sendable {
         var etcd: EtcdArbiter?
         /// Its keys during the pause, if this node delivers the store.
         var etcdContent: EtcdContent?
+        var isStoreLeftOut = false
         var pause: LoopPause?
         var cut: Cut?
         var isResumed = false
@@ -51,7 +52,7 @@ package final class BackupSession: Sendable {
 
     /// Pins the node's files, and connects to its store.
     package static func begin(
-        _ runner: NodeRunner, id: String, lease: Duration
+        _ runner: NodeRunner, id: String, lease: Duration, withoutStore: Bool
     ) async throws -> BackupSource {
         guard runner.shared.isReadyNow else {
             throw BackupError(
@@ -72,6 +73,9 @@ package final class BackupSession: Sendable {
                 }
             }
             session.state.withLock { ($0.dump, $0.etcd) = (dump, etcd) }
+            // No other tool looks after a store in the data directory.
+            let isLeftOut = withoutStore && options.storeURL != nil
+            session.state.withLock { $0.isStoreLeftOut = isLeftOut }
             runner.log.info("backup began", metadata: ["backup": "\(id)"])
             return BackupSource(
                 node: options.cluster.map { $0.nodes[$0.own].name } ?? options.name,
@@ -80,7 +84,7 @@ package final class BackupSession: Sendable {
                 store: dump.map {
                     BackupSource.Store(
                         engine: $0.engine, identity: $0.identity, schema: $0.schema,
-                        isInDataDirectory: options.storeURL == nil)
+                        isInDataDirectory: options.storeURL == nil, isLeftOut: isLeftOut)
                 })
         } catch {
             runner.backups.end(id)
@@ -141,10 +145,11 @@ package final class BackupSession: Sendable {
             throw BackupError(.tryAgain, "\(error)")
         }
         state.withLock { $0.hasRows = true }
+        let isLeftOut = state.withLock { $0.isStoreLeftOut }
         Thread { [rows] in
             BackgroundPriority.take()
             do {
-                try dump.write { try rows.write($0) }
+                try dump.write(withoutStore: isLeftOut) { try rows.write($0) }
                 rows.end(.success(()))
             } catch {
                 rows.end(.failure(BackupError(.failed, "\(error)")))

@@ -7,6 +7,9 @@ import EdgeReconciler
 final class MySQLLoader: RowsSink {
     private let address: MySQLAddress
     private let connection: MySQLConnection
+    /// True for a `SeparateStore`, which exists and is only marked.
+    private let keepsStore: Bool
+    private var isSkipping = false
     private var parts: [StorePart] = []
     private let statement = MySQLText()
     private var columns: [RowsFile.Column] = []
@@ -15,11 +18,12 @@ final class MySQLLoader: RowsSink {
 
     private static let unfinished = 1_000_000
 
-    init(_ address: MySQLAddress) throws {
+    init(_ address: MySQLAddress, keepsStore: Bool = false) throws {
         var options = MySQLOptions()
         options.allowsBulk = false
         options.timeoutSeconds = max(address.timeoutSeconds, 120)
         self.address = address
+        self.keepsStore = keepsStore
         connection = try MySQLConnection.open(address, options)
     }
 
@@ -30,11 +34,14 @@ final class MySQLLoader: RowsSink {
     func requireEmpty() throws {
         let present = try connection.texts(
             "SELECT table_name FROM information_schema.tables WHERE table_schema = database()")
-        let own = StorePart.allCases.flatMap { Self.tables($0) + $0.views(.mysql) }
+        let loaded = keepsStore ? [.arbiter] : StorePart.allCases
+        let own = loaded.flatMap { Self.tables($0) + $0.views(.mysql) }
         guard let taken = own.first(where: { present.contains($0) }) else { return }
         throw StoreError.notForThis(
             "\(address) has a table \(taken), and a restore overwrites nothing; "
-                + "name an empty database")
+                + (keepsStore
+                    ? "drop the tables arbiter_* from the restored copy" : "name an empty database")
+        )
     }
 
     func load(_ file: String, backup: Int64, nodes: [String]) throws {
@@ -48,6 +55,7 @@ final class MySQLLoader: RowsSink {
             try RowsReader.read(file, into: self)
             if parts.contains(.arbiter) { try acceptArbiter() }
             try connection.run("START TRANSACTION")
+            if keepsStore { try RestoreMarks(connection: connection).forgetJournalPositions() }
             try RestoreMarks(connection: connection).write(backup: backup, nodes: nodes)
             try release(.store)
             try connection.commit()
@@ -83,6 +91,8 @@ final class MySQLLoader: RowsSink {
 
     func begin(_ part: StorePart, version: Int) throws {
         try finish()
+        isSkipping = keepsStore && part == .store
+        if isSkipping { return }
         parts.append(part)
         var schema = part.mysqlSchema
         schema.migrations = Array(schema.migrations.prefix(version))
@@ -100,6 +110,7 @@ final class MySQLLoader: RowsSink {
     }
 
     func add(_ values: [UnsafeRawBufferPointer?]) throws {
+        if isSkipping { return }
         let limit = min(MySQLEngine.statementBytes, connection.server.maxPacketBytes / 2)
         let rowBytes = values.reduce(0) { $0 + ($1?.count ?? 0) }
         if statement.count + rowBytes >= limit { try finish() }

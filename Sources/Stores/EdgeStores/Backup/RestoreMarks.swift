@@ -55,6 +55,12 @@ public struct RestoreMarks {
                 + "WHERE lane = '\(StoreIdentity.lane)'")
     }
 
+    /// Makes the nodes read their journals from the start. A store from another moment than the
+    /// backup's may have positions in journal files that the backup lacks.
+    func forgetJournalPositions() throws {
+        try connection.execute("DELETE FROM cursors WHERE lane NOT LIKE '#%'")
+    }
+
     /// An SQL literal. The engines quote differently, so unusual characters are replaced.
     private static func lane(_ node: String) -> String {
         let name = node.utf8.prefix(128).map { byte in

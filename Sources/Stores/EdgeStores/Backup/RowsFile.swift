@@ -1,3 +1,4 @@
+import EdgeJournal
 import EdgeReconciler
 import Glibc
 
@@ -123,6 +124,7 @@ struct RowsReader {
         guard descriptor >= 0 else { throw StoreError.cannotOpen(failure(path)) }
         defer { close(descriptor) }
         var reader = RowsReader(path: path, sink: sink)
+        let packed = path.hasSuffix(ZstdFile.suffix) ? ZstdFile(descriptor: descriptor) : nil
         var buffer = [UInt8](repeating: 0, count: 1 << 20)
         var held = 0
         while true {
@@ -133,7 +135,13 @@ struct RowsReader {
             let isAtEnd = try buffer.withUnsafeMutableBytes { bytes in
                 guard let base = bytes.baseAddress else { return true }
                 // SAFETY: `held` is less than the buffer's size, and `used` at most `held`.
-                let count = Glibc.read(descriptor, base + held, bytes.count - held)
+                let (space, room) = (base + held, bytes.count - held)
+                let count: Int
+                do {
+                    count =
+                        try packed?.read(into: space, count: room)
+                        ?? Glibc.read(descriptor, space, room)
+                } catch { throw reader.damage("\(error)") }
                 guard count >= 0 else { throw StoreError.io(failure(path)) }
                 held += count
                 let used = try reader.takeLines(.init(rebasing: bytes[..<held]))

@@ -6,6 +6,8 @@ import GRDB
 final class SQLiteLoader: RowsSink {
     private let path: String
     private let withArbiter: Bool
+    /// True for a `SeparateStore`, which exists and is only marked.
+    private let keepsStore: Bool
     private var parts: [StorePart] = []
     /// Nil while a part is skipped.
     private var connection: SQLiteDumpConnection?
@@ -15,13 +17,14 @@ final class SQLiteLoader: RowsSink {
     private static let companions = ["", "-wal", "-shm", "-journal"]
     private static let unfinished = ".restoring"
 
-    init(_ path: String, withArbiter: Bool) {
+    init(_ path: String, withArbiter: Bool, keepsStore: Bool = false) {
         self.path = path
         self.withArbiter = withArbiter
+        self.keepsStore = keepsStore
     }
 
-    static func requireEmpty(_ path: String) throws {
-        for part in StorePart.allCases {
+    static func requireEmpty(_ path: String, of parts: [StorePart] = StorePart.allCases) throws {
+        for part in parts {
             for suffix in companions + [unfinished] {
                 let file = part.sqlitePath(ofStore: path) + suffix
                 guard FileManager.default.fileExists(atPath: file) else { continue }
@@ -32,12 +35,11 @@ final class SQLiteLoader: RowsSink {
     }
 
     func load(_ file: String, backup: Int64, nodes: [String]) throws {
-        try Self.requireEmpty(path)
+        try Self.requireEmpty(path, of: keepsStore ? [.arbiter] : StorePart.allCases)
         var named: [String] = []
         do {
             try RowsReader.read(file, into: self)
-            try RestoreMarks(connection: try SQLiteDumpConnection(temporary(.store)))
-                .write(backup: backup, nodes: nodes)
+            if !keepsStore { try mark(temporary(.store), backup: backup, nodes: nodes) }
             // The store comes last: restored nodes do not start without its marks.
             for part in parts.reversed() {
                 let target = part.sqlitePath(ofStore: path)
@@ -45,6 +47,7 @@ final class SQLiteLoader: RowsSink {
                 named.append(target)
             }
             try syncFolder()
+            if keepsStore { try mark(path, backup: backup, nodes: nodes) }
         } catch {
             (insert, connection) = (nil, nil)
             for name in parts.map(temporary) + named {
@@ -52,6 +55,14 @@ final class SQLiteLoader: RowsSink {
             }
             throw StoreError.of(error)
         }
+    }
+
+    private func mark(_ file: String, backup: Int64, nodes: [String]) throws {
+        let connection = try SQLiteDumpConnection(file)
+        try connection.execute("BEGIN IMMEDIATE")
+        if keepsStore { try RestoreMarks(connection: connection).forgetJournalPositions() }
+        try RestoreMarks(connection: connection).write(backup: backup, nodes: nodes)
+        try connection.execute("COMMIT")
     }
 
     private func temporary(_ part: StorePart) -> String {
@@ -69,7 +80,7 @@ final class SQLiteLoader: RowsSink {
 
     func begin(_ part: StorePart, version: Int) throws {
         try finish()
-        guard part == .store || withArbiter else { return }
+        guard part == .store ? !keepsStore : withArbiter else { return }
         parts.append(part)
         try SQLiteFile.openForWriting(
             path: temporary(part), options: SQLiteOptions(),

@@ -124,11 +124,16 @@ public final class StoreDump: @unchecked Sendable {
     }
 
     /// Hands over all rows as a `RowsFile`, in chunks.
-    public func write(_ emit: @escaping ([UInt8]) throws -> Void) throws {
+    ///
+    /// - Parameter withoutStore: true for only the arbiter, and what `SeparateStore` needs.
+    public func write(withoutStore: Bool, _ emit: @escaping ([UInt8]) throws -> Void) throws {
         var writer = RowsWriter(engine, emit: emit)
         for source in sources {
             writer.begin(source.part, version: source.version)
             for table in source.part.tables(engine, upTo: source.version) {
+                if withoutStore, source.part == .store, !SeparateStore.tables.contains(table) {
+                    continue
+                }
                 let columns = try columns(of: table, source.connection)
                 writer.begin(table: table, columns)
                 try source.connection.query("SELECT \(RowsFile.list(columns)) FROM `\(table)`") {
