@@ -9,6 +9,7 @@ public struct HomeRegion: Hashable, Sendable, CustomStringConvertible {
     public static let mostBytes = 24
     public static let rule = "1 to \(mostBytes) of A-Z a-z 0-9 . _ -"
 
+    @inlinable
     public init?(_ bytes: some Collection<UInt8>) {
         guard (1...Self.mostBytes).contains(bytes.count), bytes.allSatisfy(Self.isNameByte) else {
             return nil
@@ -17,6 +18,7 @@ public struct HomeRegion: Hashable, Sendable, CustomStringConvertible {
     }
 
     /// The region after the `@` of a pool's or a room's id; nil if there is no valid one.
+    @inlinable
     public init?(inID id: some Collection<UInt8>) {
         guard let at = id.firstIndex(of: UInt8(ascii: "@")) else { return nil }
         self.init(id[id.index(after: at)...])
@@ -39,15 +41,17 @@ public struct HomeRegion: Hashable, Sendable, CustomStringConvertible {
 /// The bits below them choose the event loop, so a group is spread over a node's loops. With fewer
 /// than 128 shards, some groups are the same. Stored data depends on all of this; it cannot change.
 public struct ShardGroup: Hashable, Sendable {
-    private static let mask: ShardID = 0x78
+    @inlinable static var mask: ShardID { 0x78 }
     /// Chosen so that common names of regions fall into different groups.
-    private static let seed: UInt32 = 94_681
+    @inlinable static var seed: UInt32 { 94_681 }
 
-    private let bits: ShardID
+    @usableFromInline let bits: ShardID
 
+    @inlinable
     public init(of shard: ShardID) { bits = shard & Self.mask }
 
     /// The last byte is added, not hashed, so `eu1` to `eu8` are all in different groups.
+    @inlinable
     public init(region name: some Sequence<UInt8>) {
         var (state, number) = (Self.seed, UInt32(0))
         for byte in name {
@@ -56,6 +60,9 @@ public struct ShardGroup: Hashable, Sendable {
         }
         bits = ShardID(number & 15) << 3
     }
+
+    @inlinable
+    public static func == (left: Self, right: Self) -> Bool { left.bits == right.bits }
 
     /// The shard of this group that takes the place of `shard`.
     public func shard(for shard: ShardID, of shards: Int) -> ShardID {
