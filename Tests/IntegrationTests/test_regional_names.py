@@ -74,12 +74,15 @@ def check_errors(node, make_app):
     assert sum(float(line.split()[-1]) for line in lines
                if line.startswith("downpour_token_unknown_regions_total")) == 1
     eventually(lambda: "wallet_region is not a region" in node.log(), what="the warning")
+    second = make_app(node, token=token("stranger"))
+    second.run(second.client.connect())
+    assert second.events.wait("disconnected").code == 3504
 
 
 def test_a_running_cluster_adopts_homes_and_a_show_outlives_the_other_region(
         directory, make_node, make_app):
     cluster = Cluster(directory, make_node, shards=32, arbiter="store", regions={"n2": "east"},
-                      env=rooms.UNLIMITED).start()
+                      env={**rooms.UNLIMITED, "DOWNPOUR_ROOM_CONNECTIONS_PER_USER": "1"}).start()
     far, *near = cluster.nodes.values()
     wallets = [f"user@east:{user}" for user in USERS]
     fund(far, 1000, *wallets, "merchant@east:shop")
