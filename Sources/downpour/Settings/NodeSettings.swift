@@ -169,11 +169,7 @@ struct NodeSettings {
                     + "\(plan.shards) shards; remove --shards")
         }
         options.shards = plan.shards
-        if plan.usesEtcd {
-            try take("etcd-urls") { text in
-                do { options.etcd = try EtcdAddress(text) } catch { throw Complaint("\(error)") }
-            }
-        }
+        if plan.usesEtcd { try takeEtcd(&options) }
         // Where the file says that others reach it; flags say where it binds.
         let own = plan.nodes[plan.own]
         func bind(_ setting: String, _ address: inout ClientListeners.Address, _ port: Int) {
@@ -186,6 +182,12 @@ struct NodeSettings {
         bind("bus", &options.bus, own.bus)
         bind("admin", &options.admin, own.admin)
         try take("advertise") { options.cluster?.nodes[plan.own].host = $0 }
+    }
+
+    private func takeEtcd(_ options: inout NodeOptions) throws {
+        try take("etcd-urls") { text in
+            do { options.etcd = try EtcdAddress(text) } catch { throw Complaint("\(error)") }
+        }
     }
 
     private func takeSecretSources(_ options: inout NodeOptions) throws {
@@ -204,6 +206,7 @@ struct NodeSettings {
                     try settings.takeSecrets(&changed)
                     try settings.takeTokens(&changed)
                     try settings.takeTelemetry(&changed)
+                    if setting.name == "etcd-urls" { try settings.takeEtcd(&changed) }
                     return changed
                 })
         }

@@ -26,19 +26,18 @@ extension PoolMachine {
     }
 
     private func noteCoreLimits(in use: inout LimitUse) {
-        let open = heldPools - (small.isOn ? pools.closedCount + small.packed.closedCount : 0)
-        use.note("open_pools", open, of: configuration.livePools)
-        use.note("user_rains", open, of: configuration.livePools / 2)
-        use.note("held_pools", heldPools, of: Limits.heldPools)
+        let usage = usage
+        use.note("open_pools", usage.live, of: usage.liveLimit)
+        use.note("user_rains", usage.live, of: usage.liveLimit / 2)
+        use.note("held_pools", usage.held, of: usage.heldLimit)
         use.note("pool_waiters", queues.waiterCount, of: Limits.waitersPerCore)
-        var (skus, orders, refunds, extended) = (0, 0, 0, 0)
+        var (orders, refunds, extended) = (0, 0, 0)
         for local in 0..<books.count {
-            skus = max(skus, books[local].sliceCount)
             orders = max(orders, books[local].orders.count - books[local].archivedCount)
             refunds = max(refunds, books[local].refusedCount + books[local].refundCount)
             extended = max(extended, books[local].extensions.count)
         }
-        use.note("shard_skus", skus, of: Limits.pools)
+        use.note("shard_skus", usage.saleSlices, of: usage.saleSliceLimit)
         use.note("shard_orders", orders, of: Limits.ordersPerShard)
         use.note("shard_refunds", refunds, of: Limits.paymentsPerShard - Limits.ordersPerShard)
         use.note("shard_extensions", extended, of: Limits.extendedOrdersPerShard)
