@@ -53,7 +53,9 @@ select_domain() {
             ;;
         journal)
             domain_units=(EdgeJournalTests EdgeRecoveryTests)
-            domain_files=(durability disk_stands_still short_logs data_directory journal_retention)
+            domain_files=(
+                durability disk_stands_still short_logs data_directory journal_retention checkpoints
+            )
             ;;
         base)
             domain_units=(EdgeMemoryTests EdgeWireTests QuantitiesTests JSONTests ChildNodesTests)

@@ -92,6 +92,8 @@ struct JournalBooks: RepairStore {
         entries.last { $0.header.shard == shard }?.header.sequence ?? 0
     }
 
+    func start(of shard: ShardID) -> UInt64 { 0 }
+
     func read(_ shard: ShardID, after sequence: UInt64, limit: Int) -> [StoredEntry] {
         Array(
             entries.filter { $0.header.shard == shard && $0.header.sequence > sequence }

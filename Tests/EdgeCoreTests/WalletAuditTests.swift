@@ -219,6 +219,41 @@ struct WalletAuditTests {
         #expect(seen.awaited > 0 && seen.early > 0)
     }
 
+    @Test("an audit that continues from a saved summary comes to the same verdict")
+    func summaries() throws {
+        let journal = try trade().journal
+        let logs = (0..<4).map { shard in journal.filter { Int($0.header.shard) == shard } }
+        var heldBack = 0
+        for round in 0..<12 {
+            // The logs lack their ends, so that the verdicts have discrepancies.
+            let stored = zip(logs, [1, 5, 0, 3]).map { $0.dropLast(round * $1) }
+            let later = [13, 3, 7, 0].map { round * $0 }
+            var summary = TransitSummary(shards: 4)
+            for (header, entry) in zip(stored, later).flatMap({ $0.dropLast($1) }) {
+                _ = summary.audit.enter(header, entry)
+                summary.positions[header.shard] = header.sequence
+            }
+            if round == 0 { #expect(summary.cutLimits == summary.positions) }
+            if summary.cutLimits != summary.positions { heldBack += 1 }
+            #expect(TransitSummary(Array(summary.bytes.dropLast())) == nil)
+            for part in round % 2 == 0 ? [TransitAudit.Part.all] : TransitAudit.Part.all.halves {
+                var resumed = try #require(TransitSummary(summary.bytes, part: part))
+                var full = TransitAudit(shards: 4, part: part)
+                for (header, entry) in stored.joined() {
+                    _ = full.enter(header, entry)
+                    if header.sequence <= resumed.positions[header.shard] ?? 0 { continue }
+                    _ = resumed.audit.enter(header, entry)
+                }
+                let verdicts = [full, resumed.audit].map {
+                    $0.verdict { _ in ShardEvidence(.complete, untilMs: 0) }
+                }
+                #expect(verdicts[0].discrepancies == verdicts[1].discrepancies, "round \(round)")
+                #expect(verdicts[0].unarrivedFen == verdicts[1].unarrivedFen, "round \(round)")
+            }
+        }
+        #expect(heldBack > 0)
+    }
+
     /// Each wallet's postings less its balance and holds, by the rows that a store would have.
     private static func unarrived(in cut: [(header: EntryHeader, entry: Entry)]) -> [String: Fen] {
         var sums: [String: Fen] = [:]

@@ -11,7 +11,16 @@ struct LogRestoreTests {
         var sequences: [UInt64] = [1, 2, 3, 4, 5]
         var ends: WatermarkTable { watermarks(Array(sequences.suffix(1))) }
 
+        var cut: UInt64 = 0
+        var hasPieces = true
+        var isComplete = true
+
+        func checkpoint(of shard: ShardID) -> EntryHeader? { cut > 0 ? entry(shard, cut) : nil }
+        func snapshot(at header: EntryHeader) -> [UInt8]? { hasPieces ? [7] : nil }
+        func mustBeComplete(_ shard: ShardID) -> Bool { isComplete }
+
         func read(_ shard: ShardID, after sequence: UInt64, limit: Int) -> [StoredEntry] {
+            guard sequence >= cut else { return [] }
             let claim = Claim(
                 pool: PoolKey(rawValue: 1), slice: 0, user: 1, packet: 0, amountFen: 1,
                 requestHash: 0)
@@ -31,6 +40,37 @@ struct LogRestoreTests {
         #expect(try next(&restore, after: entry(0, 2)) == [3, 4])
         #expect(try next(&restore, after: entry(0, 4)) == [5])
         #expect(try next(&restore, after: entry(0, 5)) == nil)
+    }
+
+    @Test("only a log that ends before the checkpoint is replaced by it")
+    func checkpoint() throws {
+        let store = Store(cut: 3)
+        #expect(try store.hasBeginning(of: 0))
+        #expect(try store.checkpoint(after: entry(0, 2))?.content == [7])
+        #expect(try store.checkpoint(after: entry(0, 3)) == nil)
+        var restore = LogRestore(from: store)
+        #expect(try next(&restore, after: entry(0, 3)) == [4, 5])
+        #expect(try store.contradicts(EntryHeader(shard: 0, epoch: 1, sequence: 3, timeMs: 301)))
+        #expect(try store.contradicts(EntryHeader(shard: 0, epoch: 2, sequence: 2, timeMs: 200)))
+    }
+
+    @Test("missing rows stop a rebuild, unless an earlier release may have left the hole")
+    func missingRows() throws {
+        var store = Store(cut: 3, hasPieces: false)
+        #expect(try store.checkpoint(after: entry(0, 1)) == nil)
+        var restore = LogRestore(from: store)
+        #expect(throws: MissingRows(shard: 0, after: 1)) { try next(&restore, after: entry(0, 1)) }
+        store.isComplete = false
+        restore = LogRestore(from: store)
+        #expect(try next(&restore, after: entry(0, 1)) == nil)
+    }
+
+    @Test("a snapshot is confirmed only once the store has the same entry")
+    func confirmation() throws {
+        #expect(try Store().confirms(entry(0, 6)) == nil)
+        #expect(try Store().confirms(entry(0, 4)) == true)
+        let other = EntryHeader(shard: 0, epoch: 1, sequence: 4, timeMs: 401)
+        #expect(try Store().confirms(other) == false)
     }
 
     @Test("restoring ends at a batch that the core did not take in full")

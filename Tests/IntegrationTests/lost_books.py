@@ -23,15 +23,16 @@ class LostBooks:
     """Each user has paid a merchant while the store lagged. Then n1 and n2 have lost their disks,
     and were started with --accept-loss."""
 
-    def __init__(self, directory, make_node):
+    def __init__(self, directory, make_node, env=None):
         self.cluster = Cluster(directory, make_node, cores=1, replicas=2, shards=16,
-                               env={"DOWNPOUR_SEGMENT_BYTES": "1048576"}).start()
+                               env={"DOWNPOUR_SEGMENT_BYTES": "1048576", **(env or {})}).start()
         self.store = directory / "shared.sqlite"
         *lost, self.node = (self.cluster.nodes[name] for name in NAMES)
         self.await_protocol()
         wallets.fund(self.node, PRICE, *USERS)
         funded = "SELECT count(*) FROM v1_wallets WHERE balance > 0"
         wait_for(lambda: store_rows(self.node, funded), [(len(USERS),)], "the stored balances")
+        self.before_payments()
         with self.lagging_store():
             wallets.retried(self.node, PAYMENTS)
             wallets.await_balances(self.node, PAID)
@@ -47,6 +48,9 @@ class LostBooks:
         self.await_protocol()
         self.cluster.wait_settled()
         eventually(self.has_settled, 3 * PATIENCE_SECONDS, "debits that wait")
+
+    def before_payments(self):
+        """A subclass may wait here for the state that it needs."""
 
     def await_protocol(self):
         eventually(lambda: all(self.cluster.seen_by(name)["protocol"] >= 17 for name in NAMES),

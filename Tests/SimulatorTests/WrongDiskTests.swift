@@ -34,13 +34,16 @@ struct WrongDiskTests {
         #expect(failure?.oracle == "short logs")
     }
 
-    @Test("a single node that has lost its disk waits, and is rebuilt once the loss is accepted")
-    func singleNode() {
+    @Test(
+        "a single node that has lost its disk waits, and is rebuilt once the loss is accepted",
+        arguments: [false, true])
+    func singleNode(cutsStoreLog: Bool) {
         var scenario = Scenario()
         scenario.mostCores = 1
         scenario.shards = 8
         scenario.users = 10
         scenario.poolsPerNode = 1
+        scenario.hasCheckpoints = cutsStoreLog
         scenario.maintenanceNs = 500_000_000
         scenario.crowdEndNs = 10_000_000_000
         scenario.faultsEndNs = 10_000_000_000
@@ -50,6 +53,7 @@ struct WrongDiskTests {
         let world = World(scenario, seed: 1, plan: FaultPlan([fault]))
         world.run()
         #expect(world.failure == nil)
+        #expect(world.probes.contains(.storeLogCut) == cutsStoreLog)
         #expect(world.probes.isSuperset(of: [.shardWaited, .lossAccepted, .logRestored]))
     }
 }

@@ -106,6 +106,7 @@ public enum FaultScenarioFile {
         scenario.nodes = try map.required("nodes").count(in: 1...64)
         if let cluster = map.optional("cluster") { scenario.isCluster = try cluster.bool() }
         if let redis = map.optional("redis") { scenario.hasRedis = try redis.bool() }
+        if let value = map.optional("checkpoints") { scenario.hasCheckpoints = try value.bool() }
         if let regions = map.optional("regions") {
             scenario.regions = try regions.count(in: 1...4)
             guard scenario.isCluster else {

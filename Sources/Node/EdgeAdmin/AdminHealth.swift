@@ -5,6 +5,7 @@ import EdgeStores
 import EdgeTypes
 import Foundation
 import Hummingbird
+import Synchronization
 
 /// Health, readiness and metrics: open to whoever reaches the listener. Status: for operators.
 enum AdminHealth {
@@ -232,6 +233,10 @@ enum MetricsText {
         addStore(runner, &text)
         addBreakers(await runner.breakers(), &text)
         addLosses(runner.losses, &text)
+        text.add(
+            "downpour_store_log_held", "gauge",
+            "1 while checkpoints fail, or the store's log cannot be cut behind them.", "",
+            runner.isStoreLogHeld.load(ordering: .relaxed) ? 1 : 0)
         addClock(try await runner.clockReport(), &text)
         if let reads = runner.history?.counters { addReads(reads, &text) }
         if let asked = runner.archive?.counters { addArchive(asked, &text) }

@@ -22,6 +22,24 @@ extension EdgeNode {
         log.local(shard).map { log.shards[$0].isFenced } ?? false
     }
 
+    /// True if a replica neither serves the shard nor has learned anything of it from another node.
+    public func takesCheckpoint(_ shard: ShardID) -> Bool {
+        guard let local = log.local(shard), !log.shards[local].isServing else { return false }
+        return replicas?.shards[local].wasSentNothing ?? false
+    }
+
+    /// Replaces a replica's short log with the store's checkpoint, which must be on its disk already.
+    public mutating func restore(checkpoint image: ShardImage) throws {
+        let shard = image.header.shard
+        guard takesCheckpoint(shard), let local = log.local(shard) else { return }
+        let before = log.shards[local]
+        drop(shard)
+        log.shards[local].isFenced = before.isFenced
+        log.shards[local].hasLostEntries = before.hasLostEntries
+        try adopt(image)
+        domains.expectLoss(local, log)
+    }
+
     /// Appends the store's entries to the log of a shard that is not served. Stops at the first
     /// entry that does not follow; the caller sees that in `sequence(of:)`.
     mutating func restore(

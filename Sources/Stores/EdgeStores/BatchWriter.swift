@@ -1,3 +1,4 @@
+import EdgeJournal
 import EdgeLedger
 import EdgeReconciler
 import Foundation
@@ -8,6 +9,8 @@ final class BatchWriter {
     let engine: any SQLEngine
     private let extraEvents: ExtraEvents
     private var writer: LedgerWriter
+    private let compressor = BlockCompressor()
+    var packsLog = false
 
     init(_ engine: any SQLEngine, _ extraEvents: ExtraEvents) {
         self.engine = engine
@@ -20,7 +23,7 @@ final class BatchWriter {
         _ batch: EntryBatch, cursors: [(lane: String, cursor: SourceCursor)]
     ) throws(StoreError) -> StoreChanges {
         try write { writer in
-            let changes = try writer.apply(batch)
+            let changes = try writer.apply(batch, compressor: packsLog ? compressor : nil)
             try writer.keep(cursors)
             return changes
         }

@@ -81,9 +81,10 @@ struct LossSurvey {
                 lines.append("  --accept-loss first restores the entries that the store has")
             } else {
                 lines.append(
-                    "  WARNING: an earlier release wrote the store's entries of shards "
+                    "  WARNING: rows are missing from the store's log of shards "
                         + node.unrestorable.map { "\($0)" }.joined(separator: " ")
-                        + ", and --accept-loss cannot restore them: the node would forget them")
+                        + ", and --accept-loss cannot restore them: they were deleted, or an "
+                        + "earlier release never wrote them")
             }
             lines.append(
                 "  bring back the data directory of \(node.name) and restart it; if that is gone for "

@@ -121,6 +121,12 @@ struct NodeSettings {
             options.newestProtocol = UInt16(try Self.integer($0, known))
         }
         try take("retention") { options.retentionMs = try Self.durationMs($0) }
+        try take("checkpoint-interval") {
+            options.checkpointIntervalMs = try Self.durationMs($0)
+            guard (100...365 * 86_400_000).contains(options.checkpointIntervalMs) else {
+                throw Complaint("expected 100ms to 365d")
+            }
+        }
         try take("archive-after") {
             options.archiveAfterMs = $0 == "off" ? .max : try Self.durationMs($0)
         }

@@ -289,6 +289,10 @@ enum JournalSection: SettingSection {
             "retention", "duration", default: "`7d`",
             "How long journal files are kept at least."),
         .value(
+            "checkpoint-interval", "duration", default: "`1h`",
+            "The least time between a shard's [checkpoints](Store.md#the-copy-of-the-log), 100ms to 365d."
+        ),
+        .value(
             "archive-after", "duration", default: "`10m`",
             "When a closed rain's claims [leave memory](Store.md#archiving), or `off`."),
         .value(

@@ -15,6 +15,8 @@ struct LossShell {
     var restores: [(shard: ShardID, progress: LogRestore?)] = []
     /// Without replicas: the shards whose quarantine is on its way to the disk.
     var quarantining: [ShardID] = []
+    /// Checkpoints that wait for the store to reach their last entry.
+    var drafts: [(checkpoint: Checkpoint, incarnation: UInt32)] = []
     /// Since when some shard has been waiting for a disk or an operator.
     var waitingSinceNs: UInt64?
 }
@@ -164,6 +166,7 @@ extension SimulatedNode {
         losses?.restores = []
         for (shard, begun) in restores {
             guard core(of: shard).batch.replicas.isEmpty || replicas == nil,
+                begun != nil || (try? takeCheckpoint(of: shard)) != nil,
                 var progress = begun ?? (try? LogRestore(from: store.openHistory()))
             else {
                 losses?.restores.append((shard, begun))

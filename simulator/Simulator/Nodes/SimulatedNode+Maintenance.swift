@@ -87,6 +87,7 @@ extension SimulatedNode {
         }
         switch maintenance.stage {
         case .idle:
+            try publishCheckpoints()
             maintenance.core = -1
             maintenance.shards = []
             maintenance.stage = .choosing
@@ -141,6 +142,7 @@ extension SimulatedNode {
         snapshotted[copy.shard] = standing.sequence
         if shell.committed < copy.position { world.isInFlight(self) }
         world.probe(.snapshotted)
+        draftCheckpoint(copy)
         if shell.node.sequence(of: copy.shard) > standing.sequence {
             world.probe(.snapshottedWhileServing)
         }

@@ -46,7 +46,7 @@ public final class StoreModel: LedgerStore {
     /// What followers read; nil: nobody follows this store.
     var rows: RowsModel?
     /// All its entries.
-    private(set) var log = StoredLogModel()
+    var log = StoredLogModel()
     private var books = BatchBooks()
     /// Watches what is committed, whoever is told of it.
     var committed: (StoreChanges) -> Void = { _ in }

@@ -82,6 +82,8 @@ public enum Probe: String, Sendable, CaseIterable {
     case lossAccepted
     case logDropped
     case logRestored
+    case storeLogCut
+    case checkpointRestored
     case formerCopyWon
     case entriesLost
     case lostBeyondQuarantine
@@ -104,7 +106,7 @@ public enum Probe: String, Sendable, CaseIterable {
 
     private static let ofWrongDisks: [Probe] = [
         .shardWaited, .shardFenced, .diskReturned, .lossReported, .lossAccepted, .logDropped,
-        .logRestored, .formerCopyWon, .entriesLost, .lostBeyondQuarantine,
+        .logRestored, .checkpointRestored, .formerCopyWon, .entriesLost, .lostBeyondQuarantine,
     ]
 
     private static let betweenNodes: [Probe] = [
@@ -142,6 +144,9 @@ public enum Probe: String, Sendable, CaseIterable {
             if probe == .archiveAheadOfStore, !scenario.allows(.storeRestored) { return false }
             if !scenario.hasRedis, ofRedis.contains(probe) { return false }
             if ofWrongDisks.contains(probe), !scenario.allows(.wrongDiskOfLastMember) {
+                return false
+            }
+            if probe == .storeLogCut || probe == .checkpointRestored, !scenario.hasCheckpoints {
                 return false
             }
             if probe == .journalCut { return scenario.allows(.journalCut) }

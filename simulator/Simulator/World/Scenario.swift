@@ -65,6 +65,8 @@ public struct Scenario: Sendable, Hashable, Codable {
     public var segmentBytes = 0
     /// Whether each store has a Redis behind it, with consumers of its events.
     public var hasRedis = false
+    /// Primaries write checkpoints, and the store deletes its log behind them.
+    public var hasCheckpoints = false
     /// Most transactions that a store takes one batch in.
     public var storeWriters = 1
     /// How far clients are from nodes; nil: all of it is drawn.

@@ -108,6 +108,21 @@ tests:
           - exp_labels: {severity: warning, job: downpour, instance: n2}
             exp_annotations: {summary: "Requests to n2 run out of time."}
 
+  - name: DownpourStoreLogGrows
+    interval: 1m
+    input_series:
+      - series: 'downpour_store_log_held{job="downpour",instance="n1"}'
+        values: 0x70
+      - series: 'downpour_store_log_held{job="downpour",instance="n2"}'
+        values: 1x70
+    alert_rule_test:
+      - {alertname: DownpourStoreLogGrows, eval_time: 59m, exp_alerts: []}
+      - alertname: DownpourStoreLogGrows
+        eval_time: 62m
+        exp_alerts:
+          - exp_labels: {severity: warning, job: downpour, instance: n2}
+            exp_annotations: {summary: "n2 cannot cut the store's log."}
+
   - name: DownpourShardsWaiting
     interval: 30s
     input_series:

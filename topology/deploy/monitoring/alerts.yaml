@@ -51,6 +51,13 @@ groups:
         annotations:
           summary: "Requests to {{ $labels.instance }} run out of time."
 
+      - alert: DownpourStoreLogGrows
+        expr: downpour_store_log_held > 0
+        for: 1h
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} cannot cut the store's log."
+
       - alert: DownpourShardsWaiting
         expr: downpour_shards_waiting > 0
         for: 2m

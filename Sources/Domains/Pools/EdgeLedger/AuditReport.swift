@@ -70,11 +70,14 @@ public enum FindingKind: UInt8, Sendable, CaseIterable {
     case moneyMissing
     case moneyDoubled
     case walletsUnchecked
+    /// The store's copy of a log or its checkpoint lacks rows.
+    case logMissing
 
     /// The kind in words.
     public var title: String {
         switch self {
         case .claimMissing: "claims missing in the store"
+        case .logMissing: "shards that cannot be rebuilt, because rows of their log are missing"
         case .claimExtra: "claims in the store that the journal does not know"
         case .claimDiffers: "claims that differ"
         case .claimDoubled: "claims that stand twice in the store"

@@ -1,3 +1,4 @@
+import EdgeMachine
 import EdgeTypes
 
 /// Matches the credits that one shard has sent with those that another has received.
@@ -12,6 +13,8 @@ struct CreditChannel {
     struct Batch {
         var number: UInt64 = 0
         var timeMs: UnixMs
+        /// Of its first entry, in the log that it comes from.
+        var sequence: UInt64 = 0
         /// No amount is 0.
         var fen: [WalletName: Fen] = [:]
         /// Of a batch that was sent: the receiver has skipped its number, or used it for another.
@@ -61,8 +64,8 @@ struct CreditChannel {
     // MARK: The sender's log
 
     /// - Parameter wallet: nil for a wallet that is left to another pass.
-    mutating func gather(_ fen: Fen, for wallet: WalletName?, timeMs: UnixMs) {
-        if gathered == nil { gathered = Batch(timeMs: timeMs) }
+    mutating func gather(_ fen: Fen, for wallet: WalletName?, timeMs: UnixMs, sequence: UInt64) {
+        if gathered == nil { gathered = Batch(timeMs: timeMs, sequence: sequence) }
         if let wallet { gathered?.fen.add(fen, to: wallet) }
     }
 
@@ -200,7 +203,67 @@ struct CreditChannel {
     }
 }
 
+/// The channel as part of a `TransitSummary`.
+extension CreditChannel {
+    /// In each of the two logs, the first entry with credits that a loss could still double.
+    var firstUnsettled: (sent: UInt64?, arrived: UInt64?) {
+        let open = sent.filter { $0.number > acknowledged } + (gathered.map { [$0] } ?? [])
+        return (open.map(\.sequence).min(), arrived.first { !$0.fen.isEmpty }?.sequence)
+    }
+
+    /// Keeps only each wallet's sum of the credits that wait for the other shard's log.
+    mutating func stopMatching() {
+        for (wallet, fen) in sent.flatMap(\.fen) { wrong.add(fen, to: wallet) }
+        for (wallet, fen) in arrived.flatMap(\.fen) { wrong.add(0 &- fen, to: wallet) }
+        (sent, arrived, waiting) = ([], [], (0, 0))
+    }
+
+    func write(to fields: inout FieldWriter) {
+        for batches in [gathered.map { [$0] } ?? [], Array(sent), Array(arrived)] {
+            fields.put(items: batches) { $1.write(to: &$0) }
+        }
+        fields.put(amounts: wrong)
+        for number in [lastNumber, skipped, acknowledged, received] { fields.put(bits: number) }
+        fields.put(acknowledgedMs)
+    }
+
+    init(reading reader: inout FieldReader, part: TransitAudit.Part) {
+        func batches() -> [(batch: Batch, isForeign: Bool)] {
+            reader.items {
+                var batch = Batch(reading: &$0)
+                let hadCredits = !batch.fen.isEmpty
+                batch.fen = batch.fen.filter { part.contains($0.key) }
+                return (batch, hadCredits && batch.fen.isEmpty)
+            }
+        }
+        gathered = batches().first?.batch
+        sent = batches().filter { !$0.isForeign }.map(\.batch)[...]
+        arrived = batches().filter { !$0.isForeign }.map(\.batch)[...]
+        wrong = reader.amounts(of: part)
+        (lastNumber, skipped) = (reader.bits(), reader.bits())
+        (acknowledged, received) = (reader.bits(), reader.bits())
+        acknowledgedMs = reader.integer()
+        waiting = (sent.reduce(0) { $0 + $1.fen.count }, arrived.reduce(0) { $0 + $1.fen.count })
+        match()
+    }
+}
+
 extension CreditChannel.Batch {
+    fileprivate func write(to fields: inout FieldWriter) {
+        fields.put(bits: number)
+        fields.put(timeMs)
+        fields.put(bits: sequence)
+        fields.put(amounts: fen)
+        fields.put(flag: isDisplaced)
+        fields.put(flag: isPart)
+    }
+
+    fileprivate init(reading reader: inout FieldReader) {
+        self.init(
+            number: reader.bits(), timeMs: reader.integer(), sequence: reader.bits(),
+            fen: reader.amounts(of: .all), isDisplaced: reader.flag(), isPart: reader.flag())
+    }
+
     /// True if `arrival` can be this batch, or its next part.
     fileprivate func holds(_ arrival: Self) -> Bool {
         guard number <= arrival.number else { return false }

@@ -41,6 +41,7 @@ public struct TransitAudit {
     private var resumedMs: [ShardID: UnixMs] = [:]
     private var unrepaired: Set<ShardID> = []
     private var corrected: [WalletName: Fen] = [:]
+    private var hasMoney = false
     /// The amounts in memory.
     public private(set) var count = 0
 
@@ -71,11 +72,12 @@ public struct TransitAudit {
             if credits == nil { return false }
         }
         if let origin = record.origin {
-            var arrival = batch(credits?.arrived ?? [], timeMs)
+            var arrival = batch(credits?.arrived ?? [], header)
             (arrival.number, arrival.isPart) = (origin.number, credits?.isFull ?? false)
             update(origin.shard, shard) { $0.receive(arrival) }
         }
         guard let credits else { return true }
+        if !credits.changed.isEmpty { hasMoney = true }
         send(credits, header)
         noteRepair(credits, header)
         return true
@@ -112,10 +114,12 @@ public struct TransitAudit {
         for (wallet, fen) in credits.gathered {
             let (receiver, own) = (wallet.shard(of: shards), part.contains(wallet) ? wallet : nil)
             gathering[header.shard, default: []].insert(receiver)
-            update(header.shard, receiver) { $0.gather(fen, for: own, timeMs: header.timeMs) }
+            update(header.shard, receiver) {
+                $0.gather(fen, for: own, timeMs: header.timeMs, sequence: header.sequence)
+            }
         }
         if let (escrow, fen) = credits.funding {
-            let funding = batch([(escrow, fen)], header.timeMs)
+            let funding = batch([(escrow, fen)], header)
             update(header.shard, escrow.shard(of: shards)) { $0.send(funding) }
         }
         guard credits.flushes else { return }
@@ -125,9 +129,9 @@ public struct TransitAudit {
     }
 
     private func batch(
-        _ credits: [(wallet: WalletName, fen: Fen)], _ timeMs: UnixMs
+        _ credits: [(wallet: WalletName, fen: Fen)], _ header: EntryHeader
     ) -> CreditChannel.Batch {
-        var batch = CreditChannel.Batch(timeMs: timeMs)
+        var batch = CreditChannel.Batch(timeMs: header.timeMs, sequence: header.sequence)
         for (wallet, fen) in credits where part.contains(wallet) { batch.fen.add(fen, to: wallet) }
         return batch
     }
@@ -185,6 +189,69 @@ public struct TransitAudit {
                 < ($1.sender, $1.receiver, $1.wallet.description, $1.kind.rawValue)
         }
         return verdict
+    }
+}
+
+/// The audit as part of a `TransitSummary`.
+extension TransitAudit {
+    var awaitsRepair: Bool { hasMoney && !unrepaired.isEmpty }
+
+    /// `CreditChannel.firstUnsettled` of all channels.
+    var firstUnsettled: [(shard: ShardID, sequence: UInt64)] {
+        var found: [(shard: ShardID, sequence: UInt64)] = []
+        for (pair, channel) in channels {
+            let first = channel.firstUnsettled
+            if let sequence = first.sent { found.append((pair.sender, sequence)) }
+            if let sequence = first.arrived { found.append((pair.receiver, sequence)) }
+        }
+        return found
+    }
+
+    /// For a store that will never have these shards. The verdict uses only the sums of their credits,
+    /// and no repair can run on such a store.
+    public mutating func stopAwaiting(_ absent: Set<ShardID>) {
+        guard !absent.isEmpty else { return }
+        unrepaired = []
+        for pair in Array(channels.keys)
+        where absent.contains(pair.sender) || absent.contains(pair.receiver) {
+            update(pair.sender, pair.receiver) { if $0.hasExchanged { $0.stopMatching() } }
+        }
+    }
+
+    func write(to fields: inout FieldWriter) {
+        precondition(part == .all)
+        fields.put(Int64(shards))
+        fields.put(flag: hasMoney)
+        fields.put(items: channels) { fields, item in
+            fields.put(Int64(item.key.sender))
+            fields.put(Int64(item.key.receiver))
+            fields.put(flag: gathering[item.key.sender]?.contains(item.key.receiver) ?? false)
+            item.value.write(to: &fields)
+        }
+        fields.put(items: resumedMs) {
+            $0.put(Int64($1.key))
+            $0.put($1.value)
+        }
+        fields.put(items: unrepaired) { $0.put(Int64($1)) }
+        fields.put(amounts: corrected)
+    }
+
+    init(reading reader: inout FieldReader, part: Part) {
+        self.init(shards: Int(reader.integer(in: 1...Int64(Limits.shards))), part: part)
+        hasMoney = reader.flag()
+        let stored = reader.items {
+            ($0.shardID(), $0.shardID(), $0.flag(), CreditChannel(reading: &$0, part: part))
+        }
+        for (sender, receiver, isGathering, channel) in stored {
+            if isGathering { gathering[sender, default: []].insert(receiver) }
+            update(sender, receiver) { $0 = channel }
+        }
+        for (shard, timeMs) in reader.items({ ($0.shardID(), $0.integer()) }) {
+            resumedMs[shard] = timeMs
+        }
+        unrepaired = Set(reader.items { $0.shardID() })
+        corrected = reader.amounts(of: part)
+        count += corrected.count
     }
 }
 

@@ -93,6 +93,8 @@ struct RepairEvidence {
                 // before any shard was cut is not late, whatever its number.
                 let mayBeLate = header.sequence > cut.before[shard].sequence
                 if mayBeLate, cut.isLate(origin, on: header.shard) { return }
+                // A log is cut only behind debits whose credits were sent without a loss.
+                if max(1, sent.firstSequence) <= store.start(of: origin.shard) { return }
                 let isSuspect = period.contains(sent.sentMs)
                 if isSuspect {
                     let sender = Int(origin.shard)

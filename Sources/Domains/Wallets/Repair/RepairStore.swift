@@ -18,6 +18,8 @@ public struct StoredWallet: Sendable {
 
 /// The store as a repair reads it. All calls see it as of the same moment.
 public protocol RepairStore {
+    /// The sequence up to which a shard's log is deleted. See `TransitSummary.cutLimits`.
+    func start(of shard: ShardID) -> UInt64
     /// The sequence of a shard's last entry.
     func end(of shard: ShardID) -> UInt64
     /// The entries that follow `sequence`, about `limit` of them. Empty at the end, and at a hole.
@@ -39,6 +41,9 @@ extension RepairStore {
     func scan(
         _ shard: ShardID, after sequence: UInt64, _ body: (DomainRecord, EntryHeader) -> Void
     ) throws {
+        guard sequence >= start(of: shard) else {
+            throw RepairError("the store's log of shard \(shard) has just been cut; try again")
+        }
         var last = sequence
         while last < end(of: shard) {
             let entries = try read(shard, after: last, limit: 4_096)
@@ -58,7 +63,7 @@ extension RepairStore {
     /// A sequence that all entries since a time follow. A hole counts as old: only releases without
     /// wallets have left any. O(log entries) reads.
     func sequence(of shard: ShardID, beforeMs timeMs: UnixMs) throws -> UInt64 {
-        var (low, high) = (UInt64(0), end(of: shard))
+        var (low, high) = (start(of: shard), end(of: shard))
         while low < high {
             let middle = low + (high - low) / 2
             let next = try read(shard, after: middle, limit: 1).first?.header

@@ -56,8 +56,8 @@ package struct CheckedRecovery {
         }
         if let marks { losses.update { $0.compareAtStart(marks) } }
         let dropped = setup.acceptsLoss ? try run.unusableLogs(recovery, marks) : []
-        if !dropped.isEmpty {
-            try run.drop(dropped, recovery, marks)
+        if !dropped.isEmpty { try run.drop(dropped, recovery, marks) }
+        if try run.takeCheckpoints(recovery, marks, dropped: dropped) || !dropped.isEmpty {
             let first = report
             (recovery, report) = try run.recover()
             report.truncatedFiles = first.truncatedFiles
@@ -144,6 +144,40 @@ package struct CheckedRecovery {
                 unusable.formUnion(setup.ownShards)
             }
             return unusable.sorted()
+        }
+
+        /// Without replicas a journal has no gaps, so a log whose loss is accepted is replaced by the
+        /// store's checkpoint before the journal continues.
+        ///
+        /// - Returns: true if any log was replaced.
+        func takeCheckpoints(
+            _ recovery: NodeRecovery, _ marks: WatermarkTable?, dropped: [ShardID]
+        ) throws -> Bool {
+            guard let marks else { return false }
+            let pending = losses.update { Set($0.pending.map(\.shard)) }
+            let ends = setup.ownShards.filter { setup.acceptsLoss || pending.contains($0) }.map {
+                dropped.contains($0)
+                    ? EntryHeader(shard: $0, epoch: 0, sequence: 0, timeMs: 0)
+                    : recovery.end(of: $0)
+            }
+            let short = ends.filter { $0.sequence < marks[$0.shard].sequence }
+            guard !short.isEmpty else { return false }
+            let stored = try host.openStoredHistory()
+            var hasReplaced = false
+            for end in short {
+                guard let checkpoint = try stored.checkpoint(after: end) else { continue }
+                // The report comes first: with the checkpoint, the log may look complete.
+                let mark = marks[end.shard]
+                let loss = ShortShard(
+                    shard: end.shard, reason: .storeAhead, entries: end.sequence,
+                    stored: mark.sequence, sinceMs: mark.timeMs, isAccepted: true)
+                if !pending.contains(end.shard) { losses.update { $0.report(loss) } }
+                try losses.save()
+                if end.sequence > 0 { try directory.drop([end.shard]) }
+                try checkpoint.save(to: directory)
+                hasReplaced = true
+            }
+            return hasReplaced
         }
 
         func drop(_ shards: [ShardID], _ recovery: NodeRecovery, _ marks: WatermarkTable?) throws {

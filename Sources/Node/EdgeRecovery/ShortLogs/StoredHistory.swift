@@ -1,3 +1,4 @@
+import EdgeJournal
 import EdgeLedger
 import EdgeTypes
 
@@ -8,6 +9,45 @@ package protocol StoredHistory {
     /// The entries that follow `sequence` without a hole, about `limit` of them. Empty at the end of
     /// the log, and at a hole.
     func read(_ shard: ShardID, after sequence: UInt64, limit: Int) throws -> [StoredEntry]
+    /// The last entry that the shard's checkpoint covers. The entries up to it may be deleted.
+    func checkpoint(of shard: ShardID) throws -> EntryHeader?
+    /// The snapshot of that checkpoint. Nil if some of its rows are missing or damaged.
+    func snapshot(at header: EntryHeader) throws -> [UInt8]?
+    /// False if an earlier release may have left holes in the shard's log.
+    func mustBeComplete(_ shard: ShardID) -> Bool
+}
+
+/// A checkpoint that replaces a shorter log.
+package struct Checkpoint: Sendable {
+    package let header: EntryHeader
+    package let content: [UInt8]
+
+    package init(header: EntryHeader, content: [UInt8]) {
+        self.header = header
+        self.content = content
+    }
+
+    /// Makes it the shard's newest snapshot on disk, from which the journal continues.
+    package func save(to directory: JournalDirectory) throws {
+        let place = SnapshotHeader(
+            shard: header.shard, epoch: header.epoch, sequence: header.sequence,
+            lane: JournalLane(boot: 0, core: 0), position: 0)
+        try content.withUnsafeBytes {
+            try directory.snapshots.save(place, committed: 0, content: $0)
+        }
+    }
+}
+
+/// A rebuild has stopped, because the shard would lack what the store once had of it.
+package struct MissingRows: Error, Equatable, CustomStringConvertible {
+    let shard: ShardID
+    let after: UInt64
+
+    package var description: String {
+        "shard \(shard) cannot be rebuilt: rows are missing from the store's log or checkpoint "
+            + "after sequence \(after). Restore them from a backup; or give up the shard's later "
+            + "entries with: DELETE FROM log_cuts WHERE shard = \(shard)"
+    }
 }
 
 extension StoredHistory {
@@ -17,6 +57,10 @@ extension StoredHistory {
         // The tail of a log of an earlier epoch was never committed.
         if end.sequence > mark.sequence { return end.epoch < mark.epoch }
         guard end.sequence > 0 else { return false }
+        if let later = try checkpoint(of: end.shard), later.sequence >= end.sequence {
+            if later.sequence == end.sequence { return end.timeMs != later.timeMs }
+            if later.epoch < end.epoch { return true }
+        }
         // An entry's time tells one history from another.
         if end.sequence == mark.sequence { return end.timeMs != mark.timeMs }
         guard let stored = try read(end.shard, after: end.sequence - 1, limit: 1).first?.header
@@ -25,9 +69,22 @@ extension StoredHistory {
         return stored.sequence != end.sequence || stored.timeMs != end.timeMs
     }
 
-    /// True if the store can give back a shard's first entry.
+    /// True if the store can give back a shard from its first entry, or from a checkpoint.
     func hasBeginning(of shard: ShardID) throws -> Bool {
-        try !read(shard, after: 0, limit: 1).isEmpty
+        try checkpoint(of: shard) != nil || !read(shard, after: 0, limit: 1).isEmpty
+    }
+
+    /// Whether a snapshot at this entry is of the store's history. Nil until the store has reached it.
+    package func confirms(_ header: EntryHeader) throws -> Bool? {
+        header.sequence <= ends[header.shard].sequence ? try !contradicts(header) : nil
+    }
+
+    /// The checkpoint that is ahead of a log with this last entry, if there is an intact one.
+    package func checkpoint(after end: EntryHeader) throws -> Checkpoint? {
+        guard let header = try checkpoint(of: end.shard), header.sequence > end.sequence,
+            try !contradicts(end)
+        else { return nil }
+        return try snapshot(at: header).map { Checkpoint(header: header, content: $0) }
     }
 }
 
@@ -45,6 +102,7 @@ package struct LogRestore {
     ///
     /// - Parameter end: the log's last entry, after its core has taken the previous batch.
     /// - Returns: nil once the store has no more entries that continue the log.
+    /// - Throws: `MissingRows`, and the errors of the store.
     package mutating func next(after end: EntryHeader) throws -> [StoredEntry]? {
         if let expected {
             guard end.sequence == expected else { return nil }
@@ -52,7 +110,11 @@ package struct LogRestore {
             return nil
         }
         let entries = try store.read(end.shard, after: end.sequence, limit: Self.batchEntries)
-        guard let last = entries.last else { return nil }
+        guard let last = entries.last else {
+            guard end.sequence < store.ends[end.shard].sequence, store.mustBeComplete(end.shard)
+            else { return nil }
+            throw MissingRows(shard: end.shard, after: end.sequence)
+        }
         expected = last.header.sequence
         return entries
     }

@@ -42,6 +42,8 @@ struct NodeMaintenance: Sendable {
         // A long journal was replayed: let the next start be shorter.
         var isDue = runner.replayedEntries > Self.snapshotAfterEntries
         let pruner = MessagePruner(runner.options, runner.shared.time, log)
+        let checkpointer = Checkpointer.start(runner)
+        defer { checkpointer?.cancel() }
         while !Task.isCancelled {
             // The journal's writers notice this only when they have something to commit.
             do { try runner.directory.checkInPlace() } catch { JournalWriter.abortProcess(error) }

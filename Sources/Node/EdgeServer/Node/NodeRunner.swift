@@ -42,6 +42,8 @@ public final class NodeRunner: Sendable {
     package let losses: LossBook
     package let backups = BackupSlot()
     package let limits: LimitWatch
+    /// True while checkpoints fail, or the store's log cannot be cut behind them.
+    package let isStoreLogHeld = Atomic(false)
     private let logFacts: LogFacts
     private let timeKeeper: TimeKeeper
     let log: Logger
@@ -147,6 +149,7 @@ public final class NodeRunner: Sendable {
         self.follower = follower
         reconciler = try Self.reconciler(
             options, directory, writers, loops, parts?.shipping, losses, time, log,
+            packsLog: { [shared, options] in shared.packsLog(options) },
             follow: {
                 traces?.didStore($0.ranges)
                 follower?.take($0)
@@ -242,7 +245,8 @@ public final class NodeRunner: Sendable {
     private static func reconciler(
         _ options: NodeOptions, _ directory: JournalDirectory, _ writers: [LoopWriter],
         _ loops: [NodeLoop], _ shipping: ShippingTable?, _ losses: LossBook, _ time: NodeTime,
-        _ log: Logger, follow: @escaping @Sendable (StoreChanges) -> Void
+        _ log: Logger, packsLog: @escaping @Sendable () -> Bool,
+        follow: @escaping @Sendable (StoreChanges) -> Void
     ) throws -> Reconciler? {
         guard let store = try storeURL(options) else { return nil }
         var configuration = ReconcilerConfiguration()
@@ -257,6 +261,7 @@ public final class NodeRunner: Sendable {
             },
             openStore: {
                 let opened = try store.open(extraEvents: options.extraEvents)
+                opened.packsLog = packsLog
                 for weakness in try opened.weaknesses() {
                     log.warning(
                         "after a crash the store may lack what it has acknowledged",

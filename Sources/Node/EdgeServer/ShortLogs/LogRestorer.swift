@@ -1,4 +1,5 @@
 import EdgeCore
+import EdgeJournal
 import EdgeLedger
 import EdgeMemory
 import EdgeRecovery
@@ -15,6 +16,7 @@ final class LogRestorer: @unchecked Sendable {
     // SAFETY: `stored` is touched by one thread at a time.
     private let store: StoreURL
     private let loops: [NodeLoop]
+    private let directory: JournalDirectory
     private let losses: LossBook
     private let log: Logger
     private var stored: StoredLog?
@@ -22,9 +24,13 @@ final class LogRestorer: @unchecked Sendable {
     /// Restoring pauses while this many bytes of the journal are not durable.
     private static let mostUnsyncedBytes: UInt64 = 16 << 20
 
-    init(_ store: StoreURL, _ loops: [NodeLoop], _ losses: LossBook, _ log: Logger) {
+    init(
+        _ store: StoreURL, _ loops: [NodeLoop], _ directory: JournalDirectory, _ losses: LossBook,
+        _ log: Logger
+    ) {
         self.store = store
         self.loops = loops
+        self.directory = directory
         self.losses = losses
         self.log = log
     }
@@ -38,6 +44,7 @@ final class LogRestorer: @unchecked Sendable {
         let source = try stored.take() ?? StoredLog(store)
         var end = try loop.eventLoop.submit { loop.core.standing(of: shard) }.wait()
         let first = end.sequence
+        end = try takeCheckpoint(after: end, from: source, loop)
         var restore = LogRestore(from: source)
         while let entries = try restore.next(after: end) {
             end = try loop.eventLoop.submit {
@@ -58,7 +65,7 @@ final class LogRestorer: @unchecked Sendable {
         ]
         if end.sequence < source.ends[shard].sequence {
             log.error(
-                "the store cannot give back all entries of a shard: an earlier release wrote them",
+                "the store cannot give back all entries of a shard: rows are missing",
                 metadata: facts)
         } else if end.sequence > first {
             log.info("restored a shard's entries from the store", metadata: facts)
@@ -66,5 +73,29 @@ final class LogRestorer: @unchecked Sendable {
         let pools = try loop.eventLoop.submit { loop.core.poolNames(on: shard) }.wait()
         losses.update { $0.describe(shard, pools: pools, endMs: end.timeMs) }
         return end
+    }
+
+    /// Without replicas, `CheckedRecovery` has done this already.
+    ///
+    /// - Returns: the last entry of the log.
+    private func takeCheckpoint(
+        after end: EntryHeader, from source: StoredLog, _ loop: NodeLoop
+    ) throws -> EntryHeader {
+        let taking = loop.eventLoop.submit {
+            loop.core.takesCheckpoint(end.shard) ? loop.core.configuration : nil
+        }
+        guard let configuration = try taking.wait(),
+            let checkpoint = try source.checkpoint(after: end)
+        else { return end }
+        let image = try checkpoint.content.withUnsafeBytes {
+            try ShardImage(of: end.shard, configuration, $0)
+        }
+        // The report comes first: with the checkpoint, the log may look complete.
+        try losses.save()
+        try checkpoint.save(to: directory)
+        return try loop.eventLoop.submit {
+            try loop.core.restore(checkpoint: image)
+            return loop.core.standing(of: end.shard)
+        }.wait()
     }
 }

@@ -25,7 +25,9 @@ extension NodeRunner {
 
     private func reopen(_ opening: ShardOpening, _ facts: LogFacts) async throws {
         let shards = opening.accepted
-        let restorer = try Self.storeURL(options).map { LogRestorer($0, loops, losses, log) }
+        let restorer = try Self.storeURL(options).map {
+            LogRestorer($0, loops, directory, losses, log)
+        }
         for shard in shards {
             if let restorer, opening.restored.contains(shard) {
                 _ = try await BackgroundThread.run { try restorer.restore(shard) }

@@ -29,7 +29,7 @@ final class ReplicaLosses: Sendable {
         self.loops = loops
         self.log = log
         disk = parts.disk
-        restorer = LogRestorer(parts.store, loops, book, log)
+        restorer = LogRestorer(parts.store, loops, parts.disk.directory, book, log)
         thread.start()
     }
 
@@ -59,20 +59,20 @@ final class ReplicaLosses: Sendable {
         }
     }
 
-    /// Extends a shard's log from the store, and tries again until the store replies.
+    /// Extends a shard's log from the store, and tries again until the store has given all of it.
+    /// Other shards have their turn in between.
     func restore(_ shard: ShardID, _ done: @escaping @Sendable (ReplicaAgent.Held) -> Void) {
         thread.submit { [self] state in
-            guard case .active = state else { return }
-            while !isEnding.load(ordering: .relaxed) {
-                do {
-                    let end = try restorer.restore(shard)
-                    return done(ReplicaAgent.Held(logEpoch: end.epoch, last: end.sequence))
-                } catch {
-                    log.warning(
-                        "a shard waits for its entries from the store",
-                        metadata: ["shard": "\(shard)", "error": "\(error)"])
-                    Thread.sleep(forTimeInterval: 2)
-                }
+            guard case .active = state, !isEnding.load(ordering: .relaxed) else { return }
+            do {
+                let end = try restorer.restore(shard)
+                done(ReplicaAgent.Held(logEpoch: end.epoch, last: end.sequence))
+            } catch {
+                log.warning(
+                    "a shard waits for its entries from the store",
+                    metadata: ["shard": "\(shard)", "error": "\(error)"])
+                Thread.sleep(forTimeInterval: 2)
+                restore(shard, done)
             }
         }
     }

@@ -151,6 +151,7 @@ final class AuditPass {
         try compareSlices()
         if !isComplete { try compareTotals() }
         try checkUsers()
+        try checkLog()
         try checkWallets { evidence(of: $0, reached) }
         try compareProjections(progress)
         report.merge(fold.checkEnd())

@@ -52,7 +52,8 @@ extension StoreAudit {
 
 /// Runs a `TransitAudit` over the store's copy of the logs, inside the caller's transaction.
 ///
-/// That copy has every record of the wallets, whichever release wrote the store.
+/// That copy has every record of the wallets, whichever release wrote the store. Once it has been cut,
+/// the audit starts from the stored `TransitSummary`.
 struct StoredTransit {
     /// A shard waits while its backlog exceeds the smallest by more than this.
     private static let lead = 256
@@ -69,10 +70,17 @@ struct StoredTransit {
         _ body: (TransitAudit.Part, TransitVerdict?) throws -> Void
     ) throws {
         guard try hasWallets() else { return }
-        let shards = try shards ?? countShards()
+        var shards = shards
         var parts = [TransitAudit.Part.all]
         while let part = parts.popLast() {
-            let audit = try follow(part, shards: shards)
+            var summary: TransitSummary
+            if let stored = try self.summary(part) {
+                summary = stored
+            } else {
+                let count = try shards ?? countShards()
+                (summary, shards) = (TransitSummary(shards: count, part: part), count)
+            }
+            let audit = try advance(&summary) == .complete ? summary.audit : nil
             if audit == nil, part.count < Self.mostParts {
                 parts += part.halves
                 continue
@@ -103,29 +111,52 @@ struct StoredTransit {
         return count.value
     }
 
-    /// Nil if more amounts wait than the options allow.
-    private func follow(_ part: TransitAudit.Part, shards: Int) throws -> TransitAudit? {
-        var audit = TransitAudit(shards: shards, part: part)
-        var open = marks.shards
-        var positions: [ShardID: UInt64] = [:]
-        while let least = open.map({ audit.backlog(of: $0) }).min() {
+    /// Nil if none has been saved yet.
+    func summary(_ part: TransitAudit.Part = .all) throws -> TransitSummary? {
+        let stored = try StoredCheckpoint.of(StoredCheckpoint.transit, engine)
+        if let bytes = try stored?.content(engine), let summary = TransitSummary(bytes, part: part)
+        {
+            return summary
+        }
+        let cuts = try LogCuts.read(engine)
+        guard cuts.shards.contains(where: { cuts[$0].sequence > 0 }) else { return nil }
+        throw StoreError.badRow(
+            "rows of the summary of credits are missing (checkpoints, shard "
+                + "\(StoredCheckpoint.transit)); restore the store from a backup")
+    }
+
+    enum Progress {
+        case complete
+        case partial
+        /// More amounts wait than the options allow.
+        case tooManyCredits
+    }
+
+    /// Enters the entries up to the watermarks, or about `mostEntries` of them.
+    func advance(_ summary: inout TransitSummary, mostEntries: Int = .max) throws -> Progress {
+        var (open, count) = (marks.shards, 0)
+        while let least = open.map({ summary.audit.backlog(of: $0) }).min() {
+            guard count < mostEntries else { return .partial }
             var ended: Set<ShardID> = []
-            for shard in open where audit.backlog(of: shard) <= least + Self.lead {
-                let entries = try entries(of: shard, after: positions[shard] ?? 0)
-                for stored in entries where !audit.enter(stored.header, stored.entry) {
+            for shard in open where summary.audit.backlog(of: shard) <= least + Self.lead {
+                let position = summary.positions[shard] ?? 0
+                let entries = try entries(of: shard, after: position)
+                for stored in entries where !summary.audit.enter(stored.header, stored.entry) {
                     throw StoreError.badRow(
-                        "log_entries, shard \(shard), sequence \(stored.header.sequence)")
+                        "the log of shard \(shard), sequence \(stored.header.sequence)")
                 }
-                guard audit.count <= options.creditsAtOnce else { return nil }
-                positions[shard] = entries.last?.header.sequence
+                guard summary.audit.count <= options.creditsAtOnce else { return .tooManyCredits }
+                summary.positions[shard] =
+                    entries.last?.header.sequence ?? max(position, marks[shard].sequence)
+                count += entries.count
                 if entries.isEmpty { ended.insert(shard) }
             }
             open.removeAll { ended.contains($0) }
         }
-        return audit
+        return .complete
     }
 
     private func entries(of shard: ShardID, after sequence: UInt64) throws -> [StoredEntry] {
-        try StoredLog.others(shard, after: sequence, upTo: marks[shard].sequence, in: engine)
+        try LogRows.read(shard, after: sequence, upTo: marks[shard].sequence, in: engine)
     }
 }

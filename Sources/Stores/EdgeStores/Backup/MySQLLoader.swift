@@ -121,6 +121,10 @@ final class MySQLLoader: RowsSink {
                 statement.putNull()
                 continue
             }
+            if column.kind == .blob {
+                statement.put(blob: value)
+                continue
+            }
             let text = String(decoding: value, as: UTF8.self)
             if !column.isInteger {
                 statement.put(text)

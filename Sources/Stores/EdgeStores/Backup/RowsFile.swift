@@ -6,7 +6,7 @@ import Glibc
 ///
 ///     downpour-rows  1  ENGINE
 ///     P  store|arbiter  SCHEMA_VERSION
-///     T  TABLE  COLUMN:n  COLUMN:t …      n: an integer, t: text
+///     T  TABLE  COLUMN:n  COLUMN:t …      n: an integer, t: text, b: any bytes
 ///     R  VALUE …                          \N is null; \t, \n and \\ are escapes
 ///     Z  NUMBER_OF_ROWS                   the last line
 enum RowsFile {
@@ -20,8 +20,16 @@ enum RowsFile {
     static let backslash = UInt8(ascii: "\\")
 
     struct Column {
+        enum Kind: String {
+            case integer = ":n"
+            case text = ":t"
+            case blob = ":b"
+        }
+
         let name: String
-        let isInteger: Bool
+        let kind: Kind
+
+        var isInteger: Bool { kind == .integer }
     }
 
     /// The part of an `INSERT` before its values.
@@ -51,7 +59,7 @@ struct RowsWriter {
     }
 
     mutating func begin(table: String, _ columns: [RowsFile.Column]) {
-        line(["T", table] + columns.map { $0.name + ($0.isInteger ? ":n" : ":t") })
+        line(["T", table] + columns.map { $0.name + $0.kind.rawValue })
     }
 
     mutating func add(_ row: any SQLRow, _ columns: [RowsFile.Column]) throws {
@@ -246,9 +254,9 @@ struct RowsReader {
 
     private func column(_ word: String) throws -> RowsFile.Column {
         let name = word.dropLast(2)
-        guard word.hasSuffix(":n") || word.hasSuffix(":t"), !name.isEmpty,
+        guard let kind = RowsFile.Column.Kind(rawValue: String(word.suffix(2))), !name.isEmpty,
             name.allSatisfy({ $0.isASCII && ($0.isLetter || $0.isNumber || $0 == "_") })
         else { throw damage("an invalid column") }
-        return RowsFile.Column(name: String(name), isInteger: word.hasSuffix(":n"))
+        return RowsFile.Column(name: String(name), kind: kind)
     }
 }

@@ -112,6 +112,10 @@ final class SQLiteLoader: RowsSink {
                 insert.putNull()
                 continue
             }
+            if column.kind == .blob {
+                insert.put(blob: value)
+                continue
+            }
             let text = String(decoding: value, as: UTF8.self)
             // User ids above `Int64.max` stay text, as the store has them.
             if column.isInteger, let number = Int64(text) {

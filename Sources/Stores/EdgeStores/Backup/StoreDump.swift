@@ -161,11 +161,13 @@ public final class StoreDump: @unchecked Sendable {
             let (name, type) = (row.text(0), row.text(1).lowercased())
             // SQLite keeps user ids, which are unsigned, in columns of type ANY.
             let isInteger = type.hasSuffix("int") || type == "integer" || type == "any"
-            guard isInteger || type.hasSuffix("text") || type.hasSuffix("char") else {
+            let isBlob = type.hasSuffix("blob")
+            guard isInteger || isBlob || type.hasSuffix("text") || type.hasSuffix("char") else {
                 throw StoreError.notForThis(
                     "column \(table).\(name) has the type \(type), which a backup cannot hold")
             }
-            columns.append(RowsFile.Column(name: name, isInteger: isInteger))
+            columns.append(
+                RowsFile.Column(name: name, kind: isInteger ? .integer : isBlob ? .blob : .text))
         }
         guard !columns.isEmpty else { throw StoreError.foreign(path: "table \(table)") }
         return columns

@@ -21,6 +21,7 @@ final class MySQLBulk: SQLSink {
         case integer = 0x0008
         case unsigned = 0x8008
         case text = 0x00fe
+        case blob = 0x00fc
     }
 
     /// What stands before each value, or in its place.
@@ -100,15 +101,19 @@ final class MySQLBulk: SQLSink {
         }
     }
 
+    private func put(utf8: UnsafeRawBufferPointer) { put(utf8, .text) }
+
+    func put(blob: UnsafeRawBufferPointer) { put(blob, .blob) }
+
     /// Behind its length: one byte up to 250, else 0xfe and eight.
-    private func put(utf8: UnsafeRawBufferPointer) {
-        if utf8.count <= 250 {
-            place(.text, bytes: 1)[0] = UInt8(utf8.count)
+    private func put(_ bytes: UnsafeRawBufferPointer, _ kind: Kind) {
+        if bytes.count <= 250 {
+            place(kind, bytes: 1)[0] = UInt8(bytes.count)
         } else {
-            place(.text, bytes: 1)[0] = 0xfe
-            values.append(integer: UInt64(utf8.count))
+            place(kind, bytes: 1)[0] = 0xfe
+            values.append(integer: UInt64(bytes.count))
         }
-        values.append(utf8)
+        values.append(bytes)
     }
 
     @inline(__always)

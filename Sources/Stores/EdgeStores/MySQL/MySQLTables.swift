@@ -77,6 +77,7 @@ extension StoreTable.Column {
         case .longText: "LONGTEXT"
         case .ascii: "TEXT \(ascii)"
         case .longASCII: "MEDIUMTEXT CHARACTER SET ascii"
+        case .blob: "MEDIUMBLOB"
         }
     }
 }

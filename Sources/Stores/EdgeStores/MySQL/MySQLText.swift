@@ -97,6 +97,18 @@ final class MySQLText: SQLSink {
         add(literal: text)
     }
 
+    /// In hexadecimal, which no character set or proxy changes.
+    func put(blob: UnsafeRawBufferPointer) {
+        func digit(_ value: UInt8) -> UInt8 { value + (value < 10 ? 0x30 : 0x57) }
+        separate()
+        add("X'" as StaticString)
+        for byte in blob {
+            add(byte: digit(byte >> 4))
+            add(byte: digit(byte & 15))
+        }
+        add(byte: UInt8(ascii: "'"))
+    }
+
     func putNull() {
         separate()
         add("NULL" as StaticString)

@@ -1,3 +1,4 @@
+import EdgeJournal
 import EdgeLedger
 import EdgeMemory
 import EdgeReconciler
@@ -16,8 +17,9 @@ final class LedgerWriter {
         books = BatchBooks(extraEvents: extraEvents)
     }
 
+    /// - Parameter compressor: packs the copy of the log; nil for the format of earlier releases.
     /// - Returns: what is in the store once the transaction is committed.
-    func apply(_ batch: EntryBatch) throws -> StoreChanges {
+    func apply(_ batch: EntryBatch, compressor: BlockCompressor? = nil) throws -> StoreChanges {
         do {
             try BatchReader(engine, into: books).read(batch)
             try books.fold(batch)
@@ -35,7 +37,7 @@ final class LedgerWriter {
         try writePools()
         try writeSlices()
         try ProjectedTables.write(books, to: engine)
-        try StoredLog.write(batch, to: engine)
+        try LogRows.write(batch, compressor: compressor, to: engine)
         try StoredTimes.write(batch, to: engine)
         try move(batch)
         return books.changes(of: batch)

@@ -134,6 +134,8 @@ protocol SQLSink: AnyObject {
     /// Bytes that stay where they are until the rows are written.
     func put(stable text: UnsafeBufferPointer<CChar>)
     func put(_ text: String)
+    /// The bytes are copied.
+    func put(blob: UnsafeRawBufferPointer)
     func putNull()
 }
 
@@ -148,7 +150,7 @@ protocol SQLRow: AnyObject {
     /// 0 for null.
     func integer(_ column: Int) -> Int64
     func isNull(_ column: Int) -> Bool
-    /// The bytes of a text, valid until the next row; empty for null.
+    /// The bytes of a text or a blob, valid until the next row; empty for null.
     func bytes(_ column: Int) -> UnsafeRawBufferPointer
     /// - Returns: nil where the value is no user.
     func user(_ column: Int) -> UserID?

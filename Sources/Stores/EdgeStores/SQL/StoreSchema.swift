@@ -21,7 +21,7 @@ enum StoreSchema {
         }
     }
 
-    static let tables = StoreTable.ledger + ProjectedTables.tables
+    static let tables = StoreTable.ledger + ProjectedTables.tables + LogTables.all
     static let views = StoreView.ledger + ProjectedTables.views
 
     /// All versions, from 1 on.

@@ -23,6 +23,8 @@ public struct StoredBooks: RepairStore {
         }
     }
 
+    public func start(of shard: ShardID) -> UInt64 { log.start(of: shard) }
+
     public func end(of shard: ShardID) -> UInt64 { log.ends[shard].sequence }
 
     public func read(_ shard: ShardID, after sequence: UInt64, limit: Int) throws -> [StoredEntry] {

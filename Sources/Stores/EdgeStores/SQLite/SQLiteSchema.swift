@@ -83,6 +83,7 @@ public enum SQLiteSchema {
         case .integer, .smallInteger, .flag: "INTEGER"
         // ANY converts neither integers nor digits, so every 64-bit id stays exact.
         case .userNumber: "ANY"
+        case .blob: "BLOB"
         case .userText, .wallet, .word, .id, .label, .longLabel, .text, .longText, .ascii,
             .longASCII:
             "TEXT"

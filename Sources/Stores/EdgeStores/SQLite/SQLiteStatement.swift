@@ -76,6 +76,17 @@ final class SQLiteStatement: SQLSink, SQLRow {
         text.withUTF8 { putCopied(UnsafeRawBufferPointer($0)) }
     }
 
+    func put(blob: UnsafeRawBufferPointer) {
+        // SAFETY: −1 is SQLITE_TRANSIENT: SQLite copies the bytes before it returns.
+        let transient = unsafeBitCast(-1, to: sqlite3_destructor_type.self)
+        if blob.isEmpty {
+            sqlite3_bind_zeroblob(statement, next, 0)
+        } else {
+            sqlite3_bind_blob(statement, next, blob.baseAddress, Int32(blob.count), transient)
+        }
+        next += 1
+    }
+
     func putNull() {
         sqlite3_bind_null(statement, next)
         next += 1

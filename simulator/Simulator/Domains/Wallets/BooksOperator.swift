@@ -148,6 +148,8 @@ struct ModelBooks: RepairStore {
         wallets = StoredWallets(store).totals
     }
 
+    func start(of shard: ShardID) -> UInt64 { log.start(of: shard) }
+
     func end(of shard: ShardID) -> UInt64 { log.ends[shard].sequence }
 
     func read(_ shard: ShardID, after sequence: UInt64, limit: Int) -> [StoredEntry] {

@@ -44,6 +44,8 @@ public struct StoreTable: Sendable {
         case ascii
         /// Up to 16 MB of ASCII.
         case longASCII
+        /// Up to 16 MB of any bytes.
+        case blob
     }
 
     public struct Column: Sendable {

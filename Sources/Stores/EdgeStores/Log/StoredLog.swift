@@ -1,24 +1,19 @@
 public import EdgeLedger
-import EdgeMachine
 import EdgeMemory
 import EdgeReconciler
 public import EdgeTypes
-import EdgeWire
-import Foundation
 
 /// The store as a copy of the shards' logs, from which a node that lost its disk is rebuilt.
 ///
-/// A claim is its row in `claims`. Every other entry is kept in `log_entries`, in the journal's own
-/// encoding: a row holds consecutive such entries of one shard, as Base64, under the id of the last.
-/// Releases before schema 9 did not write that table, so a log may have holes.
+/// A shard's log is its `StoredCheckpoint` and the entries after it. A claim is its row in `claims`,
+/// and every other entry is in `LogRows`. Releases before schema 9 kept only claims, so a log that has
+/// never been cut may have holes.
 ///
 /// Used from one thread at a time.
 public final class StoredLog {
-    static let table = SQLTable(.logEntries, .replace)
-    /// A row is ended once it holds this many bytes.
-    private static let rowBytes = 16 << 10
-
     private let engine: any SQLEngine
+    private var ownsEngine = false
+    private let cuts: [ShardID: Watermark]
     /// The last entry of each shard when the log was opened.
     public let ends: WatermarkTable
 
@@ -27,47 +22,60 @@ public final class StoredLog {
     }
 
     /// The log closes the connection when it is released.
-    init(owning engine: any SQLEngine) throws {
+    convenience init(owning engine: any SQLEngine) throws {
+        try self.init(borrowing: engine)
+        ownsEngine = true
+    }
+
+    init(borrowing engine: any SQLEngine) throws {
         self.engine = engine
+        cuts = try LogCuts.marks(in: LogTables.cuts, engine)
         ends = try LedgerReader(engine: engine).watermarks()
     }
 
-    deinit { engine.close() }
+    deinit { if ownsEngine { engine.close() } }
 
-    /// Writes a batch's entries other than claims, inside the batch's transaction.
-    static func write(_ batch: EntryBatch, to engine: any SQLEngine) throws {
-        guard !batch.others.isEmpty else { return }
-        let ids = batch.others.map {
-            EntryID.of(shard: $0.header.shard, sequence: $0.header.sequence)
-        }
-        let order = ids.indices.sorted { ids[$0] < ids[$1] }
-        var rows: [(id: Int64, text: String)] = []
-        var sink = ByteSink(capacity: rowBytes)
-        for (place, index) in order.enumerated() {
-            let header = batch.others[index].header
-            JournalCodec.encode(
-                Projection.abridged(batch.others[index].entry), header: header, into: &sink)
-            let continues =
-                place + 1 < order.count && EntryID.shard(of: ids[order[place + 1]]) == header.shard
-            if continues, sink.count < rowBytes { continue }
-            rows.append((ids[index], Data(sink.bytes).base64EncodedString()))
-            sink.removeAll()
-        }
-        try engine.write(table, rows: rows.count) { index, sink in
-            sink.put(rows[index].id)
-            sink.put(rows[index].text)
-        }
+    /// The entries up to this sequence are deleted, or about to be.
+    public func start(of shard: ShardID) -> UInt64 { cuts[shard]?.sequence ?? 0 }
+
+    /// False if an earlier release may have left holes in the shard's log.
+    public func mustBeComplete(_ shard: ShardID) -> Bool { cuts[shard] != nil }
+
+    /// The last entry that the shard's checkpoint covers.
+    public func checkpoint(of shard: ShardID) throws -> EntryHeader? {
+        try StoredCheckpoint.of(shard, engine)?.header
     }
 
-    /// Whether the store can give back all its entries after `sequence`. At most 64 reads are made;
-    /// holes are left by earlier releases, so they come early.
+    /// The snapshot of that checkpoint. Nil if some of its rows are missing or damaged.
+    public func snapshot(at header: EntryHeader) throws -> [UInt8]? {
+        guard let found = try StoredCheckpoint.of(header.shard, engine),
+            found.header.sequence == header.sequence
+        else { return nil }
+        return try found.content(engine)
+    }
+
+    /// Whether the store can continue a log that ends at `sequence`. It looks for a hole in the first
+    /// 64 reads only.
     public func canRestore(_ shard: ShardID, after sequence: UInt64) throws -> Bool {
         var last = sequence
-        for _ in 0..<64 where last < ends[shard].sequence {
-            guard let next = try read(shard, after: last).last else { return false }
-            last = next.header.sequence
+        if let checkpoint = try StoredCheckpoint.of(shard, engine),
+            checkpoint.header.sequence > sequence, try checkpoint.isIntact(engine)
+        {
+            last = checkpoint.header.sequence
         }
-        return true
+        return try firstHole(in: shard, after: last, mostReads: 64) == nil
+    }
+
+    /// The last sequence before an entry that is missing.
+    func firstHole(
+        in shard: ShardID, after sequence: UInt64, mostReads: Int = .max
+    ) throws -> UInt64? {
+        var (last, reads) = (sequence, 0)
+        while last < ends[shard].sequence, reads < mostReads {
+            guard let next = try read(shard, after: last).last else { return last }
+            (last, reads) = (next.header.sequence, reads + 1)
+        }
+        return nil
     }
 
     /// By shard: the names of up to `limit` open rains and SKUs that have a slice there.
@@ -85,16 +93,17 @@ public final class StoredLog {
     }
 
     /// The entries that follow `sequence` without a hole, about `limit` of them. Empty at the end of
-    /// the log, and at a hole.
+    /// the log, before its start, and at a hole.
     ///
     /// A claim's row has no epoch. It gets that of the next entry that has one, which is never lower.
     public func read(
         _ shard: ShardID, after sequence: UInt64, limit: Int = 4_096
     ) throws -> [StoredEntry] {
+        guard sequence >= start(of: shard) else { return [] }
         let end = ends[shard]
         var entries: [StoredEntry] = []
         var last = sequence
-        let others = try Self.others(shard, after: sequence, upTo: end.sequence, in: engine)
+        let others = try LogRows.read(shard, after: sequence, upTo: end.sequence, in: engine)
         for other in others {
             if other.header.sequence > last + 1 {
                 let claims = try claims(
@@ -113,34 +122,6 @@ public final class StoredLog {
         return try claims(shard, after: last, upTo: end.sequence, epoch: end.epoch, limit: limit)
     }
 
-    /// The next entries that are not claims: those of up to 16 rows.
-    static func others(
-        _ shard: ShardID, after sequence: UInt64, upTo end: UInt64, in engine: any SQLEngine
-    ) throws -> [StoredEntry] {
-        var entries: [StoredEntry] = []
-        try engine.read(
-            "SELECT last_id, entries FROM log_entries WHERE last_id > ? AND last_id <= ? "
-                + "ORDER BY last_id LIMIT 16",
-            [Self.id(shard, sequence), Self.id(shard, end)]
-        ) { row in
-            let damaged = StoreError.badRow("log_entries, last_id \(row.integer(0))")
-            guard let data = Data(base64Encoded: Data(row.bytes(1))) else { throw damaged }
-            try data.withUnsafeBytes { (bytes: UnsafeRawBufferPointer) in
-                var offset = 0
-                while offset < bytes.count {
-                    guard let frame = try? JournalFrame.parse(bytes, at: offset),
-                        frame.shard == shard, let entry = try? frame.entry()
-                    else { throw damaged }
-                    if frame.sequence > sequence {
-                        entries.append(StoredEntry(frame.header, entry))
-                    }
-                    offset += frame.length
-                }
-            }
-        }
-        return entries
-    }
-
     /// The claims that follow `sequence` without a hole.
     private func claims(
         _ shard: ShardID, after sequence: UInt64, upTo end: UInt64, epoch: UInt32, limit: Int
@@ -149,7 +130,7 @@ public final class StoredLog {
         try engine.read(
             "SELECT \(StoredClaim.columns) FROM claims WHERE grant_id > ? AND grant_id <= ? "
                 + "ORDER BY grant_id LIMIT ?",
-            [Self.id(shard, sequence), Self.id(shard, end), .integer(Int64(limit))]
+            [LogRows.id(shard, sequence), LogRows.id(shard, end), .integer(Int64(limit))]
         ) { columns in
             let row = StoredClaim(columns)
             let next = sequence + UInt64(entries.count) + 1
@@ -161,9 +142,5 @@ public final class StoredLog {
             entries.append(StoredEntry(header, .claim(claim)))
         }
         return entries
-    }
-
-    private static func id(_ shard: ShardID, _ sequence: UInt64) -> SQLValue {
-        .integer(EntryID.of(shard: shard, sequence: sequence))
     }
 }

@@ -1,0 +1,118 @@
+import EdgeLedger
+import EdgeReconciler
+import EdgeTypes
+import StoresTestSupport
+import Testing
+
+@testable import EdgeStores
+
+@Suite("The store's copy of the log")
+struct StoredLogTests {
+    /// A store with a short history.
+    private final class Filled {
+        let scratch: Scratch
+        let url: StoreURL
+        let lanes: [MemoryLane]
+        let writer: CheckpointWriter
+        let shards = 2
+
+        /// - Parameter isMixed: true if batches alternate between the two formats.
+        init(_ engine: StoreEngine, isMixed: Bool = false) throws {
+            scratch = try Scratch()
+            if engine == .mysql {
+                let server = try MariaServer.shared.get()
+                url = .mysql(try server.address(server.newDatabase()))
+            } else {
+                url = .sqlite(path: scratch.file())
+            }
+            var shape = History.Shape()
+            (shape.shards, shape.lanes, shape.slices, shape.steps) = (shards, 1, shards, 400)
+            lanes = History(seed: 1, shape: shape).sources()
+            let store = try url.open()
+            var (source, batch, turn) = (MemorySource(lanes[0]), EntryBatch(capacity: 20), 0)
+            store.packsLog = { !isMixed || turn % 2 == 1 }
+            while source.backlog() > 0 {
+                batch.restart(at: try store.watermarks())
+                _ = try source.read(into: &batch)
+                try store.apply(batch, cursors: [])
+                turn += 1
+            }
+            writer = try CheckpointWriter(url)
+        }
+
+        func count(_ table: String) throws -> Int64? {
+            try writer.engine.integers("SELECT count(*) FROM \(table)", []).first
+        }
+
+        /// - Parameter back: how many entries before the shard's end it is.
+        func draft(_ shard: ShardID, back: UInt64 = 0, _ content: [UInt8] = [1]) throws
+            -> StoredCheckpoint
+        {
+            let end = try StoredLog(url).ends[shard]
+            let header = EntryHeader(
+                shard: shard, epoch: end.epoch, sequence: end.sequence - back, timeMs: end.timeMs)
+            return try content.withUnsafeBytes { try writer.draft($0, at: header, nowMs: 1) }
+        }
+
+        func audit() throws -> AuditReport {
+            try StoreAudit.run(store: url, sources: lanes.map { MemorySource($0) })
+        }
+    }
+
+    private static let engines: [StoreEngine] = [.sqlite, .mysql]
+
+    @Test("rows of both formats are read, and deleted in steps on request", arguments: engines)
+    func conversion(_ engine: StoreEngine) throws {
+        let store = try Filled(engine, isMixed: true)
+        #expect(try store.count("log_entries") != 0 && store.count("log_batches") != 0)
+        try LogCuts.request(store.writer.engine)
+        for shard: ShardID in [0, 1] {
+            #expect(try StoredLog(store.url).firstHole(in: shard, after: 0) == nil)
+            #expect(try store.writer.publish(store.draft(shard)))
+        }
+        var cutter = LogCutter(store.writer, shards: store.shards)
+        cutter.budget = (entries: 1, deletions: 1)
+        var runs = 0
+        while try cutter.run(nowMs: 1) != .done, runs < 50 {
+            #expect(try LogCuts.pending(store.writer.engine) == [0, 1])
+            runs += 1
+        }
+        #expect((5..<50).contains(runs))
+        #expect(try store.count("log_entries") == 0 && store.count("log_batches") == 0)
+        #expect(try LogCuts.pending(store.writer.engine).isEmpty)
+        #expect(try store.audit().isClean)
+    }
+
+    @Test("an abandoned or overtaken draft leaves the checkpoint in force", arguments: engines)
+    func drafts(_ engine: StoreEngine) throws {
+        let store = try Filled(engine)
+        let block = (0..<1_001).map { UInt8(truncatingIfNeeded: $0 * $0 / 7) }
+        let content = (0..<600).reduce(into: [UInt8]()) { all, _ in all += block }
+        let first = try store.draft(0, back: 9, content)
+        #expect(try store.writer.publish(first))
+        let abandoned = try store.draft(0)
+        let older = try store.draft(0, back: 10)
+        #expect(try !store.writer.publish(abandoned) && !store.writer.publish(older))
+        #expect(try StoredLog(store.url).snapshot(at: first.header) == content)
+        #expect(try store.count("checkpoint_pieces") == 4)
+        #expect(try store.writer.publish(store.draft(0)))
+        #expect(try store.count("checkpoint_pieces") == 1)
+    }
+
+    @Test(
+        "the audit and a rebuild notice missing rows",
+        arguments: [
+            ("DELETE FROM log_batches", 0), ("DELETE FROM checkpoint_pieces", 0),
+            ("DELETE FROM checkpoints", 0), ("UPDATE checkpoints SET checksum = 1", 0),
+            ("DELETE FROM log_batches WHERE last_id = (SELECT max(last_id) FROM log_batches)", 1),
+        ] as [(String, ShardID)])
+    func missingRows(damage: String, shard: ShardID) throws {
+        let store = try Filled(.sqlite)
+        #expect(try store.writer.publish(store.draft(0, back: 50)))
+        #expect(try LogCutter(store.writer, shards: store.shards).run(nowMs: 1) == .done)
+        #expect(try store.audit().isClean && StoredLog(store.url).canRestore(shard, after: 0))
+        try store.writer.engine.run(damage, [])
+        #expect(try store.audit()[.logMissing] != nil)
+        #expect(try !StoredLog(store.url).canRestore(shard, after: 0))
+    }
+}
