@@ -163,6 +163,7 @@ enum AdminContract {
           /v1/audit:
             post:
               summary: Compare the journal with the store.
+              parameters: [{name: full, in: query, schema: {type: boolean}}]
               responses: {"200": {$ref: "#/components/responses/done"}}
         \(ConsoleRoutes.contract)
         \(AdminOperation.contract)

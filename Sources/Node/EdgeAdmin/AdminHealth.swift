@@ -130,6 +130,13 @@ enum AdminHealth {
 enum MetricsText {
     static func of(_ runner: NodeRunner) async throws -> String {
         var text = Page()
+        text.add(
+            "downpour_ledger_exported_rows_total", "counter",
+            "Rows that this node has moved from the store to export files.", "",
+            Double(runner.exportCounters.rows))
+        text.add(
+            "downpour_ledger_export_failures_total", "counter",
+            "Exports of the ledger that have failed.", "", Double(runner.exportCounters.failures))
         for (core, loop) in runner.loops.enumerated() {
             let counters = try await loop.readCounters().get()
             let loopNumbers = try await loop.readStatistics().get()

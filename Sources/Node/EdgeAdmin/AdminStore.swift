@@ -8,7 +8,8 @@ import Hummingbird
 /// `/v1/audit`: the journal against the store, while the node runs.
 enum AdminStore {
     static func add(to router: RouterGroup<BasicRequestContext>, _ runner: NodeRunner) {
-        router.post("v1/audit") { _, _ in
+        router.post("v1/audit") { request, _ in
+            let isFull = request.uri.queryParameters["full"] == "true"
             guard let store = try NodeRunner.storeURL(runner.options) else {
                 throw AdminProblem(
                     status: .notFound, code: "no-store", detail: "this node has no store")
@@ -24,7 +25,8 @@ enum AdminStore {
                         + "shards; `downpour audit --admin` reads the journals of all nodes")
             }
             do {
-                return AdminJSON.response(AuditJSON.of(try await runner.audit(store)))
+                return AdminJSON.response(
+                    AuditJSON.of(try await runner.audit(store, isFull: isFull)))
             } catch {
                 // Of the store, of Redis, or of the journal.
                 throw AdminProblem(

@@ -212,6 +212,15 @@ public final class BatchBooks {
                 try record.extend(header, extended)
             }
         case .stockWithdrawn(let withdrawal): try withdraw(header, withdrawal)
+        case .orderRefunded(let refund)
+        where refund.archived != nil && orderIndex[refund.order] == nil:
+            giveBackExported(header, refund)
+        case .paymentRefused(let refused)
+        where refused.archived != nil && orderIndex[refused.order] == nil:
+            payment(header, refused.order, refused.payment, refused.amountFen, .refundDue)
+            event(
+                header, "refund.due", exported: refused.order,
+                [("payment", .text(refused.payment)), ("fen", .integer(refused.amountFen))])
         case .orderRefunded(let refund): try giveBack(header, refund)
         case .paymentRefused(let refused): try refuse(header, refused)
         case .poolCreated(let definition, let actor):
@@ -434,6 +443,39 @@ public final class BatchBooks {
             StockMovement(
                 id: header.id, pool: pool.key, order: nil, kind: .funded, units: units,
                 timeMs: header.timeMs))
+    }
+
+    // MARK: Exported orders
+
+    /// A node can decide about an archived order just before the ledger's retention deletes it. The
+    /// money is then recorded without its order, because rejecting the entry would stall the shard.
+    private func giveBackExported(_ header: EntryHeader, _ refund: OrderRefunded) {
+        let units = Int64(refund.restock)
+        refunds.append(
+            RefundRow(
+                id: header.id, order: refund.order, request: refund.request,
+                fen: refund.amountFen, restocked: units, timeMs: header.timeMs,
+                settles: refund.settles))
+        if units > 0, let pool = refund.archived?.pool {
+            movements.append(
+                StockMovement(
+                    id: header.id, pool: pool, order: refund.order, kind: .restocked, units: units,
+                    timeMs: header.timeMs))
+        }
+        event(
+            header, "order.refunded", exported: refund.order,
+            [
+                ("request", .text(refund.request)), ("fen", .integer(refund.amountFen)),
+                ("restocked", .integer(units)),
+            ])
+    }
+
+    private func event(
+        _ header: EntryHeader, _ type: String, exported order: OrderID,
+        _ more: [(StaticString, EventValue)]
+    ) {
+        let id = Text64(OrderIDText.text(order))
+        add(header, type, id, [("order", .text(id))] + more)
     }
 
     // MARK: Events

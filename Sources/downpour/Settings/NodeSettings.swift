@@ -151,6 +151,7 @@ struct NodeSettings {
         try takeTelemetry(&options)
         try takeRooms(&options)
         try takeWallets(&options)
+        try takeRetention(&options)
         try takeCluster(&options)
         return options
     }

@@ -302,6 +302,17 @@ enum JournalSection: SettingSection {
             "open-red-packets", "n", default: "`off`",
             "The most red packets of one user that are not sold out, on one event loop, or `off`."),
         .value(
+            "event-retention", "duration", default: "`off`",
+            "How long the store keeps [events and dead letters](DataLifecycle.md#events), or `off`."
+        ),
+        .value(
+            "ledger-retention", "duration", default: "`off`",
+            "When financial rows are [exported and deleted](DataLifecycle.md#the-ledger), or `off`."
+        ),
+        .value(
+            "ledger-exports", "directory", default: "with `--insecure`, `exports` in `--data`",
+            "Where the export files are written."),
+        .value(
             "wallet-retention", "duration", default: "`24h`",
             "How long wallets remember request ids and ended holds, 1s to 365d."),
         .value(

@@ -34,13 +34,17 @@ struct AuditCommand: AsyncParsableCommand {
     @Option(
         help: "The Redis behind the store, to be compared too (redis://…); or DOWNPOUR_REDIS_URL.")
     var redis: String?
+    @Flag(help: "Also compare the rows of closed periods that are still in the store.")
+    var full = false
     @OptionGroup var options: AdminOptions
+
+    static func route(isFull: Bool) -> String { isFull ? "/v1/audit?full=true" : "/v1/audit" }
 
     func run() async throws {
         let isClean: Bool
         if let first = data.first {
             isClean = try offline(first)
-        } else if let cluster = try await ClusterAudit(options) {
+        } else if let cluster = try await ClusterAudit(options, isFull: full) {
             isClean = try await cluster.run(store: store, redis: redis)
         } else {
             let answer = try await ask()
@@ -51,7 +55,8 @@ struct AuditCommand: AsyncParsableCommand {
     }
 
     private func ask() async throws -> AdminClient.Answer {
-        let answer = try await options.client.send("POST", "/v1/audit", timeoutSeconds: 600)
+        let answer = try await options.client.send(
+            "POST", Self.route(isFull: full), timeoutSeconds: 600)
         return try Self.checked(answer, of: options.client)
     }
 
@@ -70,7 +75,8 @@ struct AuditCommand: AsyncParsableCommand {
     private func offline(_ first: String) throws -> Bool {
         let redis = try redis ?? Secret.read("REDIS_URL")
         let store = try store ?? Secret.read("STORE_URL")
-        let report = try Self.audit(first, data.dropFirst(), store: store, redis: redis)
+        let report = try Self.audit(
+            first, data.dropFirst(), store: store, redis: redis, isFull: full)
         if options.json {
             Console.say(JSONText.of(AuditJSON.of(report)))
         } else {
@@ -90,7 +96,8 @@ struct AuditCommand: AsyncParsableCommand {
     ///   - store: nil: in the first node's data directory.
     ///   - redis: nil: it is not compared.
     static func audit(
-        _ first: String, _ others: some Sequence<String>, store: String?, redis: String? = nil
+        _ first: String, _ others: some Sequence<String>, store: String?, redis: String? = nil,
+        isFull: Bool = false
     ) throws -> AuditReport {
         do {
             let data = try ([first] + others).map(Journal.init)
@@ -103,7 +110,7 @@ struct AuditCommand: AsyncParsableCommand {
                 try store.map { text throws(StoreError) in try StoreURL(text) }
                 ?? .sqlite(path: first + "/store.sqlite")
             let mirror = try redis.map { try RedisAddress($0) }
-            var report = try compare(data, store)
+            var report = try compare(data, store, AuditOptions(isFull: isFull))
             for journal in data { try LossFile(in: journal.path).add(to: &report) }
             if let mirror { report.merge(try MirrorAudit.run(store: store, redis: mirror)) }
             return report
@@ -139,10 +146,14 @@ struct AuditCommand: AsyncParsableCommand {
 
     /// Tries again where a running node has removed or compressed a segment meanwhile, or where an entry
     /// may have been on its way from one node to the other while their journals were read.
-    private static func compare(_ data: [Journal], _ store: StoreURL) throws -> AuditReport {
+    private static func compare(_ data: [Journal], _ store: StoreURL, _ options: AuditOptions)
+        throws -> AuditReport
+    {
         for _ in 0..<2 {
             do {
-                let report = try StoreAudit.run(store: store) { try journals(data, $0) }
+                let report = try StoreAudit.run(store: store, options: options) {
+                    try journals(data, $0)
+                }
                 if report[.storeShort] == nil { return report }
             } catch let error as JournalError {
                 guard case .damaged = error else { throw error }
@@ -150,7 +161,7 @@ struct AuditCommand: AsyncParsableCommand {
                 guard case .damaged = error else { throw error }
             }
         }
-        return try StoreAudit.run(store: store) { try journals(data, $0) }
+        return try StoreAudit.run(store: store, options: options) { try journals(data, $0) }
     }
 
     private static func journals(

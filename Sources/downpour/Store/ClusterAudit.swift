@@ -13,12 +13,13 @@ struct ClusterAudit {
     }
 
     private let options: AdminOptions
+    private let isFull: Bool
     private let own: String
     /// The node at `--admin` comes first.
     private let members: [Member]
 
     /// nil if the node at `--admin` is not one of several.
-    init?(_ options: AdminOptions) async throws {
+    init?(_ options: AdminOptions, isFull: Bool) async throws {
         let answer = try await options.client.send("GET", "/v1/cluster")
         guard answer.status == 200, let own = answer.string("node"),
             let nodes = answer["nodes"] as? [[String: Any]], nodes.count > 1
@@ -31,6 +32,7 @@ struct ClusterAudit {
             members.append(Member(name: name, client: client))
         }
         self.options = options
+        self.isFull = isFull
         self.own = own
         self.members = members
     }
@@ -41,7 +43,8 @@ struct ClusterAudit {
     /// - Throws: `Exit.unreachable`, after the report, if the journal of a node is missing.
     func run(store: String?, redis: String?) async throws -> Bool {
         try checkTokenPath()
-        let first = try await options.client.send("POST", "/v1/audit", timeoutSeconds: 600)
+        let first = try await options.client.send(
+            "POST", AuditCommand.route(isFull: isFull), timeoutSeconds: 600)
         // 409: the nodes share a store, which no single journal can be compared with.
         let isShared = first.status == 409
         let store = isShared ? try await sharedStore(store) : nil
@@ -139,7 +142,8 @@ struct ClusterAudit {
     private func together(_ found: [Member], store: String, redis: String?) throws -> [String: Any]
     {
         let urls = found.compactMap(\.client?.base)
-        let report = try AuditCommand.audit(urls[0], urls.dropFirst(), store: store, redis: redis)
+        let report = try AuditCommand.audit(
+            urls[0], urls.dropFirst(), store: store, redis: redis, isFull: isFull)
         let text = JSONText.of(AuditJSON.of(report))
         return try JSONSerialization.jsonObject(with: Data(text.utf8)) as? [String: Any] ?? [:]
     }
@@ -157,7 +161,9 @@ struct ClusterAudit {
             guard let client = member.client else { continue }
             let answer =
                 member.name == own
-                ? first : try await client.send("POST", "/v1/audit", timeoutSeconds: 600)
+                ? first
+                : try await client.send(
+                    "POST", AuditCommand.route(isFull: isFull), timeoutSeconds: 600)
             let report = try AuditCommand.checked(answer, of: client)
             for (key, value) in report.body as? [String: Any] ?? [:] {
                 if let number = value as? NSNumber { sums[key, default: 0] += number.int64Value }

@@ -190,6 +190,8 @@ public struct AuditReport: Hashable, Sendable {
     public var beyondJournal: Int64 = 0
     /// Pools created before the journals' first entries: of those only the rows' sums are compared.
     public var poolsBeyondJournal: Int64 = 0
+    /// True if those two also count what belongs to closed periods of the books.
+    public var startsAtClosedPeriod = false
     /// Entries of the journal that the store has not taken yet, and the fen of the claims among them.
     public var unstored: Int64 = 0
     public var unstoredFen: Fen = 0
@@ -252,6 +254,10 @@ public struct AuditReport: Hashable, Sendable {
 extension AuditReport: CustomStringConvertible {
     /// What was not compared row by row, in words; nil: nothing.
     private var older: String? {
+        if startsAtClosedPeriod {
+            return "started at the last closed period: of \(beyondJournal) earlier rows and "
+                + "\(poolsBeyondJournal) pools only the totals were compared; --full starts earlier"
+        }
         guard beyondJournal > 0 || poolsBeyondJournal > 0 else { return nil }
         return "\(beyondJournal) rows and \(poolsBeyondJournal) pools are older than the journals: "
             + "only their totals were compared"

@@ -41,14 +41,14 @@ struct NodeMaintenance: Sendable {
         var wasCutOff = runner.shared.isCutOff.load(ordering: .relaxed)
         // A long journal was replayed: let the next start be shorter.
         var isDue = runner.replayedEntries > Self.snapshotAfterEntries
-        let pruner = MessagePruner(runner.options, runner.shared.time, log)
         let checkpointer = Checkpointer.start(runner)
         defer { checkpointer?.cancel() }
+        let upkeep = StoreUpkeep(runner, log)
         while !Task.isCancelled {
             // The journal's writers notice this only when they have something to commit.
             do { try runner.directory.checkInPlace() } catch { JournalWriter.abortProcess(error) }
             do {
-                pruner.startIfDue()
+                upkeep.startDueJobs()
                 runner.tellStored()
                 runner.history?.closeSpareConnections()
                 let isCutOff = try await runner.cluster?.reachesShards() == false

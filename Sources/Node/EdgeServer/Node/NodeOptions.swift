@@ -60,6 +60,7 @@ public struct NodeOptions: Sendable {
     public var redisSettings = RedisSettings()
     /// Events in the store's outbox beside the usual ones.
     public var extraEvents: ExtraEvents = []
+    public var retention = RetentionOptions()
     package var sinks = SinkOptions()
     public var corsOrigins: [String] = []
     /// Who may say in `X-Forwarded-For` whose request it is.
@@ -125,6 +126,7 @@ public struct NodeOptions: Sendable {
         }
         if cluster == nil, !join.isEmpty { found.append("--join needs --topology") }
         found += unreadable()
+        found += retentionProblems()
         found += sinks.problems(hasStore: storeURL != "none")
         if drainMs < 0 || drainMs > 3_600_000 {
             found.append("--drain: expected 0s to 1h, got \(drainMs) ms")

@@ -32,6 +32,7 @@ public final class NodeRunner: Sendable {
     public let archive: ArchiveReader?
     private let eventFeed: EventFeed?
     let sinks: EventSinks
+    package let exportCounters = ExportCounters()
     /// nil where there is no Redis behind the store.
     public let follower: RedisFollower?
     public let tls: TLSHolder?
@@ -628,14 +629,14 @@ extension NodeRunner {
 
     /// Compares the journal with the store as of the store's watermarks. Blocks a thread of its
     /// own, not the loops.
-    public func audit(_ store: StoreURL) async throws -> AuditReport {
+    public func audit(_ store: StoreURL, isFull: Bool = false) async throws -> AuditReport {
         let directory = directory
         let writers = writers
         let redis = options.redis
         let losses = losses.file
         let time = shared.time
         return try await BackgroundThread.run {
-            var report = try StoreAudit.run(store: store) { _ in
+            var report = try StoreAudit.run(store: store, options: .init(isFull: isFull)) { _ in
                 var journals = AuditedJournals(
                     try NodeRunner.sources(directory, writers),
                     snapshots: try directory.snapshots.coveredSequences(keeping: 1))

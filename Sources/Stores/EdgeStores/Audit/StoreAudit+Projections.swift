@@ -47,6 +47,7 @@ extension AuditPass {
                 {
                     continue
                 }
+                if try mayBeExported(from: key.table, key: key.cells) { continue }
                 report.add(.rowMissing, key.words, "row", expected: "one", found: "none")
             }
         }
@@ -73,11 +74,10 @@ extension AuditPass {
         _ progress: (Int64) -> Void, where isInPart: (RowKey) -> Bool
     ) throws -> (rows: [RowKey: Expected], isWhole: Bool) {
         var rows: [RowKey: Expected] = [:]
-        var isWhole = isComplete && begunAnew.isEmpty
+        var isWhole = isComplete && begunAnew.isEmpty && exportedBeforeMs == nil
         guard records > 0 else { return (rows, isWhole) }
         _ = try readJournal(progress) { batch in
-            for other in batch.others
-            where other.header.sequence <= marks[other.header.shard].sequence {
+            for other in batch.others where isCompared(other.header) {
                 guard case .record(let record) = other.entry,
                     let output = try Projection.output(of: record, other.header)
                 else { continue }

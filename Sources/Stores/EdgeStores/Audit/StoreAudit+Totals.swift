@@ -58,6 +58,7 @@ extension AuditPass {
             guard let index = names.indices.first(where: { there[$0] != told[$0] }) else {
                 continue
             }
+            if try mayBeExported(family, pool) { continue }
             report.add(
                 .totalDiffers, "pool \(pool)", names[index], expected: "\(told[index])",
                 found: "\(there[index])")

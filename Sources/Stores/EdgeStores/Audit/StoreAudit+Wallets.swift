@@ -65,8 +65,10 @@ extension AuditPass {
 
     private func checkTransfers() throws {
         try engine.read(
-            "SELECT transfer, count(*), min(fen), max(fen) FROM postings GROUP BY transfer "
-                + "HAVING count(*) <> 2 OR min(fen) <> -max(fen) ORDER BY transfer", []
+            "SELECT transfer, count(*), min(fen), max(fen) FROM postings "
+                + "WHERE coalesce(posted_at, 0) >= ? GROUP BY transfer "
+                + "HAVING count(*) <> 2 OR min(fen) <> -max(fen) ORDER BY transfer",
+            [.integer(exportedBeforeMs ?? .min)]
         ) { row in
             report.add(
                 .transferUnbalanced, "transfer \(row.text(0))", "postings",
@@ -187,6 +189,8 @@ extension AuditPass {
             "SELECT kind, sum(fen) FROM postings WHERE wallet = ? GROUP BY kind",
             [.text("escrow:" + rain)]
         ) { posted[$0.text(0)] = $0.integer(1) }
+        // Its first postings are in an export file.
+        guard posted["opening"] == nil else { return }
         let fundedFen = (posted["rain_funding"] ?? 0) &+ (posted["rain_cancelled"] ?? 0)
         // A creation that failed has left the name to a rain without money.
         guard fundedFen != 0 else { return }

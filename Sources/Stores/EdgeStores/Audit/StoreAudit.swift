@@ -23,8 +23,10 @@ public struct AuditOptions: Sendable {
     public var creditsAtOnce = 500_000
     /// A credit that has been in transit for longer is stuck.
     public var stuckAfterMs = TransitAudit.stuckAfterMs
+    /// Also compares the entries of closed periods whose rows are still in the store.
+    public var isFull: Bool
 
-    public init() {}
+    public init(isFull: Bool = false) { self.isFull = isFull }
 }
 
 /// Compares what the journal says with what the store holds, row by row, to the fen.
@@ -78,6 +80,10 @@ final class AuditPass {
     let options: AuditOptions
     private var journals: AuditedJournals
     let marks: WatermarkTable
+    /// Rows from before this time may be in export files; nil if no period was closed.
+    let exportedBeforeMs: UnixMs?
+    /// Entries up to these are treated as if the journals no longer had them.
+    private(set) var starts = WatermarkTable()
     var report = AuditReport()
     var fold = LedgerFold(keepsUsers: false)
     let storedClaims: Int
@@ -110,6 +116,7 @@ final class AuditPass {
         self.journals.sources.sort { $0.generation < $1.generation }
         self.options = options
         marks = try LedgerReader(engine: engine).watermarks()
+        exportedBeforeMs = try ClosedPeriod.read(engine)?.horizonMs
         var rows = 0
         try engine.read("SELECT count(*) FROM claims", []) { row in rows = Int(row.integer(0)) }
         storedClaims = rows
@@ -130,6 +137,9 @@ final class AuditPass {
     }
 
     func run(_ progress: (Int64) -> Void) throws -> AuditReport {
+        starts = try findStarts(progress)
+        begunBefore = Set(starts.shards.filter { starts[$0].sequence > 0 })
+        report.startsAtClosedPeriod = !begunBefore.isEmpty && !options.isFull
         let parts = try orderParts()
         fold.startOrderPart(parts[0])
         let reached = try readJournal(progress) { try self.take($0) }
@@ -219,7 +229,7 @@ final class AuditPass {
         for range in batch.ranges {
             let first = range.from.sequence + 1
             if first > 1, !isOpen(range.shard) { begin(range, at: first) }
-            try open(range.shard, at: first)
+            try open(range.shard, at: max(first, starts[range.shard].sequence + 1))
             let mark = marks[range.shard]
             if range.to.sequence == mark.sequence, range.to != mark { otherHistory(range, mark) }
         }
@@ -289,6 +299,7 @@ final class AuditPass {
             report.unstoredFen += record.amountFen
             return
         }
+        guard EntryID.sequence(of: record.grantID) > starts[shard].sequence else { return }
         report.entries += 1
         report.claims += 1
         report.claimsFen += record.amountFen
@@ -378,6 +389,7 @@ final class AuditPass {
             report.unstored += 1
             return
         }
+        guard isCompared(header) else { return }
         report.entries += 1
         folding { fold throws(HistoryFault) in try fold.apply(header, entry) }
         let id = EntryID.of(shard: header.shard, sequence: header.sequence)
@@ -471,7 +483,7 @@ final class AuditPass {
 
     private func takeOrders(_ batch: EntryBatch) throws {
         for other in batch.others {
-            guard other.header.sequence <= marks[other.header.shard].sequence else { continue }
+            guard isCompared(other.header) else { continue }
             folding { fold throws(HistoryFault) in
                 try fold.applyOrders(other.header, other.entry)
             }

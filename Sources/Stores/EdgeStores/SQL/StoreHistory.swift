@@ -125,19 +125,20 @@ public final class StoreHistory {
 
     /// A user's claims, the newest first, at most `limit`, of one pool where it is given.
     ///
-    /// Reads every claim of the store: some ten million a second.
+    /// Uses an index; see `ClaimUserIndex` for its cost in SQLite.
     public func claims(
         of user: UserID, text: UserText? = nil, pool: String? = nil, limit: Int = 1_000
     ) throws(StoreError) -> [ClaimRow] {
         let own = Self.rows(of: user, text)
+        let indexed = ClaimUserIndex(engine).condition(user: user)
         let rest: [SQLValue?] = [pool.map { .text($0) }, .integer(Int64(limit))]
         return try fetch(
             """
             SELECT pool, packet, amount, granted_at, grant_id FROM claims
-            WHERE \(own.condition)\(pool == nil ? "" : " AND pool = ?")
+            WHERE \(indexed.sql) AND \(own.condition)\(pool == nil ? "" : " AND pool = ?")
             ORDER BY granted_at DESC, grant_id DESC LIMIT ?
             """,
-            own.values + rest.compactMap { $0 }
+            indexed.values + own.values + rest.compactMap { $0 }
         ) { row in
             ClaimRow(
                 pool: row.text(0), user: user, packet: row.integer(1),

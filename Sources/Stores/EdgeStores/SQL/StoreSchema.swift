@@ -21,7 +21,9 @@ enum StoreSchema {
         }
     }
 
-    static let tables = StoreTable.ledger + ProjectedTables.tables + LogTables.all
+    static let tables =
+        StoreTable.ledger + ProjectedTables.tables + LogTables.all + LedgerRetention.tables
+        + ClaimUserIndex.tables
     static let views = StoreView.ledger + ProjectedTables.views
 
     /// All versions, from 1 on.

@@ -1,0 +1,116 @@
+import EdgeStores
+import EdgeTypes
+import Foundation
+import Logging
+import Rooms
+import Synchronization
+
+/// What the ledger's retention has done on this node, for the metrics.
+package final class ExportCounters: Sendable {
+    fileprivate let moved = Atomic(0)
+    fileprivate let failed = Atomic(0)
+
+    package var rows: Int { moved.load(ordering: .relaxed) }
+    package var failures: Int { failed.load(ordering: .relaxed) }
+}
+
+/// Deletes expired messages and events, exports closed periods and indexes claims, about once a minute.
+///
+/// Each job runs in a thread that nothing waits for, so a store that hangs delays neither snapshots
+/// nor a stop.
+struct StoreUpkeep {
+    private let runner: NodeRunner
+    private var jobs: [Job] = []
+    /// These write to tables that an earlier release neither maintains nor backs up.
+    private var lifecycleJobs: [Job] = []
+
+    init(_ runner: NodeRunner, _ log: Logger) {
+        self.runner = runner
+        let (options, time) = (runner.options, runner.shared.time)
+        guard let store = try? NodeRunner.storeURL(options) else { return }
+        let messagesMs = options.rooms.messageRetentionMs
+        jobs.append(
+            Job("expired messages are deleted later", everyMs: messagesMs / 2, log) {
+                try MessageRetention.prune(store, retentionMs: messagesMs) {
+                    time.forgettingTimeMs(retentionMs: $0)
+                }
+            })
+        if let eventsMs = options.retention.eventsMs {
+            let hasRedis = options.redis != nil
+            jobs.append(
+                Job("expired events are deleted later", everyMs: eventsMs / 4, log) {
+                    try EventRetention.prune(store, retentionMs: eventsMs, keepsOutbox: hasRedis) {
+                        time.forgettingTimeMs(retentionMs: eventsMs)
+                    }
+                })
+        }
+        lifecycleJobs.append(
+            Job("claims are indexed by user later", log) {
+                try ClaimUserIndex.extend(store) { runner.unreconciled < 10_000 }
+            })
+        if let ledgerMs = options.retention.ledgerMs {
+            lifecycleJobs.append(export(store, retentionMs: ledgerMs, log))
+        }
+    }
+
+    func startDueJobs() {
+        for job in jobs { job.startIfDue() }
+        guard runner.shared.packsLog(runner.options) else { return }
+        for job in lifecycleJobs { job.startIfDue() }
+    }
+
+    private func export(_ store: StoreURL, retentionMs: Int64, _ log: Logger) -> Job {
+        let (time, counters) = (runner.shared.time, runner.exportCounters)
+        let retention = LedgerRetention(
+            retentionMs: retentionMs, directory: runner.options.exportDirectory,
+            node: runner.options.name)
+        let failure: Logger.Message =
+            "cannot export the ledger; rows stay in the store until they are saved"
+        return Job(failure, level: .warning, everyMs: retention.periodMs / 2, log) {
+            var hasFailed = true
+            defer { if hasFailed { counters.failed.add(1, ordering: .relaxed) } }
+            let outcome = try retention.run(store) {
+                time.forgettingTimeMs(retentionMs: retentionMs)
+            }
+            counters.moved.add(outcome.rows, ordering: .relaxed)
+            hasFailed = !outcome.missingFiles.isEmpty
+            for path in outcome.missingFiles {
+                log.error("an unfinished export is missing", metadata: ["file": "\(path)"])
+            }
+            guard let folder = outcome.folder, outcome.rows > 0 else { return }
+            log.info(
+                "exported a closed period of the ledger",
+                metadata: ["folder": "\(folder)", "rows": "\(outcome.rows)"])
+        }
+    }
+
+    private final class Job: Sendable {
+        private let pause: Duration
+        private let work: @Sendable () -> Void
+        /// Nil while a run is under way.
+        private let due: Mutex<ContinuousClock.Instant?>
+
+        /// - Parameter level: of the line `failure`. The reconciler already warns of a failing store.
+        init(
+            _ failure: Logger.Message, level: Logger.Level = .info, everyMs: Int64 = .max,
+            _ log: Logger, _ body: @escaping @Sendable () throws -> Void
+        ) {
+            pause = .milliseconds(min(60_000, everyMs))
+            due = Mutex(.now + pause)
+            work = {
+                do { try body() } catch {
+                    log.log(level: level, failure, metadata: ["error": "\(error)"])
+                }
+            }
+        }
+
+        func startIfDue() {
+            let isDue = due.withLock { $0.map { $0 <= .now } == true && $0.take() != nil }
+            guard isDue else { return }
+            Thread.detachNewThread { [self] in
+                work()
+                due.withLock { $0 = .now + pause }
+            }
+        }
+    }
+}

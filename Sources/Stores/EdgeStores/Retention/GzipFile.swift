@@ -1,0 +1,95 @@
+import CZlib
+import Foundation
+
+/// A gzip file that grows by whole members, so that it is valid when it is cut after any of them.
+struct GzipFile {
+    struct Failure: Error, CustomStringConvertible {
+        let description: String
+    }
+
+    let path: String
+
+    /// Creates the file, and its folder and that folder's parent if they are missing.
+    func create() throws {
+        let folder = Self.parent(of: path)
+        for path in [Self.parent(of: folder), folder] {
+            if mkdir(path, 0o750) == 0 {
+                try Self.syncParent(of: path)
+            } else if errno != EEXIST {
+                throw Self.failure("create", path)
+            }
+        }
+        try Self.change(path, O_WRONLY | O_CREAT | O_EXCL) { _ in true }
+        try Self.syncParent(of: path)
+    }
+
+    /// Replaces all that follows `offset` with one member, and syncs the file.
+    ///
+    /// - Returns: the file's new length.
+    func write(_ bytes: [UInt8], at offset: Int64) throws -> Int64 {
+        var length: Int64 = 0
+        try Self.change(path, O_WRONLY | O_APPEND) { descriptor in
+            guard try cut(descriptor, to: offset), let stream = gzdopen(dup(descriptor), "ab")
+            else { return false }
+            let written = gzwrite(stream, bytes, UInt32(bytes.count))
+            guard gzclose(stream) == Z_OK, written == bytes.count else { return false }
+            length = Int64(lseek(descriptor, 0, SEEK_END))
+            return length > offset
+        }
+        return length
+    }
+
+    /// Cuts the file to a length and renames it. A file without contents is removed.
+    func finish(length: Int64, as final: String) throws {
+        if length == 0 {
+            unlink(path)
+            return
+        }
+        try Self.change(path, O_WRONLY) { try cut($0, to: length) }
+        guard rename(path, final) == 0 else { throw Self.failure("rename", path) }
+        try Self.syncParent(of: final)
+    }
+
+    /// Calls `body` with the uncompressed bytes, in pieces, until it returns false.
+    func read(_ body: (ArraySlice<UInt8>) -> Bool) throws {
+        guard let stream = gzopen(path, "rbe") else { throw Self.failure("read", path) }
+        defer { gzclose(stream) }
+        let size = 1 << 16
+        var buffer = [UInt8](repeating: 0, count: size)
+        while true {
+            let count = Int(gzread(stream, &buffer, UInt32(size)))
+            guard count >= 0 else { throw Failure(description: "\(path) is damaged") }
+            guard count > 0, body(buffer[..<count]) else { return }
+        }
+    }
+
+    private func cut(_ descriptor: Int32, to length: Int64) throws -> Bool {
+        guard lseek(descriptor, 0, SEEK_END) >= length else {
+            throw Failure(description: "\(path) has lost some of its \(length) bytes; restore it")
+        }
+        return ftruncate(descriptor, off_t(length)) == 0
+    }
+
+    /// Opens a file, calls `body`, and syncs. `body` returns false if a system call has failed.
+    private static func change(
+        _ path: String, _ flags: Int32, _ body: (Int32) throws -> Bool
+    ) throws {
+        let descriptor = open(path, flags | O_CLOEXEC, 0o640)
+        guard descriptor >= 0 else { throw failure("open", path) }
+        defer { close(descriptor) }
+        guard try body(descriptor), fsync(descriptor) == 0 else { throw failure("write", path) }
+    }
+
+    private static func syncParent(of path: String) throws {
+        try change(parent(of: path), O_RDONLY) { _ in true }
+    }
+
+    private static func parent(of path: String) -> String {
+        URL(fileURLWithPath: path).deletingLastPathComponent().path
+    }
+
+    private static func failure(_ verb: String, _ path: String) -> Failure {
+        let reason = String(cString: strerror(errno))
+        return Failure(description: "cannot \(verb) \(path): \(reason)")
+    }
+}

@@ -1,0 +1,20 @@
+import EdgeServer
+
+extension NodeSettings {
+    func takeRetention(_ options: inout NodeOptions) throws {
+        func retentionMs(_ text: String) throws -> Int64? {
+            if text == "off" { return nil }
+            let durationMs = try Self.durationMs(text)
+            guard (1_000...36_500 * 86_400_000).contains(durationMs) else {
+                throw Complaint("expected 1s to 36500d, or off")
+            }
+            return durationMs
+        }
+        try take("event-retention") { options.retention.eventsMs = try retentionMs($0) }
+        try take("ledger-retention") { options.retention.ledgerMs = try retentionMs($0) }
+        try take("ledger-exports") {
+            guard !$0.isEmpty else { throw Complaint("expected a directory") }
+            options.retention.exportDirectory = $0
+        }
+    }
+}

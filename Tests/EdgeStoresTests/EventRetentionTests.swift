@@ -1,0 +1,52 @@
+import EdgeTypes
+import Testing
+
+@testable import EdgeStores
+
+@Suite("Deleting old events")
+struct EventRetentionTests {
+    /// - Returns: how many events are left.
+    private func prune(
+        _ store: RetentionStore, onDay day: Int64? = 3, hasRedis: Bool = false
+    ) throws -> Int64 {
+        let dayMs = RetentionStore.dayMs
+        try EventRetention.prune(store.url, retentionMs: 2 * dayMs, keepsOutbox: hasRedis) {
+            day.map { RetentionStore.startMs + $0 * dayMs }
+        }
+        return try store.count("outbox")
+    }
+
+    @Test(
+        "An event stays until every reader is done with it", arguments: RetentionStore.Kind.allCases
+    )
+    func readers(_ kind: RetentionStore.Kind) throws {
+        let store = try RetentionStore(kind)
+        let all = try store.count("outbox")
+        #expect(try prune(store, onDay: nil) == all)
+        #expect(try prune(store, onDay: 1) == all)
+        #expect(try prune(store, hasRedis: true) == all)
+        let groups = try EventGroups(store.url)
+        let read = try groups.read("g", count: 10, leaseMs: 1, skipsHistory: false, nowMs: 0)
+        #expect(try prune(store) == all)
+        let entries = read.prefix(4).compactMap { EventGroups.entry(of: $0.id[...]) }
+        #expect(try groups.acknowledge("g", entries: entries) == 4)
+        #expect(try prune(store) == all - 4)
+        try store.run("INSERT INTO sinks (name, sender) VALUES ('s', '')")
+        #expect(try groups.drop("g"))
+        #expect(try prune(store) == all - 4)
+        try store.run("INSERT INTO sink_positions SELECT 's', shard, sequence FROM watermarks")
+        #expect(try prune(store) == 0)
+    }
+
+    @Test("Old dead letters go, and retries stay", arguments: RetentionStore.Kind.allCases)
+    func letters(_ kind: RetentionStore.Kind) throws {
+        let store = try RetentionStore(kind)
+        let youngMs = RetentionStore.startMs + 2 * RetentionStore.dayMs
+        try store.run(
+            "INSERT INTO sink_retries (name, entry_id, due_at, failed_at) "
+                + "VALUES ('s', 1, NULL, 1), ('s', 2, 0, 1), ('s', 3, NULL, \(youngMs))")
+        _ = try prune(store, hasRedis: true)
+        #expect(
+            try store.engine.integers("SELECT entry_id FROM sink_retries ORDER BY 1", []) == [2, 3])
+    }
+}

@@ -1,0 +1,227 @@
+import EdgeLedger
+import EdgeMemory
+import EdgeReconciler
+import EdgeTypes
+import Foundation
+import StoresTestSupport
+import Testing
+
+@testable import EdgeStores
+
+@Suite("Exporting closed periods")
+struct LedgerRetentionTests {
+    private static let tables = [
+        "claims", "orders", "payments", "refunds", "stock_movements", "rains", "pools", "slices",
+    ]
+
+    private func retired(_ kind: RetentionStore.Kind) throws -> RetentionStore {
+        let store = try RetentionStore(kind)
+        try store.retire("rain:0", entry: 1)
+        try store.retire("sku:0", entry: 2)
+        try store.checkpoint()
+        return store
+    }
+
+    private func contents(_ store: RetentionStore) throws -> [[String]] {
+        try Self.tables.map { try store.lines(of: $0) }
+    }
+
+    @Test(
+        "Wherever exports are interrupted, each row is in the store or in one file",
+        arguments: RetentionStore.Kind.allCases)
+    func interrupted(_ kind: RetentionStore.Kind) throws {
+        let store = try retired(kind)
+        let staying = [
+            "claims WHERE pool <> 'rain:0'", "orders WHERE sku <> 'sku:0' OR state = 'reserved'",
+            "payments WHERE outcome = 'refund_due'", "retired_rains", "stock",
+        ]
+        let (before, counts) = (try contents(store), try staying.map(store.count))
+        let orders = try store.count("orders")
+        for steps in 1...100 {
+            var left = steps
+            let outcome = try store.export(node: "n\(steps % 2)") {
+                left -= 1
+                return left >= 0
+            }
+            if outcome.rows > 0 { #expect(try store.audit().findings == []) }
+            if outcome.folder != nil { break }
+        }
+        #expect(try contents(store) == before)
+        #expect(try staying.map(store.count) == counts)
+        #expect(try store.count("claims WHERE pool = 'rain:0'") == 0)
+        #expect(try store.count("rains") == 2)
+        #expect(try store.count("orders") < orders)
+        #expect(
+            try store.count("payments WHERE order_id NOT IN (SELECT order_id FROM orders)") == 0)
+        #expect(try store.audit(isFull: true).findings == [])
+        try store.run("UPDATE claims SET amount = amount + 1")
+        #expect(try store.audit()[.totalDiffers] != nil)
+    }
+
+    @Test("Rows stay while they are young, or while no checkpoint covers them")
+    func staying() throws {
+        let store = try retired(.sqlite)
+        #expect(try store.export(onDay: 29).rows == 0)
+        try store.checkpoint(at: "sequence / 2")
+        let later = "claims c JOIN log_cuts l ON l.shard = c.shard WHERE c.sequence > l.sequence"
+        let count = try store.count(later)
+        #expect(try store.export().rows > 0)
+        #expect(try store.count(later) == count)
+        #expect(try store.count("rains") == 3)
+    }
+
+    @Test("An export that cannot be written deletes nothing, and another node takes over")
+    func unwritable() throws {
+        let store = try retired(.sqlite)
+        let before = try contents(store)
+        try Data().write(to: URL(fileURLWithPath: store.directory))
+        #expect(throws: GzipFile.Failure.self) { try store.export() }
+        #expect(try contents(store) == before)
+        try FileManager.default.removeItem(atPath: store.directory)
+        #expect(try store.export(node: "b").rows > 0)
+        #expect(try contents(store) == before)
+    }
+
+    @Test("A node that has lost its lease deletes nothing more, and its file repeats no row")
+    func takeover() throws {
+        let store = try retired(.mysql)
+        let before = try contents(store)
+        var calls = 0
+        let slow = try store.export {
+            calls += 1
+            guard calls == 2 else { return true }
+            #expect((try? store.export(node: "b"))?.rows == 0)
+            try? store.run("UPDATE ledger_period SET exporter = 'b'")
+            return true
+        }
+        #expect(slow.rows == 0)
+        #expect(try store.export(node: "b").rows > 0)
+        #expect(try contents(store) == before)
+    }
+
+    @Test("After a kill, a file is cut to the rows that were deleted")
+    func killed() throws {
+        let store = try RetentionStore(.sqlite)
+        let before = try store.lines(of: "claims")
+        let files = LedgerExports(store.engine, directory: store.directory, node: "a")
+        for isCommitted in [true, true, false] {
+            let rows = try TableRows("claims", where: "1 = 1", [], limit: 10, store.engine)
+            let file = try files.write(rows, folder: "period")
+            guard isCommitted else { break }
+            try rows.delete(store.engine)
+            try files.store(file)
+            files.advance(to: file)
+        }
+        try FileManager.default.moveItem(atPath: store.directory, toPath: store.directory + "2")
+        #expect(try store.export().missingFiles.count == 1)
+        try FileManager.default.moveItem(atPath: store.directory + "2", toPath: store.directory)
+        #expect(try store.export().missingFiles == [])
+        #expect(try store.lines(of: "claims") == before)
+    }
+
+    @Test("Opening balances stand in for postings", arguments: RetentionStore.Kind.allCases)
+    func openings(_ kind: RetentionStore.Kind) throws {
+        let store = try RetentionStore(kind)
+        let wallets = ["user:a", "user:a ", "user:\u{e9}", "user:e\u{301}", "user:\"q\","]
+        try store.engine.transaction(.write) {
+            for number in 0..<1_500 {
+                let timeMs =
+                    RetentionStore.startMs + (number < 1_200 ? 0 : 20 * RetentionStore.dayMs)
+                try store.engine.run(
+                    "INSERT INTO postings VALUES (?, ?, 'external:bank', 3, 'transfer', NULL, ?)",
+                    [
+                        .text(wallets[number % 5]),
+                        .text(String(format: "%011lx%018lx", timeMs, number)), .integer(timeMs),
+                    ])
+            }
+        }
+        let before = try store.lines(of: "postings")
+        for (day, left) in [(40, 305), (60, 5)] as [(Int64, Int64)] {
+            try store.export(onDay: day)
+            #expect(try store.count("postings") == left)
+            let sums = try store.engine.integers(
+                "SELECT sum(fen) FROM postings GROUP BY wallet", [])
+            #expect(sums == Array(repeating: 900, count: 5))
+        }
+        #expect(try store.lines(of: "postings", where: "kind <> 'opening'") == before)
+        #expect(try LedgerExports.files(in: store.directory, holding: [wallets[4]]).count == 2)
+        #expect(try LedgerExports.files(in: store.directory, holding: ["3", "user:"]) == [])
+    }
+
+    @Test(
+        "A refund or payment that was decided just before its order left does not stall the shard")
+    func race() throws {
+        let store = try RetentionStore(.sqlite)
+        let order = OrderID(shard: 9, number: 1)
+        let place = ArchivedSlice(pool: PoolKey(rawValue: 5), slice: 0)
+        let entries: [Entry] = [
+            .orderRefunded(
+                .init(order: order, request: "r", amountFen: 7, restock: 1, archived: place)),
+            .paymentRefused(.init(order: order, payment: "p", amountFen: 7, archived: place)),
+        ]
+        let lane = entries.enumerated().map { index, entry in
+            LaneEntry(
+                EntryHeader(shard: 9, epoch: 1, sequence: UInt64(index + 1), timeMs: 1), entry)
+        }
+        try ship([MemoryLane(name: "late", entries: lane)], to: store.url.open(), seed: 1)
+        #expect(try store.count("refunds WHERE order_id = '\(order.text)'") == 1)
+        #expect(try store.count("payments WHERE order_id = '\(order.text)'") == 1)
+        #expect(try store.count("outbox WHERE subject = '\(order.text)'") == 2)
+    }
+
+    @Test("The audit starts wherever a period ends, and a full one before it", arguments: 1...6)
+    func auditStart(_ seed: Int) throws {
+        let store = try RetentionStore(.sqlite, seed: UInt64(seed))
+        let all = try store.audit().entries
+        try store.checkpoint(at: "sequence * ((shard + \(seed)) % 4) / 3")
+        try store.export(onDay: 1)
+        let report = try store.audit()
+        #expect(report.findings == [])
+        #expect((1..<all).contains(report.entries))
+        try store.run("UPDATE claims SET granted_at = 1")
+        #expect(try store.audit()[.claimDiffers]?.count ?? 0 == report.claims)
+        #expect(try store.audit(isFull: true)[.claimDiffers]?.count == store.count("claims"))
+    }
+
+    @Test(
+        "A spreadsheet takes texts and long numbers as text",
+        arguments: [
+            ("=1+1", false, "\"'=1+1\""), ("\t@a", false, "\"'\t@a\""), ("-5", false, "\"'-5\""),
+            ("'a", false, "\"''a\""), ("1e5", false, "\"'1e5\""), ("红\"", false, "\"红\"\"\""),
+            ("-5", true, "-5"), ("9007199254740993", true, "\"'9007199254740993\""),
+        ])
+    func cells(_ cell: String, _ isNumber: Bool, _ expected: String) {
+        var bytes: [UInt8] = []
+        ExportCSV.append(cell, isNumber: isNumber, to: &bytes)
+        #expect(bytes == Array(expected.utf8))
+    }
+
+    @Test("SQLite finds a user's claims in every generation of its index, also after an export")
+    func claimIndex() throws {
+        let store = try retired(.sqlite)
+        let history = try StoreHistory(store.url)
+        let users = try store.engine.integers("SELECT DISTINCT user FROM claims", [])
+        func compare() throws {
+            for user in users {
+                let found = try history.claims(of: UserID(user)).map(\.grantID).sorted()
+                let query = "SELECT grant_id FROM claims WHERE user = ? ORDER BY 1"
+                #expect(try found == store.engine.integers(query, [.integer(user)]))
+            }
+        }
+        try ClaimUserIndex.extend(store.url, batch: 17, generation: 50) { true }
+        #expect(try store.count("claim_users") == store.count("claims") / 17 * 17)
+        #expect(try store.count("claim_users WHERE generation > 1") > 0)
+        try compare()
+        try store.export()
+        try compare()
+        #expect(
+            try store.count("claim_users WHERE grant_id NOT IN (SELECT grant_id FROM claims)") == 0)
+        let (condition, values) = ClaimUserIndex(store.engine).condition(user: 1)
+        var plan: [Substring] = []
+        try store.engine.read("EXPLAIN QUERY PLAN SELECT * FROM claims WHERE \(condition)", values)
+        {
+            if $0.text(3).hasPrefix("SCAN") { plan += $0.text(3).split(separator: " ") }
+        }
+        #expect(Set(plan).isDisjoint(with: ["claims", "c", "claim_users"]))
+    }
+}

@@ -1,0 +1,162 @@
+"""--ledger-retention and --event-retention on real nodes."""
+
+import csv
+import gzip
+import shutil
+from collections import Counter
+
+import pytest
+
+import wallets
+from cluster import Cluster, free_ports
+from coordination import store_rows
+from node import downpour, eventually
+from rooms import await_rooms, command
+from servers import MariaDB
+from wallets import await_balances, callback, rejection, reserve, retried
+
+SHORT = {**wallets.SETTINGS, **{f"DOWNPOUR_{name}": "1s" for name in (
+    "LEDGER_RETENTION", "EVENT_RETENTION", "WALLET_RETENTION", "CHECKPOINT_INTERVAL",
+    "ARCHIVE_AFTER", "ARCHIVE_ORDERS_AFTER")}}
+EMPTIED = [
+    "claims", "orders", "payments", "refunds", "stock_movements", "purchases", "gifts", "holds",
+    "rooms", "rains", "stock", "pools", "slices", "outbox", "postings WHERE kind <> 'opening'",
+    "wallets WHERE wallet LIKE 'escrow:%'", "ledger_exports"]
+TOP_UP = {"payment": "p1", "fen": 5000, "wallet": "user:ann"}
+RAIN = "RAIN.CREATE rain AMOUNT 100 COUNT 1 FROM user:ann"
+SALE = "STOCK.CREATE sale UNITS 5 PRICE 300"
+WINNER = "=1+1"
+BALANCES = {"user:ann": 4640, "merchant:shop": 250, f"user:{WINNER}": 100}
+
+
+def trade(node):
+    """Leaves rows in every financial table, closes everything, and returns an order."""
+    assert callback(node, TOP_UP) == "credited"
+    await_balances(node, {"user:ann": 5000})
+    for line in (RAIN, f"RAIN.GRAB rain {WINNER}", "RAIN.CLOSE rain", "GIFT.SET rose PRICE 10",
+                 "ROOM.OPEN show HOST bob", "GIFT.SEND show ann rose 1 g", "ROOM.CLOSE show", SALE):
+        command(node, line)
+    order = reserve(node, "sale", "ann")
+    command(node, f"ORDER.PAY {order} p WALLET merchant:shop")
+    await_balances(node, {"merchant:shop": 300})
+    command(node, f"ORDER.REFUND {order} r 50")
+    command(node, "STOCK.CLOSE sale")
+    await_balances(node, BALANCES)
+    return order
+
+
+def exported(folder, table):
+    rows = []
+    for path in folder.glob(f"*/{table}.*.csv.gz"):
+        with gzip.open(path, "rt", encoding="utf-8-sig", newline="") as file:
+            rows += csv.DictReader(file)
+    return rows
+
+
+def await_export(folder, sql, tables=EMPTIED):
+    """Waits until these rows have left the store, and checks the files against the balances."""
+    def emptied():
+        assert not (left := [one for one in tables if sql(f"SELECT 1 FROM {one} LIMIT 1")]), left
+        return exported(folder, "stock")
+    eventually(emptied, 90, "the export")
+    sums = Counter()
+    for row in exported(folder, "postings"):
+        sums[row["wallet"]] += int(row["fen"])
+    for query in ("SELECT wallet, fen FROM v1_postings", "SELECT wallet, balance FROM v1_wallets"):
+        assert sums == Counter({wallet: int(fen) for wallet, fen in sql(query)})
+    assert [(row["user_text"], row["amount"]) for row in exported(folder, "claims")] == [
+        (f"'{WINNER}", "100")]
+    assert [row["refunded_fen"] for row in exported(folder, "orders")] == ["50"]
+
+
+def assert_retries_change_nothing(node, order):
+    assert callback(node, TOP_UP) == "repeat"
+    assert [command(node, RAIN), command(node, SALE)] == ["OK", "OK"]
+    assert command(node, f"RAIN.GRAB rain {WINNER}")[0] == "closed"
+    assert command(node, "STOCK.RESERVE sale ann 1 r")[0] == "closed"
+    assert command(node, "STOCK.INFO sale")["sold"] == 1
+    assert rejection(node, f"ORDER.PAY {order} p WALLET merchant:shop") == "NOORDER"
+    assert rejection(node, f"ORDER.REFUND {order} r 50") == "NOORDER"
+    await_balances(node, BALANCES)
+
+
+def assert_audited(node, *store):
+    for flags in ([], ["--full"]):
+        result = downpour("audit", "--admin", f"http://{node.ready['admin']}", *store, *flags)
+        assert result.returncode == 0, result.stdout + result.stderr
+
+
+def test_old_rows_move_to_files_and_retries_change_nothing(start_node):
+    node = start_node("--shards", "4", env=SHORT)
+    folder = node.data / "exports"
+    folder.write_text("not a directory")
+    order = trade(node)
+    eventually(lambda: f"cannot create {folder}" in node.log(), 60, "the warning")
+    assert store_rows(node, "SELECT count(*) FROM postings WHERE kind = 'top_up'") == [(2,)]
+    folder.unlink()
+    await_export(folder, lambda query: store_rows(node, query),
+                 [*EMPTIED, "archived_claims", "archived_slices"])
+    assert_audited(node)
+    node.kill()
+    assert_retries_change_nothing(node.start(), order)
+
+
+@pytest.mark.long
+def test_a_lost_disk_is_rebuilt_after_an_export(directory, start_node):
+    folder = directory / "exports"
+    node = start_node("--shards", "4", "--ledger-exports", str(folder), env={
+        **SHORT, "DOWNPOUR_STORE_URL": f"sqlite:{directory}/store.sqlite"})
+    order = trade(node)
+    await_export(folder, lambda query: store_rows(node, query))
+    node.stop()
+    shutil.rmtree(node.data)
+    node.options = [*node.options, "--accept-loss"]
+    node.start()
+    await_balances(node, BALANCES)
+    assert command(node, f"RAIN.GRAB rain {WINNER}")[0] == "closed"
+    assert rejection(node, f"ORDER.INFO {order}") == "NOORDER"
+
+
+@pytest.mark.long
+def test_three_nodes_export_each_row_once_although_they_are_killed(directory, make_node, request):
+    server = MariaDB(directory / "maria", free_ports(1)[0]).start()
+    request.addfinalizer(server.kill)
+    folder = directory / "exports"
+    cluster = Cluster(directory, make_node, cores=1, replicas=2, shards=8, store=server.url, env={
+        **SHORT, "DOWNPOUR_LEDGER_EXPORTS": str(folder), "DOWNPOUR_WALLET_RETENTION": "1h"}).start()
+    cluster.wait_settled()
+    await_rooms(cluster)
+    node = cluster.nodes[cluster.names[0]]
+    for turn in range(3):
+        retried(node, [["WALLET.TRANSFER", "external:bank", f"user:{number}", 1, f"{turn}-{number}"]
+                       for number in range(3000)])
+        [[name]] = eventually(lambda: server.sql(
+            "SELECT exporter FROM ledger_period WHERE exported = 0 "
+            "OR NOT EXISTS (SELECT 1 FROM postings WHERE kind = 'transfer')", "dp"), 60)
+        cluster.nodes[name].kill()
+        cluster.nodes[name].start()
+        cluster.wait_settled()
+        assert_audited(node, "--store", server.url)
+    order = trade(node)
+    await_export(folder, lambda query: server.sql(query, "dp"))
+    assert sum(row["kind"] == "transfer" for row in exported(folder, "postings")) == 18_000
+    assert_retries_change_nothing(node, order)
+    assert_audited(node, "--store", server.url)
+
+
+@pytest.mark.parametrize("flag, short, enough", [
+    ("--ledger-retention", "29d", "30d"), ("--event-retention", "59m", "1h")])
+def test_a_short_retention_needs_insecure(directory, flag, short, enough):
+    def check(*words):
+        return downpour("node", "--check-config", "--data", directory / "data",
+                        "--ledger-exports", directory, flag, *words)
+    for words in ([short], ["0s", "--insecure"], ["soon"]):
+        result = check(*words)
+        assert result.returncode != 0 and flag in result.stderr
+    for words in ([enough], ["off"], [short, "--insecure"]):
+        assert check(*words).returncode == 0
+
+
+def test_the_exports_need_a_directory(directory):
+    result = downpour("node", "--check-config", "--data", directory, "--ledger-retention", "30d")
+    assert result.returncode != 0 and "needs --ledger-exports" in result.stderr
