@@ -74,7 +74,9 @@ struct SchemaTests {
         try tamper(path, "ALTER TABLE refunds DROP COLUMN payment")
         for table in projected + ["retention_horizons"] { try tamper(path, "DROP TABLE \(table)") }
         try tamper(path, "DROP TABLE log_entries")
-        for table in LogTables.all { try tamper(path, "DROP TABLE \(table.name)") }
+        for table in LogTables.all + LedgerRetention.tables + ClaimUserIndex.tables {
+            try tamper(path, "DROP TABLE \(table.name)")
+        }
         try tamper(path, "DROP TABLE retired_rains")
         try tamper(path, "DROP TABLE archived_slices")
         try tamper(path, "DROP TABLE archived_claims")
