@@ -72,7 +72,9 @@ struct SchemaTests {
         try tamper(path, "ALTER TABLE orders DROP COLUMN user_text")
         try tamper(path, "ALTER TABLE payments DROP COLUMN settled_fen")
         try tamper(path, "ALTER TABLE refunds DROP COLUMN payment")
-        for table in projected + ["retention_horizons"] { try tamper(path, "DROP TABLE \(table)") }
+        for table in projected + ["retention_horizons", "erasures"] {
+            try tamper(path, "DROP TABLE \(table)")
+        }
         try tamper(path, "DROP TABLE log_entries")
         for table in LogTables.all + LedgerRetention.tables + ClaimUserIndex.tables {
             try tamper(path, "DROP TABLE \(table.name)")

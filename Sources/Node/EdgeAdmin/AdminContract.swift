@@ -106,6 +106,7 @@ enum AdminContract {
         \(AdminBackup.contract)
         \(AdminClock.contract)
         \(AdminRepair.contract)
+        \(AdminUserData.contract)
           /v1/users/{id}/claims:
             get:
               summary: A user's claims, from the store or a replica of it.

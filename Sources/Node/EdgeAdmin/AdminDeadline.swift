@@ -18,7 +18,9 @@ final class AdminDeadline: Sendable {
     private let state: Mutex<State>
 
     /// Routes that take as long as their data needs.
-    private static let longRoutes = ["/v1/audit", "/v1/backup", "/v1/journal", "/v1/losses/repair"]
+    private static let longRoutes = [
+        "/v1/audit", "/v1/backup", "/v1/journal", "/v1/losses/repair", "/v1/user-data",
+    ]
 
     private init(_ timeout: RequestTimeout) {
         state = Mutex(State(sweepsLeft: timeout.ms / RequestTimeout.sweepMs - 1))

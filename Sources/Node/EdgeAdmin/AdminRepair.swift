@@ -57,12 +57,15 @@ enum AdminRepair {
             detail: detail + "; run `downpour loss repair` again to see what is left")
     }
 
-    private static func plan(_ runner: NodeRunner) async throws -> RepairPlan {
-        let options = runner.options
+    /// The store that has the rows of all shards; nil if there is none, or one for each node.
+    static func sharedStore(_ options: NodeOptions) throws -> StoreURL? {
         let isShared = options.cluster?.replicas != nil || options.storeURL != nil
-        guard let store = try NodeRunner.storeURL(options),
-            isShared || (options.cluster?.nodes.count ?? 1) == 1
-        else {
+        guard isShared || (options.cluster?.nodes.count ?? 1) == 1 else { return nil }
+        return try NodeRunner.storeURL(options)
+    }
+
+    private static func plan(_ runner: NodeRunner) async throws -> RepairPlan {
+        guard let store = try sharedStore(runner.options) else {
             throw AdminProblem(
                 status: .notFound, code: "no-store",
                 detail: "a repair needs one store with the postings of all shards; without one, "

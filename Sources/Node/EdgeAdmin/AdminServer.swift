@@ -45,6 +45,7 @@ package final class AdminServer: AdminListener {
             .addMiddleware { AdminActionLog(log: runner.telemetry?.actions) }
         AdminJournal.add(to: secret, runner)
         AdminBackup.add(to: secret, runner)
+        AdminUserData.add(to: secret, runner)
         AdminRepair.add(to: secret, runner)
         return router
     }

@@ -24,7 +24,7 @@ enum DeclaredCommands {
     fileprivate static let groups: [(name: String, help: String)] =
         [
             ("room", "Open, list and moderate live rooms, and publish to them."),
-            ("user", "Send to a user's inbox, and manage follows and connections."),
+            ("user", "Send to a user, manage follows and connections, export and erase."),
             ("events", EventCommand.help),
         ]
         + Domain.all().compactMap { domain in
@@ -46,8 +46,10 @@ private struct DeclaredGroup<Index: TypeNumber>: ParsableCommand {
         let (name, help) = DeclaredCommands.groups[Index.value]
         let specs = DeclaredCommands.specs
         let own = zip(specs, typeNumbers(specs.count)).filter { $0.0.group == name }
+        let others: [any ParsableCommand.Type] =
+            name == "user" ? [UserExportCommand.self, UserEraseCommand.self] : []
         return CommandConfiguration(
-            commandName: name, abstract: help, subcommands: own.map { $0.1.command })
+            commandName: name, abstract: help, subcommands: own.map { $0.1.command } + others)
     }
 }
 

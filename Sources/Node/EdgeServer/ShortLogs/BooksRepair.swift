@@ -73,14 +73,21 @@ package struct BooksRepair: Sendable {
 
     /// - Throws: `Rejection`, `RepairError` or `StoreError` if the plan cannot be known now.
     package func plan(_ store: StoreURL) async throws -> RepairPlan {
+        let cut = try await settle(store).cut
+        return try await BackgroundThread.run { try StoredBooks.plan(cut, store: store) }
+    }
+
+    /// Waits until what the shards have sent each other has arrived, and for a while until the store
+    /// has it. `lagging` is a shard of which it does not.
+    func settle(_ store: StoreURL) async throws -> (cut: BooksCut, lagging: ShardID?) {
         let cut = try await takeCut()
         let deadline = ContinuousClock.now + Self.patience
-        while ContinuousClock.now < deadline {
+        while true {
             let marks = try await BackgroundThread.run { try StoreAudit.watermarks(store: store) }
-            if cut.lagging(stored: { marks[$0].sequence }) == nil { break }
+            let lagging = cut.lagging(stored: { marks[$0].sequence })
+            if lagging == nil || ContinuousClock.now >= deadline { return (cut, lagging) }
             try await Task.sleep(for: Self.pause)
         }
-        return try await BackgroundThread.run { try StoredBooks.plan(cut, store: store) }
     }
 
     private func takeCut() async throws -> BooksCut {

@@ -76,6 +76,12 @@ extension AuditPass {
             return
         }
         if found.requestHash == 0 { found.requestHash = expected.requestHash }
+        if erasures.explains(
+            (found.user, found.userText), expected: (expected.user, expected.userText),
+            otherwise: .orderDiffers)
+        {
+            (found.user, found.userText) = (expected.user, expected.userText)
+        }
         guard Self.isSame(found.userText, expected.userText) else {
             return report.add(
                 .orderDiffers, "order \(id)", "user_text",

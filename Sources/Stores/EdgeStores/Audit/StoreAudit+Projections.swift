@@ -32,7 +32,8 @@ extension AuditPass {
             var (expected, isWhole) = try expectedRows(progress, where: isInPart)
             for table in ProjectedTables.declared {
                 try engine.read(ProjectedTables.select(table), []) { row in
-                    let cells = ProjectedTables.cells(of: row, in: table)
+                    let stored = ProjectedTables.cells(of: row, in: table)
+                    guard let cells = erasures.comparable(stored, of: table.name) else { return }
                     let key = RowKey(table: table.name, cells: Array(cells[..<table.keyColumns]))
                     guard isInPart(key) else { return }
                     compare(
@@ -82,7 +83,7 @@ extension AuditPass {
                     let output = try Projection.output(of: record, other.header)
                 else { continue }
                 if output.isAbridged { isWhole = false }
-                for change in output.rows {
+                for change in output.rows.compactMap({ erasures.comparable($0) }) {
                     let key = RowKey(table: change.table, cells: change.key)
                     guard isInPart(key) else { continue }
                     guard Self.additive.contains(change.table), var sums = change.cells else {

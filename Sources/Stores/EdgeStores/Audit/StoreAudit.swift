@@ -85,6 +85,7 @@ final class AuditPass {
     /// Entries up to these are treated as if the journals no longer had them.
     private(set) var starts = WatermarkTable()
     var report = AuditReport()
+    var erasures = AuditedErasures()
     var fold = LedgerFold(keepsUsers: false)
     let storedClaims: Int
     /// Of the claims that were compared.
@@ -164,6 +165,7 @@ final class AuditPass {
         try checkLog()
         try checkWallets { evidence(of: $0, reached) }
         try compareProjections(progress)
+        erasures.report(to: &report)
         report.merge(fold.checkEnd())
         return report
     }
@@ -325,15 +327,17 @@ final class AuditPass {
             report.add(
                 .claimDiffers, words(record, userText), field, expected: expected, found: found)
         }
+        let isErased = erasures.explains(
+            (row.user, row.userText), expected: (record.user, userText), otherwise: .claimDiffers)
         if row.amountFen != record.amountFen {
             differs("amount", "\(record.amountFen)", "\(row.amountFen)")
         } else if row.pool != record.pool {
             differs("pool", fold.name(record.pool), fold.name(row.pool))
-        } else if !Self.isSame(row.userText, userText) {
+        } else if !isErased, !Self.isSame(row.userText, userText) {
             differs(
                 "user_text", userText?.debugDescription ?? "null",
                 row.userText?.debugDescription ?? "null")
-        } else if row.user != record.user {
+        } else if !isErased, row.user != record.user {
             differs("user", "\(record.user)", row.user.map { "\($0)" } ?? "no user")
         } else if row.packet != record.packet {
             differs("packet", "\(record.packet)", "\(row.packet)")
@@ -424,7 +428,9 @@ final class AuditPass {
             .sliceReturned, .sliceQuarantined, .sliceResolved, .sliceArchived, .retirement,
             .poolResolved:
             break
-        case .record: records += 1
+        case .record(let record):
+            records += 1
+            erasures.take(record)
         }
         if let movement = movement(of: entry) {
             try compare(

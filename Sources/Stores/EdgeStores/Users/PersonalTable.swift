@@ -1,0 +1,97 @@
+import EdgeMachine
+import EdgeTypes
+
+/// A table that holds users' ids as text, and what an erasure does to its rows.
+///
+/// `claims` and `orders` hold a user as a number too; `UserRows` deals with them.
+struct PersonalTable: Sendable {
+    enum Form: Sendable { case user, wallet, event }
+
+    enum Fate: Sendable {
+        case deleted
+        /// Columns outside the key get the pseudonym.
+        case renamed
+    }
+
+    /// A test fails if a projection has a column of users or wallets that is not listed.
+    static let all = [
+        Self("room_messages", .deleted, .user, ["sender"]),
+        Self("inbox_messages", .deleted, .user, ["recipient", "sender"]),
+        Self("follows", .deleted, .user, ["follower", "host"]),
+        Self(
+            "rooms", .renamed, .user, ["host"], emptied: ["title", "cover"],
+            only: "state = 'closed'"),
+        Self("gifts", .renamed, .user, ["sender", "host"]),
+        Self("postings", .renamed, .wallet, ["wallet", "peer"]),
+        Self("holds", .renamed, .wallet, ["wallet", "payee"], only: "state <> 'held'"),
+        Self("provider_payments", .renamed, .wallet, ["wallet"]),
+        Self("purchases", .renamed, .wallet, ["buyer", "payee"]),
+        Self("room_events", .renamed, .event, ["data"]),
+        Self("outbox", .renamed, .event, ["data"]),
+        Self("sink_retries", .renamed, .event, ["body"]),
+        wallets,
+    ]
+    static let wallets = Self(
+        "wallets", .deleted, .wallet, ["wallet"], only: "balance = 0 AND held = 0")
+
+    private static let outbox = Projection.Table(
+        "outbox", schema: 1, [("entry_id", .integer), ("data", .text)])
+
+    let table: Projection.Table
+    let fate: Fate
+    let form: Form
+    /// The columns that may hold an id.
+    let places: [Int]
+    /// SQL that a row must satisfy to be changed. Other rows are of a user who has come back.
+    let condition: String?
+    private let emptied: [Int]
+
+    private init(
+        _ name: String, _ fate: Fate, _ form: Form, _ columns: [String], emptied: [String] = [],
+        only condition: String? = nil
+    ) {
+        let tables = ProjectedTables.declared + SinkTables.declared + [Self.outbox]
+        guard let table = tables.first(where: { $0.name == name }) else {
+            preconditionFailure("there is no table \(name)")
+        }
+        (self.table, self.fate, self.form, self.condition) = (table, fate, form, condition)
+        places = table.columns.indices.filter { columns.contains(table.columns[$0].name) }
+        self.emptied = table.columns.indices.filter { emptied.contains(table.columns[$0].name) }
+        precondition(places.count == columns.count, "a column of \(name) is unknown")
+    }
+
+    /// A row, or only its key, with pseudonyms in place of ids; nil if it has none of these users.
+    func renamed(_ row: [Projection.Cell], _ names: Pseudonyms) -> [Projection.Cell]? {
+        var (result, isNamed) = (row, false)
+        for place in places where place < row.count {
+            let text = Array((row[place].text ?? "").utf8)
+            let new =
+                switch form {
+                case .user: names.user(text)
+                case .wallet: names.wallet(text: text)
+                case .event: names.event(text)
+                }
+            if let new { (result[place], isNamed) = (Projection.Cell(utf8: new), true) }
+        }
+        guard isNamed else { return nil }
+        for place in emptied where place < row.count { result[place] = .text("") }
+        return result
+    }
+
+    /// SQL that selects all of a user's rows, and some others that `renamed` tells apart.
+    func filter(_ user: UserName) -> (sql: String, values: [SQLValue]) {
+        let id = user.idBytes
+        // JSON leaves this part of the id as it is.
+        let plain = id.prefix { $0 >= 0x20 && !#""\"#.utf8.contains($0) }
+        let start = String(decoding: plain, as: UTF8.self)
+        let (test, value): ((String) -> String, String) =
+            switch form {
+            case .user: ({ "`\($0)` = ?" }, user.description)
+            case .wallet: ({ "INSTR(`\($0)`, ?) > 0" }, ":" + start)
+            case .event:
+                ({ "INSTR(`\($0)`, ?) > 0" }, start + (plain.count == id.count ? "\"" : ""))
+            }
+        let sql = places.map { test(table.columns[$0].name) }.joined(separator: " OR ")
+        return (sql, places.map { _ in .text(value) })
+    }
+}
