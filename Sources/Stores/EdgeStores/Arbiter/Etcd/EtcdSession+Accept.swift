@@ -64,7 +64,9 @@ extension EtcdSession {
             memory.revision = 0
         }
         (memory.identity, memory.generation) = (state.identity, state.generation)
-        memory.revision = max(memory.revision, mirror.head)
+        // After a change of this process, the mirror is behind until its next refresh.
+        guard mirror.head >= memory.revision else { return }
+        memory.revision = mirror.head
         (memory.nodes, memory.target) = (mirror.nodes, mirror.target)
     }
 
