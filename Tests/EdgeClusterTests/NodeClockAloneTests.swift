@@ -27,10 +27,11 @@ struct NodeClockAloneTests {
     @Test("a small step is followed at once", arguments: [-1_500, 1_500, 30_000, minute])
     func smallStep(_ stepMs: Int64) {
         var node = trusted()
+        let startNs = node.clock.verdict.unconfirmedSinceNs
         node.step(to: stepMs)
         #expect(node.errorMs == stepMs)
         #expect(node.problem == nil)
-        #expect((node.clock.verdict.unconfirmedSinceNs != nil) == (stepMs > 2_000))
+        #expect((node.clock.verdict.unconfirmedSinceNs != startNs) == (stepMs > 2_000))
     }
 
     @Test("a large step forwards waits for 10 minutes", arguments: [minute + 1, 8 * hour, year])
@@ -53,12 +54,13 @@ struct NodeClockAloneTests {
     @Test("a step that is corrected while it waits leaves no trace")
     func correctedInTime() {
         var node = trusted()
+        let startNs = node.clock.verdict.unconfirmedSinceNs
         node.step(to: year)
         node.run(minute)
         node.step(to: 0)
         let events = node.clock.takeEvents()
         #expect(events == [.becameWrong(.pendingStep, offsetMs: year), .becameRight])
-        #expect(node.clock.verdict.unconfirmedSinceNs == nil)
+        #expect(node.clock.verdict.unconfirmedSinceNs == startNs)
     }
 
     @Test("a second step starts the wait again")
