@@ -1,5 +1,7 @@
 """Journal files go by their retention, whatever shards they hold."""
 
+import pytest
+
 from cluster import Cluster
 from node import downpour, eventually
 
@@ -35,6 +37,7 @@ def test_a_quiet_shard_keeps_no_journal_file_and_survives_a_damaged_snapshot(mak
     assert node.resp().call("RAIN.GRAB quiet 7") == ["repeat", *won[1:]]
 
 
+@pytest.mark.long
 def test_shards_that_have_moved_away_keep_no_journal_file(tmp_path, make_node):
     cluster = Cluster(tmp_path, make_node, replicas=2, shards=16, spare=["n4"], env=SHORT).start()
     node = cluster.nodes["n1"]
