@@ -14,6 +14,8 @@ final class CuttingProxy: @unchecked Sendable {
     private let passesIt: Bool
     private let isArmed = Mutex(false)
     private let requests = Mutex(0)
+    /// True: the server is not told that a client wants multi-statements.
+    let hidesMultiStatements = Mutex(false)
 
     init(to target: UInt16, on text: String, passesIt: Bool) throws {
         self.target = Mutex(target)
@@ -66,6 +68,7 @@ final class CuttingProxy: @unchecked Sendable {
         guard Self.with(target.withLock({ $0 }), { connect(server, $0, $1) }) == 0 else { return }
         var isCutting = false
         var lastSender = 1
+        var editsLogin = hidesMultiStatements.withLock { $0 }
         var buffer = [UInt8](repeating: 0, count: 1 << 16)
         while true {
             var waits = [
@@ -80,6 +83,8 @@ final class CuttingProxy: @unchecked Sendable {
                 if index == 1, isCutting { return }
                 if index == 0, lastSender == 1 { requests.withLock { $0 += 1 } }
                 lastSender = index
+                // Bit 16 of the capabilities, which follow a header of four bytes.
+                if index == 0, exchange(&editsLogin, with: false) { buffer[6] &= ~1 }
                 let data = Data(buffer[..<count])
                 if index == 0, data.range(of: text) != nil,
                     isArmed.withLock({ armed in

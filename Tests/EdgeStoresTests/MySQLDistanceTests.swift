@@ -3,6 +3,7 @@ import EdgeMemory
 import EdgeReconciler
 import EdgeTypes
 import StoresTestSupport
+import Synchronization
 import Testing
 
 @testable import EdgeStores
@@ -58,6 +59,16 @@ struct MySQLDistanceTests {
         }
         #expect(try maria(server, database, "SELECT count(seed) FROM rains") == "151")
         #expect(try maria(server, database, "SELECT min(control_version) FROM pools") == "1")
+    }
+
+    @Test("Statements go one by one if the URL or a proxy says so", arguments: [true, false])
+    func oneByOne(byURL: Bool) throws {
+        let proxy = try CuttingProxy(to: server.port)
+        proxy.hidesMultiStatements.withLock { $0 = !byURL }
+        let url = server.url(database, byURL ? "pipeline=off" : "pipeline=on", port: proxy.port)
+        let (store, batch) = (try SQLStore(MySQLAddress(url)), try rains(on: 0..<3))
+        #expect(try proxy.roundTrips { try store.apply(batch, cursors: []) } > 10)
+        #expect(try store.watermarks() == batch.marks)
     }
 
     @Test("Writers of new shards and new pools do not wait for each other")

@@ -1,5 +1,5 @@
-# Two regions, 60 to 40. Each serves its own users, from shards that never leave it: one that is cut
-# off stops nobody else's.
+# Two regions, 60 to 40. All copies of a shard are in one region. "Regions" in topology/README.md says
+# what goes on while the other region is down.
 version: 1
 cluster: live-cn
 shards: 1024

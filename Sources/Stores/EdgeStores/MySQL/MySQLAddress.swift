@@ -42,6 +42,8 @@ public struct MySQLAddress: Hashable, Sendable {
     public var timeoutSeconds: Int
     /// Connections through which a node writes a large batch at once.
     public var writers: Int
+    /// False: a packet has one statement, for proxies that mishandle several.
+    public var pipelines: Bool
 
     public static let schemes = ["mysql", "mariadb"]
     static let defaultPort: UInt16 = 3306
@@ -70,6 +72,11 @@ public struct MySQLAddress: Hashable, Sendable {
         timeoutSeconds =
             try parts.number("timeout", in: 1...3_600, "seconds") ?? Self.defaultTimeoutSeconds
         writers = try parts.number("writers", in: 1...16, "connections") ?? Self.defaultWriters
+        let pipeline = parameters["pipeline"] ?? "on"
+        guard pipeline == "on" || pipeline == "off" else {
+            throw ServerURL.Problem("pipeline must be on or off")
+        }
+        pipelines = pipeline == "on"
         security = .off
         let isNear = endpoints.allSatisfy { Self.loopback.contains($0.host) }
         let usual: Security = isNear && certificateFile == nil ? .off : .required

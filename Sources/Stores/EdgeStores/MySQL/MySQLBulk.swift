@@ -217,10 +217,13 @@ extension SQLTable {
         "INSERT INTO `\(name)` (\(columns.map { "`\($0)`" }.joined(separator: ","))) VALUES "
     }
 
+    /// Locks a row that exists, and leaves it as it is.
+    var keepingTail: String { " ON DUPLICATE KEY UPDATE `\(columns[0])`=`\(columns[0])`" }
+
     /// What follows the values: what becomes of a row that is there already.
     var insertTail: String {
         guard conflict != .refuse else { return "" }
-        if keepsValues { return " ON DUPLICATE KEY UPDATE `\(columns[0])`=`\(columns[0])`" }
+        if keepsValues { return keepingTail }
         // A table of keys alone: the row that is there is the same.
         let changed = columns.count == keyColumns ? columns[..<1] : columns[keyColumns...]
         return " ON DUPLICATE KEY UPDATE "

@@ -44,6 +44,8 @@ final class MySQLConnection {
     /// `host:port` or the socket, for errors.
     let place: String
     private let needsWriting: Bool
+    /// False: the statements of a pipeline are sent one by one.
+    private var pipelines: Bool
     /// nil: a socket.
     let endpoint: MySQLAddress.Endpoint?
     /// Where the server takes rows in bulk.
@@ -121,11 +123,17 @@ final class MySQLConnection {
         place = address.socket ?? endpoint?.description ?? ""
         self.endpoint = endpoint
         needsWriting = options.needsWriting
+        pipelines = address.pipelines
         guard let made = mysql_init(nil) else { throw .cannotOpen("no memory for a connection") }
         handle = made
-        do {
+        do throws(StoreError) {
             try connect(address, endpoint, options)
-            try prepare(options)
+            do throws(StoreError) { try prepare(options) } catch {
+                // A proxy without multi-statements makes the first packet a syntax error.
+                guard case .engine = error, pipelines, !isLost else { throw error }
+                pipelines = false
+                try prepare(options)
+            }
         } catch {
             // deinit closes.
             isLost = true
@@ -163,7 +171,7 @@ final class MySQLConnection {
         let made = mysql_real_connect(
             handle, endpoint?.host, address.user, address.password.text, address.database,
             UInt32(endpoint?.port ?? 0), address.socket,
-            UInt(CLIENT_FOUND_ROWS) | UInt(CLIENT_MULTI_STATEMENTS))
+            UInt(CLIENT_FOUND_ROWS) | (pipelines ? UInt(CLIENT_MULTI_STATEMENTS) : 0))
         guard made != nil else {
             let code = mysql_errno(handle)
             let message = String(cString: mysql_error(handle))
@@ -298,7 +306,7 @@ final class MySQLConnection {
     func run(_ pipeline: MySQLPipeline) throws {
         try check(bytes: pipeline.bytes.count)
         for (index, step) in pipeline.steps.enumerated() {
-            guard (index == 0 ? send(pipeline.bytes) : mysql_next_result(handle)) == 0 else {
+            guard advance(pipeline, to: index) == 0 else {
                 let code = mysql_errno(handle)
                 let isLast = index == pipeline.steps.count - 1
                 guard pipeline.commits, isLast || MySQLFailure(code: code).endsConnection else {
@@ -318,6 +326,11 @@ final class MySQLConnection {
                 throw error
             }
         }
+    }
+
+    private func advance(_ pipeline: MySQLPipeline, to index: Int) -> Int32 {
+        guard pipelines else { return send(pipeline.statement(index)) }
+        return index == 0 ? send(pipeline.bytes) : mysql_next_result(handle)
     }
 
     /// The connection takes no statement while results are unread.

@@ -13,6 +13,7 @@ final class MySQLPipeline {
     }
 
     private let text = MySQLText()
+    private var ranges: [Range<Int>] = []
     private(set) var steps: [Step] = []
     /// How many statements the server has accepted. After an error, the index of the one that failed.
     var accepted = 0
@@ -27,10 +28,15 @@ final class MySQLPipeline {
         return table
     }
 
+    func statement(_ index: Int) -> UnsafeRawBufferPointer {
+        UnsafeRawBufferPointer(rebasing: text.bytes[ranges[index]])
+    }
+
     /// - Parameter sql: exactly one statement.
     func add(_ sql: UnsafeRawBufferPointer, _ step: Step) {
         precondition(!commits, "a commit is the last statement")
         if !steps.isEmpty { text.add(byte: UInt8(ascii: ";")) }
+        ranges.append(text.count..<(text.count + sql.count))
         text.add(sql)
         steps.append(step)
     }
@@ -46,6 +52,7 @@ final class MySQLPipeline {
 
     func clear() {
         text.clear()
+        ranges.removeAll(keepingCapacity: true)
         steps.removeAll(keepingCapacity: true)
         accepted = 0
     }

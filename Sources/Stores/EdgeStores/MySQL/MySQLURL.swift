@@ -22,7 +22,8 @@ struct MySQLURL {
         "jdbc:mariadb:sequential", "jdbc:mariadb:failover",
     ]
     private static let names: Set<String> = [
-        "tls", "ca", "cert", "key", "socket", "timeout", "writers", "user", "password", "sslmode",
+        "tls", "ca", "cert", "key", "socket", "timeout", "writers", "pipeline", "user", "password",
+        "sslmode",
         "usessl", "requiressl", "verifyservercertificate", "trustservercertificate",
     ]
     private static let aliases = [
@@ -93,7 +94,8 @@ struct MySQLURL {
                 throw Problem(
                     (mayBeSecret ? "a parameter" : "the parameter '\(written)'")
                         + " is not supported; remove it, or use tls, ca, cert, key, socket, "
-                        + "timeout or writers" + (mayBeSecret ? "; \(ServerURL.escapes)" : ""))
+                        + "pipeline, timeout or writers"
+                        + (mayBeSecret ? "; \(ServerURL.escapes)" : ""))
             }
             guard !value.isEmpty || name == "password" else {
                 throw Problem("the parameter '\(written)' has no value")

@@ -27,18 +27,31 @@ enum ProjectedTables {
     /// Writes what a batch makes of each row, inside the batch's transaction and in key order.
     static func write(_ books: BatchBooks, to engine: any SQLEngine) throws {
         for (table, changes) in zip(writers, books.projected) {
-            for start in changes.deleted {
-                let condition = table.columns.prefix(table.keyColumns).map { "`\($0)` = ?" }
-                try engine.run(
-                    "DELETE FROM `\(table.name)` WHERE \(condition.joined(separator: " AND "))",
-                    (0..<table.keyColumns).map { SQLValue(changes.value(at: start + $0)) })
-            }
+            if !changes.deleted.isEmpty { try delete(changes, table, engine) }
             if changes.written.isEmpty { continue }
             try changes.bytes.withUnsafeBytes { bytes in
                 try bytes.withMemoryRebound(to: CChar.self) {
                     try write(changes, $0, table, engine)
                 }
             }
+        }
+    }
+
+    private static func delete(_ changes: TableChanges, _ table: SQLTable, _ engine: any SQLEngine)
+        throws
+    {
+        let keys = changes.deleted.map { start in
+            (0..<table.keyColumns).map { SQLValue(changes.value(at: start + $0)) }
+        }
+        let condition = table.columns.prefix(table.keyColumns).map { "`\($0)` = ?" }
+        let delete = "DELETE FROM `\(table.name)` WHERE \(condition.joined(separator: " AND "))"
+        // A row that began in this batch is missing, and deleting it would lock a gap: see `BatchReader`.
+        let values = table.columns.indices.map { $0 < table.keyColumns ? "?" : "0" }
+        let placeholder =
+            "\(table.insertHead)(\(values.joined(separator: ",")))\(table.keepingTail)"
+        for key in keys {
+            if engine.locksRows { try engine.queue(placeholder, key) }
+            try engine.queue(delete, key)
         }
     }
 
