@@ -49,7 +49,7 @@ struct NodeDirectoryTests {
             let (nowNs, fault) = (time * second, time == 5 ? cause : -1)
             if fault == 0 { demand.need(1, nowNs: nowNs) }
             if fault != 1 { demand.confirm(1, nowNs: nowNs) }
-            let heardNs = fault == 2 ? nowNs - second / 2 : nowNs
+            let heardNs = fault == 2 ? nowNs - HeartbeatDemand.doubtNs : nowNs
             if demand.wantsLink(to: 1, heardNs: heardNs, nowNs: nowNs) { open.append(time) }
         }
         #expect(open == Array(5..<15))

@@ -48,8 +48,8 @@ def test_serving_nodes_are_listed_with_the_callers_region_first(directory, make_
     eventually(lambda: listed(n2) == ["n3.test"])
 
 
-def test_a_single_node_lists_nothing(node):
-    assert listed(node) == []
+def test_a_single_node_lists_nothing(make_node):
+    assert listed(make_node().start()) == []
 
 
 def start_nodes(network, directory, make_node, regions):  # noqa: F811

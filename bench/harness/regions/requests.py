@@ -1,18 +1,20 @@
-"""Which requests at a node of region a cross to region b, and which fail without it."""
+"""Which requests at a node of region a cross to region b, and which fail without it.
+
+Round trips are a request's time divided by the delay, so they need a quiet machine.
+"""
 
 import time
 from argparse import Namespace
 from collections.abc import Callable
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import ExitStack, closing
-from typing import Any
 
 from ..process import BenchError
 from .cluster import Node, insist, prepared
 from .viewer import Viewer
 
 NODE = Node("a", 1)
-# Each request is timed twice and the faster counts. The last turn is made without region b.
+# The last turn is made without region b.
 TURNS = 3
 SUCCESSES = ("OK", "granted", "reserved", "transferred", "sent", "paid")
 
@@ -132,9 +134,9 @@ def measure(options: Namespace) -> None:
                  for at in ("", "@a") for number in range(options.shows)]
         # Credits and the catalogue spread in the background.
         time.sleep(2)
-        trips: dict[Any, int] = {
-            (show, title): int(min(request(show, 0), request(show, 1)) * 1000 / options.round_trip)
-            for show in shows for title, request in ROWS.items()}
+        trips = {
+            (show, title, turn): int(request(show, turn) * 1000 / options.round_trip)
+            for show in shows for title, request in ROWS.items() for turn in range(TURNS - 1)}
         for node in cluster.nodes:
             if node.region == "b":
                 cluster.kill(node)
@@ -146,7 +148,8 @@ def measure(options: Namespace) -> None:
     for title in ROWS:
         cells = [title]
         for group in (shows[:options.shows], shows[options.shows:]):
-            counts = sorted(trips[show, title] for show in group)
-            cells.append(" to ".join(map(str, sorted({counts[0], counts[-1]}))))
+            counts = [trips[show, title, turn] for show in group for turn in range(TURNS - 1)]
+            mean = sum(counts) / len(counts)
+            cells.append(f"{mean:.1f}, up to {max(counts)}" if mean else "0")
             cells.append(f"{sum(title in failed[show] for show in group)} of {len(group)}")
         print(f"| {' | '.join(cells)} |")

@@ -54,6 +54,12 @@ package final class ReplicaService: @unchecked Sendable {
     /// What the loops were told: bytes a second; 0: no limit.
     private var copyRate: Int64 = 0
 
+    /// When this process last created shards; nil once they no longer count as empty.
+    private var foundedNs: UInt64?
+    /// New shards have nothing to copy, so many get their backups with one change at the arbiter.
+    private static let foundingAtOnce = 128
+    private static let foundingNs: UInt64 = 5_000_000_000
+
     private static let tickMs: Int64 = 50
     /// A disk that takes nothing for so long is given up: others go on with what is here. Reading
     /// goes on with the first bytes that it takes, so that one that is merely slow is kept.
@@ -133,6 +139,10 @@ package final class ReplicaService: @unchecked Sendable {
         lookAtDisk()
         passGoodbyes()
         agent.isFrozen = gossip?.isRebalancingFrozen ?? false
+        if let sinceNs = foundedNs, nowNs >= sinceNs + Self.foundingNs {
+            foundedNs = nil
+            followDecided()
+        }
         agent.tick(nowNs: nowNs, into: &outputs)
         execute(outputs)
         turns += 1
@@ -285,9 +295,10 @@ package final class ReplicaService: @unchecked Sendable {
     }
 
     private func followDecided() {
+        let isFounding = foundedNs != nil && decided.version == 1
         agent.follow(
             Self.plan(decided, view.plan.nodes), isPaused: decided.isPaused,
-            atOnce: decided.shardsAtOnce)
+            atOnce: isFounding ? Self.foundingAtOnce : decided.shardsAtOnce)
     }
 
     // MARK: Coming and going
@@ -515,6 +526,8 @@ package final class ReplicaService: @unchecked Sendable {
                 service.heardArbiter(problem)
                 if problem.isEmpty {
                     service.view.found()
+                    service.foundedNs = service.nowNs
+                    service.followDecided()
                     service.speak()
                 }
                 service.agent.inserted()
