@@ -1,4 +1,4 @@
-"""New and migrated stores have the schema that the released executables create.
+"""New and migrated stores are equal, and keep every released table, view and index as it was.
 
 `released_schemas/ENGINE-VERSION.sql` is the dump of an empty store: version 6 is the schema of
 22ddd9a, and 14 that of 79132b5. The tests load a dump, and compare what the database says of it.
@@ -16,6 +16,7 @@ from node import eventually
 from servers import ORACLE, MariaDB
 
 RELEASED = Path(__file__).with_name("released_schemas")
+NEWEST = 15
 MARIADB_FACTS = (
     "SELECT table_name, table_type, engine, row_format, table_collation, create_options"
     " FROM information_schema.tables",
@@ -75,15 +76,20 @@ def load_mariadb(server, database, version):
         server.sql((RELEASED / f"mariadb-{version}.sql").read_text(), database)
 
 
-@pytest.mark.parametrize("version", [None, 6, 14])
+@pytest.mark.parametrize("version", [6, 14])
 def test_sqlite_store_has_the_released_schema(directory, make_node, version):
-    path = directory / "store.sqlite"
-    if version:
-        load_sqlite(path, version)
-    node = make_node(env={"DOWNPOUR_STORE_URL": f"sqlite:{path}"}).start()
-    eventually(lambda: path.exists() and len(describe_sqlite(path)["migrations"]) >= 14)
-    node.stop()
-    assert describe_sqlite(path) == describe_sqlite(load_sqlite(directory / "released", 14))
+    def opened(path):
+        node = make_node(env={"DOWNPOUR_STORE_URL": f"sqlite:{path}"}, name=path.stem).start()
+        eventually(lambda: path.exists() and describe_sqlite(path)["version"][0] == (NEWEST,))
+        node.stop()
+        return describe_sqlite(path)
+
+    new = opened(directory / "new.sqlite")
+    assert opened(load_sqlite(directory / "old.sqlite", version)) == new
+    released = describe_sqlite(load_sqlite(directory / "released", 14))
+    assert new["version"][1:] == released.pop("version")[1:]
+    assert new["migrations"][:14] == released.pop("migrations")
+    assert {name: new[name] for name in released} == released
 
 
 @pytest.mark.skipif(bool(ORACLE), reason="the dumps name MariaDB's collations")
@@ -92,12 +98,18 @@ def test_mariadb_store_has_the_released_schema(directory, make_node):
     try:
         load_mariadb(server, "released", 14)
         released = describe_mariadb(server, "released")
+        names = {row[0] for row in released}
+        new = None
         for version in (None, 6, 14):
             load_mariadb(server, "dp", version)
             node = make_node(env={"DOWNPOUR_STORE_URL": server.url}, name=f"node-{version}")
             node.start()
-            eventually(lambda: server.number_of("SELECT count(*) FROM schema_migrations") >= 14)
+            eventually(lambda: server.number_of(
+                f"SELECT count(*) FROM schema_migrations WHERE number = {NEWEST}"))
             node.stop()
-            assert describe_mariadb(server, "dp") == released, f"from version {version}"
+            found = describe_mariadb(server, "dp")
+            new = new or found
+            assert found == new, f"from version {version}"
+        assert [row for row in new if row[0] in names] == released
     finally:
         server.kill()
