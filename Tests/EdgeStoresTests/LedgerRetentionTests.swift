@@ -17,7 +17,9 @@ struct LedgerRetentionTests {
     private func retired(_ kind: RetentionStore.Kind) throws -> RetentionStore {
         let store = try RetentionStore(kind)
         try store.retire("rain:0", entry: 1)
+        // This sale has lost a slice, so its rows stay.
         try store.retire("sku:0", entry: 2)
+        try store.retire("sku:1", entry: 3)
         try store.checkpoint()
         return store
     }
@@ -32,7 +34,7 @@ struct LedgerRetentionTests {
     func interrupted(_ kind: RetentionStore.Kind) throws {
         let store = try retired(kind)
         let staying = [
-            "claims WHERE pool <> 'rain:0'", "orders WHERE sku <> 'sku:0' OR state = 'reserved'",
+            "claims WHERE pool <> 'rain:0'", "orders WHERE sku <> 'sku:1' OR state = 'reserved'",
             "payments WHERE outcome = 'refund_due'", "retired_rains", "stock",
         ]
         let (before, counts) = (try contents(store), try staying.map(store.count))
@@ -200,12 +202,13 @@ struct LedgerRetentionTests {
     func claimIndex() throws {
         let store = try retired(.sqlite)
         let history = try StoreHistory(store.url)
-        let users = try store.engine.integers("SELECT DISTINCT user FROM claims", [])
+        var users: [UserID?] = []
+        try store.engine.read("SELECT DISTINCT user FROM claims", []) { users.append($0.user(0)) }
         func compare() throws {
-            for user in users {
-                let found = try history.claims(of: UserID(user)).map(\.grantID).sorted()
+            for case let user? in users {
+                let found = try history.claims(of: user).map(\.grantID).sorted()
                 let query = "SELECT grant_id FROM claims WHERE user = ? ORDER BY 1"
-                #expect(try found == store.engine.integers(query, [.integer(user)]))
+                #expect(try found == store.engine.integers(query, [.user(user)]))
             }
         }
         try ClaimUserIndex.extend(store.url, batch: 17, generation: 50) { true }

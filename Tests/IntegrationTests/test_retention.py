@@ -3,6 +3,7 @@
 import csv
 import gzip
 import shutil
+import time
 from collections import Counter
 
 import pytest
@@ -15,16 +16,17 @@ from rooms import await_rooms, command
 from servers import MariaDB
 from wallets import await_balances, callback, rejection, reserve, retried
 
-SHORT = {**wallets.SETTINGS, **{f"DOWNPOUR_{name}": "1s" for name in (
+SHORT = {**wallets.SETTINGS, "DOWNPOUR_SEGMENT_BYTES": "1048576"}
+SHORT |= {f"DOWNPOUR_{name}": "1s" for name in (
     "LEDGER_RETENTION", "EVENT_RETENTION", "WALLET_RETENTION", "CHECKPOINT_INTERVAL",
-    "ARCHIVE_AFTER", "ARCHIVE_ORDERS_AFTER")}}
+    "ARCHIVE_AFTER", "ARCHIVE_ORDERS_AFTER")}
 EMPTIED = [
     "claims", "orders", "payments", "refunds", "stock_movements", "purchases", "gifts", "holds",
     "rooms", "rains", "stock", "pools", "slices", "outbox", "postings WHERE kind <> 'opening'",
     "wallets WHERE wallet LIKE 'escrow:%'", "ledger_exports"]
 TOP_UP = {"payment": "p1", "fen": 5000, "wallet": "user:ann"}
 RAIN = "RAIN.CREATE rain AMOUNT 100 COUNT 1 FROM user:ann"
-SALE = "STOCK.CREATE sale UNITS 5 PRICE 300"
+SALE = "STOCK.CREATE sale UNITS 5 PRICE 300 SLICES 2"
 WINNER = "=1+1"
 BALANCES = {"user:ann": 4640, "merchant:shop": 250, f"user:{WINNER}": 100}
 
@@ -142,6 +144,28 @@ def test_three_nodes_export_each_row_once_although_they_are_killed(directory, ma
     assert sum(row["kind"] == "transfer" for row in exported(folder, "postings")) == 18_000
     assert_retries_change_nothing(node, order)
     assert_audited(node, "--store", server.url)
+
+
+@pytest.mark.long
+def test_audits_are_clean_while_periods_are_exported(start_node):
+    node = start_node("--shards", "4", env={**SHORT, "DOWNPOUR_LEDGER_RETENTION": "3s"})
+    wallets.fund(node, 10**6, "user:ann")
+    command(node, "STOCK.CREATE open UNITS 1000 PRICE 1 LIMIT 1000 SLICES 2")
+    for turn in range(300):
+        slices = f"SLICES {1 + turn % 3}"
+        command(node, f"RAIN.CREATE r{turn} AMOUNT 90 COUNT 9 {slices} FROM user:ann")
+        command(node, f"STOCK.CREATE s{turn} UNITS 9 PRICE 1 {slices}")
+        retried(node, [f"RAIN.GRAB r{turn} {user}" for user in range(6)])
+        orders = [reserve(node, sku, "ann", request=turn) for sku in ("open", f"s{turn}")]
+        time.sleep(0.3)
+        assert_audited(node)
+        for order in orders:
+            command(node, f"ORDER.PAY {order} p WALLET merchant:shop")
+        retried(node, [f"RAIN.CLOSE r{turn}", f"STOCK.CLOSE s{turn}"])
+        if len(exported(node.data / "exports", "stock")) >= 12:
+            break
+    assert turn < 299
+    assert store_rows(node, "SELECT count(*) FROM orders WHERE sku = 'open'")[0][0] >= turn
 
 
 @pytest.mark.parametrize("flag, short, enough", [

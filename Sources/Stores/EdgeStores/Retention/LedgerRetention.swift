@@ -40,6 +40,12 @@ public struct LedgerRetention: Sendable {
     /// - Throws: if the store fails or a file cannot be written. The next run continues the work.
     @discardableResult
     public func run(_ store: StoreURL, timeMs: @escaping () -> UnixMs?) throws -> Outcome {
+        do {
+            try store.openForReading().close()
+        } catch StoreError.olderSchema {
+            // A reconciler is about to create the tables.
+            return Outcome()
+        }
         let engine = try store.openForWriting()
         defer { engine.close() }
         let files = LedgerExports(engine, directory: directory, node: node)
