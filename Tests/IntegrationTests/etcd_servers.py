@@ -18,17 +18,21 @@ class Member(Server):
 class Etcd:
     """With `tls`, which has the files `ca`, `cert` and `key`, clients connect by HTTPS."""
 
-    def __init__(self, directory, tls=None, options=()):
+    def __init__(self, directory, tls=None, checks_clients=False):
         ports, scheme = iter(free_ports(6)), "https" if tls else "http"
         self.members = [
             Member(directory / f"etcd-{number}", f"{scheme}://127.0.0.1:{next(ports)}",
                    f"http://127.0.0.1:{next(ports)}") for number in range(3)]
         self.endpoints = self.urls = ",".join(member.url for member in self.members)
-        self.options, self.credentials = list(options), []
+        self.options, self.credentials = [], []
         if tls:
             self.urls += f"?ca={tls.ca}"
             self.options += ["--cert-file", tls.cert, "--key-file", tls.key]
             self.credentials += ["--cacert", tls.ca]
+        if checks_clients:
+            self.urls += f"&cert={tls.cert}&key={tls.key}"
+            self.options += ["--client-cert-auth", "--trusted-ca-file", tls.ca]
+            self.credentials += ["--cert", tls.cert, "--key", tls.key]
 
     def membership(self, member):
         peers = ",".join(f"{one.directory.name}={one.peer}" for one in self.members)

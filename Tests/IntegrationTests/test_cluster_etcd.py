@@ -121,6 +121,14 @@ def test_a_node_needs_valid_urls_of_etcd(directory, make_node):
 
 
 @pytest.mark.long
+def test_etcd_may_require_a_client_certificate(make_etcd, directory, make_node):
+    etcd = make_etcd(tls=make_certificates(directory), checks_clients=True)
+    assert Shop(directory, make_node, etcd).standing()[0] == 0
+    fails(69, "etcd at", "cluster", "arbiter", "status",
+          env={"DOWNPOUR_ETCD_URLS": etcd.urls.split("&")[0]})
+
+
+@pytest.mark.long
 def test_failover_needs_a_majority_of_etcd_and_requests_do_not(make_etcd, directory, make_node):
     etcd = make_etcd()
     shop = Shop(directory, make_node, etcd)
