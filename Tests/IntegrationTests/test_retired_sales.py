@@ -103,13 +103,13 @@ def stop_and_audit(nodes, store):
 def test_retired_pools_keep_their_replies_and_take_refunds(make_node, closed_by):
     node = make_node("--cores", "2", "--shards", "8")
     if closed_by == "previous":
-        node.binary, node.env = PREVIOUS, node.env | ARCHIVE
+        node.binary, node.env = PREVIOUS, ARCHIVE
     orders = sell_and_close(node.start())
     if closed_by == "previous":
         eventually(lambda: metric([node], "downpour_archived_orders_total") == 6, 60)
     before = replies(node, orders)
     assert node.stop() == 0
-    node.binary, node.env = None, node.env | ARCHIVE
+    node.binary, node.env = None, ARCHIVE
     wait_until_retired([node.start()])
     assert replies(node, orders) == before
     for row in pipe(node, [("SHARDS", name, 7) for name in ("open", "one", "three", "rain")]):
