@@ -1,19 +1,21 @@
 """`downpour user export` and `downpour user erase`."""
 
+import gzip
 import json
 import shutil
 import sqlite3
 from contextlib import closing
+from pathlib import Path
 
 import pytest
 
 import test_stores
 import wallets
+from cluster import NAMES, Cluster
 from coordination import admin, api, cli, store_rows
 from node import downpour
-from room_fixtures import start_cluster
 from rooms import command, wait_for
-from wallets import await_balances, callback, fund, hold, reserve
+from wallets import await_balances, callback, fund, hold, rejection, reserve
 
 maria = test_stores.maria
 TEXT_USER, NUMERIC_USER = 'zelda"张%', "770077007700"
@@ -77,10 +79,22 @@ def assert_erased(node, user, pseudonym, order):
     assert command(node, "RAIN.GRAB", "rain", user)[0] == "closed"
     assert top_up(node, user) == "repeat"
     assert command(node, f"ORDER.PAY {order} p WALLET merchant:shop") == ["repeat"]
+    assert command(node, f"ORDER.PAY {order} q WALLET merchant:shop") == ["returned"]
+    for other in ("", "WALLET merchant:other"):
+        assert rejection(node, f"ORDER.PAY {order} p {other}") == "MISMATCH"
     for outcome in ("refunded", "repeat"):
         assert command(node, f"ORDER.REFUND {order} r 120") == [outcome]
     await_balances(node, {f"user:{pseudonym}": 120, f"user:{user}": 0, "merchant:shop": 180})
     assert_audited(node)
+
+
+def start_three(directory, make_node, **settings):
+    env = SETTINGS | {f"DOWNPOUR_{name}": value for name, value in settings.items()}
+    cluster = Cluster(directory, make_node, cores=1, replicas=2, shards=8, env=env).start()
+    cluster.wait_settled()
+    wait_for(lambda: all(cluster.status(name)["protocol"] >= 18 for name in NAMES), True,
+             "the protocol")
+    return list(cluster.nodes.values())
 
 
 def change(store, sql):
@@ -128,18 +142,32 @@ def test_an_interrupted_erasure_is_finished_and_outlasts_a_lost_disk(
 
 @pytest.mark.long
 def test_a_cluster_on_mariadb_erases_a_user(directory, make_node, maria, join):
-    cluster = start_cluster(directory, make_node, 1, {**SETTINGS, "DOWNPOUR_STORE_URL": maria.url})
-    nodes = list(cluster.nodes.values())
+    nodes = start_three(directory, make_node, STORE_URL=maria.url)
     order = live_and_leave(nodes[0], join, TEXT_USER)
     result = run(nodes[1], "user", "erase", TEXT_USER)
     assert result.returncode == 0, result.stderr
-    assert all(f"node {name}" in result.stdout for name in cluster.names)
+    assert all(f"node {name}" in result.stdout for name in NAMES)
     assert_erased(nodes[2], TEXT_USER, result.stdout.splitlines()[0].split()[-1], order)
+
+
+@pytest.mark.long
+def test_a_regional_wallet_is_erased_and_its_exports_are_named(directory, make_node):
+    node, *_ = start_three(directory, make_node, WALLET_RETENTION="1s", LEDGER_RETENTION="1s",
+                           LEDGER_EXPORTS=str(directory / "exports"))
+    fund(node, 50, "user@here:zelda")
+    wait_for(lambda: store_rows(node, "SELECT kind FROM postings WHERE fen > 0"), [("opening",)],
+             "the export")
+    assert "has 50 fen" in run(node, "user", "erase", "zelda").stderr
+    command(node, "WALLET.TRANSFER user@here:zelda external:bank 50 out")
+    exports = cli(node, "user erase zelda")["exports"]
+    assert exports and all(b"zelda" in gzip.decompress(Path(one).read_bytes()) for one in exports)
+    assert "zelda" not in str(store_rows(node, "SELECT * FROM postings"))
+    assert_audited(node)
 
 
 def test_a_user_with_anything_open_is_not_erased(start_node):
     node = start_node("--shards", "4", env=wallets.SETTINGS)
-    fund(node, 50, "user:7", "user:77", "user@eu:7")
+    fund(node, 50, "user:7", "user:77")
     held = hold(node, "user:7", "merchant:shop", 20, "h")
     for line in ("RAIN.CREATE rain AMOUNT 10 COUNT 2", "RAIN.GRAB rain 7", "ROOM.OPEN hall HOST 7",
                  "STOCK.CREATE sku UNITS 2 PRICE 5 LIMIT 2", "USER.FOLLOW 7 mei"):
@@ -152,7 +180,7 @@ def test_a_user_with_anything_open_is_not_erased(start_node):
     assert result.returncode == 1
     assert set(result.stderr.strip().split("yet: ")[1].split("; ")) == {
         'wallet "user:7" has 30 fen', 'wallet "user:7" has 20 fen on hold', f"hold {held} is open",
-        'wallet "user@eu:7" has 50 fen', f"order {order} is open", "room hall is live",
+        f"order {order} is open", "room hall is live",
         f"order {cancelled} has a refund due", "rain rain is not closed", "SKU sku is not closed"}
     assert counts(node, "7") == before and store_rows(node, "SELECT * FROM erasures") == []
     for body in ({}, {"user": ""}, {"user": "x" * 129}, {"user": "erased-" + "0" * 24}):

@@ -2,7 +2,7 @@
 
 import pytest
 
-from coordination import api
+from coordination import api, store_rows
 from rooms import command, wait_for
 from wallets import at_once, await_balances, await_postings, fund, info, rejection, reserve
 
@@ -144,6 +144,11 @@ def test_an_archived_order_is_still_refunded_into_the_wallet(bank, name, buyer, 
     for node, outcome in zip(bank, ("refunded", "repeat")):
         assert command(node, f"ORDER.REFUND {paid} a 120") == [outcome]
     await_money(bank[2], buyer, 820, shop, 180)
+    wait_for(lambda: store_rows(bank[0], "SELECT * FROM v1_purchases WHERE order_id = ?", paid),
+             [(paid, f"user:{buyer}", shop)], "the purchase")
+    for number, node in enumerate(bank):
+        assert command(node, f"ORDER.REFUND {paid} b{number} 10") == ["refunded"]
+    await_money(bank[2], buyer, 850, shop, 150)
 
 
 def test_another_payment_with_the_same_id_is_not_taken_for_a_retry(node, name, buyer, shop):

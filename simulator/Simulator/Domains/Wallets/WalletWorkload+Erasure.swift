@@ -42,14 +42,14 @@ extension WalletWorkload {
     }
 
     private func payAway(_ fen: Fen, then: @escaping () -> Void) {
-        let id = "transfer-\(fen)"
+        let (id, payee) = ("transfer-\(fen)", scenario.wallet(Self.hotWallet))
         let request = record(
             WalletRequest(
                 forgettable: id, first: ["transferred"],
-                moves: [.init(from: Self.leaverWallet, to: Self.hotWallet, fen: fen)]
+                moves: [.init(from: Self.leaverWallet, to: payee, fen: fen)]
             ) { $0.credits("transfer").filter { $0.memo == id }.map(\.timeMs) })
         let words = [
-            "wallet.transfer", Self.leaverWallet, Self.hotWallet, "\(fen)", id, "memo", id,
+            "wallet.transfer", Self.leaverWallet, payee, "\(fen)", id, "memo", id,
         ]
         insist(words, request) { _ in then() }
     }
