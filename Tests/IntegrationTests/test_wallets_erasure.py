@@ -21,7 +21,7 @@ maria = test_stores.maria
 TEXT_USER, NUMERIC_USER = 'zelda"张%', "770077007700"
 SETTINGS = {
     **wallets.SETTINGS, "DOWNPOUR_EXTRA_EVENTS": "gift.sent,rain.claimed",
-    "DOWNPOUR_CHECKPOINT_INTERVAL": "2s",
+    "DOWNPOUR_CHECKPOINT_INTERVAL": "2s", "DOWNPOUR_SEGMENT_BYTES": "262144",
     "DOWNPOUR_ARCHIVE_AFTER": "100ms", "DOWNPOUR_ARCHIVE_ORDERS_AFTER": "100ms"}
 ROWS = {"claims": 1, "orders": 1, "payments": 1, "wallets": 1, "postings": 6, "holds": 1,
         "gifts": 1, "providerPayments": 1, "purchases": 1, "rooms": 1, "roomMessages": 1,
@@ -136,8 +136,8 @@ def test_an_interrupted_erasure_is_finished_and_outlasts_a_lost_disk(
     assert run(node, "loss", "dismiss").returncode == 0
     assert_erased(node, user, pseudonym, order)
     assert node.stop() == 0
-    for path in node.data.glob("snapshots/*"):
-        assert user.encode() not in path.read_bytes()
+    snapshots = b"".join(path.read_bytes() for path in node.data.glob("snapshots/*"))
+    assert pseudonym.encode() in snapshots and user.encode() not in snapshots
 
 
 @pytest.mark.long
