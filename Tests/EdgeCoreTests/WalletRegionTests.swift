@@ -144,26 +144,17 @@ struct WalletRegionTests {
         #expect(try wallets.map { try core.money($0)[0] } == [80, 100, 20])
     }
 
-    @Test("credits that wait for a dead region do not stop transfers within the region")
+    @Test("records that wait for a dead region do not stop transfers within the region")
     func fullOutbox() throws {
-        // Without a step of the monotonic clock nothing is resent. `wallet.cut` sends each credit.
-        let shard = try #require(WalletName("external@east:bank")).shard(of: 32)
-        let cut = WalletCommand.cut.declared
-        let transfer = WalletCommand.transfer.declared
-        func add(_ command: DeclaredCommand, _ line: String, to batch: inout RequestBatch) {
-            let words = line.utf8.split(separator: 0x20).map { Array($0) }
-            guard let given = try? CommandArguments(command.spec, words: words),
-                let (request, payload) = try? command.request(given, .unassigned)
-            else { preconditionFailure(line) }
-            batch.append(request, command: payload)
-        }
-        core.step { batch in
-            for number in 0..<65_536 {
-                add(transfer, "external@east:bank user@west:1 1 r\(number)", to: &batch)
-                add(cut, "\(shard)", to: &batch)
-            }
-        }
-        let words = "wallet.transfer external@east:bank"
+        // Shard 0 is in the east. It sends each change of the catalogue to the 31 others.
+        let bank = try #require(
+            (0..<99).compactMap { WalletName("external@east:\($0)") }
+                .first { $0.shard(of: 32) == 0 })
+        let set = WalletCommand.giftSet.declared
+        let given = try CommandArguments(set.spec, named: ["gift": [0x61], "price": [0x31]])
+        let (request, payload) = try set.request(given, .unassigned)
+        core.step { for _ in 0...(65_536 / 31) { $0.append(request, command: payload) } }
+        let words = "wallet.transfer \(bank)"
         #expect(try core.ask("\(words) user@west:1 1 far") == .text("tryAgain"))
         #expect(try core.ask("\(words) user@east:1 1 near").parts.first == .text("transferred"))
     }
