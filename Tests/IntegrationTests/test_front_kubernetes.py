@@ -80,13 +80,9 @@ def test_the_pods_form_a_cluster_and_one_returns_at_another_address(directory):
     if subprocess.run(["unshare", "--mount", "true"], check=False).returncode:
         pytest.skip("needs a mount namespace")
     pods = [Pod(directory, ordinal) for ordinal in range(SET["spec"]["replicas"])]
-
-    def publish():
-        (directory / "hosts").write_text("".join(
-            f"{pod.address} {pod.name}.{SET['spec']['serviceName']}\n" for pod in pods))
-
+    (directory / "hosts").write_text("".join(
+        f"{pod.address} {pod.name}.{SET['spec']['serviceName']}\n" for pod in pods))
     try:
-        publish()
         for pod in pods:
             pod.start()
         eventually(lambda: all(pod.is_healthy() for pod in pods), 90, "a healthy cluster")
@@ -95,11 +91,9 @@ def test_the_pods_form_a_cluster_and_one_returns_at_another_address(directory):
         moved = pods[2]
         moved.process.terminate()
         assert moved.process.wait(90) == 0
-        # The name follows only after the new pod has started, as with a cached record.
+        # The name keeps the old address, as with a cached record.
         moved.address += "0"
         moved.start()
-        eventually(lambda: moved.get("/healthz", "admin"), 60, "the new pod")
-        publish()
         eventually(lambda: all(pod.is_healthy() for pod in pods), 90, "a healthy cluster")
         for user, prize in enumerate(told):
             assert moved.call("RAIN.GRAB", "rain", user)[:3] == ["repeat", *prize]

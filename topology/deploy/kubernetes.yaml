@@ -19,7 +19,7 @@ data:
           - {name: downpour-1, zone: pod-1, host: downpour-1.downpour-nodes}
           - {name: downpour-2, zone: pod-2, host: downpour-2.downpour-nodes}
 ---
-# The pods' names. They must resolve before a pod is ready.
+# The pods' names, which stand in for their addresses until they have started for the first time.
 apiVersion: v1
 kind: Service
 metadata:
@@ -95,9 +95,10 @@ spec:
           env:
             - name: DOWNPOUR_NAME
               valueFrom: {fieldRef: {fieldPath: metadata.name}}
-            # The name server may still have the previous pod's address, so bind to the real one.
+            # The name server may still have the previous pod's address, so use the real one.
             - name: POD_IP
               valueFrom: {fieldRef: {fieldPath: status.podIP}}
+            - {name: DOWNPOUR_ADVERTISE, value: "$(POD_IP)"}
             - {name: DOWNPOUR_HTTP, value: "$(POD_IP):7600"}
             - {name: DOWNPOUR_RESP, value: "$(POD_IP):7601"}
             - {name: DOWNPOUR_BUS, value: "$(POD_IP):7602"}
