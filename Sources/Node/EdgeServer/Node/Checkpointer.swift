@@ -24,6 +24,9 @@ struct Checkpointer {
     private var drafts: [ShardID: Draft] = [:]
     /// When the store's rows about all shards are read next.
     private var reviewDue: ContinuousClock.Instant
+    /// What the node had at its last review, if that left nothing to do. Until it changes, an idle
+    /// node needs no further review.
+    private var settled: (served: [ShardID: UInt32], applied: UInt64)?
     /// True while the next step should follow soon.
     private var isUrgent = false
     /// An earlier process may have left rows behind the cuts.
@@ -31,6 +34,7 @@ struct Checkpointer {
     private var cutPauseMs: Int64 = 0
     private var cutDue = ContinuousClock.now
 
+    private var appliedEntries: UInt64 { UInt64(runner.reconciler?.status.appliedEntries ?? 0) }
     private var nowMs: UnixMs { runner.shared.time.now().wallMs }
 
     /// The shards that never reach the store, because it is the one in this node's data directory.
@@ -86,11 +90,15 @@ struct Checkpointer {
     }
 
     private func hasWork() async throws -> Bool {
-        if isUrgent || reviewDue <= .now { return true }
+        if isUrgent { return true }
+        if reviewDue <= .now {
+            guard let settled, try await settled == (served(), appliedEntries) else { return true }
+        }
         return try await background { try LogStanding.hasRequests($0) }
     }
 
     private mutating func step() async throws {
+        let applied = appliedEntries
         var standing = try await background { try LogStanding($0) }
         let served = try await served()
         drafts = drafts.filter { served[$0.key] == $0.value.incarnation }
@@ -100,10 +108,15 @@ struct Checkpointer {
             standing = try await background { try LogStanding($0) }
         }
         isUrgent = !drafts.isEmpty
+        let isCovered = served.keys.allSatisfy {
+            standing.checkpoints[$0]?.header.sequence ?? 0 == standing.ends[$0].sequence
+        }
+        settled = isCovered ? (served, applied) : nil
         var isHeld = false
         if let first = standing.ends.shards.first, served[first] != nil,
             !standing.checkpoints.isEmpty
         {
+            settled = nil
             try await cut(standing)
             if outcome != .done, cutPauseMs < Self.longestPauseMs { isUrgent = true }
             isHeld = outcome != .done && cutPauseMs > 0
