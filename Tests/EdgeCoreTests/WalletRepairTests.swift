@@ -57,6 +57,10 @@ struct WalletRepairTests {
         for (header, entry) in core.journal { _ = audit.enter(header, entry) }
         let verdict = audit.verdict { _ in ShardEvidence(.complete, untilMs: core.now.wallMs) }
         #expect(verdict.discrepancies.isEmpty && verdict.unarrivedFen.values.allSatisfy { $0 == 0 })
+        var summary = TransitSummary(shards: Self.shards)
+        summary.audit = audit
+        for (header, _) in core.journal { summary.positions[header.shard] = header.sequence }
+        #expect(summary.cutLimits == summary.positions, "the store may cut its log again")
         return plan.corrections.map(\.reason)
     }
 

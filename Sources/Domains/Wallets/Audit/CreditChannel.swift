@@ -206,9 +206,15 @@ struct CreditChannel {
 /// The channel as part of a `TransitSummary`.
 extension CreditChannel {
     /// In each of the two logs, the first entry with credits that a loss could still double.
-    var firstUnsettled: (sent: UInt64?, arrived: UInt64?) {
-        let open = sent.filter { $0.number > acknowledged } + (gathered.map { [$0] } ?? [])
-        return (open.map(\.sequence).min(), arrived.first { !$0.fen.isEmpty }?.sequence)
+    ///
+    /// - Parameter repairedMs: a repair has settled the batches up to this time. Those of a lost
+    ///   period stay unmatched until the channel is used again.
+    func firstUnsettled(after repairedMs: UnixMs) -> (sent: UInt64?, arrived: UInt64?) {
+        let open = sent.filter { $0.number > acknowledged && $0.timeMs > repairedMs }
+        return (
+            (open + (gathered.map { [$0] } ?? [])).map(\.sequence).min(),
+            arrived.first { !$0.fen.isEmpty && $0.timeMs > repairedMs }?.sequence
+        )
     }
 
     /// Keeps only each wallet's sum of the credits that wait for the other shard's log.

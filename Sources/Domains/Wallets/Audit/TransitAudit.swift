@@ -42,6 +42,8 @@ public struct TransitAudit {
     private var unrepaired: Set<ShardID> = []
     private var corrected: [WalletName: Fen] = [:]
     private var hasMoney = false
+    /// The time of the last record of a repair.
+    private var repairedMs: UnixMs = 0
     /// The amounts in memory.
     public private(set) var count = 0
 
@@ -87,6 +89,9 @@ public struct TransitAudit {
         for (wallet, fen) in credits.corrected where part.contains(wallet) {
             if corrected[wallet] == nil { count += 1 }
             corrected[wallet, default: 0] &+= fen
+        }
+        if !credits.corrected.isEmpty || credits.awaitsRepair == false {
+            repairedMs = max(repairedMs, header.timeMs)
         }
         guard let awaitsRepair = credits.awaitsRepair else { return }
         if awaitsRepair {
@@ -200,7 +205,7 @@ extension TransitAudit {
     var firstUnsettled: [(shard: ShardID, sequence: UInt64)] {
         var found: [(shard: ShardID, sequence: UInt64)] = []
         for (pair, channel) in channels {
-            let first = channel.firstUnsettled
+            let first = channel.firstUnsettled(after: repairedMs)
             if let sequence = first.sent { found.append((pair.sender, sequence)) }
             if let sequence = first.arrived { found.append((pair.receiver, sequence)) }
         }
@@ -222,6 +227,7 @@ extension TransitAudit {
         precondition(part == .all)
         fields.put(Int64(shards))
         fields.put(flag: hasMoney)
+        fields.put(repairedMs)
         fields.put(items: channels) { fields, item in
             fields.put(Int64(item.key.sender))
             fields.put(Int64(item.key.receiver))
@@ -239,6 +245,7 @@ extension TransitAudit {
     init(reading reader: inout FieldReader, part: Part) {
         self.init(shards: Int(reader.integer(in: 1...Int64(Limits.shards))), part: part)
         hasMoney = reader.flag()
+        repairedMs = reader.integer()
         let stored = reader.items {
             ($0.shardID(), $0.shardID(), $0.flag(), CreditChannel(reading: &$0, part: part))
         }
