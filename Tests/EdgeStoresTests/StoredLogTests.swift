@@ -14,7 +14,7 @@ struct StoredLogTests {
         let url: StoreURL
         let lanes: [MemoryLane]
         let writer: CheckpointWriter
-        let shards = 2
+        let shards = 4
 
         /// - Parameter isMixed: true if batches alternate between the two formats.
         init(_ engine: StoreEngine, isMixed: Bool = false) throws {
@@ -66,7 +66,7 @@ struct StoredLogTests {
         let store = try Filled(engine, isMixed: true)
         #expect(try store.count("log_entries") != 0 && store.count("log_batches") != 0)
         try LogCuts.request(store.writer.engine)
-        for shard: ShardID in [0, 1] {
+        for shard: ShardID in 0..<4 {
             #expect(try StoredLog(store.url).firstHole(in: shard, after: 0) == nil)
             #expect(try store.writer.publish(store.draft(shard)))
         }
@@ -74,7 +74,7 @@ struct StoredLogTests {
         cutter.budget = (entries: 1, deletions: 1)
         var runs = 0
         while try cutter.run(nowMs: 1) != .done, runs < 50 {
-            #expect(try LogCuts.pending(store.writer.engine) == [0, 1])
+            #expect(try LogCuts.pending(store.writer.engine) == [0, 1, 2, 3])
             runs += 1
         }
         #expect((5..<50).contains(runs))
@@ -104,11 +104,11 @@ struct StoredLogTests {
         arguments: [
             ("DELETE FROM log_batches", 0), ("DELETE FROM checkpoint_pieces", 0),
             ("DELETE FROM checkpoints", 0), ("UPDATE checkpoints SET checksum = 1", 0),
-            ("DELETE FROM log_batches WHERE last_id = (SELECT max(last_id) FROM log_batches)", 1),
+            ("DELETE FROM log_batches WHERE last_id = (SELECT max(last_id) FROM log_batches)", 3),
         ] as [(String, ShardID)])
     func missingRows(damage: String, shard: ShardID) throws {
         let store = try Filled(.sqlite)
-        #expect(try store.writer.publish(store.draft(0, back: 50)))
+        #expect(try store.writer.publish(store.draft(0, back: 30)))
         #expect(try LogCutter(store.writer, shards: store.shards).run(nowMs: 1) == .done)
         #expect(try store.audit().isClean && StoredLog(store.url).canRestore(shard, after: 0))
         try store.writer.engine.run(damage, [])
