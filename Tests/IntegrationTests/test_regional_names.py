@@ -11,6 +11,8 @@ from rooms import command
 from servers import wait_for_lag
 from wallets import await_balances, fund, rejection
 
+SETTINGS = {**rooms.UNLIMITED, "DOWNPOUR_ROOM_CONNECTIONS_PER_USER": "1",
+            "DOWNPOUR_SEGMENT_BYTES": "262144"}
 SHOWS = range(4)
 USERS = [f"user{number}@example.com" for number in SHOWS]
 
@@ -82,7 +84,7 @@ def check_errors(node, make_app):
 def test_a_running_cluster_adopts_homes_and_a_show_outlives_the_other_region(
         directory, make_node, make_app):
     cluster = Cluster(directory, make_node, shards=32, arbiter="store", regions={"n2": "east"},
-                      env={**rooms.UNLIMITED, "DOWNPOUR_ROOM_CONNECTIONS_PER_USER": "1"}).start()
+                      env=SETTINGS).start()
     far, *near = cluster.nodes.values()
     wallets = [f"user@east:{user}" for user in USERS]
     fund(far, 1000, *wallets, "merchant@east:shop")
@@ -101,9 +103,10 @@ def test_a_running_cluster_adopts_homes_and_a_show_outlives_the_other_region(
     expected = {"user@east:host": 40, "platform@east:gifts": 40, "user@east:7": 440,
                 "merchant@east:shop": 2080}
     await_balances(near[0], expected)
+    assert all(node.request("GET", "/readyz").status == 200 for node in near)
 
     near[0].kill()
-    cluster.nodes["n2"].launch()
+    near[0].launch()
     far.start()
     near[0].start_launched()
     await_balances(far, {**expected, "user:7": 0, **{f"user:7{number}": 10 for number in SHOWS}})
