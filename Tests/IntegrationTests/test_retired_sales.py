@@ -126,16 +126,19 @@ def test_retired_pools_keep_their_replies_and_take_refunds(make_node, closed_by)
 def test_a_node_is_rebuilt_from_the_store_with_its_retired_pools(directory, make_node):
     store = f"sqlite:{directory}/store.sqlite"
     node = make_node("--shards", "8", env=ARCHIVE | {"DOWNPOUR_STORE_URL": store}).start()
-    assert node.stop() == 0
-    shutil.copytree(node.data, directory / "early")
-    orders = sell_and_close(node.start())
+    orders = sell_and_close(node)
     wait_until_retired([node])
     refund(node, orders)
     before = replies(node, orders)
     assert node.stop() == 0
     shutil.rmtree(node.data)
-    shutil.copytree(directory / "early", node.data)
+    node.options.append("--accept-loss")
     assert replies(node.start(), orders) == before
+    admin = ("--admin", f"http://127.0.0.1:{node.port('admin')}")
+    eventually(lambda: downpour("loss", "dismiss", *admin).returncode == 0
+               and downpour("loss", "show", *admin).returncode == 0)
+    order = orders["three"][0]
+    assert pipe(node, [("ORDER.REFUND", order, "y", 0, "RESTOCK", 1)]) == [["refunded"]]
     stop_and_audit([node], store)
 
 
