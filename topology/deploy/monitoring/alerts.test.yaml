@@ -123,6 +123,21 @@ tests:
           - exp_labels: {severity: warning, job: downpour, instance: n2}
             exp_annotations: {summary: "n2 cannot cut the store's log."}
 
+  - name: DownpourExportFails
+    interval: 1m
+    input_series:
+      - series: 'downpour_ledger_export_failures_total{job="downpour",instance="n1"}'
+        values: 0 1x40
+      - series: 'downpour_ledger_export_failures_total{job="downpour",instance="n2"}'
+        values: 0+1x40
+    alert_rule_test:
+      - {alertname: DownpourExportFails, eval_time: 29m, exp_alerts: []}
+      - alertname: DownpourExportFails
+        eval_time: 35m
+        exp_alerts:
+          - exp_labels: {severity: warning, job: downpour, instance: n2}
+            exp_annotations: {summary: "n2 cannot export the ledger."}
+
   - name: DownpourShardsWaiting
     interval: 30s
     input_series:

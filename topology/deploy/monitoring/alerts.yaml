@@ -58,6 +58,13 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} cannot cut the store's log."
 
+      - alert: DownpourExportFails
+        expr: increase(downpour_ledger_export_failures_total[10m]) > 0
+        for: 30m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} cannot export the ledger."
+
       - alert: DownpourShardsWaiting
         expr: downpour_shards_waiting > 0
         for: 2m
