@@ -27,6 +27,7 @@ from sinks import (
 )
 from store_fixtures import make_certificates
 from test_replicas import insist
+from test_store_schema import describe_sqlite, load_sqlite
 
 SHOP = "webhook:shop"
 QUICK = ("--event-backoff", "20ms:200ms", "--segment-bytes", 1 << 20)
@@ -168,6 +169,11 @@ def test_a_new_sink_starts_with_the_next_event_in_a_store_of_schema_13(start_nod
         eventually(lambda: insist(connection, "EVENTS.READ", "g", "WAIT", 1000))
     assert node.stop() == 0
     with closing(sqlite3.connect(node.data / "store.sqlite")) as store:
+        released = describe_sqlite(load_sqlite(node.directory / "released.sqlite", 14))
+        for kind, name in store.execute(
+                "SELECT type, name FROM sqlite_master WHERE sql IS NOT NULL").fetchall():
+            if name not in released:
+                store.execute(f"DROP {kind} IF EXISTS {name}")
         store.executescript("""
             DROP TABLE sinks; DROP TABLE sink_positions; DROP TABLE sink_retries;
             DELETE FROM schema_migrations WHERE number > 13; PRAGMA user_version = 13""")
