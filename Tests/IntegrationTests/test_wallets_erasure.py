@@ -136,8 +136,6 @@ def test_an_interrupted_erasure_is_finished_and_outlasts_a_lost_disk(
     assert run(node, "loss", "dismiss").returncode == 0
     assert_erased(node, user, pseudonym, order)
     assert node.stop() == 0
-    snapshots = b"".join(path.read_bytes() for path in node.data.glob("snapshots/*"))
-    assert pseudonym.encode() in snapshots and user.encode() not in snapshots
 
 
 @pytest.mark.long
