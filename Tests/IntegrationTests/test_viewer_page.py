@@ -106,7 +106,9 @@ def open_tab(browser):
 
     def open_one(demo, query=""):
         def check_request(request):
-            if not request.url.startswith(demo.url):
+            host = re.escape(demo.url.rsplit(":", 1)[0])
+            lists_nodes = re.fullmatch(host + r":\d+/v1/nodes(\?region=here)?", request.url)
+            if not request.url.startswith(demo.url) and not lists_nodes:
                 problems.append(request.url)
 
         tab = context.new_page()
