@@ -12,7 +12,7 @@ import wallets
 from cluster import Cluster, free_ports
 from coordination import store_rows
 from node import downpour, eventually
-from rooms import await_rooms, command
+from rooms import await_rooms, command, metric
 from servers import MariaDB
 from wallets import await_balances, callback, rejection, reserve, retried
 
@@ -101,6 +101,24 @@ def test_old_rows_move_to_files_and_retries_change_nothing(start_node):
     assert_audited(node)
     node.kill()
     assert_retries_change_nothing(node.start(), order)
+
+
+@pytest.mark.long
+def test_the_orders_of_a_restocked_sale_are_exported_and_its_totals_stay(start_node):
+    node = start_node("--shards", "4", env={**SHORT, "DOWNPOUR_LEDGER_RETENTION": "off"})
+    command(node, SALE)
+    orders = [reserve(node, "sale", user) for user in ("ann", "bob")]
+    retried(node, [*(f"ORDER.PAY {order} p" for order in orders), "STOCK.CLOSE sale"])
+    eventually(lambda: metric(node, "downpour_retired_skus_total"), 60, "the retirement")
+    command(node, f"ORDER.REFUND {orders[0]} r 300 RESTOCK 1")
+    node.stop()
+    node.env = {**node.env, **SHORT}
+    node.start()
+    eventually(lambda: len(exported(node.data / "exports", "orders")) == 2, 60, "the export")
+    assert command(node, "STOCK.RESOLVE sale back RETURN") == "OK"
+    info = command(node, "STOCK.INFO sale")
+    assert (info["sold"], info["quarantined"], info["returned"]) == (1, 0, 4)
+    assert_audited(node)
 
 
 @pytest.mark.long

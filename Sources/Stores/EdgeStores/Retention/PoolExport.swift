@@ -9,6 +9,8 @@ import EdgeTypes
 final class PoolExport {
     private struct Pool {
         let key: Int64
+        /// Refunds may have changed its totals since its record, so its own rows stay.
+        let isRestocked: Bool
         var hasRows = false
     }
 
@@ -62,10 +64,12 @@ final class PoolExport {
         let values: [SQLValue] = [.integer(first), .integer(last), .integer(export.beforeMs)]
         let marks = try LedgerReader(engine: engine).watermarks()
         var settled: [Int64: [ShardID]] = [:]
+        var restocked: Set<Int64> = []
         // An operator's decision about a lost slice would need the pool's rows.
         try engine.read(
-            "SELECT p.`key`, p.closed_at, s.shard FROM pools p JOIN slices s ON s.pool_key = p.`key` "
-                + "\(old) AND s.sealed = 1 AND s.lost = 0 AND s.quarantined + s.retired = 0", values
+            "SELECT p.`key`, p.closed_at, s.shard, s.quarantined + s.retired "
+                + "FROM pools p JOIN slices s ON s.pool_key = p.`key` "
+                + "\(old) AND s.sealed = 1 AND s.lost = 0", values
         ) { row in
             let shard = ShardID(clamping: row.integer(2))
             let end = export.ends[shard]
@@ -73,6 +77,7 @@ final class PoolExport {
                 return
             }
             settled[row.integer(0), default: []].append(shard)
+            if row.integer(3) != 0 { restocked.insert(row.integer(0)) }
         }
         try engine.read(
             """
@@ -87,9 +92,10 @@ final class PoolExport {
                 let slices = settled[row.integer(0)], slices.count == row.integer(4)
             else { return }
             shards.formUnion(slices + [EntryID.shard(of: retirement)])
+            let pool = Pool(key: row.integer(0), isRestocked: restocked.contains(row.integer(0)))
             switch try PoolWords.family(row.text(1)) {
-            case .rain: rains[row.text(2)] = Pool(key: row.integer(0))
-            case .stock: sales[row.text(2)] = Pool(key: row.integer(0))
+            case .rain: rains[row.text(2)] = pool
+            case .stock: sales[row.text(2)] = pool
             }
         }
         return last == .max ? nil : last + 1
@@ -154,7 +160,8 @@ final class PoolExport {
     }
 
     private func movePools(_ pools: [String: Pool], table: String, by column: String) throws {
-        let empty = pools.filter { !$0.value.hasRows }.sorted { $0.key < $1.key }
+        let empty = pools.filter { !$0.value.hasRows && !$0.value.isRestocked }
+            .sorted { $0.key < $1.key }
         for first in stride(from: 0, to: empty.count, by: 128) {
             let some = empty[first...].prefix(128)
             let keys = some.map { SQLValue.integer($0.value.key) }
