@@ -161,6 +161,8 @@ def test_three_nodes_export_each_row_once_although_they_are_killed(directory, ma
     await_export(folder, lambda query: server.sql(query, "dp"))
     assert sum(row["kind"] == "transfer" for row in exported(folder, "postings")) == 18_000
     assert_retries_change_nothing(node, order)
+    command(node, "WALLET.TRANSFER external@here:bank user:cy 1 regional")
+    eventually(lambda: server.sql("SELECT 1 FROM wallets WHERE balance = -1", "dp"), 60)
     assert_audited(node, "--store", server.url)
 
 

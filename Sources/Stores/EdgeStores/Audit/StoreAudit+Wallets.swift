@@ -126,7 +126,7 @@ extension AuditPass {
         report.postings += totals.postings
         var wallet: String { String(decoding: totals.wallet, as: UTF8.self) }
         var name: String { "wallet " + wallet.debugDescription }
-        if totals.balanceFen < 0, !totals.wallet.starts(with: "external:".utf8) {
+        if totals.balanceFen < 0, WalletName(wallet)?.kind != .external {
             report.add(
                 .walletOverdrawn, name, "balance", expected: "at least 0",
                 found: "\(totals.balanceFen)")
