@@ -165,10 +165,18 @@ public final class StoreErasure {
     }
 
     /// Runs `body` for each item in short transactions, and adds up the rows that it has changed.
-    private func change<Item>(_ items: [Item], _ body: (Item) throws -> Int) throws -> Int {
+    ///
+    /// - Parameter lockingShards: keeps the reconcilers out, which read an order and write it back.
+    private func change<Item>(
+        _ items: [Item], lockingShards: Bool = false, _ body: (Item) throws -> Int
+    ) throws -> Int {
         var count = 0
         for start in stride(from: 0, to: items.count, by: Self.rowsPerTransaction) {
             try engine.yieldingTransaction {
+                if lockingShards {
+                    _ = try engine.integers(
+                        "SELECT shard FROM watermarks ORDER BY shard" + engine.forUpdate, [])
+                }
                 for item in items[start...].prefix(Self.rowsPerTransaction) {
                     count += try body(item)
                 }
@@ -214,7 +222,8 @@ public final class StoreErasure {
     {
         let table = family == .rain ? UserRows.claims : UserRows.orders
         let open = try Set(rows.map { $0[1] }).filter { try state(family, $0.text ?? "") == .open }
-        return try change(rows.filter { !open.contains($0[1]) }) { row in
+        let closed = rows.filter { !open.contains($0[1]) }
+        return try change(closed, lockingShards: family == .stock) { row in
             if let grant = row[0].number {
                 try ClaimUserIndex(engine).move(
                     grant, from: source.user.storedNumber, to: pseudonym.storedNumber)
