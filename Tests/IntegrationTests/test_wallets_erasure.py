@@ -78,6 +78,8 @@ def assert_erased(node, user, pseudonym, order):
     assert command(node, "ORDER.INFO", order)["user"] == pseudonym
     assert command(node, "RAIN.GRAB", "rain", user)[0] == "closed"
     assert top_up(node, user) == "repeat"
+    names = (pseudonym, user, "erased-ann")
+    assert [wallets.phone(node, name, "/v1/wallet").status for name in names] == [401, 200, 200]
     assert command(node, f"ORDER.PAY {order} p WALLET merchant:shop") == ["repeat"]
     assert command(node, f"ORDER.PAY {order} q WALLET merchant:shop") == ["returned"]
     for other in ("", "WALLET merchant:other"):

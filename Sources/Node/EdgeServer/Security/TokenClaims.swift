@@ -48,6 +48,7 @@ public enum TokenFailure: String, Error, Hashable, Sendable {
     case expired = "the token has expired (exp)"
     case tooEarly = "the token is not valid yet (nbf)"
     case subject = "the token needs a sub claim: text of 1-128 bytes, or an integer of 64 bits"
+    case pseudonym = "the token's sub claim has the form that is reserved for erased users"
     case expiry = "the token needs an exp claim: a number of Unix seconds"
     case notBefore = "the token's nbf claim must be a number of Unix seconds"
     case region = "the token's reg claim must be a region's name"

@@ -1,3 +1,4 @@
+import EdgeMachine
 import EdgeMemory
 import EdgeTypes
 import EdgeWire
@@ -238,6 +239,11 @@ public final class TokenVerifier: Sendable {
         guard isFromIssuer || issuers.isEmpty else { throw .issuer }
         guard isForUs || audiences.isEmpty else { throw .audience }
         guard var caller = Self.caller(subject) else { throw .subject }
+        // A pseudonym is public, and its wallet can still get refunds.
+        if let name = caller.text, name.hasPrefix("erased-"), Erasure.isPseudonym(Array(name.utf8))
+        {
+            throw .pseudonym
+        }
         guard var expires else { throw .expiry }
         // Thirteen digits are milliseconds, as all other times are; as seconds they would never pass.
         if (1_000_000_000_000..<10_000_000_000_000).contains(expires) { expires /= 1_000 }
