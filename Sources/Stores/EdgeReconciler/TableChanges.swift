@@ -11,8 +11,10 @@ public struct TableChanges {
     }
 
     private struct Row {
-        /// The first 16 bytes of the key, which decide most comparisons.
-        var prefix: (UInt64, UInt64)
+        /// The word of the key by which the row is being sorted.
+        var word: UInt64 = 0
+        /// The words of its key that are not compared yet, in `words`.
+        var key: Range<UInt32>
         var start: UInt32
         var isDeleted: Bool
     }
@@ -25,6 +27,8 @@ public struct TableChanges {
     public private(set) var written: [Int] = []
     public private(set) var deleted: [Int] = []
     private var rows: [Row] = []
+    /// The keys, as words that sort as the keys do. No key is the beginning of another.
+    private var words: [UInt64] = []
 
     init(_ table: Projection.Table) { self.table = table }
 
@@ -34,6 +38,7 @@ public struct TableChanges {
         cells.removeAll(keepingCapacity: isBusy)
         bytes.removeAll(keepingCapacity: isBusy)
         rows.removeAll(keepingCapacity: isBusy)
+        words.removeAll(keepingCapacity: isBusy)
         (written, deleted) = ([], [])
     }
 
@@ -46,26 +51,45 @@ public struct TableChanges {
             precondition(key.count + others.count == table.columns.count)
             for cell in others { append(cell) }
         }
+        let firstWord = UInt32(words.count)
+        for index in start..<(start + key.count) { appendWords(of: cells[index]) }
         rows.append(
-            Row(prefix: prefix(of: cells[start]), start: UInt32(start), isDeleted: others == nil))
+            Row(
+                key: firstWord..<UInt32(words.count), start: UInt32(start), isDeleted: others == nil
+            ))
     }
 
     /// Leaves one change for each row: the last one or, in an additive table, the sum. O(n log n).
     mutating func merge() {
-        // The sort is stable, so the changes of a row stay in order.
-        let sorted = rows.sorted {
-            $0.prefix == $1.prefix ? order($0, $1) < 0 : $0.prefix < $1.prefix
-        }
-        for (place, row) in sorted.enumerated() {
-            if place + 1 < sorted.count, case let next = sorted[place + 1],
-                next.prefix == row.prefix, order(row, next) == 0
-            {
-                if table.isAdditive { add(row, to: next) }
-            } else if row.isDeleted {
-                deleted.append(Int(row.start))
-            } else {
-                written.append(Int(row.start))
+        if !rows.isEmpty { merge(rows.indices) }
+    }
+
+    /// Sorts rows whose keys agree so far by their next word. Keys often begin alike, and this
+    /// reads each word once. The sort is stable, so the changes of a row stay in order.
+    private mutating func merge(_ range: Range<Int>) {
+        let last = rows[range.upperBound - 1]
+        if range.count == 1 || last.key.isEmpty {
+            for index in range.dropLast() where table.isAdditive {
+                add(rows[index], to: rows[index + 1])
             }
+            return last.isDeleted
+                ? deleted.append(Int(last.start)) : written.append(Int(last.start))
+        }
+        for index in range {
+            let key = rows[index].key
+            rows[index].word = words[Int(key.lowerBound)]
+            rows[index].key = (key.lowerBound + 1)..<key.upperBound
+        }
+        // Sorting a slice of the array itself would copy it.
+        rows.withUnsafeMutableBufferPointer { all in
+            var part = UnsafeMutableBufferPointer(rebasing: all[range])
+            part.sort { $0.word < $1.word }
+        }
+        var first = range.lowerBound
+        for index in range
+        where index + 1 == range.upperBound || rows[index + 1].word != rows[index].word {
+            merge(first..<(index + 1))
+            first = index + 1
         }
     }
 
@@ -101,38 +125,20 @@ public struct TableChanges {
         }
     }
 
-    private func prefix(of cell: Cell) -> (UInt64, UInt64) {
+    private mutating func appendWords(of cell: Cell) {
         switch cell {
-        case .null: return (0, 0)
-        case .integer(let value): return (UInt64(bitPattern: value) ^ (1 << 63), 0)
+        case .null: preconditionFailure("a key has no nulls")
+        case .integer(let value): words.append(UInt64(bitPattern: value) ^ (1 << 63))
         case .text(let start, let count):
-            var (high, low): (UInt64, UInt64) = (0, 0)
-            for index in 0..<min(Int(count), 16) {
-                let bits = UInt64(bytes[Int(start) + index]) << UInt64(56 - 8 * (index & 7))
-                if index < 8 { high |= bits } else { low |= bits }
+            var word: UInt64 = 0
+            for index in 0..<Int(count) {
+                // UTF-8 has no byte 255, so adding 1 frees 0 to mark the end.
+                word |= UInt64(bytes[Int(start) + index] + 1) << UInt64(56 - 8 * (index & 7))
+                guard index & 7 == 7 else { continue }
+                words.append(word)
+                word = 0
             }
-            return (high, low)
+            words.append(word)
         }
-    }
-
-    /// Negative if the left key comes first, and 0 if both are equal. Texts compare by their bytes.
-    private func order(_ left: Row, _ right: Row) -> Int {
-        for column in 0..<table.keyColumns {
-            switch (cells[Int(left.start) + column], cells[Int(right.start) + column]) {
-            case (.integer(let one), .integer(let other)):
-                if one != other { return one < other ? -1 : 1 }
-            case (.text(let one, let count), .text(let other, let otherCount)):
-                // The prefixes are equal.
-                var index = column == 0 ? 16 : 0
-                while index < Int(min(count, otherCount)) {
-                    let difference = Int(bytes[Int(one) + index]) - Int(bytes[Int(other) + index])
-                    if difference != 0 { return difference }
-                    index += 1
-                }
-                if count != otherCount { return Int(count) - Int(otherCount) }
-            default: preconditionFailure("a key's column holds either integers or texts")
-            }
-        }
-        return 0
     }
 }
