@@ -185,6 +185,26 @@ import Testing
         }
     }
 
+    @Test(
+        "a node with another store is kept out, unless that store is attached",
+        arguments: [StoreEngine.sqlite, .mysql], [false, true])
+    func otherStore(_ engine: StoreEngine, hasOwnArbiter: Bool) throws {
+        try withStore(engine) { (store: StoreURL) throws in
+            let server = try EtcdServer.shared.get()
+            if hasOwnArbiter { _ = try ArbiterMove(from: store, to: server.newAddress()).open() }
+            let address = try server.newArbiter()
+            let move = ArbiterMove(from: store, to: address)
+            let error = #expect(throws: StoreError.self) { try move.open() }
+            #expect(error?.description.contains("belongs to another store") == true)
+            if hasOwnArbiter {
+                #expect(throws: StoreError.self) { try move.attach() }
+            } else {
+                for _ in 0..<2 { try ArbiterMove(from: store, to: address).attach() }
+                try join("x", move.open())
+            }
+        }
+    }
+
     @Test("a login and parameters on one URL apply to all members")
     func address() throws {
         let address = try EtcdAddress("https://dp:p%2C%40@a, https://[::1]:7/?name=live\r\n")

@@ -3,7 +3,7 @@ import EdgeReconciler
 import EdgeStores
 import Foundation
 
-/// The subcommands that fill etcd.
+/// The subcommands for etcd.
 extension ArbiterCommand {
     struct Move: AsyncParsableCommand {
         static let configuration = CommandConfiguration(
@@ -47,6 +47,24 @@ extension ArbiterCommand {
                 }
                 try EtcdArbiter(etcd).load(content)
                 Console.say("loaded \(etcd); now run: downpour cluster arbiter accept")
+            }
+        }
+    }
+
+    struct Attach: AsyncParsableCommand {
+        static let configuration = CommandConfiguration(
+            abstract: "Record in a replaced database that the arbiter in etcd is its own.",
+            discussion: """
+                Use this if the store was restored from before the move to etcd, or without its \
+                arbiter's tables. It closes any arbiter in that database for good, so never run it \
+                on another cluster's store.
+                """)
+
+        func run() async throws {
+            try ArbiterCommand.reporting {
+                let etcd = try ArbiterCommand.etcd()
+                try ArbiterMove(from: StoreURL(ArbiterCommand.url()), to: etcd).attach()
+                Console.say("the store now belongs to the arbiter under \(etcd)")
             }
         }
     }

@@ -12,7 +12,7 @@ struct ArbiterCommand: AsyncParsableCommand {
             DOWNPOUR_STORE_URL names the database, and DOWNPOUR_ETCD_URLS the members of etcd. \
             Each may instead be in a file that the same name with _FILE gives.
             """,
-        subcommands: [Status.self, Accept.self, Move.self, Load.self])
+        subcommands: [Status.self, Accept.self, Move.self, Load.self, Attach.self])
 
     struct Status: AsyncParsableCommand {
         static let configuration = CommandConfiguration(

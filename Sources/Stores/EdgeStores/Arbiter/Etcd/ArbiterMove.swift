@@ -16,12 +16,14 @@ public struct ArbiterMove: Sendable {
     }
 
     /// The arbiter of a node whose topology says `arbiter: etcd`. Once etcd has the arbiter, this
-    /// does not use the store. Until an operator has moved an existing cluster, its store decides.
+    /// does not need the store. Until an operator has moved an existing cluster, its store decides.
     public func open() throws(StoreError) -> any Arbiter {
         do {
-            if try etcd.exists() || hand({ _, cluster in cluster == nil ? EtcdContent() : nil }) {
+            if try etcd.exists() {
+                try rejectOtherStore()
                 return etcd
             }
+            if try hand({ _, cluster in cluster == nil ? EtcdContent() : nil }) { return etcd }
             return MovingArbiter(try store.openArbiter(mustBeAccepted: false), self)
         } catch {
             let problem = StoreError.of(error)
@@ -29,6 +31,29 @@ public struct ArbiterMove: Sendable {
             if !problem.isOutage, (try? finish()) == true { return etcd }
             throw problem
         }
+    }
+
+    /// Keeps out a node of another installation, which would take the place of its namesake.
+    /// A store that fails passes, because a node must start while its database is down.
+    private func rejectOtherStore() throws {
+        do {
+            if try hand({ _, _ in nil }) { return }
+        } catch {
+            guard case StoreError.notForThis = error else { return }
+            throw error
+        }
+        throw StoreError.notForThis(
+            "the arbiter in etcd belongs to another store; correct DOWNPOUR_STORE_URL, or give each "
+                + "cluster its own name= in DOWNPOUR_ETCD_URLS. If this database replaces the "
+                + "cluster's store, run: downpour cluster arbiter attach")
+    }
+
+    /// Fences a store that replaces the cluster's own, so that nodes start with it. It may be repeated.
+    public func attach() throws {
+        let identity = try etcd.use { try $0.activeState().identity }
+        if try hand({ _, _ in nil }) { return }
+        let fence = try StoreArbiterFence(store)
+        try fence.locked { try fence.close(successor: identity) }
     }
 
     /// Moves a cluster's arbiter. It may be repeated, also after an interruption.
