@@ -240,7 +240,7 @@ extension SimulatedNode {
         let shell = cores[core]
         // The place of its answer, until that has come.
         if Int(forward.request.ticket.core) == core {
-            guard shell.forwardsInFlight < SimulatedCore.mostForwards else {
+            guard shell.forwardsInFlight < world.scenario.mostForwards else {
                 world.probe(.tooManyForwards)
                 let refusal = Reply(
                     ticket: forward.request.ticket, shape: .error, error: .tryAgain)

@@ -20,7 +20,7 @@ final class BoundsOracle: Oracle {
                 world.fail(
                     name, "node \(node.index), core \(number): \(count) \(what), at most \(most)")
             }
-            limit("forwards", core.forwardsInFlight, SimulatedCore.mostForwards)
+            limit("forwards", core.forwardsInFlight, world.scenario.mostForwards)
             limit("unread requests", core.unread.count, SimulatedNode.mostBacklog)
             limit(
                 "bytes wait for the journal", core.pending.count + core.writer.backlogBytes,

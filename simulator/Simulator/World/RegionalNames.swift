@@ -42,6 +42,10 @@ extension Scenario {
         return region + regions * (shard % (nodes / regions))
     }
 
+    /// The requests that a core may have passed on. The usual limit is tiny, so that runs reach it;
+    /// a local show has the server's, because its oracle accepts no `TRYAGAIN`.
+    var mostForwards: Int { regionalNames == .local ? 65_536 : SimulatedCore.mostForwards }
+
     /// Why the scenario cannot have regional names; nil if it can.
     public var regionalNamesProblem: String? {
         let fits = regions >= 2 && shards >= 8 * regions && nodes >= regions * replicas
