@@ -18,6 +18,9 @@ def _fail_over(cluster: Cluster, region: str, turn: int) -> float:
         insist(edge, "RAIN.GRAB", "rain", f"{region}-first", "REGION", region)
         users = {edge.call("SHARDS", "rain", user, "REGION", region)[1]: user
                  for user in (f"{region}-{turn}-{number}" for number in range(300))}
+        # A slice's first grab may wait for units from the other region.
+        for number in range(150):
+            insist(edge, "RAIN.GRAB", "rain", f"{region}-early-{number}", "REGION", region)
         began = time.monotonic()
         cluster.kill(Node(region, 3))
         for user in users.values():
