@@ -123,8 +123,8 @@ class Traffic:
         lines = [{"publish": {"channel": f"room:{room}",
                               "data": {"text": " ".join(self.random.choices(WORDS, k=5))}}}
                  for room in self.random.choices(ROOMS, k=count)]
-        for start in range(0, count, 50):
-            self.viewer.call(lines[start:start + 50])
+        for start in range(0, count, BATCH):
+            self.viewer.call(lines[start:start + BATCH])
 
     def gifts(self, count: int) -> None:
         self.send([f"GIFT.SEND {self.random.choice(ROOMS)} {user} rose 1 {self.new('gift')}"
