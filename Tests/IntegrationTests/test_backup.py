@@ -164,6 +164,16 @@ def test_compressed_rows_are_checked_to_their_end(source, directory):
     fails(65, "incomplete", "restore", copy, "--data", directory / "data")
 
 
+def test_a_restored_node_does_not_own_the_unfinished_exports_of_the_original(directory, start_node):
+    node = start_node(*SMALL_SEGMENTS)
+    eventually(lambda: rows(node.data, "SELECT count(*) FROM ledger_exports"))
+    with closing(sqlite3.connect(node.data / "store.sqlite")) as store, store:
+        store.execute("INSERT INTO ledger_exports VALUES ('1', 'test-1', 'p/gifts.1.csv.gz', 9)")
+    back_up(node, directory / "backup")
+    succeeds("restore", directory / "backup", "--data", directory / "drill")
+    assert rows(directory / "drill", "SELECT node, bytes FROM ledger_exports") == [("#restored", 9)]
+
+
 def test_nothing_is_overwritten(source, directory):
     node, first, _ = source
     (directory / "precious").write_text("kept")

@@ -44,6 +44,7 @@ public struct RestoreMarks {
     /// It also gets a new identity. A Redis that followed the original is ahead of it, and would skip
     /// new changes and events; nodes reject that Redis until it is emptied.
     func write(backup: Int64, nodes: [String]) throws {
+        try disownExports()
         try connection.execute("DELETE FROM cursors WHERE lane LIKE '\(Self.prefix)%'")
         for node in nodes {
             try connection.execute(
@@ -59,6 +60,17 @@ public struct RestoreMarks {
     /// backup's may have positions in journal files that the backup lacks.
     func forgetJournalPositions() throws {
         try connection.execute("DELETE FROM cursors WHERE lane NOT LIKE '#%'")
+    }
+
+    /// The original nodes may have added to their unfinished export files, and may still be running. A
+    /// restored node that cut such a file to its length in the backup would destroy those rows.
+    private func disownExports() throws {
+        let tables =
+            connection is SQLiteDumpConnection
+            ? "SELECT name FROM sqlite_master"
+            : "SELECT table_name FROM information_schema.tables WHERE table_schema = database()"
+        guard try connection.texts(tables).contains("ledger_exports") else { return }
+        try connection.execute("UPDATE ledger_exports SET node = '#restored'")
     }
 
     /// An SQL literal. The engines quote differently, so unusual characters are replaced.
