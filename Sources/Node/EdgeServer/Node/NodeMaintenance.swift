@@ -104,7 +104,8 @@ struct NodeMaintenance: Sendable {
             return try Self.removeExpired(runner)
         }
         guard !unsaved.isEmpty else { return }
-        let held = Set(try await runner.saveSnapshots(of: Set(unsaved)))
+        // All changed shards are saved, or each following file would wait a round for another one.
+        let held = Set(try await runner.saveSnapshots(including: unsaved))
         let former = Array(unsaved.filter { !held.contains($0) }.prefix(Self.formerCopiesAtOnce))
         _ = try await unlessBackingUp {
             guard !former.isEmpty, runner.replicas != nil else {

@@ -497,15 +497,15 @@ public final class NodeRunner: Sendable {
 
     /// Saves every shard that has changed since it was saved last, one at a time.
     ///
-    /// - Parameter chosen: saves these shards instead, whether or not they have changed.
+    /// - Parameter chosen: these shards are saved too, whether or not they have changed.
     /// - Returns: the shards that were to be saved and are in memory.
     @discardableResult
-    public func saveSnapshots(of chosen: Set<ShardID>? = nil) async throws -> [ShardID] {
+    public func saveSnapshots(including chosen: [ShardID] = []) async throws -> [ShardID] {
         var found: [ShardID] = []
         for (core, loop) in loops.enumerated() {
-            let saved = chosen == nil ? snapshotted.all : ShardSequences()
-            for shard in try await loop.shards(above: saved).get()
-            where chosen?.contains(shard) ?? true {
+            var saved = snapshotted.all
+            for shard in chosen { saved[shard] = 0 }
+            for shard in try await loop.shards(above: saved).get() {
                 found.append(shard)
                 let copy = try await loop.snapshot(shard).get()
                 try await waitForCommit(of: copy.position, core)
