@@ -25,12 +25,7 @@ struct Valuations: Sendable {
 
     /// Nil if the car's new price is not known.
     func valuation(of listing: Listing) async throws -> Valuation? {
-        var claimed: Figures?
-        if !ignoresSellers, let newPrice = listing.newPrice {
-            claimed = (newPrice, listing.retention > 0 ? listing.retention : defaultRetention)
-        }
-        let car = CarModel(brand: listing.brand, series: listing.series, model: listing.model)
-        return try await figures(of: car, claimed: claimed).map {
+        try await figures(of: listing).map {
             Valuation(
                 newPrice: $0.newPrice, km: listing.km, months: listing.months,
                 inspection: listing.inspection, retention: $0.retention)
@@ -70,12 +65,20 @@ struct Valuations: Sendable {
         return (known.newPrice, retention ?? known.retention)
     }
 
-    /// - Parameter claimed: a seller's figures, which never replace those of the price list.
-    private func figures(of car: CarModel, claimed: Figures? = nil) async throws -> Figures? {
+    /// Without the strict rule, the platform supplies only the figures that the seller left out.
+    private func figures(of listing: Listing) async throws -> Figures? {
+        let car = CarModel(brand: listing.brand, series: listing.series, model: listing.model)
+        if ignoresSellers { return try await figures(of: car) }
+        let entry = try await prices.entry(for: car)
+        let retention = listing.retention > 0 ? listing.retention : entry?.retention ?? 0
+        if let newPrice = listing.newPrice ?? entry?.newPrice { return (newPrice, retention) }
+        return try await service?.price(of: car).map { ($0, retention) }
+    }
+
+    private func figures(of car: CarModel) async throws -> Figures? {
         if let entry = try await prices.entry(for: car) {
             return (entry.newPrice, entry.retention ?? defaultRetention)
         }
-        if let claimed { return claimed }
         return try await service?.price(of: car).map { ($0, defaultRetention) }
     }
 }
