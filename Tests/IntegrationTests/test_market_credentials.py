@@ -158,7 +158,10 @@ def test_a_ban_reaches_the_edge_and_the_listings_and_can_be_lifted(market, mailb
     assert operator.problem("PUT", f"/v1/accounts/{operator.id}/ban", {"reason": "x"})[0] == 409
     banned = operator.put(ban, {"reason": "刷单"})
     assert operator.get("/v1/accounts", state="banned")["items"] == [banned]
-    assert statuses(user)[0] == 401 and "刷单" in sign_in(user).json()["detail"]
+    assert statuses(user)[0] == 401
+    limited = User(market, sign_in(user).json())
+    assert statuses(limited) == (200, 401)
+    assert "刷单" in limited.request("GET", "/v1/cart").json()["detail"]
     assert "刷单" in mailbox.take(user, "banned")
     assert market.guest.problem("GET", f"/v1/listings/{car['id']}")[0] == 404
     with market.node.resp() as edge:
@@ -300,7 +303,7 @@ def test_the_operators_pages_for_bans_and_ads(market, phone):
     submit(phone, "登录", {"邮箱": operator.email, "密码": PASSWORD}, "<b>黄牛</b>")
     submit(phone, "封禁")
     submit(phone, "确定", {"封禁原因": "刷单"}, "解封")
-    assert sign_in(user).status == 403
+    assert sign_in(user).json()["account"]["state"] == "banned"
     submit(phone, "解封", shows="设为卖家")
     phone.goto(f"{market.url}/#/manage/ads")
     submit(phone, "创建", {"标题": "年终大促", "车源编号或网址": "https://example.com/",

@@ -55,6 +55,35 @@ struct BuyerProtectionTests {
         }
     }
 
+    @Test("a banned buyer gets a paid order refunded, and can buy nothing more")
+    func banned() async throws {
+        try await TestShop.with { shop in
+            let paid = try await shop.paidOrder()
+            let unpaid = try await shop.order(shop.market.publish(by: shop.seller))
+            let account = "/v1/accounts/\(shop.buyer.id)"
+            try await shop.staff.call("PUT \(account)/ban", #"{"reason":"刷单"}"#)
+            try await shop.staff.call("PUT \(account)/roles", #"{"roles":["operator"]}"#)
+            let session = try await shop.market.guest.call(
+                "POST /v1/sessions", #"{"email":"ann@example.com","password":"correct horse"}"#)
+            let api = shop.market.guest.with(token: try #require(session["accessToken"]?.text))
+            for request in [
+                "POST \(unpaid)/payment", "GET /v1/cart", "POST /v1/me/payments",
+                "POST /v1/me/withdrawals", "PUT /v1/reservations/1", "GET /v1/orders?role=operator",
+            ] {
+                #expect(try await api.send(request, "{}").problem == "account-banned", "\(request)")
+            }
+            #expect(try await api.send("POST \(paid)/cancellation").status == 403)
+            #expect(try await api.call("GET /v1/orders")["items"]?.elements.count == 2)
+            try await api.call("POST /v1/me/support", #"{"text":"请解封"}"#)
+            try await api.call("PUT \(paid)/dispute", Self.reason)
+            try await shop.staff.call(
+                "POST \(paid)/dispute/decision", Self.decision(TestMarket.deposit))
+            #expect(try await api.call("GET /v1/me/wallet")["balance"]?.integer == TestShop.funds)
+            try await shop.staff.call("DELETE \(account)/ban")
+            #expect(try await api.send("GET /v1/me").status == 401)
+        }
+    }
+
     @Test("an order keeps the listing as it was bought, and is paid only while that is published")
     func copy() async throws {
         try await TestShop.with { shop in

@@ -1,6 +1,3 @@
-import HTTPTypes
-import Hummingbird
-
 /// A user. The id is also the user's id on the edge, where it is written as text.
 struct Account: Sendable, Encodable {
     enum Role: String, CaseIterable, Encodable { case buyer, seller, `operator` }
@@ -47,7 +44,7 @@ struct Account: Sendable, Encodable {
         revokedMs = row.integer("revoked_ms")
     }
 
-    var isOperator: Bool { roles.contains(.operator) }
+    var isOperator: Bool { state == .active && roles.contains(.operator) }
 
     /// The start of a mail.
     var greeting: String { language.choose(zh: "\(name)，您好：\n\n", en: "Hello \(name),\n\n") }
@@ -55,6 +52,11 @@ struct Account: Sendable, Encodable {
     func expectActive() throws(Problem) {
         guard state != .active else { return }
         throw Problem(.forbidden, "account-banned", "the account is banned: \(banReason ?? "")")
+    }
+
+    func expectVerified(on platform: Platform) throws(Problem) {
+        guard !isVerified, platform.enforces(.verifiedEmail) else { return }
+        throw Problem(.forbidden, "unverified", "verify your e-mail address first")
     }
 
     /// Keeps a shop from losing its last operator to a ban or a deletion.
@@ -100,44 +102,5 @@ struct Account: Sendable, Encodable {
 
     static func update(_ id: Int64, _ assignments: SQL, in db: any Connection) throws {
         try db.execute("UPDATE market_accounts SET \(assignments) WHERE id = \(id)")
-    }
-}
-
-extension Call {
-    /// The signed-in account. Roles are read from the database, so a change applies at once.
-    ///
-    /// - Throws: status 401 without a valid token, and 403 without the role.
-    func user(_ role: Account.Role = .buyer) async throws -> Account {
-        guard let account = try await optionalUser() else {
-            throw Problem.unauthorized("sign in, and send the access token as a bearer token")
-        }
-        guard account.roles.contains(role) else {
-            throw Problem.forbidden("this needs the role \(role.rawValue)")
-        }
-        return account
-    }
-
-    /// Like `user`, for calls that buy, sell or withdraw. They may need a verified address.
-    func verifiedUser(_ role: Account.Role = .buyer) async throws -> Account {
-        let account = try await user(role)
-        guard account.isVerified || !platform.enforces(.verifiedEmail) else {
-            throw Problem(.forbidden, "unverified", "verify your e-mail address first")
-        }
-        return account
-    }
-
-    /// Nil if the request has no token. A token that is not valid is an error here too.
-    func optionalUser() async throws -> Account? {
-        guard let header = request.headers[.authorization] else { return nil }
-        guard header.prefix(7).lowercased() == "bearer " else {
-            throw Problem.unauthorized("Authorization must be a bearer token")
-        }
-        let claims = try platform.tokens.verify(header.dropFirst(7))
-        let id = Int64(claims.sub) ?? 0
-        let account = try await platform.database.readLatest { try Account.find(id, in: $0) }
-        guard let account, account.tokenVersion == claims.ver, account.state == .active else {
-            throw Problem.unauthorized("the account has signed out everywhere; sign in again")
-        }
-        return account
     }
 }

@@ -90,6 +90,8 @@ struct AccountAdministration: Sendable {
         _ = try await call.user(.operator)
         return try await update(call) { account, db in
             if account.state == .banned {
+                // The user's clients then refresh, and get tokens that the edge accepts.
+                try Account.update(account.id, "token_version = token_version + 1", in: db)
                 try Jobs.add("ban", key: String(account.id), in: db)
                 try Notice("account.unbanned", zh: "您的账号已解封。", en: "Your ban was lifted.")
                     .send(to: account.id, key: String(account.tokenVersion), mail: true, in: db)

@@ -43,7 +43,7 @@ struct Accounts: Sendable {
         registry.routes.post("/v1/sessions/refresh", refresh)
         registry.routes.post("/v1/sessions/end", signOut)
         registry.routes.delete("/v1/me/sessions", signOutEverywhere)
-        registry.routes.get("/v1/me") { try .json(await $0.user()) }
+        registry.routes.get("/v1/me") { try .json(await $0.userEvenIfBanned()) }
         registry.routes.post("/v1/me/seller", becomeSeller)
         registry.onJob("disconnect") { try await platform.edge.call(.userDisconnect($0)) }
         let hooks = registry.accountHooks
@@ -156,7 +156,7 @@ struct Accounts: Sendable {
     }
 
     private func signOutEverywhere(_ call: Call) async throws -> Response {
-        let id = try await call.user().id
+        let id = try await call.userEvenIfBanned().id
         try await Revocations(platform: platform).revoke { db in
             try Jobs.add("disconnect", key: String(id), in: db)
             return id

@@ -53,7 +53,7 @@ struct Credentials: Sendable {
             code.rawValue, by: Account.canonical(email), to: 5, per: .seconds(3_600))
         try await platform.database.write { db in
             let row = try db.row("SELECT * FROM market_accounts WHERE email = \(email)")
-            guard let account = row.map(Account.init), account.state == .active else { return }
+            guard let account = row.map(Account.init), account.state != .deleted else { return }
             try code.mail(to: account, nowMs: platform.clock.nowMs, in: db)
         }
         return .noContent
@@ -69,7 +69,7 @@ struct Credentials: Sendable {
     }
 
     private func changePassword(_ call: Call) async throws -> Response {
-        let id = try await call.user().id
+        let id = try await call.userEvenIfBanned().id
         let body = try await call.body("password", "newPassword")
         let password = try body["newPassword"].text(8...128)
         let oldHash = try await accounts.confirm(body["password"], of: id, call)

@@ -16,7 +16,6 @@ enum Sessions {
         let platform = call.platform
         if let language = call.language { try Account.update(id, "language = \(language)", in: db) }
         let account = try Account.locked(id, in: db)
-        try account.expectActive()
         let token = Crypto.base64URL(Crypto.randomBytes(32))
         try db.execute(
             """

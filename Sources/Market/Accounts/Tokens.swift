@@ -59,15 +59,24 @@ struct Tokens: Sendable {
         let signed =
             try Crypto.base64URL(JSONEncoder().encode(header)) + "."
             + Crypto.base64URL(JSONEncoder().encode(claims))
-        return signed + "." + Crypto.base64URL(Crypto.hmacSHA256(signed, key: keys[0].bytes))
+        let key = account.state == .active ? keys[0].bytes : Self.marketOnlyKey(keys[0].bytes)
+        return signed + "." + Crypto.base64URL(Crypto.hmacSHA256(signed, key: key))
+    }
+
+    /// Signs a banned account's tokens, so that the edge rejects them even before it has the ban.
+    private static func marketOnlyKey(_ key: [UInt8]) -> [UInt8] {
+        Crypto.hmacSHA256("market only", key: key)
     }
 
     /// The header's algorithm is not consulted: only an HS256 signature passes.
     func verify(_ token: Substring) throws(Problem) -> Claims {
         let parts = token.split(separator: ".", omittingEmptySubsequences: false)
+        func matches(_ signature: [UInt8], _ key: [UInt8]) -> Bool {
+            Crypto.equal(Crypto.hmacSHA256("\(parts[0]).\(parts[1])", key: key), signature)
+        }
         guard parts.count == 3, let signature = Crypto.bytes(base64: parts[2]),
             keys.contains(where: {
-                Crypto.equal(Crypto.hmacSHA256("\(parts[0]).\(parts[1])", key: $0.bytes), signature)
+                matches(signature, $0.bytes) || matches(signature, Self.marketOnlyKey($0.bytes))
             }),
             let payload = Crypto.bytes(base64: parts[1]),
             let claims = try? JSONDecoder().decode(Claims.self, from: Data(payload)),

@@ -120,7 +120,7 @@ struct Coupons: Sendable {
     }
 
     private func list(_ call: Call) async throws -> Response {
-        let account = try await call.user().id
+        let account = try await call.userEvenIfBanned().id
         let rows = try await platform.database.readLatest {
             try $0.rows("SELECT * FROM market_coupons WHERE account_id = \(account)")
         }

@@ -26,9 +26,9 @@ struct CustomerService: Sendable {
     let platform: Platform
 
     func register(in registry: inout Registry) {
-        registry.routes.get("/v1/me/support") { try await thread(of: $0.user().id, $0) }
+        registry.routes.get("/v1/me/support") { try await thread(of: $0.userEvenIfBanned().id, $0) }
         registry.routes.post("/v1/me/support") { call in
-            let account = try await call.user().id
+            let account = try await call.userEvenIfBanned().id
             try await call.limit("support", by: String(account), to: 60, per: .seconds(600))
             return try await write(call, to: account, operatorID: nil)
         }

@@ -53,7 +53,7 @@ struct Notices: Sendable {
     }
 
     private func list(_ call: Call) async throws -> Response {
-        let account = try await call.user()
+        let account = try await call.userEvenIfBanned()
         let paging = try Paging(call)
         let rows = try await platform.database.readLatest {
             try $0.rows(

@@ -20,7 +20,7 @@ struct Disputes: Sendable {
     }
 
     private func open(_ call: Call) async throws -> Response {
-        _ = try await call.user()
+        _ = try await call.userEvenIfBanned()
         let body = try await call.body("kind", "reason")
         let kind = try body["kind"].optional?.choice(Dispute.Kind.self) ?? .dispute
         let reason = try body["reason"].text(1...1_000, multiline: true)
@@ -77,7 +77,7 @@ struct Disputes: Sendable {
     }
 
     private func reply(_ call: Call) async throws -> Response {
-        _ = try await call.user()
+        _ = try await call.userEvenIfBanned()
         let text = try await call.body("text")["text"].text(1...1_000, multiline: true)
         let order = try await orders.decide(call) { order, user, db in
             guard user.id == order.seller else {

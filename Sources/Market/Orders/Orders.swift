@@ -73,7 +73,7 @@ struct Orders: Sendable {
 
     private func list(_ call: Call) async throws -> Response {
         let role = try call.query("role").optional?.choice(Account.Role.self)
-        let user = try await call.user(role == .operator ? .operator : .buyer).id
+        let user = try await (role == .operator ? call.user(.operator) : call.userEvenIfBanned()).id
         let paging = try Paging(call)
         let state = try call.query("state").optional?.choice(Order.State.self)
         let party: SQL =
@@ -112,6 +112,7 @@ struct Orders: Sendable {
                 throw Problem.forbidden("only the buyer pays an order")
             }
             guard order.state == .reserved else { return }
+            try user.expectActive()
             let item = try Item.find(order.itemID, in: db)
             guard try item.isPublished || isPayableInReview(order, in: db) else {
                 throw item.notOnSale
@@ -178,6 +179,7 @@ struct Orders: Sendable {
     private func ship(_ call: Call) async throws -> Response {
         enum Step: String, CaseIterable { case shipped, delivered }
         let (seen, user) = try await visibleOrder(call)
+        try user.expectActive()
         let body = try await call.body("state", "carrier", "tracking")
         let step = try body["state"].choice(Step.self)
         let next: Shipment.State = step == .shipped ? .shipped : .delivered
@@ -210,7 +212,7 @@ struct Orders: Sendable {
     }
 
     private func wallet(_ call: Call) async throws -> Response {
-        let id = try await call.user().id
+        let id = try await call.userEvenIfBanned().id
         let own = try await platform.edge.call(.walletInfo(Deposits.wallet(ofBuyer: id)))
         let earned = try await platform.edge.call(.walletInfo(Deposits.wallet(ofSeller: id)))
         return try .json([
@@ -219,7 +221,7 @@ struct Orders: Sendable {
     }
 
     private func visibleOrder(_ call: Call) async throws -> (order: Order, user: Account) {
-        let user = try await call.user()
+        let user = try await call.userEvenIfBanned()
         let id = try call.path("id").id()
         let order = try await platform.database.readLatest { try Order.find(id, in: $0) }
         guard user.id == order.buyer || user.id == order.seller || user.isOperator else {

@@ -73,7 +73,7 @@ struct Storefront: Sendable {
 
     /// The edge's messages and the orders identify users only by id.
     private func name(_ call: Call) async throws -> Response {
-        _ = try await call.user()
+        _ = try await call.userEvenIfBanned()
         let id = try call.path("id").id()
         guard let account = try await platform.database.readLatest({ try Account.find(id, in: $0) })
         else {

@@ -195,7 +195,7 @@ struct Payments: Sendable {
     }
 
     private func earnings(_ call: Call) async throws -> Response {
-        let user = try await call.user().id
+        let user = try await call.userEvenIfBanned().id
         let (withheld, isHost) = try await platform.database.readLatest {
             try (Refunds.withheld(from: user, in: $0), Hosts.isOrWasHost(user, in: $0))
         }
@@ -209,7 +209,7 @@ struct Payments: Sendable {
     }
 
     private func list(_ call: Call) async throws -> Response {
-        let user = try await call.user().id
+        let user = try await call.userEvenIfBanned().id
         let paging = try Paging(call)
         let rows = try await platform.database.readLatest {
             try $0.rows(
@@ -220,7 +220,7 @@ struct Payments: Sendable {
     }
 
     private func ownPayment(_ call: Call) async throws -> Payment {
-        let user = try await call.user().id
+        let user = try await call.userEvenIfBanned().id
         let id = try call.path("id").id()
         let payment = try await platform.database.readLatest { try Payment.find(id, in: $0) }
         guard payment.account == user else { throw Problem.notFound("payment \(id)") }

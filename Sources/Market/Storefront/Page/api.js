@@ -26,6 +26,7 @@ export function stored(key) {
 }
 
 export const me = () => stored(SESSION)?.account;
+export const isBanned = () => me()?.state === "banned";
 export const hasRole = (role) => me()?.roles.includes(role) ?? false;
 
 // Stores the reply of a registration, a sign-in or a refresh. Null signs out.

@@ -1,6 +1,6 @@
 // Chooses the page by the URL's fragment, and draws the navigation.
 
-import { get, hasRole, me, nameOf, setAccount, signInLink } from "./api.js";
+import { get, hasRole, isBanned, me, nameOf, setAccount, signInLink } from "./api.js";
 import { empty, explain, fill, h, icon, redraw, t, toast } from "./dom.js";
 import * as inbox from "./inbox.js";
 import { changePlace, forgetPlaces, place, restorePlace } from "./place.js";
@@ -12,6 +12,7 @@ const main = document.querySelector("main");
 let visit = new AbortController();
 let route;
 let userId = me()?.id;
+let wasBanned = isBanned();
 
 function drawNavigation() {
   const unread = inbox.unread();
@@ -33,6 +34,12 @@ function drawNavigation() {
 
 const failure = (heading, text, ...more) =>
   [h("h1", heading), empty(text), h("p.buttons", more, h("a.button", { href: "#/" }, t("Home", "回到首页")))];
+
+const banNote = () => h("p.panel", { role: "note" },
+  t(`Your account is banned: ${me().banReason}. You can still ask for refunds in `, `账号已被封禁：${me().banReason}。你仍可以在`),
+  h("a", { href: "#/orders" }, t("your orders", "我的订单")), t(", send top-ups back from ", "申请退款，在"),
+  h("a", { href: "#/wallet" }, t("your wallet", "我的钱包")), t(", and write to ", "将充值原路退回，或"),
+  h("a", { href: "#/support" }, t("customer service", "联系客服")), t(".", "。"));
 
 async function content(query, signal) {
   const notFound = t("Not found", "没有找到");
@@ -62,7 +69,7 @@ async function drawPage() {
   main.ariaBusy = "true";
   const nodes = await content(query, signal);
   if (signal.aborted) return;
-  fill(main, nodes).ariaBusy = null;
+  fill(main, isBanned() && banNote(), nodes).ariaBusy = null;
   document.title = [main.querySelector("h1")?.textContent, SHOP].filter(Boolean).join(" · ");
   if (place.isShown) return;
   restorePlace();
@@ -80,9 +87,9 @@ addEventListener("redraw", drawPage);
 // A link to the page that is shown loads it again.
 addEventListener("click", ({ target }) => target.closest?.("a")?.href === location.href && redraw());
 addEventListener("session", () => {
-  if (me()?.id === userId) return drawNavigation();
+  if (me()?.id === userId && isBanned() === wasBanned) return drawNavigation();
   if (userId) forgetPlaces();
-  userId = me()?.id;
+  [userId, wasBanned] = [me()?.id, isBanned()];
   inbox.followSession();
   redraw();
 });

@@ -2,7 +2,7 @@
 // conversations and notices for every device. This browser keeps the latest messages, because the
 // edge's history lags.
 
-import { accessToken, config, get, me, nameOf, post, Problem, stored } from "./api.js";
+import { accessToken, config, get, isBanned, me, nameOf, post, Problem, stored } from "./api.js";
 import { describe } from "./feedback.js";
 import { Room } from "./room.js";
 import { t } from "./text.js";
@@ -101,9 +101,9 @@ async function start(own) {
   }
 }
 
-// Connects as the signed-in user, or disconnects if there is none.
+// Connects as the signed-in user, or disconnects if there is none or the user is banned.
 export function followSession() {
-  const user = me();
+  const user = isBanned() ? undefined : me();
   key = user && `market.inbox.${user.id}.${user.email}`;
   edge?.close();
   [edge, listed] = [undefined, []];

@@ -14,7 +14,8 @@ function buttons({ id, name, roles, state, verified }) {
   const isOperator = roles.includes("operator");
   return [
     !isOperator && confirmedAction(t("Ban", "封禁"), [
-      h("p", t(`${name} is signed out, and cannot buy, sell or enter a room.`, `${name} 将被强制下线，无法买卖，也无法进入直播间。`)),
+      h("p", t(`${name} is signed out, and cannot buy, sell, withdraw or enter a room, but can still ask for refunds.`,
+        `${name} 将被强制下线，无法买卖、提现或进入直播间，但仍可申请退款。`)),
       field(t("Reason", "封禁原因"), "reason", { required: true, maxlength: 200, hint: t("The user sees it.", "用户可以看到") }),
     ], (values) => change("ban", values)),
     roles.includes("seller")
