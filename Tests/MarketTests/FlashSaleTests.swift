@@ -26,6 +26,69 @@ struct FlashSaleTests {
         }
     }
 
+    @Test(
+        "a batch of winners keeps each buyer's limit and an ended sale's stock, in few statements")
+    func batch() async throws {
+        try await TestShop.with(["UNPAID_PER_DAY": "2"]) { shop in
+            let platform = shop.market.platform
+            let sale = try await shop.startSale(#"{"product":\#(shop.tea()),"units":5}"#)
+            try await shop.seller.api.call("DELETE /v1/sales/\(try TestShop.id(sale))")
+            let sku = try #require(sale["sku"]?.text)
+            let (ann, bob) = (shop.buyer.id, try await shop.market.user("bob").id)
+            let wins = [
+                ("a", ann, 1), ("a", ann, 1), ("b", ann, 1), ("c", ann, 1),
+                ("d", shop.seller.id, 1),
+                ("e", 7, 1), ("f", bob, 4), ("g", bob, 3),
+            ].map {
+                Admissions.Win(edgeOrder: $0, sku: sku, buyer: $1, quantity: $2, expiresMs: nil)
+            }
+            let admissions = Admissions(platform: platform, rules: try OrderRules(platform))
+            for admitted in ["added", "known"] {
+                let (outcomes, statements) = try await platform.database.write { db in
+                    let counted = CountingConnection(db)
+                    let outcomes = try admissions.admit(wins, in: counted).mapValues {
+                        if case .rejected(let problem) = $0 { problem.code } else { "\($0)" }
+                    }
+                    return (outcomes, counted.statements)
+                }
+                #expect(
+                    outcomes == [
+                        "a": admitted, "b": admitted, "c": "unpaid", "d": "forbidden",
+                        "e": "forbidden", "f": "sold-out", "g": admitted,
+                    ])
+                #expect(statements <= 8)
+            }
+            #expect(try await shop.count("market_order_details WHERE item IS NOT NULL") == 3)
+        }
+    }
+
+    @Test("winners who ask at the same time each get their own order")
+    func crowd() async throws {
+        try await TestShop.with { shop in
+            let sale = try await shop.startSale(#"{"product":\#(shop.tea()),"units":5}"#)
+            var claims: [(user: TestMarket.User, request: String)] = []
+            for number in 1...5 {
+                let user = try await shop.market.user("viewer\(number)")
+                let reservation = try #require(await shop.reserve(sale, as: user.id).order)
+                claims.append((user, "PUT /v1/reservations/\(reservation)"))
+            }
+            try await withThrowingTaskGroup(of: Void.self) { [staff = shop.staff] tasks in
+                for (user, request) in claims + claims {
+                    tasks.addTask {
+                        let order = try await user.api.call(request)
+                        #expect(order["buyer"]?.integer == user.id)
+                    }
+                    tasks.addTask {
+                        let reply = try await staff.send(request)
+                        #expect(reply.status == 404)
+                    }
+                }
+                try await tasks.waitForAll()
+            }
+            #expect(try await shop.count("market_orders") == 5)
+        }
+    }
+
     @Test("goods need an address and a tracking number, and complete ten days after shipping")
     func delivery() async throws {
         try await TestShop.with { shop in
@@ -115,5 +178,25 @@ struct FlashSaleTests {
             try await shop.staff.call("DELETE /v1/offers/\(offers[0])")
             #expect(try await shop.count("market_sales WHERE state = 'ended'") == 1)
         }
+    }
+}
+
+private final class CountingConnection: Connection {
+    private let db: any Connection
+    private(set) var statements = 0
+
+    init(_ db: any Connection) { self.db = db }
+
+    var dialect: Dialect { db.dialect }
+    var lastInsertedID: Int64 { db.lastInsertedID }
+
+    func rows(_ sql: SQL) throws -> [Row] {
+        statements += 1
+        return try db.rows(sql)
+    }
+
+    func execute(_ sql: SQL) throws -> Int {
+        statements += 1
+        return try db.execute(sql)
     }
 }

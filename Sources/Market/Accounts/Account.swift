@@ -77,6 +77,17 @@ struct Account: Sendable, Encodable {
         try db.row("SELECT * FROM market_accounts WHERE id = \(id)").map(Account.init)
     }
 
+    /// The accounts that exist, by id. They are locked in one order, which avoids deadlocks.
+    static func all(_ ids: [Int64], locking: Bool = false, in db: any Connection) throws
+        -> [Int64: Account]
+    {
+        let lock = locking ? db.forUpdate : ""
+        let accounts = try db.rows(
+            "SELECT * FROM market_accounts WHERE id IN (\(list: ids)) ORDER BY id \(lock)"
+        ).map(Account.init)
+        return Dictionary(uniqueKeysWithValues: accounts.map { ($0.id, $0) })
+    }
+
     /// Makes other transactions that call this for the account wait, so that its limits hold.
     static func lock(_ id: Int64, in db: any Connection) throws {
         _ = try db.rows("SELECT id FROM market_accounts WHERE id = \(id) \(db.forUpdate)")

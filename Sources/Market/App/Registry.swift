@@ -11,7 +11,16 @@ struct Registry {
     init(_ platform: Platform) { self.platform = platform }
 
     /// Handles each of the edge's events of this type once, in a transaction of one of the copies.
-    mutating func onEvent(_ type: String, _ handler: @escaping EventConsumer.Handler) {
+    mutating func onEvent(
+        _ type: String, _ handler: @escaping @Sendable (Event, any Connection) throws -> Void
+    ) {
+        onEvents(type) { events, db in
+            for event in events { try handler(event, db) }
+        }
+    }
+
+    /// Like `onEvent`, for a handler that saves statements by taking many events at once.
+    mutating func onEvents(_ type: String, _ handler: @escaping EventConsumer.Handler) {
         eventHandlers[type, default: []].append(handler)
     }
 

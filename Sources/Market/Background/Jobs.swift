@@ -31,11 +31,14 @@ struct Jobs: Sendable {
     ///   - key: what the handler is given, usually a row's id; at most 190 characters.
     ///   - dueMs: the earliest time to run it, on the market's clock.
     static func add(_ kind: String, key: String, dueMs: Int64 = 0, in db: any Connection) throws {
-        try db.execute(
-            """
-            INSERT INTO market_jobs (kind, job_key, due_ms, attempts)
-            VALUES (\(kind), \(key), \(dueMs), 0)
-            """)
+        try add(kind, keys: [key], dueMs: dueMs, in: db)
+    }
+
+    static func add(_ kind: String, keys: [String], dueMs: Int64 = 0, in db: any Connection) throws
+    {
+        guard !keys.isEmpty else { return }
+        let rows = SQL.joined(keys.map { "(\(kind), \($0), \(dueMs), 0)" }, by: ", ")
+        try db.execute("INSERT INTO market_jobs (kind, job_key, due_ms, attempts) VALUES \(rows)")
     }
 
     /// Runs some of the due jobs of one kind, and returns whether there were any.

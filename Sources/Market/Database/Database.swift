@@ -67,7 +67,7 @@ extension Connection {
         return lastInsertedID
     }
 
-    /// Runs an INSERT of one row, and returns false if a row with the same key exists.
+    /// Runs an INSERT, and returns false, having added nothing, if a row with the same key exists.
     @discardableResult
     func insertIfNew(_ sql: SQL) throws -> Bool {
         do { return try execute(sql) > 0 } catch is DuplicateKey { return false }

@@ -93,25 +93,55 @@ struct Item: Sendable {
                 """)
     }
 
-    /// Adds an order in the state `reserving`, with a copy of the item, and returns its id.
+    /// Adds a checkout's order in the state `reserving`, and returns its id.
     func addOrder(
-        buyer: Int64, quantity: Int64, unitPrice: Int64, commission: Int64, checkout: Int64 = 0,
-        sale: Int64? = nil, nowMs: Int64, in db: any Connection
+        buyer: Int64, quantity: Int64, unitPrice: Int64, commission: Int64, checkout: Int64,
+        nowMs: Int64, in db: any Connection
     ) throws -> Int64 {
+        let terms = terms(buyer, quantity, unitPrice, commission, nowMs)
         let order = try db.insert(
-            """
-            INSERT INTO market_orders (checkout_id, buyer_id, seller_id, listing_id, title, quantity,
-              price, deposit, commission, state, nonce, created_ms, changed_ms)
-            VALUES (\(checkout), \(buyer), \(seller), \(id.listing ?? 0), \(title), \(quantity),
-              \(unitPrice * quantity), \(min(deposit, unitPrice) * quantity), \(commission),
-              'reserving', \(Crypto.base64URL(Crypto.randomBytes(15))), \(nowMs), \(nowMs))
-            """)
+            "\(Self.insertOrders) (\(terms), \(checkout), 'reserving', NULL, NULL)")
+        try copy(toOrdersWhere: "id = \(order)", sale: nil, in: db)
+        return order
+    }
+
+    /// Adds the orders of a sale's winners in the state `reserved`.
+    func addOrders(
+        _ wins: [Admissions.Win], of sale: Sale, commission: Int64, nowMs: Int64,
+        in db: any Connection
+    ) throws {
+        guard !wins.isEmpty else { return }
+        let rows = wins.map { win -> SQL in
+            let terms = terms(win.buyer, win.quantity, sale.price, commission, nowMs)
+            return "(\(terms), 0, 'reserved', \(win.edgeOrder), \(win.expiresMs))"
+        }
+        try db.execute("\(Self.insertOrders) \(SQL.joined(rows, by: ", "))")
+        try copy(
+            toOrdersWhere: "edge_order IN (\(list: wins.map(\.edgeOrder)))", sale: sale.id, in: db)
+    }
+
+    /// A row begins with the values of `terms`.
+    private static let insertOrders: SQL = """
+        INSERT INTO market_orders (buyer_id, seller_id, listing_id, title, quantity, price, deposit,
+          commission, nonce, created_ms, changed_ms, checkout_id, state, edge_order, expires_ms) VALUES
+        """
+
+    private func terms(
+        _ buyer: Int64, _ quantity: Int64, _ unitPrice: Int64, _ commission: Int64, _ nowMs: Int64
+    ) -> SQL {
+        """
+        \(buyer), \(seller), \(id.listing ?? 0), \(title), \(quantity), \(unitPrice * quantity),
+        \(min(deposit, unitPrice) * quantity), \(commission),
+        \(Crypto.base64URL(Crypto.randomBytes(15))), \(nowMs), \(nowMs)
+        """
+    }
+
+    private func copy(toOrdersWhere condition: SQL, sale: Int64?, in db: any Connection) throws {
         let copy = try StoredJSON.text(of: original)
         try db.execute(
             """
             INSERT INTO market_order_details (detail_order, sale_id, product_id, item)
-            VALUES (\(order), \(sale), \(id.product), \(copy))
+            SELECT id, \(sale), \(id.product), \(copy) FROM market_orders WHERE \(condition)
             """)
-        return order
     }
 }

@@ -9,8 +9,26 @@ struct Reservations: Sendable {
     private static let toleratedRejections = 10
     private static let suspension = Duration.seconds(600)
 
-    let platform: Platform
-    let rules: OrderRules
+    private typealias Lookup = (account: Int64, edgeOrder: String)
+
+    private let platform: Platform
+    private let lookups: Batcher<Lookup, (Account?, Order?)>
+    private let orders: Batcher<Admissions.Win, Result<Order, Problem>>
+
+    init(_ admissions: Admissions) {
+        let database = admissions.platform.database
+        platform = admissions.platform
+        lookups = Batcher { batch in
+            try await database.readLatest { db in
+                let accounts = try Account.all(batch.map(\.account), in: db)
+                let orders = try Order.all(edgeOrders: batch.map(\.edgeOrder), in: db)
+                return batch.map { (accounts[$0.account], orders[$0.edgeOrder]) }
+            }
+        }
+        orders = Batcher { wins in
+            try await database.write { try Self.orders(for: wins, admissions, in: $0) }
+        }
+    }
 
     func register(in registry: inout Registry) {
         registry.routes.put("/v1/reservations/{id}", claim)
@@ -32,41 +50,26 @@ struct Reservations: Sendable {
             metadata: ["user": "\(user)"])
     }
 
-    /// Returns the id of the reservation's order, which is added if there is none.
-    ///
-    /// - Throws: a `Problem`, before anything is written, if the buyer may not have the order.
-    @discardableResult
-    func admit(
-        _ edgeOrder: String, of sale: Sale, buyer: Int64, quantity: Int64, expiresMs: Int64?,
-        in db: any Connection
-    ) throws -> Int64 {
-        try Account.lock(buyer, in: db)
-        if let known = try db.row("SELECT id FROM market_orders WHERE edge_order = \(edgeOrder)") {
-            return known.integer("id")
+    private static func orders(
+        for wins: [Admissions.Win], _ admissions: Admissions, in db: any Connection
+    ) throws -> [Result<Order, Problem>] {
+        let outcomes = try admissions.admit(wins, in: db)
+        let orders = try Order.all(edgeOrders: wins.map(\.edgeOrder), in: db)
+        let added = orders.values.filter {
+            if case .added = outcomes[$0.edgeOrder] { true } else { false }
         }
-        guard let account = try Account.find(buyer, in: db), account.state == .active,
-            account.isVerified || !platform.enforces(.verifiedEmail)
-        else { throw Problem.forbidden("account \(buyer) may not order") }
-        guard buyer != sale.seller else {
-            throw Problem.forbidden("you cannot buy in your own sale")
+        // A reservation's last event may have been handled since its state was read.
+        let platform = admissions.platform
+        try Jobs.add(
+            "order", keys: added.map { String($0.id) },
+            dueMs: platform.clock.nowMs + platform.leaseMs, in: db)
+        return wins.map { win in
+            if case .rejected(let problem) = outcomes[win.edgeOrder] { return .failure(problem) }
+            guard let order = orders[win.edgeOrder], order.buyer == win.buyer else {
+                return .failure(.notFound("reservation \(win.edgeOrder)"))
+            }
+            return .success(order)
         }
-        let nowMs = platform.clock.nowMs
-        try rules.checkUnpaid(of: buyer, adding: 1, nowMs: nowMs, in: db)
-        // The sale's end waits for this lock, and its other winners do not.
-        let shared: SQL = db.dialect == .mysql ? "LOCK IN SHARE MODE" : ""
-        let hasEnded =
-            try Sale.all(where: "id = \(sale.id) \(shared)", in: db).first?.state == .ended
-        let item = try Item.find(sale.item, locking: hasEnded, in: db)
-        guard item.isPublished, item.version == sale.itemVersion else { throw item.notOnSale }
-        // A sale that has ended since the reservation has given its units back.
-        if hasEnded, try item.freeUnits(in: db) < quantity {
-            throw Problem.conflict("sold-out", "sale \(sale.id) has ended")
-        }
-        let id = try item.addOrder(
-            buyer: buyer, quantity: quantity, unitPrice: sale.price, commission: rules.commission,
-            sale: sale.id, nowMs: nowMs, in: db)
-        try Order.recordReservation(id, edgeOrder: edgeOrder, expiresMs: expiresMs, in: db)
-        return id
     }
 
     private func find(_ edgeOrder: String) async throws -> OrderInfo? {
@@ -77,29 +80,19 @@ struct Reservations: Sendable {
     }
 
     private func claim(_ call: Call) async throws -> Response {
-        let buyer = try await call.verifiedUser().id
+        let claims = try call.claims()
         let name = try call.path("id").text(1...32)
-        let unknown = Problem.notFound("reservation \(name)")
-        if let known = try await platform.database.readLatest({
-            try Order.all(where: "edge_order = \(name) AND buyer_id = \(buyer)", in: $0).first
-        }) {
-            return try .json(known)
+        let (account, known) = try await lookups.run((claims.account, name))
+        let buyer = try claims.owner(account)
+        try buyer.expectActive()
+        try buyer.expectVerified(on: platform)
+        if let known, known.buyer == buyer.id { return try .json(known) }
+        guard let info = try await find(name), info.user == String(buyer.id) else {
+            throw Problem.notFound("reservation \(name)")
         }
-        guard let info = try await find(name), info.user == String(buyer) else { throw unknown }
-        let order = try await platform.database.write { db in
-            guard let sale = try Sale.find(sku: info.sku, in: db) else { throw unknown }
-            // This comes first, because it throws the reason why a reservation was cancelled.
-            let id = try admit(
-                info.order, of: sale, buyer: buyer, quantity: Int64(info.quantity),
-                expiresMs: info.expiresMs, in: db)
-            guard info.state == .reserved else {
-                throw Problem.conflict("state", "reservation \(name) is \(info.state)")
-            }
-            // The reservation's last event may have been handled since it was read.
-            try Jobs.add(
-                "order", key: String(id), dueMs: platform.clock.nowMs + platform.leaseMs, in: db)
-            return try Order.find(id, in: db)
-        }
-        return try .json(order)
+        let win = Admissions.Win(
+            edgeOrder: info.order, sku: info.sku, buyer: buyer.id, quantity: Int64(info.quantity),
+            expiresMs: info.expiresMs, state: info.state)
+        return try .json(await orders.run(win).get())
     }
 }

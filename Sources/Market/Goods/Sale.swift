@@ -94,11 +94,15 @@ struct Sale: Encodable, Sendable {
     }
 
     /// Nil if the SKU is not that of one of this market's sales.
-    static func find(sku: String, in db: any Connection) throws -> Sale? {
+    ///
+    /// - Parameter sharingLock: makes the sale's end wait, but not its other winners.
+    static func find(sku: String, sharingLock: Bool = false, in db: any Connection) throws -> Sale?
+    {
         guard sku.hasPrefix(skuPrefix),
             let id = Int64(sku.dropFirst(skuPrefix.count).prefix { $0 != ":" })
         else { return nil }
-        return try all(where: "id = \(id)", in: db).first { $0.sku == sku }
+        let lock: SQL = sharingLock && db.dialect == .mysql ? "LOCK IN SHARE MODE" : ""
+        return try all(where: "id = \(id) \(lock)", in: db).first { $0.sku == sku }
     }
 
     /// Sets the units aside. A job then creates the SKU and, with `opensMs`, starts the sale.

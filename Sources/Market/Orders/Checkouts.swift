@@ -101,7 +101,7 @@ struct Checkouts: Sendable {
             throw Problem.conflict("changed", detail, field: "items")
         }
         let nowMs = platform.clock.nowMs
-        try rules.checkUnpaid(of: buyer, adding: items.count, nowMs: nowMs, in: db)
+        try rules.check(rules.unpaid(of: [buyer], nowMs: nowMs, in: db)[buyer], adding: items.count)
         // A sale must not take the units meanwhile. The order of the locks avoids deadlocks.
         let ids = lines.map(\.listing)
         _ = try db.rows(

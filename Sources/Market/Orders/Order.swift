@@ -114,6 +114,12 @@ struct Order: Encodable, Sendable {
         try db.rows("\(select) \(condition)").map(Order.init)
     }
 
+    /// The orders that exist, by their ids on the edge.
+    static func all(edgeOrders: [String], in db: any Connection) throws -> [String: Order] {
+        let orders = try all(where: "edge_order IN (\(list: edgeOrders))", in: db)
+        return Dictionary(uniqueKeysWithValues: orders.map { ($0.edgeOrder, $0) })
+    }
+
     static func find(_ id: Int64, locking: Bool = false, in db: any Connection) throws -> Order {
         if locking {
             _ = try db.rows("SELECT id FROM market_orders WHERE id = \(id) \(db.forUpdate)")

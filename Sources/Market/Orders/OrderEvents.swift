@@ -7,24 +7,15 @@ import DownpourClient
 struct OrderEvents: Sendable {
     let platform: Platform
     let checkouts: Checkouts
-    let reservations: Reservations
+    let admissions: Admissions
 
     func register(in registry: inout Registry) {
         for type in ["reserved", "paid", "expired", "cancelled", "refunded"] {
-            registry.onEvent("order.\(type)") { event, db in
-                let user = event.data?["user"]
-                let buyer = user?.integer ?? user?.text.flatMap { Int64($0) } ?? 0
-                var dueMs: Int64 = 0
-                if let sale = try Sale.find(sku: event.data?["sku"]?.text ?? "", in: db) {
-                    if type == "reserved", try admit(event, of: sale, buyer: buyer, in: db) {
-                        // Comparing the new order with the edge can wait until the rush is over.
-                        dueMs = platform.clock.nowMs + platform.leaseMs
-                    }
-                    if let listing = sale.listing { try DetailInvalidations.add(listing, in: db) }
-                } else if try Stock.listing(of: event, in: db) == nil {
-                    return
+            registry.onEvents("order.\(type)") { events, db in
+                let bySKU = Dictionary(grouping: events) { $0.data?["sku"]?.text ?? "" }
+                for (sku, events) in bySKU {
+                    try handle(events, of: sku, areReservations: type == "reserved", in: db)
                 }
-                try Jobs.add("order-event", key: "\(event.subject) \(buyer)", dueMs: dueMs, in: db)
             }
         }
         registry.onJob("order-event") { key in
@@ -33,19 +24,38 @@ struct OrderEvents: Sendable {
         }
     }
 
-    private func admit(_ event: Event, of sale: Sale, buyer: Int64, in db: any Connection) throws
-        -> Bool
-    {
-        do {
-            try reservations.admit(
-                event.subject, of: sale, buyer: buyer, quantity: event.data?["qty"]?.integer ?? 1,
-                expiresMs: event.data?["expiresAt"]?.integer, in: db)
-            return true
-        } catch is Problem {
-            // The event's job finds no order, and cancels the reservation.
-            if buyer > 0 { try Jobs.add("rejected-reservation", key: String(buyer), in: db) }
-            return false
+    private func handle(
+        _ events: [Event], of sku: String, areReservations: Bool, in db: any Connection
+    ) throws {
+        let sale = try Sale.find(sku: sku, in: db)
+        guard try sale != nil || Stock.listing(of: events[0], in: db) != nil else { return }
+        let wins = events.map { event in
+            let user = event.data?["user"]
+            return Admissions.Win(
+                edgeOrder: event.subject, sku: sku,
+                buyer: user?.integer ?? user?.text.flatMap { Int64($0) } ?? 0,
+                quantity: event.data?["qty"]?.integer ?? 1,
+                expiresMs: event.data?["expiresAt"]?.integer)
         }
+        let outcomes = sale != nil && areReservations ? try admissions.admit(wins, in: db) : [:]
+        var (now, later, rejected) = ([String](), [String](), [String]())
+        for win in wins {
+            let key = "\(win.edgeOrder) \(win.buyer)"
+            switch outcomes[win.edgeOrder] {
+            case nil: now.append(key)
+            // Comparing the new order with the edge can wait until the rush is over.
+            case .known, .added: later.append(key)
+            // The event's job finds no order, and cancels the reservation.
+            case .rejected:
+                now.append(key)
+                if win.buyer > 0 { rejected.append(String(win.buyer)) }
+            }
+        }
+        try Jobs.add("order-event", keys: now, in: db)
+        try Jobs.add(
+            "order-event", keys: later, dueMs: platform.clock.nowMs + platform.leaseMs, in: db)
+        try Jobs.add("rejected-reservation", keys: rejected, in: db)
+        if let listing = sale?.listing { try DetailInvalidations.add(listing, in: db) }
     }
 
     private func follow(_ edgeOrder: String, of buyer: Int64) async throws {

@@ -20,30 +20,46 @@ struct OrderRules: Sendable {
             "UNPAID_PER_DAY", default: settings.flag("STRICT") ? 5 : 0, in: 0...1_000)
     }
 
-    /// Throws status 409 unless the buyer, whose account is locked, may have `count` more orders.
-    func checkUnpaid(of buyer: Int64, adding count: Int, nowMs: Int64, in db: any Connection) throws
-    {
-        let unpaid = try db.integer(
-            """
-            SELECT COUNT(*) FROM market_orders
-            WHERE buyer_id = \(buyer) AND state IN ('reserving', 'reserved', 'paying')
-            """)
-        guard unpaid + Int64(count) <= Self.maxUnpaid else {
-            let detail =
-                "you may have \(Self.maxUnpaid) unpaid orders, and have \(unpaid); pay or cancel some"
-            throw Problem.conflict("limit", detail)
-        }
-        guard unpaidPerDay > 0 else { return }
+    /// The orders of one buyer that count towards the limits.
+    struct Unpaid {
+        var open: Int64 = 0
+        /// Those of the last 24 hours, whether they are open, cancelled or expired.
+        var recent: Int64 = 0
+
+        mutating func add() { (open, recent) = (open + 1, recent + 1) }
+    }
+
+    /// Leaves out buyers who have no orders. The caller has locked their accounts.
+    func unpaid(of buyers: [Int64], nowMs: Int64, in db: any Connection) throws -> [Int64: Unpaid] {
         // An order gets its shipment when it is paid.
-        let recent = try db.integer(
+        let rows = try db.rows(
             """
-            SELECT COUNT(*) FROM market_orders LEFT JOIN market_shipments ON order_id = id
-            WHERE buyer_id = \(buyer) AND order_id IS NULL AND created_ms > \(nowMs - MarketClock.dayMs)
+            SELECT buyer_id, SUM(state IN ('reserving', 'reserved', 'paying')) AS still_open,
+              SUM(order_id IS NULL AND created_ms > \(nowMs - MarketClock.dayMs)) AS recent
+            FROM market_orders LEFT JOIN market_shipments ON order_id = id
+            WHERE buyer_id IN (\(list: buyers)) GROUP BY buyer_id
             """)
-        guard recent + Int64(count) <= unpaidPerDay else {
+        return Dictionary(
+            uniqueKeysWithValues: rows.map {
+                (
+                    $0.integer("buyer_id"),
+                    Unpaid(open: $0.integer("still_open"), recent: $0.integer("recent"))
+                )
+            })
+    }
+
+    /// Throws status 409 unless a buyer with these unpaid orders may have `count` more.
+    func check(_ unpaid: Unpaid?, adding count: Int) throws(Problem) {
+        let unpaid = unpaid ?? Unpaid()
+        guard unpaid.open + Int64(count) <= Self.maxUnpaid else {
             let detail =
-                "you may leave \(unpaidPerDay) orders unpaid in 24 hours, and have left \(recent); pay one, or wait"
-            throw Problem.conflict("unpaid", detail)
+                "you may have \(Self.maxUnpaid) unpaid orders, and have \(unpaid.open); pay or cancel some"
+            throw .conflict("limit", detail)
+        }
+        guard unpaidPerDay == 0 || unpaid.recent + Int64(count) <= unpaidPerDay else {
+            let detail =
+                "you may leave \(unpaidPerDay) orders unpaid in 24 hours, and have left \(unpaid.recent); pay one, or wait"
+            throw .conflict("unpaid", detail)
         }
     }
 }

@@ -53,14 +53,14 @@ struct Orders: Sendable {
             )
         }
         registry.onAccount(.deleted) { try Self.erase(account: $0, in: $1) }
-        let reservations = Reservations(platform: platform, rules: rules)
-        reservations.register(in: &registry)
+        let admissions = Admissions(platform: platform, rules: rules)
+        Reservations(admissions).register(in: &registry)
         Disputes(platform: platform).register(in: &registry)
         Refunds(platform: platform).register(in: &registry)
         let checkouts = Checkouts(platform: platform, rules: rules)
         checkouts.register(in: &registry)
         flow.register(in: &registry)
-        OrderEvents(platform: platform, checkouts: checkouts, reservations: reservations).register(
+        OrderEvents(platform: platform, checkouts: checkouts, admissions: admissions).register(
             in: &registry)
         registry.routes.get("/v1/orders", list)
         registry.routes.get("/v1/orders/{id}", show)

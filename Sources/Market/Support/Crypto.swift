@@ -31,14 +31,31 @@ enum Crypto {
     }
 
     static func base64URL(_ bytes: some Sequence<UInt8>) -> String {
-        Data(bytes).base64EncodedString().replacing("+", with: "-").replacing("/", with: "_")
-            .replacing("=", with: "")
+        var text = [UInt8](Data(bytes).base64EncodedData())
+        while text.last == UInt8(ascii: "=") { text.removeLast() }
+        replace("+", with: "-", in: &text)
+        replace("/", with: "_", in: &text)
+        return String(decoding: text, as: UTF8.self)
     }
 
     /// Takes either Base64 alphabet, with or without padding.
     static func bytes(base64 text: some StringProtocol) -> [UInt8]? {
-        let plain = String(text).replacing("-", with: "+").replacing("_", with: "/")
-        let padding = String(repeating: "=", count: (4 - plain.utf8.count % 4) % 4)
-        return Data(base64Encoded: plain + padding).map(Array.init)
+        var plain = Array(text.utf8)
+        replace("-", with: "+", in: &plain)
+        replace("_", with: "/", in: &plain)
+        while plain.count % 4 != 0 { plain.append(UInt8(ascii: "=")) }
+        return Data(base64Encoded: Data(plain)).map(Array.init)
+    }
+
+    /// Each request's token passes through here, and `String.replacing` is far slower.
+    private static func replace(
+        _ old: Unicode.Scalar, with new: Unicode.Scalar, in text: inout [UInt8]
+    ) {
+        let (old, new) = (UInt8(ascii: old), UInt8(ascii: new))
+        var index = 0
+        while index < text.count {
+            if text[index] == old { text[index] = new }
+            index += 1
+        }
     }
 }
