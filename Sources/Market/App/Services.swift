@@ -18,6 +18,7 @@ enum Services {
         Ad.migration,
         CatalogSchema.migration,
         .shows,
+        .earnings,
     ]
 
     static func register(in registry: inout Registry, isDemo: Bool = false) async throws {
