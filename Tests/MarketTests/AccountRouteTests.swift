@@ -82,4 +82,14 @@ struct AccountRouteTests {
             #expect(try await seller.api.call("GET \(listing)")["state"] == .text("pending"))
         }
     }
+
+    @Test("no account is registered with a wallet region that the edge does not know")
+    func unknownRegion() async throws {
+        try await TestMarket.with(["WALLET_REGION": "mars"]) { market in
+            let reply = try await market.guest.send(
+                "POST /v1/accounts",
+                #"{"email":"a@example.com","password":"correct horse","name":"a"}"#)
+            #expect(reply.status == 503)
+        }
+    }
 }

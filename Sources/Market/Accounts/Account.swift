@@ -20,6 +20,8 @@ struct Account: Sendable, Encodable {
     let banReason: String?
     /// The edge rejects tokens that were issued before this time.
     let revokedMs: Int64
+    /// It never changes, because holds and payments are repeated under the wallet's name.
+    let walletRegion: String?
 
     private enum CodingKeys: String, CodingKey {
         case id, email, name, roles, tags, language, state, banReason
@@ -42,7 +44,11 @@ struct Account: Sendable, Encodable {
         state = State(rawValue: row.text("standing")) ?? .banned
         banReason = row.optionalText("ban_reason")
         revokedMs = row.integer("revoked_ms")
+        walletRegion = row.optionalText("wallet_region")
     }
+
+    /// The wallet from which the user pays, here and on the edge.
+    var wallet: String { Deposits.wallet(ofBuyer: id, in: walletRegion) }
 
     var isOperator: Bool { state == .active && roles.contains(.operator) }
 

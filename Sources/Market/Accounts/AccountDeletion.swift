@@ -16,12 +16,13 @@ struct AccountDeletion: Sendable {
     func register(in registry: inout Registry) { registry.routes.post("/v1/me/deletion", delete) }
 
     private func delete(_ call: Call) async throws -> Response {
-        let id = try await call.user().id
+        let user = try await call.user()
+        let id = user.id
         let body = try await call.body("password", "forfeit")
         let forfeits = try body["forfeit"].optional?.flag() ?? false
         let hash = try await accounts.confirm(body["password"], of: id, call)
         var leftFen: Int64 = 0
-        for name in [Deposits.wallet(ofBuyer: id), Deposits.wallet(ofSeller: id)] {
+        for name in [user.wallet, Deposits.wallet(ofSeller: id)] {
             let wallet = try await platform.edge.call(.walletInfo(name))
             leftFen += wallet.balanceFen
             guard leftFen <= (forfeits ? Self.maxForfeitFen : 0), wallet.heldFen == 0 else {

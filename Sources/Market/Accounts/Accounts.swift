@@ -28,6 +28,8 @@ struct Accounts: Sendable {
     private let names: AccountNames
     /// Registrations and sign-ins from one IP address in a minute.
     private let addressRate: Int
+    /// Where the accounts that register at this copy have their wallets.
+    private let walletRegion: String?
 
     init(_ platform: Platform) throws {
         self.platform = platform
@@ -35,6 +37,10 @@ struct Accounts: Sendable {
         names = try AccountNames(platform)
         addressRate = Int(
             try platform.settings.integer("SIGN_IN_RATE", default: 30, in: 1...1_000_000))
+        walletRegion = try platform.settings.text("WALLET_REGION")
+        guard walletRegion.map({ $0.wholeMatch(of: /[A-Za-z0-9._\-]{1,24}/) != nil }) ?? true else {
+            throw SettingError("WALLET_REGION", "must be 1 to 24 of A-Z a-z 0-9 . _ -")
+        }
     }
 
     func register(in registry: inout Registry, isDemo: Bool) throws {
@@ -73,7 +79,7 @@ struct Accounts: Sendable {
     /// Adds an account with all that a new one gets.
     static func create(
         email: String, name: String, passwordHash: String, isSeller: Bool, nowMs: Int64,
-        isVerified: Bool = true, in db: any Connection
+        isVerified: Bool = true, walletRegion: String? = nil, in db: any Connection
     ) throws -> Int64 {
         // The id names a wallet on the edge. A counter would start again in a new or restored
         // database, and would also meet the small ids of the edge's other users.
@@ -82,9 +88,9 @@ struct Accounts: Sendable {
             """
             INSERT INTO market_accounts
               (id, email, name, password_hash, is_seller, is_operator, tags, token_version, created_ms,
-               is_verified)
+               is_verified, wallet_region)
             VALUES (\(id), \(email), \(name), \(passwordHash), \(isSeller), 0, '', 0, \(nowMs),
-              \(isVerified))
+              \(isVerified), \(walletRegion))
             """)
         {
             guard try Account.find(id, in: db) != nil else {
@@ -104,14 +110,28 @@ struct Accounts: Sendable {
         let password = try body["password"].text(8...128)
         let isSeller = try body["seller"].optional?.flag() ?? false
         try await limitAddress(of: call)
+        try await checkWalletRegion()
         let hash = try await passwords.hash(password)
         let grant = try await platform.database.write { db in
             let id = try Self.create(
                 email: email, name: name, passwordHash: hash, isSeller: isSeller,
-                nowMs: platform.clock.nowMs, isVerified: false, in: db)
+                nowMs: platform.clock.nowMs, isVerified: false, walletRegion: walletRegion, in: db)
             return try Sessions.open(for: id, call, in: db)
         }
         return try .json(grant, status: .created)
+    }
+
+    /// An account keeps its region, so one that the edge does not know would lock the user out.
+    private func checkWalletRegion() async throws {
+        guard let walletRegion else { return }
+        do {
+            _ = try await platform.edge.call(
+                .walletInfo(Deposits.wallet(ofBuyer: 0, in: walletRegion)))
+        } catch {
+            guard error.code == .badArgument else { throw error }
+            throw Unavailable(
+                "registration", "\(Settings.prefix)WALLET_REGION is wrong: \(error.message)")
+        }
     }
 
     private func signIn(_ call: Call) async throws -> Response {

@@ -16,6 +16,12 @@ struct Tokens: Sendable {
         var tags: [String]?
         /// What other users see of this one on the edge.
         var info: [String: String]?
+        var walletRegion: String?
+
+        private enum CodingKeys: String, CodingKey {
+            case sub, exp, ver, iat, aud, iss, tags, info
+            case walletRegion = "wallet_region"
+        }
     }
 
     /// The first key signs, and all of them verify.
@@ -55,7 +61,7 @@ struct Tokens: Sendable {
             ver: account.tokenVersion,
             iat: Decimal(max(MarketClock.systemMs, account.revokedMs)) / 1_000, aud: audience,
             iss: issuer, tags: account.tags,
-            info: ["name": account.name])
+            info: ["name": account.name], walletRegion: account.walletRegion)
         let signed =
             try Crypto.base64URL(JSONEncoder().encode(header)) + "."
             + Crypto.base64URL(JSONEncoder().encode(claims))

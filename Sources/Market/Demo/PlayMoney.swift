@@ -19,7 +19,7 @@ struct PlayMoney: Sendable {
         try await call.limit("play-money", by: String(user.id), to: 20, per: .seconds(60))
         try await platform.edge.call(
             .walletTransfer(
-                from: Self.source, to: "user:\(user.id)", fen: Self.fen, memo: "play money"))
+                from: Self.source, to: user.wallet, fen: Self.fen, memo: "play money"))
         return try .json(["amount": Self.fen], status: .created)
     }
 }

@@ -27,7 +27,7 @@ struct SampleShow: Sendable {
         guard let show = try await platform.database.write(liveShow) else { return }
         try await platform.edge.call(
             .walletTransfer(
-                from: PlayMoney.source, to: "user:\(show.host)", fen: PlayMoney.fen,
+                from: PlayMoney.source, to: show.hostWallet, fen: PlayMoney.fen,
                 request: show.room))
         registry.loop("the sample show", every: .seconds(2)) {
             let state = try await platform.database.readLatest {

@@ -16,7 +16,10 @@ struct Deposits: Sendable {
 
     let platform: Platform
 
-    static func wallet(ofBuyer id: Int64) -> String { "user:\(id)" }
+    static func wallet(ofBuyer id: Int64, in region: String?) -> String {
+        region.map { "user@\($0):\(id)" } ?? "user:\(id)"
+    }
+
     static func wallet(ofSeller id: Int64) -> String { "merchant:\(id)" }
 
     /// Returns the order's one hold, or nil if there is none and the buyer cannot pay it.
@@ -105,7 +108,7 @@ struct Deposits: Sendable {
 
     private func holding(_ fen: Int64, for order: Order) -> Command<Hold> {
         .walletHold(
-            from: Self.wallet(ofBuyer: order.buyer), to: Self.wallet(ofSeller: order.seller),
+            from: order.buyerWallet, to: Self.wallet(ofSeller: order.seller),
             fen: fen, ttl: Self.lifetime, request: order.request("deposit"))
     }
 }

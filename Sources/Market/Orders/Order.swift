@@ -35,6 +35,7 @@ struct Order: Encodable, Sendable {
     private(set) var completesAt: Int64?
 
     let itemID: Item.ID
+    let buyerWallet: String
     /// Starts the order's request ids. It is random, so a user cannot use them on the edge first.
     let nonce: String
     /// Empty while the order is `reserving`.
@@ -65,6 +66,7 @@ struct Order: Encodable, Sendable {
         dispute = Dispute(row)
         title = row.text("title")
         buyer = row.integer("buyer_id")
+        buyerWallet = Deposits.wallet(ofBuyer: buyer, in: row.optionalText("buyer_region"))
         seller = row.integer("seller_id")
         quantity = row.integer("quantity")
         price = row.integer("price")
@@ -105,7 +107,8 @@ struct Order: Encodable, Sendable {
 
     /// A query that a condition completes.
     static let select: SQL = """
-        SELECT * FROM market_orders LEFT JOIN market_shipments ON order_id = id
+        SELECT *, (SELECT wallet_region FROM market_accounts a WHERE a.id = buyer_id) AS buyer_region
+        FROM market_orders LEFT JOIN market_shipments ON order_id = id
         LEFT JOIN market_order_details ON detail_order = id
         LEFT JOIN market_disputes ON dispute_order = id WHERE
         """

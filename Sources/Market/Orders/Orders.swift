@@ -212,9 +212,9 @@ struct Orders: Sendable {
     }
 
     private func wallet(_ call: Call) async throws -> Response {
-        let id = try await call.userEvenIfBanned().id
-        let own = try await platform.edge.call(.walletInfo(Deposits.wallet(ofBuyer: id)))
-        let earned = try await platform.edge.call(.walletInfo(Deposits.wallet(ofSeller: id)))
+        let user = try await call.userEvenIfBanned()
+        let own = try await platform.edge.call(.walletInfo(user.wallet))
+        let earned = try await platform.edge.call(.walletInfo(Deposits.wallet(ofSeller: user.id)))
         return try .json([
             "balance": own.balanceFen, "held": own.heldFen, "earnings": earned.balanceFen,
         ])

@@ -22,7 +22,7 @@ struct Refunds: Sendable {
             ("refund-seller", seller, wallet, refund - fee),
             ("refund-commission", Deposits.commissionWallet, wallet, fee),
             ("refund-discount", seller, Deposits.couponWallet, discount),
-            ("refund-buyer", wallet, Deposits.wallet(ofBuyer: order.buyer), refund),
+            ("refund-buyer", wallet, order.buyerWallet, refund),
         ]
         for (purpose, payer, payee, fen) in transfers where fen > 0 {
             let transfer = try db.insert(

@@ -16,7 +16,8 @@ struct Show: Sendable, Encodable {
     static let endJob = "show-end"
     static let maxDurationMs = MarketClock.dayMs
     static let select: SQL = """
-        SELECT s.*, (SELECT name FROM market_accounts a WHERE a.id = s.host_id) AS host_name
+        SELECT s.*, (SELECT name FROM market_accounts a WHERE a.id = s.host_id) AS host_name,
+          (SELECT wallet_region FROM market_accounts a WHERE a.id = s.host_id) AS host_region
         FROM market_shows s
         """
 
@@ -31,11 +32,17 @@ struct Show: Sendable, Encodable {
     let startsAt: Int64
     let endedAt: Int64?
     let room: String
+    let hostRegion: String?
+
+    private enum CodingKeys: CodingKey {
+        case id, host, hostName, title, cover, streamURL, state, startsAt, endedAt, room
+    }
 
     init(_ row: Row) {
         id = row.integer("id")
         host = row.integer("host_id")
         hostName = row.text("host_name")
+        hostRegion = row.optionalText("host_region")
         title = row.text("title")
         cover = row.optionalText("cover")
         streamURL = row.optionalText("stream_url")
@@ -45,6 +52,8 @@ struct Show: Sendable, Encodable {
         // The time tells this show from one that had its id before the database was restored.
         room = "show-\(id)-\(row.integer("created_ms"))"
     }
+
+    var hostWallet: String { Deposits.wallet(ofBuyer: host, in: hostRegion) }
 
     /// Viewers get the stream only while the show is live, so a rehearsal stays private.
     var forViewers: Show {

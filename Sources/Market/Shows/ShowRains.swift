@@ -69,7 +69,7 @@ struct ShowRains: Sendable {
         do {
             _ = try await platform.edge.call(
                 .rainCreate(
-                    id, fen: terms.fen, count: Int(terms.count), from: "user:\(show.host)",
+                    id, fen: terms.fen, count: Int(terms.count), from: show.hostWallet,
                     options: options))
         } catch {
             if error.code == .insufficient {

@@ -27,7 +27,9 @@ struct ShowRooms: Sendable {
     private func updateRoom(of id: Int64) async throws {
         if let show = try await find(id), show.state == .live {
             try await platform.edge.call(
-                .roomOpen(show.room, host: String(show.host), title: show.title))
+                .roomOpen(
+                    show.room, host: String(show.host), title: show.title,
+                    walletRegion: show.hostRegion))
             // Viewers read the show again, since its stream may have changed.
             try await platform.edge.call(.roomPublish(show.room, json: #"{"type":"show"}"#))
             // Nodes of an earlier release do not announce arrivals, and the show works without.

@@ -10,8 +10,8 @@ struct Payments: Sendable {
         /// The user's own wallet, which gets a host's share of gifts.
         case balance
 
-        func wallet(of id: Int64) -> String {
-            self == .sales ? Deposits.wallet(ofSeller: id) : Deposits.wallet(ofBuyer: id)
+        func wallet(of user: Account) -> String {
+            self == .sales ? Deposits.wallet(ofSeller: user.id) : user.wallet
         }
     }
 
@@ -72,7 +72,7 @@ struct Payments: Sendable {
         let body = try await call.body("provider", "amount", "method", "payer", "return")
         let draft = try Draft(
             kind: .topUp, provider: provider(body["provider"]),
-            wallet: Deposits.wallet(ofBuyer: user),
+            wallet: account.wallet,
             fen: body["amount"].integer(Self.amounts))
         let method = try body["method"].optional?.choice(Method.self) ?? .qr
         let payer = try body["payer"].optional?.text(1...64)
@@ -98,18 +98,21 @@ struct Payments: Sendable {
     }
 
     private func withdraw(_ call: Call) async throws -> Response {
-        let user = try await call.verifiedUser().id
+        let account = try await call.verifiedUser()
+        let user = account.id
         let body = try await call.body(
             "provider", "amount", "source", "account", "name", "password")
         let source = try body["source"].optional?.choice(Source.self) ?? .sales
         let draft = try Draft(
             kind: .withdrawal, provider: provider(body["provider"]),
-            wallet: source.wallet(of: user),
+            wallet: source.wallet(of: account),
             fen: body["amount"].integer(Self.amounts), target: body["account"].text(1...64),
             holder: body["name"].optional?.text(1...40))
         // A stolen token alone must not send earnings to another person's account.
         _ = try await accounts.confirm(body["password"], of: user, call)
-        let (sales, own) = try await (amount(in: .sales, of: user), amount(in: .balance, of: user))
+        let (sales, own) = try await (
+            amount(in: .sales, of: account), amount(in: .balance, of: account)
+        )
         // Refunds are taken from the sales. Other money stays as far as those do not cover them.
         let balance = source == .sales ? sales : sales + own
         let payment = try await add(draft, of: user, call) { db in
@@ -195,16 +198,17 @@ struct Payments: Sendable {
     }
 
     private func earnings(_ call: Call) async throws -> Response {
-        let user = try await call.userEvenIfBanned().id
+        let account = try await call.userEvenIfBanned()
+        let user = account.id
         let (withheld, isHost) = try await platform.database.readLatest {
             try (Refunds.withheld(from: user, in: $0), Hosts.isOrWasHost(user, in: $0))
         }
-        var amounts = ["withheld": withheld, "sales": try await amount(in: .sales, of: user)]
-        if isHost { amounts["balance"] = try await amount(in: .balance, of: user) }
+        var amounts = ["withheld": withheld, "sales": try await amount(in: .sales, of: account)]
+        if isHost { amounts["balance"] = try await amount(in: .balance, of: account) }
         return try .json(amounts)
     }
 
-    private func amount(in source: Source, of user: Int64) async throws -> Int64 {
+    private func amount(in source: Source, of user: Account) async throws -> Int64 {
         try await platform.edge.call(.walletInfo(source.wallet(of: user))).balanceFen
     }
 
