@@ -1512,7 +1512,7 @@ paths:
               properties:
                 provider: {type: string, minLength: 1, maxLength: 64}
                 amount: {type: integer, minimum: 1, maximum: 10000000000}
-                source: {type: string, enum: [sales, balance, null], nullable: true}
+                source: {type: string, enum: [sales, gifts, null], nullable: true}
                 account: {type: string, minLength: 1, maxLength: 64}
                 name: {type: string, minLength: 1, maxLength: 40, description: "The holder's real name.", nullable: true}
                 password: {type: string, minLength: 1, maxLength: 128}
@@ -2258,11 +2258,19 @@ components:
         items: {type: array, items: {type: string}}
     Earnings:
       type: object
-      required: [sales, withheld]
+      required: [sales, gifts, settling, withheld, withdrawable, settlementDays]
       properties:
         sales: {type: integer}
-        balance: {type: integer, description: "Only for hosts: their own wallet, which gets their share of gifts."}
-        withheld: {type: integer, description: "Of the sales, for disputes and refunds."}
+        gifts: {type: integer, description: "A host's share of gifts, as far as their own wallet still has that much."}
+        settling: {type: integer, description: "The part of both that is in its settlement period."}
+        withheld: {type: integer, description: "For disputes and refunds."}
+        withdrawable:
+          type: object
+          required: [sales, gifts]
+          properties:
+            sales: {type: integer}
+            gifts: {type: integer}
+        settlementDays: {type: integer}
     Payment:
       type: object
       required: [id, kind, provider, amount, state, createdAt]

@@ -28,7 +28,9 @@ struct TestMarket: Sendable {
     static func with(_ settings: [String: String] = [:], _ body: (TestMarket) async throws -> Void)
         async throws
     {
-        try await InProcessNode.with { node in
+        try await InProcessNode.with { options in
+            options.payments.providers = #"{"demo":{"format":"demo"}}"#
+        } _: { node in
             let platform = try await Platform(
                 Settings(
                     environment: [
@@ -36,6 +38,7 @@ struct TestMarket: Sendable {
                         "DOWNPOUR_MARKET_DATABASE_URL": "sqlite:\(node.folder)/market.sqlite",
                         "DOWNPOUR_MARKET_EDGE": node.respAddress,
                         "DOWNPOUR_MARKET_PASSWORD_COST": "10",
+                        "DOWNPOUR_MARKET_PAYMENT_PROVIDERS": "demo",
                     ].merging(settings.map { (Settings.prefix + $0, $1) }) { $1 }))
             var registry = Registry(platform)
             try await Services.register(in: &registry)

@@ -66,6 +66,8 @@ struct Demo: AsyncParsableCommand {
                 Settings.prefix + "EDGE_PASSWORD": secrets.edgePassword,
                 Settings.prefix + "EDGE_PUBLIC_URL": "ws://\(listeners.http)/v1/ws",
                 Settings.prefix + "PAYMENT_PROVIDERS": "demo",
+                // A visitor can then try a withdrawal.
+                Settings.prefix + "SETTLEMENT_DAYS": "0",
                 Settings.prefix + "STRICT": "true",
             ]))
         var registry = Registry(platform)

@@ -54,7 +54,7 @@ extension OrderFlow {
             )
         case .completed:
             return both(
-                "「\(title)」交易完成，款项已结算给卖家。",
+                "「\(title)」交易完成，款项已打给卖家。",
                 "The order of \(title) is complete, and the seller is paid.")
         case .cancelled where order.shipment != nil:
             return both(

@@ -16,8 +16,9 @@ struct Refunds: Sendable {
         let order = try Order.find(id, in: db)
         guard order.dispute?.state == .refunding, let refund = order.dispute?.refund else { return }
         let seller = Deposits.wallet(ofSeller: order.seller)
-        let fee = refund * order.commission / 10_000
-        let discount = Int64(Int128(order.discount) * Int128(refund) / Int128(order.deposit))
+        let (fee, discount) = shares(
+            of: refund, deposit: order.deposit, discount: order.discount,
+            commission: order.commission)
         let transfers: [(purpose: String, payer: String, payee: String, fen: Int64)] = [
             ("refund-seller", seller, wallet, refund - fee),
             ("refund-commission", Deposits.commissionWallet, wallet, fee),
@@ -34,11 +35,44 @@ struct Refunds: Sendable {
         }
     }
 
+    /// The platform's fee in a part of a deposit, and the discount that belongs to that part.
+    private static func shares(of fen: Int64, deposit: Int64, discount: Int64, commission: Int64)
+        -> (fee: Int64, discount: Int64)
+    {
+        (fen * commission / 10_000, Int64(Int128(discount) * Int128(fen) / Int128(max(deposit, 1))))
+    }
+
+    /// What a seller would have to return if these orders were refunded, beyond what is `withheld`.
+    static func sellerShares(of seller: Int64, completedAfterMs: Int64, in db: any Connection)
+        throws -> Int64
+    {
+        // The edge pays the seller before the order is recorded as completed.
+        let groups = try db.rows(
+            """
+            SELECT deposit, discount, commission, refund, COUNT(*) AS orders
+            FROM market_orders LEFT JOIN market_disputes ON dispute_order = id
+            WHERE seller_id = \(seller) AND changed_ms > \(completedAfterMs)
+              AND state IN ('completing', 'completed') AND COALESCE(dispute_state, '') <> 'open'
+            GROUP BY deposit, discount, commission, refund
+            """)
+        return groups.reduce(0) { sum, row in
+            let (deposit, discount) = (row.integer("deposit"), row.integer("discount"))
+            func share(of fen: Int64) -> Int64 {
+                let part = shares(
+                    of: fen, deposit: deposit, discount: discount,
+                    commission: row.integer("commission"))
+                return fen - part.fee + part.discount
+            }
+            return sum + row.integer("orders")
+                * (share(of: deposit) - share(of: row.integer("refund")))
+        }
+    }
+
     /// The earnings that a seller cannot withdraw: refunds that are owed, or may be granted.
     static func withheld(from seller: Int64, in db: any Connection) throws -> Int64 {
         let disputed = try db.integer(
             """
-            SELECT SUM(deposit) FROM market_disputes JOIN market_orders ON id = dispute_order
+            SELECT SUM(deposit + discount) FROM market_disputes JOIN market_orders ON id = dispute_order
             WHERE dispute_state = 'open' AND seller_id = \(seller) AND state = 'completed'
             """)
         return try disputed

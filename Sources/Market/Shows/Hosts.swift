@@ -48,12 +48,6 @@ struct Hosts: Sendable {
         try db.row("SELECT id FROM market_hosts WHERE id = \(id) AND state = 'approved'") != nil
     }
 
-    /// A former host still owns the gifts of their shows.
-    static func isOrWasHost(_ id: Int64, in db: any Connection) throws -> Bool {
-        try isApproved(id, in: db)
-            || db.row("SELECT id FROM market_shows WHERE host_id = \(id) LIMIT 1") != nil
-    }
-
     /// Does nothing if the account has applied before.
     static func add(_ id: Int64, as state: State, nowMs: Int64, in db: any Connection) throws {
         try db.insertIfNew(

@@ -105,6 +105,7 @@ struct Show: Sendable, Encodable {
             """)
         guard changed > 0 else { return }
         try Jobs.add(Self.roomJob, key: String(id), in: db)
+        try GiftLedger.countLater(show: id, nowMs: nowMs, in: db)
         try Jobs.add(Self.endJob, key: String(id), dueMs: nowMs + Self.maxDurationMs, in: db)
     }
 

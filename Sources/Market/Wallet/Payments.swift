@@ -5,16 +5,6 @@ import Hummingbird
 struct Payments: Sendable {
     private enum Method: String, CaseIterable { case qr, h5, mini, app }
 
-    private enum Source: String, CaseIterable {
-        case sales
-        /// The user's own wallet, which gets a host's share of gifts.
-        case balance
-
-        func wallet(of user: Account) -> String {
-            self == .sales ? Deposits.wallet(ofSeller: user.id) : user.wallet
-        }
-    }
-
     private struct Draft: Sendable {
         let kind: Payment.Kind
         let provider: String
@@ -25,12 +15,12 @@ struct Payments: Sendable {
     }
 
     private static let amounts: ClosedRange<Int64> = 1...Submission.maxPrice
-    /// An older top-up can be withdrawn, because its provider may no longer refund it.
-    private static let topUpLockMs = 90 * MarketClock.dayMs
 
     private let platform: Platform
     private let providers: [String]
     private let accounts: Accounts
+    private let settlementDays: Int64
+    private var gifts: GiftLedger { GiftLedger(platform: platform) }
     private var flow: PaymentFlow { PaymentFlow(platform: platform) }
 
     init(_ platform: Platform, accounts: Accounts) throws {
@@ -38,6 +28,8 @@ struct Payments: Sendable {
         let names = try platform.settings.text("PAYMENT_PROVIDERS") ?? ""
         providers = names.split { $0 == "," || $0.isWhitespace }.map(String.init)
         self.accounts = accounts
+        settlementDays = try platform.settings.integer(
+            "SETTLEMENT_DAYS", default: Disputes.windowDays, in: 0...365)
         if !providers.isEmpty, !QRCode.isAvailable {
             platform.log.warning(
                 "the storefront cannot show QR codes to pay with; install libqrencode4")
@@ -46,6 +38,7 @@ struct Payments: Sendable {
 
     func register(in registry: inout Registry) {
         flow.register(in: &registry)
+        gifts.register(in: &registry)
         registry.onAccount(.deleted) { id, db in
             if let open = try Payment.find(
                 where: "account_id = \(id) AND state = 'pending'", in: db)
@@ -102,7 +95,7 @@ struct Payments: Sendable {
         let user = account.id
         let body = try await call.body(
             "provider", "amount", "source", "account", "name", "password")
-        let source = try body["source"].optional?.choice(Source.self) ?? .sales
+        let source = try body["source"].optional?.choice(Earnings.Source.self) ?? .sales
         let draft = try Draft(
             kind: .withdrawal, provider: provider(body["provider"]),
             wallet: source.wallet(of: account),
@@ -110,54 +103,12 @@ struct Payments: Sendable {
             holder: body["name"].optional?.text(1...40))
         // A stolen token alone must not send earnings to another person's account.
         _ = try await accounts.confirm(body["password"], of: user, call)
-        let (sales, own) = try await (
-            amount(in: .sales, of: account), amount(in: .balance, of: account)
-        )
-        // Refunds are taken from the sales. Other money stays as far as those do not cover them.
-        let balance = source == .sales ? sales : sales + own
-        let payment = try await add(draft, of: user, call) { db in
-            guard try source == .sales || Hosts.isOrWasHost(user, in: db) else {
-                throw Problem.forbidden(
-                    "only hosts withdraw their balance; send a top-up back instead")
-            }
-            let withheld = try Refunds.withheld(from: user, in: db)
-            let toppedUp = try source == .balance ? recentTopUps(of: user, in: db) : 0
-            guard withheld > 0 || toppedUp > 0 else { return }
-            // The balance may have been read before these left it.
-            let recent: SQL = """
-                SELECT SUM(fen) FROM market_payments
-                WHERE account_id = \(user) AND kind = 'withdrawal' AND state <> 'failed'
-                  AND (edge_id IS NULL OR created_ms > \(platform.clock.nowMs - 60_000))
-                """
-            let leavingWallet = try db.integer("\(recent) AND wallet = \(draft.wallet)")
-            guard toppedUp == 0 || draft.fen <= own - leavingWallet - toppedUp else {
-                let detail = "amount must leave \(toppedUp) fen of top-ups; send those back instead"
-                throw Problem.conflict("topped-up", detail, field: "amount")
-            }
-            let leaving = try db.integer(recent)
-            guard withheld == 0 || draft.fen <= balance - leaving - withheld else {
-                let detail = "amount must leave \(withheld) fen for disputes and refunds"
-                throw Problem.conflict("withheld", detail, field: "amount")
-            }
+        if source == .gifts { try await gifts.count(for: account) }
+        let earnings = try await earningsReader(for: account)
+        let payment = try await add(draft, of: user, call) {
+            try earnings($0).expectWithdrawable(draft.fen, from: source)
         }
         return try .json(await flow.advance(payment), status: .created)
-    }
-
-    /// The money that can leave only the way it came, so that a card cannot be turned into cash.
-    ///
-    /// A pending top-up counts, because its wallet is credited before the market is notified.
-    private func recentTopUps(of user: Int64, in db: any Connection) throws -> Int64 {
-        let topUps: SQL = """
-            FROM market_payments WHERE account_id = \(user) AND kind = 'top-up' AND state <> 'failed'
-              AND created_ms > \(platform.clock.nowMs - Self.topUpLockMs)
-            """
-        let sentBack = try db.integer(
-            """
-            SELECT SUM(fen) FROM market_payments
-            WHERE account_id = \(user) AND kind = 'refund' AND state = 'succeeded'
-              AND target IN (SELECT edge_id \(topUps))
-            """)
-        return try db.integer("SELECT SUM(fen) \(topUps)") - sentBack
     }
 
     /// Writes the payment, or finds the one that has the call's Idempotency-Key.
@@ -198,18 +149,24 @@ struct Payments: Sendable {
     }
 
     private func earnings(_ call: Call) async throws -> Response {
-        let account = try await call.userEvenIfBanned()
-        let user = account.id
-        let (withheld, isHost) = try await platform.database.readLatest {
-            try (Refunds.withheld(from: user, in: $0), Hosts.isOrWasHost(user, in: $0))
-        }
-        var amounts = ["withheld": withheld, "sales": try await amount(in: .sales, of: account)]
-        if isHost { amounts["balance"] = try await amount(in: .balance, of: account) }
-        return try .json(amounts)
+        let user = try await call.userEvenIfBanned()
+        try await call.limit("earnings", by: String(user.id), to: 600, per: .seconds(600))
+        // While the edge's store is down, the gifts are shown as they were last counted.
+        do { try await gifts.count(for: user) } catch is DownpourError {}
+        return try .json(await platform.database.readLatest(earningsReader(for: user)))
     }
 
-    private func amount(in source: Source, of user: Account) async throws -> Int64 {
-        try await platform.edge.call(.walletInfo(source.wallet(of: user))).balanceFen
+    /// Reads the user's wallets, and returns what works out the earnings in a transaction.
+    private func earningsReader(for user: Account) async throws
+        -> @Sendable (any Connection) throws -> Earnings
+    {
+        let shop = try await Earnings.Balance(.sales, of: user, platform)
+        let own = try await Earnings.Balance(.gifts, of: user, platform)
+        return { db in
+            try Earnings(
+                of: user.id, shop: shop, own: own, settlementDays: settlementDays,
+                nowMs: platform.clock.nowMs, in: db)
+        }
     }
 
     private func list(_ call: Call) async throws -> Response {

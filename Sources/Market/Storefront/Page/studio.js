@@ -112,16 +112,16 @@ export async function studio(id, _, signal) {
 
   async function update() {
     const own = ++version;
-    const [all, { items }, wallet, earned] = await Promise.all([
+    const [all, { items }, wallet] = await Promise.all([
       everyPage(get, "/v1/me/sales", { room: show.room }), get("/v1/orders", { role: "seller", room: show.room, limit: 10 }),
-      get("/v1/me/wallet").catch(() => null), get("/v1/me/earnings").catch(() => null)]);
+      get("/v1/me/wallet").catch(() => null)]);
     const rows = await Promise.all(items.map(orderRow));
     if (own !== version) return;
     const sum = (name) => all.reduce((total, sale) => total + (sale[name] ?? 0), 0);
     drawSales(all);
     fill(figures, facts([
       [t("Sales", "本场成交额"), yuan(sum("revenue"))], [t("Units paid", "已付款件数"), sum("paid")], [t("Units unpaid", "待付款件数"), sum("reserved")],
-      earned && [t("Earned from sales", "可提现货款"), yuan(earned.sales)],
+      wallet && [t("Earned from sales", "货款收入"), yuan(wallet.earnings)],
       wallet && [t("Balance, with gifts", "余额（含礼物）"), yuan(wallet.balance)],
     ]));
     if (shownOrders !== JSON.stringify(items)) fill(orders, rows.length ? h("ul.list", rows) : empty(t("No orders yet.", "还没有订单")));

@@ -32,16 +32,21 @@ const paymentRow = (balance) => (payment) => h("li.spread",
     payment.kind === "top-up" && payment.state === "succeeded" && balance > 0 && sendBack(payment, balance)),
   badge(...STATES[payment.state]));
 
-function earningsPanel({ sales, balance, withheld }, names) {
+function earningsPanel({ sales, gifts, settling, withheld, withdrawable, settlementDays: days }, names) {
   const send = postOnce("/v1/me/withdrawals");
-  const sources = [["sales", t("Earned from sales", "货款收入"), sales], ["balance", t("Balance, with gifts", "余额（含礼物收入）"), balance]];
-  const filled = sources.filter(([, , amount]) => amount > 0);
+  const labels = { sales: t("Earned from sales", "货款收入"), gifts: t("Earned from gifts", "礼物收入") };
+  const filled = Object.entries(labels).map(([key, label]) => [key, label, withdrawable[key]]).filter(([, , amount]) => amount > 0);
   return panel(t("Earnings", "我的收入"), h("div.stack",
     facts([
-      ...sources.map(([, label, amount]) => amount !== undefined && [label, h("strong", yuan(amount))]),
+      [labels.sales, yuan(sales)],
+      gifts > 0 && [labels.gifts, yuan(gifts)],
+      settling > 0 && [t("Not settled yet", "待结算"), yuan(settling)],
       withheld > 0 && [t("Withheld for refunds", "售后暂扣"), yuan(withheld)],
+      [t("Can be withdrawn", "可提现"), h("strong", yuan(withdrawable.sales + withdrawable.gifts))],
     ]),
-    h("small", t("An order's money arrives here once the buyer has received it.", "买家确认收货后，货款才会计入收入。")),
+    h("small", t("An order's money arrives here once the buyer has received it. ", "买家确认收货后，货款才会计入收入。"),
+      days > 0 && t(`Earnings can be withdrawn after ${days} days. `, `收入满 ${days} 天结算后可提现。`),
+      t("Top-ups and red packets cannot be withdrawn.", "充值和红包不能提现。")),
     names.length > 0 && filled.length > 0 && confirmedAction(t("Withdraw", "提现"), [
       field(t("From", "提现来源"), "source", { options: filled.map(([key, label, amount]) => [key, `${label} ${yuan(amount)}`]) }),
       amountField(), providerField(names, t("To", "提现到")),
@@ -65,7 +70,7 @@ export async function wallet(_, __, signal) {
       names.length > 0 && confirmedAction(t("Top up", "充值"), [amountField(), providerField(names)],
         ({ provider, amount }) => startTopUp(provider, fen(amount)), ".primary"),
       playMoney && action(t(`Get ${yuan(playMoney)} of play money`, `领取 ${yuan(playMoney)} 体验金`), getPlayMoney))),
-    (hasRole("seller") || earnings.sales > 0 || earnings.balance > 0) && earningsPanel(earnings, names),
+    (hasRole("seller") || earnings.sales > 0 || earnings.gifts > 0) && earningsPanel(earnings, names),
     panel(t("Top-ups and withdrawals", "充提记录"),
       await pagedList("/v1/me/payments", paymentRow(money.balance), t("There are none yet.", "暂无记录"))))];
 }
