@@ -1468,6 +1468,7 @@ paths:
                 method: {type: string, enum: [qr, h5, mini, app, null], nullable: true}
                 payer: {type: string, minLength: 1, maxLength: 64, description: "The openid, for mini.", nullable: true}
                 return: {type: string, minLength: 1, maxLength: 255, description: "Where the browser goes after paying.", nullable: true}
+                order: {type: integer, minimum: 1, maximum: 9007199254740991, description: "The caller's order that it is for. A refund of the order then goes back to this payment.", nullable: true}
       responses:
         "201": {description: The payment., content: {application/json: {schema: {$ref: "#/components/schemas/Payment"}}}}
         default: {$ref: "#/components/responses/Problem"}

@@ -58,8 +58,9 @@ extension OrderFlow {
                 "The order of \(title) is complete, and the seller is paid.")
         case .cancelled where order.shipment != nil:
             return both(
-                "「\(title)」的订单已取消，\(paid) 已退回买家钱包。",
-                "The order of \(title) is cancelled, and \(paid) is back in the buyer's wallet.")
+                "「\(title)」的订单已取消，\(paid) 将原路退还买家。",
+                "The order of \(title) is cancelled, and \(paid) goes back to the buyer, the way it was paid."
+            )
         case .cancelled:
             return one(buyer, "「\(title)」的订单已取消。", "Your order of \(title) is cancelled.")
         case .expired:
@@ -85,8 +86,8 @@ extension OrderFlow {
                 "An operator has granted a refund of \(refund) for \(title).")
         case .refunded:
             return one(
-                buyer, "「\(title)」的退款 \(refund) 已退回钱包。",
-                "The refund of \(refund) for \(title) is in your wallet.")
+                buyer, "「\(title)」的退款 \(refund) 将原路退回。",
+                "The refund of \(refund) for \(title) goes back the way you paid.")
         }
     }
 }

@@ -243,6 +243,9 @@ struct OrderFlow: Sendable {
         guard try order.move(to: state, nowMs: nowMs, in: db) else { return }
         try Shipment.set(.cancelled, for: order.id, nowMs: nowMs, in: db)
         try Coupons.release(from: order.id, in: db)
+        if order.hold != nil {
+            try ProviderRefunds.start(order.deposit, of: order, nowMs: nowMs, in: db)
+        }
         try Dispute.update(
             "dispute_state = 'refunded', refund = \(order.deposit)", of: order.id, in: db)
         try notify(state == .expired ? .expired : .cancelled, of: order.id, in: db)

@@ -102,6 +102,9 @@ struct Refunds: Sendable {
             let order = row.integer("order_id")
             try Dispute.update("dispute_state = 'refunded'", of: order, in: db)
             try OrderFlow(platform: platform).notify(.refunded, of: order, in: db)
+            try ProviderRefunds.start(
+                row.integer("fen"), of: Order.find(order, in: db), nowMs: platform.clock.nowMs,
+                in: db)
         }
     }
 }

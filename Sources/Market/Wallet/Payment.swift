@@ -9,6 +9,17 @@ struct Payment: Encodable, Sendable {
 
     enum State: String, Encodable, SQLValueConvertible { case pending, succeeded, failed }
 
+    struct Draft: Sendable {
+        let kind: Kind
+        let provider: String
+        let wallet: String
+        let fen: Int64
+        var target = ""
+        var holder: String?
+        /// The order that a top-up is for, or whose refund this is.
+        var order: Int64?
+    }
+
     let id: Int64
     let kind: Kind
     let provider: String
@@ -50,6 +61,24 @@ struct Payment: Encodable, Sendable {
         holder = row.optionalText("holder")
         request = row.text("request")
         edgeID = row.optionalText("edge_id")
+    }
+
+    /// Writes a pending payment, with the job that gives it to the cashier at `dueMs`.
+    @discardableResult
+    static func add(
+        _ draft: Draft, of user: Int64, keyDigest: String, nowMs: Int64, dueMs: Int64,
+        in db: any Connection
+    ) throws -> Int64 {
+        let id = try db.insert(
+            """
+            INSERT INTO market_payments (account_id, key_digest, kind, provider, wallet, fen, target,
+              holder, order_id, request, state, created_ms)
+            VALUES (\(user), \(keyDigest), \(draft.kind), \(draft.provider), \(draft.wallet), \(draft.fen),
+              \(draft.target), \(draft.holder), \(draft.order), \(Crypto.base64URL(Crypto.randomBytes(15))),
+              'pending', \(nowMs))
+            """)
+        try Jobs.add("payment", key: String(id), dueMs: dueMs, in: db)
+        return id
     }
 
     static func find(where condition: SQL, in db: any Connection) throws -> Payment? {

@@ -5,14 +5,7 @@ import Hummingbird
 struct Payments: Sendable {
     private enum Method: String, CaseIterable { case qr, h5, mini, app }
 
-    private struct Draft: Sendable {
-        let kind: Payment.Kind
-        let provider: String
-        let wallet: String
-        let fen: Int64
-        var target = ""
-        var holder: String?
-    }
+    private typealias Draft = Payment.Draft
 
     private static let amounts: ClosedRange<Int64> = 1...Submission.maxPrice
 
@@ -39,6 +32,7 @@ struct Payments: Sendable {
     func register(in registry: inout Registry) {
         flow.register(in: &registry)
         gifts.register(in: &registry)
+        ProviderRefunds(platform: platform).register(in: &registry)
         registry.onAccount(.deleted) { id, db in
             if let open = try Payment.find(
                 where: "account_id = \(id) AND state = 'pending'", in: db)
@@ -62,15 +56,20 @@ struct Payments: Sendable {
     private func topUp(_ call: Call) async throws -> Response {
         let account = try await call.verifiedUser()
         let user = account.id
-        let body = try await call.body("provider", "amount", "method", "payer", "return")
+        let body = try await call.body("provider", "amount", "method", "payer", "return", "order")
         let draft = try Draft(
             kind: .topUp, provider: provider(body["provider"]),
             wallet: account.wallet,
-            fen: body["amount"].integer(Self.amounts))
+            fen: body["amount"].integer(Self.amounts), order: body["order"].optional?.id())
         let method = try body["method"].optional?.choice(Method.self) ?? .qr
         let payer = try body["payer"].optional?.text(1...64)
         let returnURL = try body["return"].optional?.text(1...255)
-        let payment = try await add(draft, of: user, call)
+        let payment = try await add(draft, of: user, call) { db in
+            guard let order = draft.order else { return }
+            guard try Order.find(order, in: db).buyer == user else {
+                throw Problem.notFound("order \(order)")
+            }
+        }
         let command = Command<Trade>.paymentCreate(
             provider: draft.provider, fen: draft.fen, for: .wallet(draft.wallet),
             method: Trade.Method(rawValue: method.rawValue), payer: payer,
@@ -135,15 +134,9 @@ struct Payments: Sendable {
             }
             try check(db)
             let nowMs = platform.clock.nowMs
-            let id = try db.insert(
-                """
-                INSERT INTO market_payments (account_id, key_digest, kind, provider, wallet, fen, target,
-                  holder, request, state, created_ms)
-                VALUES (\(user), \(key), \(draft.kind), \(draft.provider), \(draft.wallet), \(draft.fen),
-                  \(draft.target), \(draft.holder), \(Crypto.base64URL(Crypto.randomBytes(15))),
-                  'pending', \(nowMs))
-                """)
-            try Jobs.add("payment", key: String(id), dueMs: nowMs + platform.leaseMs, in: db)
+            let id = try Payment.add(
+                draft, of: user, keyDigest: key, nowMs: nowMs, dueMs: nowMs + platform.leaseMs,
+                in: db)
             return try Payment.find(id, in: db)
         }
     }

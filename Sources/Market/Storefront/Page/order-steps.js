@@ -26,7 +26,7 @@ export async function paymentPanel(order, signal) {
   const missing = order.deposit - available;
   const submit = async (values) => {
     const body = { address: order.product && (await chosenAddress(values)) };
-    await (values.provider ? startTopUp(values.provider, missing, body) : pay(body).then(redraw));
+    await (values.provider ? startTopUp(values.provider, missing, body, order.id) : pay(body).then(redraw));
   };
   return panel(t("Payment", "付款"), form("form.stack", submit, picker,
     h("p.note", missing > 0
@@ -37,7 +37,7 @@ export async function paymentPanel(order, signal) {
     h("small", t("We hold the money until you confirm receipt.", "款项由平台担保，确认收货后才会打给卖家。"))));
 }
 
-const refundText = ({ deposit, product, shipment }) => t(`${yuan(deposit)} goes back to the buyer. `, `${yuan(deposit)} 将退回买家钱包。`)
+const refundText = ({ deposit, product, shipment }) => t(`${yuan(deposit)} goes back to the buyer, the way it was paid. `, `${yuan(deposit)} 将原路退还买家。`)
   + (product && shipment.carrier
     ? t("Shipped goods are not restocked; add them to the stock if they come back.", "已发出的商品不恢复库存，收到退货后请自行补回。")
     : t("The units go on sale again.", "商品恢复库存。"));

@@ -23,11 +23,11 @@ export function postOnce(path) {
   });
 }
 
-// `purpose` is given to the `onPaid` of this page's `pendingTopUp`.
-export async function startTopUp(provider, amount, purpose) {
+// `purpose` is given to the `onPaid` of this page's `pendingTopUp`. A refund of `order` goes back to this payment.
+export async function startTopUp(provider, amount, purpose, order) {
   const method = matchMedia("(pointer: coarse)").matches ? "h5" : "qr";
   const address = location.origin + location.pathname + location.hash;
-  const { id, url } = await postOnce("/v1/me/payments")({ provider, amount, method, return: address });
+  const { id, url } = await postOnce("/v1/me/payments")({ provider, amount, method, return: address, order });
   sessionStorage.setItem(PENDING, JSON.stringify({ id, page: location.hash, purpose }));
   redraw();
   if (url) location.assign(url);

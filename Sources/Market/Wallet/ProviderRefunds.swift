@@ -1,0 +1,63 @@
+import DownpourClient
+
+/// Sends an order's refund on from the buyer's wallet, to the top-ups that were made for the order.
+struct ProviderRefunds: Sendable {
+    private static let job = "provider-refund"
+    /// The wallet is credited after the refund. If it lacks the money for longer, it was spent.
+    private static let creditWaitMs: Int64 = 60_000
+
+    let platform: Platform
+
+    func register(in registry: inout Registry) {
+        registry.onJob(Self.job) { key in
+            let numbers = key.split(separator: " ").compactMap { Int64($0) }
+            try await send(numbers[1], of: numbers[0], refundedMs: numbers[2])
+        }
+    }
+
+    /// Call it in the transaction that records that the buyer's wallet has got `fen` back.
+    static func start(_ fen: Int64, of order: Order, nowMs: Int64, in db: any Connection) throws {
+        guard try Payment.find(where: payments(.topUp, of: order), in: db) != nil else { return }
+        try Jobs.add(job, key: "\(order.id) \(fen) \(nowMs)", in: db)
+    }
+
+    private static func payments(_ kind: Payment.Kind, of order: Order) -> SQL {
+        "account_id = \(order.buyer) AND order_id = \(order.id) AND kind = \(kind)"
+    }
+
+    private func send(_ fen: Int64, of id: Int64, refundedMs: Int64) async throws {
+        let order = try await platform.database.readLatest { try Order.find(id, in: $0) }
+        let balance = try await platform.edge.call(.walletInfo(order.buyerWallet)).balanceFen
+        let nowMs = platform.clock.nowMs
+        guard balance >= fen || nowMs > refundedMs + Self.creditWaitMs else {
+            throw Unavailable(order.buyerWallet, "it does not have the refund of order \(id) yet")
+        }
+        try await platform.database.write { db in
+            try Account.lock(order.buyer, in: db)
+            guard try Payment.find(where: Self.payments(.refund, of: order), in: db) == nil else {
+                return
+            }
+            let topUps = try db.rows(
+                "SELECT * FROM market_payments WHERE \(Self.payments(.topUp, of: order)) AND state = 'succeeded'"
+            ).map(Payment.init)
+            var left = min(fen, balance)
+            for topUp in topUps {
+                guard let target = topUp.edgeID else { continue }
+                let sentBack = try db.integer(
+                    """
+                    SELECT SUM(fen) FROM market_payments
+                    WHERE account_id = \(order.buyer) AND kind = 'refund' AND target = \(target) AND state <> 'failed'
+                    """)
+                let part = min(left, topUp.amount - sentBack)
+                guard part > 0 else { continue }
+                left -= part
+                let draft = Payment.Draft(
+                    kind: .refund, provider: topUp.provider, wallet: topUp.wallet, fen: part,
+                    target: target, order: id)
+                try Payment.add(
+                    draft, of: order.buyer, keyDigest: Crypto.digest(order.request(target)),
+                    nowMs: nowMs, dueMs: 0, in: db)
+            }
+        }
+    }
+}
