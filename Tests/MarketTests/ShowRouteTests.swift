@@ -117,4 +117,29 @@ import Testing
             #expect(try await texts(ann, "/v1/me/notices")?.contains("Customer service: c") == true)
         }
     }
+
+    @Test("shows have a daily limit, a gauge and an end, and photos a limit for the whole shop")
+    func limits() async throws {
+        try await TestShop.with(["MAX_PHOTOS": "1"]) { shop in
+            let (host, platform) = (shop.seller.id, shop.market.platform)
+            try await platform.database.write { db in
+                let nowMs = platform.clock.nowMs
+                try Hosts.add(host, as: .approved, nowMs: nowMs, in: db)
+                for _ in 0..<50 {
+                    try Show.add(.init(title: "Tea"), host: host, nowMs: nowMs, in: db).end(
+                        nowMs: nowMs, in: db)
+                }
+                try db.execute("INSERT INTO market_photos VALUES ('a', \(shop.buyer.id), 'kept')")
+            }
+            #expect(try await shop.seller.api.send("POST /v1/photos", "x").problem == "photos-full")
+            #expect(try await shop.seller.api.send("POST /v1/shows", Self.draft).problem == "limit")
+            let metrics = try await shop.staff.send("GET /metrics").text
+            #expect(metrics.contains("downpour_market_shows{state=\"ended\"} 50\n"))
+            #expect(metrics.contains("downpour_market_photos{state=\"kept\"} 1\n"))
+            try await shop.skip(toDay: 401)
+            try await shop.seller.api.call("POST /v1/shows", Self.draft)
+            _ = try await Shows(platform).forgetOldShows()
+            #expect(try await shop.count("market_shows") == 1)
+        }
+    }
 }

@@ -7,9 +7,11 @@ import NIOCore
 struct Operations: Sendable {
     private let platform: Platform
     private let metricsToken: String?
+    private let maxPhotos: Int64
 
     init(_ platform: Platform) throws {
         self.platform = platform
+        maxPhotos = try Photos.maxInShop(platform.settings)
         metricsToken = try platform.settings.text("METRICS_TOKEN")
         guard metricsToken?.utf8.count ?? .max >= 16 else {
             throw SettingError("METRICS_TOKEN", "must have at least 16 characters")
@@ -60,6 +62,17 @@ struct Operations: Sendable {
         for row in jobs ?? [] { page.add(row.integer("due"), ["kind": row.text("kind")]) }
         page.begin("jobs_failing", "gauge", "Jobs of all copies whose last attempt failed.")
         for row in jobs ?? [] { page.add(row.integer("failing"), ["kind": row.text("kind")]) }
+        for table in Census.Table.allCases where jobs != nil {
+            let counts = try? await withDeadline(.seconds(3), for: "the database") {
+                try await platform.census.counts(of: table)
+            }
+            page.begin(table.rawValue, "gauge", "The shop's \(table.rawValue), by state.")
+            for (state, count) in (counts ?? [:]).sorted(by: <) {
+                page.add(count, ["state": state])
+            }
+        }
+        page.begin("photos_limit", "gauge", "Uploads are rejected at this number of photos.")
+        page.add(maxPhotos)
         return .bytes(ByteBuffer(string: page.text), type: "text/plain; version=0.0.4")
     }
 

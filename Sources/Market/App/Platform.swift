@@ -13,6 +13,7 @@ final class Platform: Sendable {
     let tokens: Tokens
     let clock: MarketClock
     let log: Logger
+    let census: Census
     let requests = RequestMetrics()
     let logsRequests: Bool
     let isBehindProxy: Bool
@@ -32,6 +33,7 @@ final class Platform: Sendable {
         rules = try Rule.enabled(in: settings)
         edge = try Self.edge(settings)
         database = try await Self.database(settings)
+        census = Census(database, clock)
         databaseID = try await database.readLatest {
             try $0.integer("SELECT applied_ms FROM market_migrations WHERE number = 1")
         }

@@ -15,7 +15,7 @@ struct Settings: Sendable {
         "PAYMENT_PROVIDERS", "SETTLEMENT_DAYS", "UNPAID_PER_DAY",
         "MAIL_FROM", "PASSWORD_COST", "PAY_SECONDS", "PRICE_URL", "READ_URLS", "SEARCH_URL",
         "SIGN_IN_RATE", "SMTP_URL", "TIME_ZONE", "VIEW_RATE",
-        "DEFAULT_RETENTION", "PHOTOS_URL", "SEARCH_INDEX_SETTINGS", "WALLET_REGION",
+        "DEFAULT_RETENTION", "PHOTOS_URL", "SEARCH_INDEX_SETTINGS", "WALLET_REGION", "MAX_PHOTOS",
     ])
 
     var environment = ProcessInfo.processInfo.environment

@@ -22,12 +22,18 @@ struct Photos: Sendable {
 
     private let platform: Platform
     private let store: any PhotoStore
+    private let maxInShop: Int64
     private let converter = PhotoConverter()
     private let uploads = UploadSlots()
 
     init(_ platform: Platform) throws {
         self.platform = platform
         store = try platform.settings.photoStore()
+        maxInShop = try Self.maxInShop(platform.settings)
+    }
+
+    static func maxInShop(_ settings: Settings) throws -> Int64 {
+        try settings.integer("MAX_PHOTOS", default: 1_000_000, in: 0...1_000_000_000)
     }
 
     func register(in registry: inout Registry) {
@@ -91,6 +97,10 @@ struct Photos: Sendable {
 
     private func upload(_ call: Call) async throws -> Response {
         let owner = try await call.verifiedUser(.buyer).id
+        guard try await platform.census.counts(of: .photos).values.reduce(0, +) < maxInShop else {
+            throw Problem.conflict(
+                "photos-full", "the shop has no room for more photos; tell customer service")
+        }
         try uploads.take(for: owner)
         defer { uploads.release(for: owner) }
         let original = try await call.file(upTo: Self.maxBytes)

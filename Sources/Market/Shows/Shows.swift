@@ -3,6 +3,8 @@ import Hummingbird
 /// What a host does with a show: schedule it, start it, put things up for sale, and end it.
 struct Shows: Sendable {
     private static let maxOpenPerHost = 20
+    private static let maxPerHostAndDay: Int64 = 50
+    private static let keptDays: Int64 = 400
     private static let horizonDays: Int64 = 90
 
     private let platform: Platform
@@ -28,11 +30,28 @@ struct Shows: Sendable {
                 "UPDATE market_shows SET title = '', cover = NULL, stream_url = NULL WHERE host_id = \(id)"
             )
         }
+        registry.loop("forgetting old shows", every: .seconds(3_600), forgetOldShows)
         Hosts(platform: platform).register(in: &registry)
         Follows(platform: platform).register(in: &registry)
         ShowGuide(platform).register(in: &registry)
         ShowRooms(platform: platform).register(in: &registry)
         ShowRains(platform: platform).register(in: &registry)
+    }
+
+    /// Returns true if there may be more.
+    func forgetOldShows() async throws -> Bool {
+        let endedMs = platform.clock.nowMs - Self.keptDays * MarketClock.dayMs
+        let ids = try await platform.database.readLatest {
+            try $0.rows(
+                "SELECT id FROM market_shows WHERE state = 'ended' AND ended_ms < \(endedMs) LIMIT 500"
+            )
+            .map { $0.integer("id") }
+        }
+        guard !ids.isEmpty else { return false }
+        try await platform.database.write {
+            try $0.execute("DELETE FROM market_shows WHERE id IN (\(list: ids))")
+        }
+        return true
     }
 
     private func draft(_ call: Call) async throws -> Show.Draft {
@@ -63,6 +82,16 @@ struct Shows: Sendable {
             guard try Show.open(of: host, in: db).count < Self.maxOpenPerHost else {
                 throw Problem.conflict(
                     "limit", "you have \(Self.maxOpenPerHost) shows; end one first")
+            }
+            let recent = try db.integer(
+                """
+                SELECT COUNT(*) FROM market_shows
+                WHERE host_id = \(host) AND created_ms > \(platform.clock.nowMs - MarketClock.dayMs)
+                """)
+            guard recent < Self.maxPerHostAndDay else {
+                throw Problem.conflict(
+                    "limit",
+                    "you can schedule \(Self.maxPerHostAndDay) shows in 24 hours; try tomorrow")
             }
             if let cover = draft.cover { try Photos.keep([cover], of: host, in: db) }
             return try Show.add(draft, host: host, nowMs: platform.clock.nowMs, in: db)

@@ -23,6 +23,7 @@ const PROBLEMS = {
     [/test drives/, "预约的试驾太多，请先取消一个"],
     [/the cart has/, "购物车已满，请先移除一件"],
     [/waiting for review/, "待审核的车源太多，请等审核完再发布"],
+    [/(\d+) shows in 24 hours/, "24 小时内最多创建 $1 场直播，请明天再试"],
     "已达到数量上限",
   ],
   "invalid": [
@@ -61,6 +62,7 @@ const PROBLEMS = {
   // Listings
   "alias": [[/(.+) already means (.+), so/, "“$1”已经是“$2”的名称或别名"], "别名重复"],
   "in-use": "请先删除该品牌下的车系",
+  "photos-full": "商城的图片空间已满，请联系客服",
   "own-listing": "不能审核自己的车源，请交给其他运营人员",
   "unlisted": [[/add the brand (.+) first/, "请先添加品牌“$1”"], "暂未收录，请从列表中选择，或联系客服添加"],
   "booked": "该时段已被预约，请换个时间",
