@@ -21,22 +21,25 @@ struct AccountDeletion: Sendable {
         let body = try await call.body("password", "forfeit")
         let forfeits = try body["forfeit"].optional?.flag() ?? false
         let hash = try await accounts.confirm(body["password"], of: id, call)
-        var leftFen: Int64 = 0
+        var left: [String: Int64] = [:]
         for name in [user.wallet, Deposits.wallet(ofSeller: id)] {
             let wallet = try await platform.edge.call(.walletInfo(name))
-            leftFen += wallet.balanceFen
-            guard leftFen <= (forfeits ? Self.maxForfeitFen : 0), wallet.heldFen == 0 else {
+            left[name] = wallet.balanceFen
+            guard left.values.reduce(0, +) <= (forfeits ? Self.maxForfeitFen : 0),
+                wallet.heldFen == 0
+            else {
                 throw Problem.conflict(
                     "money-left", "the wallet \(name) still has money; spend or withdraw it first")
             }
         }
-        try await Revocations(platform: platform).revoke { db in
+        try await Revocations(platform: platform).revoke { [left] db in
             try Account.lock(id, expectingHash: hash, in: db)
             let account = try Account.locked(id, in: db)
             try account.expectActive()
             try account.expectNoOperator()
             try expectNoRecentSale(of: id, in: db)
             try hooks.run(.deleted, for: id, in: db)
+            try EdgeErasure.start(for: id, forfeited: left, nowMs: platform.clock.nowMs, in: db)
             for table in Self.tables {
                 try db.execute("DELETE FROM \(raw: table) WHERE account_id = \(id)")
             }

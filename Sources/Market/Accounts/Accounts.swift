@@ -57,6 +57,7 @@ struct Accounts: Sendable {
         try Credentials(self, isDemo: isDemo).register(in: &registry)
         AccountAdministration(platform: platform, hooks: hooks).register(in: &registry)
         AccountDeletion(accounts: self, hooks: hooks).register(in: &registry)
+        try EdgeErasure(platform).register(in: &registry)
     }
 
     func limitAddress(of call: Call) async throws {

@@ -30,8 +30,10 @@ struct Registry {
     }
 
     /// Runs the jobs of a kind. Each kind has its own loop, so that an outage delays no other kind.
-    mutating func onJob(_ kind: String, _ handler: @escaping Jobs.Handler) {
-        let jobs = Jobs(platform: platform)
+    mutating func onJob(
+        _ kind: String, pace: Jobs.Pace = .init(), _ handler: @escaping Jobs.Handler
+    ) {
+        let jobs = Jobs(platform: platform, pace: pace)
         loop("the job queue \(kind)", every: .milliseconds(200)) {
             try await jobs.runDue(kind, handler)
         }

@@ -16,6 +16,7 @@ struct Settings: Sendable {
         "MAIL_FROM", "PASSWORD_COST", "PAY_SECONDS", "PRICE_URL", "READ_URLS", "SEARCH_URL",
         "SIGN_IN_RATE", "SMTP_URL", "TIME_ZONE", "VIEW_RATE",
         "DEFAULT_RETENTION", "PHOTOS_URL", "SEARCH_INDEX_SETTINGS", "WALLET_REGION", "MAX_PHOTOS",
+        "EDGE_ADMIN_TOKEN", "EDGE_ADMIN_URL",
     ])
 
     var environment = ProcessInfo.processInfo.environment

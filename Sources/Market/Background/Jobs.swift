@@ -8,6 +8,16 @@ import Logging
 struct Jobs: Sendable {
     typealias Handler = @Sendable (_ key: String) async throws -> Void
 
+    /// How the jobs of a kind are run.
+    struct Pace: Sendable {
+        /// How many a copy runs at once.
+        var batch = 8
+        /// How long an attempt may take before another copy repeats it, if not `LEASE_SECONDS`.
+        var leaseMs: Int64?
+        /// The wait after a failure doubles within this range.
+        var backoffMs: ClosedRange<Int64> = 250...60_000
+    }
+
     static let migration = Migration(
         1,
         [
@@ -22,10 +32,8 @@ struct Jobs: Sendable {
             .index("market_events_seen", on: "market_events", "seen_ms"),
         ])
 
-    private static let maxBackoffMs: Int64 = 60_000
-    private static let batch = 8
-
     let platform: Platform
+    var pace = Pace()
 
     /// - Parameters:
     ///   - key: what the handler is given, usually a row's id; at most 190 characters.
@@ -48,15 +56,16 @@ struct Jobs: Sendable {
             try db.rows(
                 """
                 SELECT id, job_key, attempts FROM market_jobs
-                WHERE kind = \(kind) AND due_ms <= \(nowMs) ORDER BY due_ms, id LIMIT \(Self.batch)
+                WHERE kind = \(kind) AND due_ms <= \(nowMs) ORDER BY due_ms, id LIMIT \(pace.batch)
                 """)
         }
         guard !due.isEmpty else { return false }
+        let leaseMs = pace.leaseMs ?? platform.leaseMs
         let claimed = try await platform.database.write { db in
             try due.filter { job in
                 try db.execute(
                     """
-                    UPDATE market_jobs SET attempts = attempts + 1, due_ms = \(nowMs + platform.leaseMs)
+                    UPDATE market_jobs SET attempts = attempts + 1, due_ms = \(nowMs + leaseMs)
                     WHERE id = \(job.integer("id")) AND attempts = \(job.integer("attempts"))
                     """) == 1
             }
@@ -75,7 +84,9 @@ struct Jobs: Sendable {
         } catch {
             if Task.isCancelled { return }
             let reason = String("\(error)".prefix(500))
-            let backoffMs = min(250 << min(job.integer("attempts"), 20), Self.maxBackoffMs)
+            let backoffMs = min(
+                pace.backoffMs.lowerBound << min(job.integer("attempts"), 20),
+                pace.backoffMs.upperBound)
             let dueMs = platform.clock.nowMs + backoffMs
             platform.log.warning(
                 "job failed and will be retried",

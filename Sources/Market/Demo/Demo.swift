@@ -63,6 +63,8 @@ struct Demo: AsyncParsableCommand {
                     + directory.appending(path: Self.databaseName).path,
                 Settings.prefix + "SEARCH_URL": "sqlite:" + searchPath,
                 Settings.prefix + "EDGE": listeners.resp,
+                Settings.prefix + "EDGE_ADMIN_URL": "http://\(listeners.admin)",
+                Settings.prefix + "EDGE_ADMIN_TOKEN": secrets.adminToken,
                 Settings.prefix + "EDGE_PASSWORD": secrets.edgePassword,
                 Settings.prefix + "EDGE_PUBLIC_URL": "ws://\(listeners.http)/v1/ws",
                 Settings.prefix + "PAYMENT_PROVIDERS": "demo",

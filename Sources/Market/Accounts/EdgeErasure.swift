@@ -1,0 +1,76 @@
+import DownpourClient
+import Foundation
+
+/// Has the edge erase a deleted account's messages, and its id in the books.
+struct EdgeErasure: Sendable {
+    static let forfeitWallet = "platform:forfeited"
+
+    private static let job = "erase-user"
+    private static let forfeitJob = "forfeit"
+    /// An attempt reads most of the edge's store, and an open pool can hold it up for days.
+    private static let pace = Jobs.Pace(
+        batch: 1, leaseMs: MarketClock.hourMs, backoffMs: 60_000...MarketClock.dayMs)
+
+    private let platform: Platform
+    private let admin: (url: String, token: String)?
+    private let curl = Curl("the edge's admin API", connections: 1)
+
+    init(_ platform: Platform) throws {
+        self.platform = platform
+        guard let url = try platform.settings.text("EDGE_ADMIN_URL") else {
+            admin = nil
+            return
+        }
+        guard url.hasPrefix("http://") || url.hasPrefix("https://") else {
+            throw SettingError("EDGE_ADMIN_URL", "must be like http://10.0.0.11:7603")
+        }
+        guard let token = try platform.settings.text("EDGE_ADMIN_TOKEN") else {
+            throw SettingError(
+                "EDGE_ADMIN_TOKEN", "is not set; give it the nodes' DOWNPOUR_ADMIN_TOKEN")
+        }
+        admin = (url.hasSuffix("/") ? String(url.dropLast()) : url, token)
+    }
+
+    func register(in registry: inout Registry) {
+        registry.onJob(Self.forfeitJob, forfeit)
+        guard let admin else {
+            return platform.log.warning(
+                "\(Settings.prefix)EDGE_ADMIN_URL is not set, so deleted accounts' messages stay on the edge until it is"
+            )
+        }
+        registry.onJob(Self.job, pace: Self.pace) {
+            try await erase($0, at: admin.url, token: admin.token)
+        }
+    }
+
+    /// - Parameter forfeited: the fen that the user gives up, by wallet. They would block the erasure.
+    static func start(
+        for account: Int64, forfeited: [String: Int64], nowMs: Int64, in db: any Connection
+    ) throws {
+        try Jobs.add(
+            forfeitJob, keys: forfeited.filter { $0.value > 0 }.map { "\($0.key) \($0.value)" },
+            in: db)
+        // Until the user's tokens have expired, a node that lacks the revocation may accept more.
+        try Jobs.add(
+            job, key: String(account), dueMs: nowMs + Tokens.lifetimeSeconds * 1_000, in: db)
+    }
+
+    private func forfeit(_ key: String) async throws {
+        let words = key.split(separator: " ")
+        _ = try await platform.edge.call(
+            .walletTransfer(
+                from: String(words[0]), to: Self.forfeitWallet, fen: Int64(words[1]) ?? 0,
+                request: "forfeit"))
+    }
+
+    private func erase(_ user: String, at url: String, token: String) async throws {
+        let reply = try await curl.http(
+            "POST", url + "/v1/user-data/erase", body: JSONEncoder().encode(["user": user]),
+            headers: ["Authorization: Bearer \(token)", "X-Actor: market"],
+            timeoutMs: Int(MarketClock.hourMs))
+        guard reply.status == 200 else {
+            let words = String(decoding: reply.body.prefix(400), as: UTF8.self)
+            throw Unavailable("the edge's erasure", "status \(reply.status): \(words)")
+        }
+    }
+}
