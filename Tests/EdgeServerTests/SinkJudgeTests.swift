@@ -31,9 +31,6 @@ struct SinkJudgeTests {
         #expect(Set(failures.map(\.dueMs)).count > 1)
         let old = send(SinkPage(retries: [event(1, failures: 4 * 1_440)]), .deferred("502"))
         #expect(old.progress.failures.map(\.isFinal) == [true])
-        let crowded = send(
-            SinkPage(retries: [event(2, failures: 2)], isCrowded: true), .failed("400"))
-        #expect(crowded.progress.failures.map(\.isFinal) == [true])
         let rejected = send(SinkPage(fresh: [event(60)]), .rejected("422"))
         #expect(rejected.progress.failures.map(\.isFinal) == [true])
     }

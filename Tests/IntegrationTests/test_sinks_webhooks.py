@@ -104,6 +104,35 @@ def test_a_rejected_event_becomes_a_dead_letter_and_is_replayed(start_node, rece
     assert receiver.accepted() == NAMES and dead_letters(env=store) == []
 
 
+@pytest.mark.long
+def test_an_event_keeps_its_attempts_among_thousands_of_retries(start_node, receiver):
+    node = start_node(*QUICK, env=receiver.env)
+    fire(node, "first")
+    receiver.wait_for(["first"])
+    assert node.stop() == 0
+    with closing(sqlite3.connect(node.data / "store.sqlite")) as store, store:
+        store.executemany(
+            "INSERT INTO sink_retries (name, entry_id, type, subject, happened_at, body, attempts,"
+            " rejections, reason, due_at, failed_at)"
+            " VALUES (?, ?, 'x', ?, 1, ?, 5, 5, '500', 0, 1)",
+            [(SHOP, (1 << 40) + number, f"old{number}", json.dumps({"subject": f"old{number}"}))
+             for number in range(6_000)])
+    failed = set()
+
+    def reply(event):
+        # Two events in three pass, so the breaker stays closed.
+        subject = event["subject"]
+        if subject in failed or int(subject[3:]) % 3:
+            return 204
+        failed.add(subject)
+        return 500
+
+    receiver.reply = reply
+    node.start()
+    eventually(lambda: len(receiver.accepted()) == 6_001 or dead_letters("--data", node.data), 120)
+    assert dead_letters("--data", node.data) == []
+
+
 @pytest.mark.parametrize("status", [
     500, *(pytest.param(one, marks=pytest.mark.long) for one in (503, 302))])
 def test_an_outage_opens_the_breaker_and_loses_nothing_through_a_kill(start_node, receiver, status):

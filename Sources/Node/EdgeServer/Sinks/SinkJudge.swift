@@ -110,7 +110,7 @@ struct SinkJudge: Sendable {
                 delivered.insert(event.entry)
                 verdict.deliveredCount += 1
             case .rejected(let reason), .failed(let reason), .deferred(let reason):
-                let limit = deliveries(after: outcome, in: page)
+                let limit = deliveries(after: outcome)
                 event.attempts += 1
                 if limit != nil { event.rejections += 1 }
                 let idleMs = Int64(rules.idleMs(deliveries: event.attempts))
@@ -126,10 +126,9 @@ struct SinkJudge: Sendable {
     }
 
     /// How many failures make a dead letter; nil if this one does not count against its event.
-    private func deliveries(after outcome: SinkReport.Outcome, in page: SinkPage) -> Int? {
+    private func deliveries(after outcome: SinkReport.Outcome) -> Int? {
         guard breaker.state == .closed else { return nil }
-        // Bad events must not fill the retries, which would stop the good ones.
-        let usual = page.isCrowded ? rules.deliveries : Self.patienceMs / rules.longestMs
+        let usual = Self.patienceMs / rules.longestMs
         switch outcome {
         case .rejected: return limitsDeliveries ? rules.deliveries : 1
         case .failed: return limitsDeliveries ? rules.deliveries : usual

@@ -8,7 +8,7 @@ import EdgeTypes
 /// repeats events and loses none. Used from one thread at a time. Its methods block.
 package final class SinkLedger {
     package static let sinkLimit = 64
-    /// A sink with this many events to retry takes no new ones.
+    /// A sink with this many events to retry takes no new ones. They wait in the outbox.
     private static let retryLimit = 10_000
     private static let retriesPerPage = 100
     private static let pageBytes = 2 << 20
@@ -132,7 +132,6 @@ package final class SinkLedger {
             let shards = try scanner.backlog(behind: page.positions)
             if shards.isEmpty, page.retries.isEmpty { return page }
             let room = try Self.retryLimit - Int(self.count("due_at >= 0"))
-            page.isCrowded = room <= Self.retryLimit / 2
             page.fresh = try events(of: shards, limit: min(count, room))
             return page
         }

@@ -36,8 +36,6 @@ package struct SinkPage: Sendable {
     package var keepsOrder = false
     /// Subjects whose fresh events must wait for a retry that is not in this page.
     package var heldSubjects: Set<String> = []
-    /// True if the retries have reached half the number at which the sink takes no new events.
-    package var isCrowded = false
     /// The positions at which the page was read.
     var positions: [ShardID: UInt64] = [:]
 }
