@@ -114,6 +114,7 @@ private final class Tour {
         let payout = try await run(
             .payoutCreate(provider: "demo", fen: 1, from: "user:u", account: "a"))
         try await until { try await run(.paymentList(state: .succeeded)).items == [payout] }
+        #expect(try await run(.paymentResolve(payout.id, succeeded: true)) == payout)
     }
 
     func finance() async throws {

@@ -14,6 +14,8 @@ private final class Till {
     /// What becomes of a refund or a payout that is sent.
     var outcome = ProviderResult.State.succeeded
     var sentFen: Fen = 0
+    /// The calls that the provider rejects without acting on them.
+    var rejected: [ProviderCall] = []
 
     init() {
         var settings = WalletSettings()
@@ -22,7 +24,10 @@ private final class Till {
     }
 
     var cashier: Cashier {
-        Cashier(shards: 2, nowMs: core.now.wallMs, providers: ["wx"], booksOrders: false) { bytes in
+        Cashier(
+            shards: 2, nowMs: core.now.wallMs, providers: ["wx"], booksOrders: false,
+            quietMs: 30_000
+        ) { bytes in
             (0..<16).map { salt in
                 UInt8(truncatingIfNeeded: bytes.withUnsafeBytes { Hash64.bytes($0, salt: salt) })
             }
@@ -31,7 +36,7 @@ private final class Till {
 
     /// The reply's fields as texts; none if the listener has died after `steps` steps.
     @discardableResult
-    func run(_ start: Flow, steps: Int = 100) throws -> [String: String] {
+    func run(_ start: some Procedure, steps: Int = 100) throws -> [String: String] {
         var (flow, step) = (start, start.start())
         for _ in 0..<steps {
             switch step {
@@ -47,7 +52,10 @@ private final class Till {
                 step = flow.resume(with: try answer(core.send(request, .command(payload))))
             case .pools(let request, let payload):
                 step = flow.resume(with: try answer(core.send(request, payload)))
-            case .read(let query, let reply): step = flow.resume(with: reply(stored(query)))
+            case .read(let query, let reply):
+                step = flow.resume(with: reply(core.walletRows(query)))
+            case .provider(let call, _) where rejected.contains(call):
+                step = flow.resume(with: .error(.unknown, "rejected"))
             case .provider(let call, let trade):
                 step = flow.resume(with: perform(call, trade).answer)
             }
@@ -68,21 +76,17 @@ private final class Till {
         return try #require(core.answers[number])
     }
 
-    private func stored(_ query: RowQuery) -> [[Projection.Cell]] {
-        let key: [Projection.Cell] = query.conditions.map(\.value)
-        for record in core.records.reversed() where record.domain == Projection.wallets.domain {
-            let rows = Projection.wallets.project(record, core.journal[0].header)?.rows ?? []
-            for case (query.table.name, key, let cells?) in rows { return [key + cells] }
-        }
-        return []
-    }
-
     private func perform(_ call: ProviderCall, _ trade: Trade) -> ProviderResult {
+        if trade.kind == .receipt {
+            return remote.values.first { $0.transaction == trade.transaction }
+                ?? ProviderResult(.absent)
+        }
         if call == .close { remote[trade.id]?.state = .failed }
         if call == .start, remote[trade.id] == nil {
             remote[trade.id] = ProviderResult(
                 trade.isOutgoing ? outcome : .pending, transaction: "t" + trade.id, fen: trade.fen,
                 qr: "qr")
+            remote[trade.id]?.reference = trade.id
             if trade.isOutgoing, outcome == .succeeded { sentFen += trade.fen }
         }
         return remote[trade.id] ?? ProviderResult(.absent)
@@ -114,6 +118,29 @@ private final class Till {
         var report = PaymentReport(provider: provider, transaction: id, fen: fen)
         report.read(note: note)
         return try run(cashier.callback(report)).values.first
+    }
+
+    /// Tops up `user:1` with 1,000 fen.
+    @discardableResult
+    func topUp(_ request: String = "r") throws -> String {
+        let id = try paid("wx \(request) 1000 wallet user:1")
+        try run(.check, id)
+        return id
+    }
+
+    func payout(_ request: String = "p") throws -> [String: String] {
+        try run(.payout, "wx \(request) 300 wallet user:1 account a")
+    }
+
+    /// Reverses the first top-up.
+    @discardableResult
+    func reverseTopUp() throws -> [String: String] {
+        let postings = core.walletRows(of: "postings").compactMap(StoredPosting.init)
+        let topUp = try #require(postings.first { $0.isTopUp })
+        let words = [topUp.leg.transfer.description, "r", "wallet", "user:1"].map { Array($0.utf8) }
+        let given = try CommandArguments(WalletCommand.reverse.spec, words: words)
+        let reverse = try TransferReverse(given, cashier: cashier)
+        return try run(reverse)
     }
 
     func balances(_ wallets: String...) throws -> [Fen] {
@@ -203,6 +230,129 @@ struct WalletCashierTests {
         for _ in 0..<2 { #expect(try till.callback("other", "p", 1_000, order) == "refund") }
         #expect(try till.callback("bank", "p", 1_000, order) == "repeat")
         #expect(try till.balances("external:suspense") == [1_050])
+    }
+
+    @Test(
+        "a signed callback that comes first pays the wallet that its payment names",
+        arguments: [0, 1])
+    func callbackFirst(paid: Int) throws {
+        let order = try till.order()
+        let ids = try ["a", "b"].map {
+            try #require(
+                try till.run(.create, "wx \($0) 1000 order \(order) to merchant:\($0)")["id"])
+        }
+        till.remote[ids[paid]]?.state = .succeeded
+        till.rejected = [.query]
+        #expect(try till.callback("wx", "t" + ids[paid], 1_000, "order:" + order) == "unknown")
+        till.rejected = []
+        #expect(try till.callback("wx", "t" + ids[paid], 1_000, "order:" + order) == "paid")
+        #expect(try till.run(.check, ids[paid])["state"] == "paid")
+        till.rejected = [.query]
+        #expect(try till.callback("wx", "t" + ids[paid], 1_000, "order:" + order) == "repeat")
+        let balances = try till.balances("merchant:a", "merchant:b", "platform:orders")
+        #expect(balances == (paid == 0 ? [1_000, 0, 0] : [0, 1_000, 0]))
+    }
+
+    @Test(
+        "an operator ends a refund or payout whose queries are rejected",
+        arguments: ["succeeded", "failed"], [false, true])
+    func stuck(outcome: String, isRefund: Bool) throws {
+        let payment = try till.topUp()
+        till.rejected = [.start, .query]
+        let trade = try isRefund ? till.run(.refund, "\(payment) a 300") : till.payout()
+        let id = try #require(trade["id"])
+        #expect(try till.run(.resolve, "\(id) \(outcome)") == ["error": "mismatch"])
+        try till.wait(seconds: 60)
+        try till.core.restart(fromSnapshots: isRefund)
+        #expect(try till.run(.info, id)["state"] == "stuck")
+        #expect(try till.core.money("user:1") == [700, 300])
+        #expect(till.core.node.domainCounters.map(\.stuck).reduce(0, +) == 1)
+        for _ in 0..<2 { #expect(try till.run(.resolve, "\(id) \(outcome)")["state"] == outcome) }
+        let (other, restFen) = outcome == "failed" ? ("succeeded", Fen(1_000)) : ("failed", 700)
+        #expect(try till.run(.resolve, "\(id) \(other)") == ["error": "mismatch"])
+        #expect(try till.core.money("user:1") == [restFen, 0])
+        #expect(till.core.node.domainCounters.allSatisfy { $0.stuck == 0 })
+        till.rejected = []
+        #expect(try till.run(.refund, "\(payment) b \(restFen)")["state"] == "succeeded")
+        #expect(till.sentFen == restFen)
+    }
+
+    @Test("the provider's reply about a stuck payout overrules the operator")
+    func overruled() throws {
+        try till.topUp()
+        (till.outcome, till.rejected) = (.pending, [.query])
+        let id = try #require(try till.payout()["id"])
+        try till.wait(seconds: 60)
+        #expect(try till.run(.check, id)["state"] == "stuck")
+        till.rejected = []
+        #expect(try till.run(.resolve, "\(id) failed") == ["error": "mismatch"])
+        #expect(try till.run(.check, id)["state"] == "pending")
+        till.remote[id]?.state = .succeeded
+        #expect(try till.run(.resolve, "\(id) failed") == ["error": "mismatch"])
+        #expect(try till.core.money("user:1") == [700, 0])
+    }
+
+    @Test(
+        "a payout that has not reached the provider waits for a freeze to end",
+        arguments: ["user:1", "all"])
+    func frozenBeforeSending(name: String) throws {
+        try till.topUp()
+        till.rejected = [.start]
+        let ids = try ["p", "q"].map { try #require(try till.payout($0)["id"]) }
+        _ = try till.core.settled("wallet.freeze \(name)")
+        till.rejected = []
+        try till.wait(seconds: 40)
+        #expect(till.sentFen == 0)
+        #expect(try till.run(.resolve, "\(ids[0]) failed")["state"] == "failed")
+        _ = try till.core.settled("wallet.unfreeze \(name)")
+        try till.wait(seconds: 10)
+        #expect(till.sentFen == 300)
+        #expect(try till.core.money("user:1") == [700, 0])
+    }
+
+    @Test(
+        "a freeze at once cancels a payout that waits for its payee",
+        arguments: ["user:1", "all", "user:2"])
+    func frozenAtProvider(name: String) throws {
+        try till.topUp()
+        till.outcome = .pending
+        let id = try #require(try till.payout()["id"])
+        try till.wait(seconds: 120)
+        _ = try till.core.settled("wallet.freeze \(name)")
+        try till.wait(seconds: 10)
+        #expect(till.remote[id]?.state == (name == "user:2" ? .pending : .failed))
+        #expect(try till.core.money("user:1") == (name == "user:2" ? [700, 300] : [1_000, 0]))
+    }
+
+    @Test("a wallet with a debt sends no money to a provider until it has repaid")
+    func debt() throws {
+        try till.topUp()
+        let first = try till.payout()
+        try till.reverseTopUp()
+        let second = try till.topUp("s")
+        #expect(try till.payout("q") == ["error": "frozen"])
+        #expect(try till.run(.refund, "\(second) a 1") == ["error": "frozen"])
+        #expect(try till.payout() == first)
+        _ = try till.core.settled("wallet.transfer user:1 \(WalletName(user: 1).debtWallet) 300 d")
+        #expect(try till.payout("q")["state"] == "succeeded")
+    }
+
+    @Test(
+        "a refund that fails after its top-up was reversed is reversed too",
+        arguments: [400, 1_000], 1...8)
+    func refundDuringReversal(fen: Int, steps: Int) throws {
+        let payment = try till.topUp()
+        till.outcome = .pending
+        let id = try #require(try till.run(.refund, "\(payment) a \(fen)")["id"])
+        #expect(try till.reverseTopUp()["error"] == (fen == 1_000 ? "tryAgain" : nil))
+        till.remote[id]?.state = .failed
+        try till.run(.check, id, steps: steps)
+        try till.core.restart(fromSnapshots: steps % 2 == 0)
+        try till.wait(seconds: 10)
+        #expect(try till.reverseTopUp()["outcome"] == (fen == 1_000 ? "reversed" : "repeat"))
+        #expect(try till.core.money("user:1") == [0, 0])
+        #expect(try till.balances("external:wx", "\(WalletName(user: 1).debtWallet)") == [0, 0])
+        #expect(try till.run(.refund, "\(payment) b 1") == ["error": "badArgument"])
     }
 
     @Test("a payment that an earlier release has counted does not count again")

@@ -191,7 +191,7 @@ extension DomainCore {
                 let number = send(request, .command(payload))
                 settle()
                 answer = try #require(answers[number])
-            case .read(let query, let reply): answer = reply(rows(query))
+            case .read(let query, let reply): answer = reply(walletRows(query))
             case .reply(.body(let body)): return body.words
             case .reply(.error(let code, _)): return ["-\(code)"]
             default: throw CancellationError()
@@ -200,17 +200,22 @@ extension DomainCore {
         }
     }
 
-    private func rows(_ query: RowQuery) -> [[Projection.Cell]] {
+    /// A table of a store that has the whole journal.
+    func walletRows(of table: String) -> [[Projection.Cell]] {
         var rows: [[Projection.Cell]] = []
         for case (let header, .record(let record)) in journal
         where record.domain == Projection.wallets.domain {
             for row in Projection.wallets.project(record, header)?.rows ?? []
-            where row.table == query.table.name {
+            where row.table == table {
                 rows.removeAll { $0.starts(with: row.key) }
                 if let cells = row.cells { rows.append(row.key + cells) }
             }
         }
-        return rows.filter { row in
+        return rows
+    }
+
+    func walletRows(_ query: RowQuery) -> [[Projection.Cell]] {
+        walletRows(of: query.table.name).filter { row in
             query.conditions.allSatisfy { column, relation, value in
                 let cell = row[query.table.columns.firstIndex { $0.name == column } ?? 0]
                 return relation == .equal ? cell == value : (cell < value) == (relation == .below)

@@ -118,6 +118,8 @@ class Provider:
         self.calls = []
         # Probabilities.
         self.lost_calls = self.lost_replies = 0
+        # The state of a new payout of WeChat Pay. `pending` waits for the payee.
+        self.payouts = "done"
         self.lock = threading.RLock()
         self.server = Server(("127.0.0.1", 0), Handler)
         self.server.provider = self
@@ -222,9 +224,16 @@ class WeChatPay(Provider):
                 if body["openid"] == "nobody":
                     return 400, "PARAM_ERROR"
                 trade = self.add(
-                    "payout", body["out_bill_no"], body["transfer_amount"], state="done")
+                    "payout", body["out_bill_no"], body["transfer_amount"], state=self.payouts)
                 return 200, {"out_bill_no": trade.id, "transfer_bill_no": trade.transaction,
                              "state": "WAIT_USER_CONFIRM", "package_info": "confirm"}
+            case ["fund-app", *_, identifier, "cancel"]:
+                if self.trades[identifier].state == "done":
+                    return 400, "INVALID_REQUEST"
+                self.trades[identifier].state = "closed"
+                return 200, {"out_bill_no": identifier, "state": "CANCELING"}
+            case ["pay", "transactions", "id", number] if number in self.by_transaction:
+                return 200, self.describe(self.by_transaction[number])
             case [*_, identifier] if identifier in self.trades:
                 return 200, self.describe(self.trades[identifier])
         codes = {"pay": "ORDER_NOT_EXIST", "refund": "RESOURCE_NOT_EXISTS"}
@@ -237,7 +246,8 @@ class WeChatPay(Provider):
                     "refund_id": trade.transaction, "amount": {"refund": trade.fen},
                     "success_time": at}
         if trade.kind == "payout":
-            return {"mch_id": self.merchant, "out_bill_no": trade.id, "state": "SUCCESS",
+            state = {"pending": "WAIT_USER_CONFIRM", "done": "SUCCESS", "closed": "CANCELLED"}
+            return {"mch_id": self.merchant, "out_bill_no": trade.id, "state": state[trade.state],
                     "transfer_bill_no": trade.transaction, "transfer_amount": trade.fen,
                     "update_time": at}
         return {"mchid": self.merchant, "appid": self.app, "out_trade_no": trade.id,
@@ -286,6 +296,9 @@ class Alipay(Provider):
         return 200, {}, f'{{"{name}_response":{text},"sign":"{self.key.sign(text)}"}}'
 
     def route(self, method, body):
+        if method == "alipay.trade.query" and "trade_no" in body:
+            trade = self.by_transaction.get(body["trade_no"])
+            return self.describe(trade, "send_pay_date") if trade else "ACQ.TRADE_NOT_EXIST"
         identifier = body.get("out_trade_no") or body.get("out_request_no") or body["out_biz_no"]
         trade = self.trades.get(identifier)
         fen = sum(int(Decimal(body[key]) * 100) for key in body if key.endswith("_amount"))

@@ -60,6 +60,18 @@ def test_a_top_up_counts_once_in_both_formats(till, provider, name):
     assert (event["transaction"], event["fen"]) == (paid.transaction, 1000)
 
 
+def test_a_signed_callback_that_comes_first_pays_the_orders_payee(till, provider, name):
+    order = order_of(till, name)
+    payments = [create(till, provider, name + turn, f"ORDER {order} TO merchant:{name}{turn}")
+                for turn in "ab"]
+    paid = provider.pay(payments[1]["id"])
+    signed = {"payment": paid.transaction, "fen": 1000, "order": order}
+    assert callback(till, signed, provider=provider.name) == "paid"
+    assert provider.notify(till, paid).status == 200
+    assert ended(till, payments[1])["state"] == "paid"
+    assert [info(till, f"merchant:{name}{turn}") for turn in "ab"] == [(0, 0), (1000, 0)]
+
+
 def test_a_wrong_notification_moves_nothing(till, provider, name):
     paid = provider.add("payment", name, 1000, note=f"user:{name}", state="done")
     wrong = {
@@ -147,6 +159,21 @@ def test_a_payout_is_held_until_the_provider_has_decided(till, provider, name, m
     monkeypatch.undo()
     assert ended(till, payout)["state"] == "succeeded" and info(till, f"user:{name}") == (400, 0)
     assert await_events(till, "payout.succeeded", payout["id"], 1)[0]["fen"] == 600
+
+
+def test_a_freeze_cancels_a_payout_that_is_not_confirmed(till, wechat, name, monkeypatch):
+    fund(till, 1000, f"user:{name}")
+    monkeypatch.setattr(wechat, "payouts", "pending")
+    payout = command(till, f"PAYOUT.CREATE wx p 600 WALLET user:{name} ACCOUNT o1")
+    assert rejection(till, f"PAYMENT.RESOLVE {payout['id']} failed") == "MISMATCH"
+    command(till, f"WALLET.FREEZE user:{name}")
+    wait_for(lambda: wechat.trades[payout["id"]].state, "closed", "the cancellation")
+    assert ended(till, payout)["reason"] == "CANCELLED"
+    result = downpour("payment", "resolve", payout["id"], "failed",
+                      "--admin", f"127.0.0.1:{till.port('admin')}")
+    assert result.returncode == 0, result.stderr
+    command(till, f"WALLET.UNFREEZE user:{name}")
+    assert info(till, f"user:{name}") == (1000, 0)
 
 
 def test_money_without_a_purpose_is_refunded_or_settled(till, provider, name):

@@ -47,6 +47,17 @@ extension Command<Trade> {
         trade(Request("PAYMENT.SETTLE", .idempotent).with(id).with(wallet))
     }
 
+    /// `PAYMENT.RESOLVE`: ends a refund or payout that is stuck, or that waits for a frozen wallet.
+    ///
+    /// - Parameter transaction: the provider's id of a trade that has succeeded.
+    public static func paymentResolve(_ id: String, succeeded: Bool, transaction: String? = nil)
+        -> Self
+    {
+        let command = Request("PAYMENT.RESOLVE", .idempotent).with(id)
+            .with(succeeded ? "succeeded" : "failed")
+        return trade(command.option("TRANSACTION", transaction))
+    }
+
     /// `PAYOUT.CREATE`: holds a wallet's money, and sends it to an account at a provider.
     ///
     /// - Parameter name: the account holder's real name, which Alipay needs with a login id.
@@ -132,6 +143,8 @@ public struct Trade: Hashable, Sendable {
 
 extension Word<Trade> {
     public static let pending = Self("pending")
+    /// A refund or payout about which the provider gives no reply. It has not ended.
+    public static let stuck = Self("stuck")
     /// A payment has reached its wallet or order.
     public static let paid = Self("paid")
     /// A payment was not paid in time.

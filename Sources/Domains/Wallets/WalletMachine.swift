@@ -61,6 +61,7 @@ public struct WalletMachine: ShardStateMachine, ~Copyable {
         if !trades.isUnused { status.snapshotVersion = SnapshotVersion.liveShop }
         if finance.isUsed { status.snapshotVersion = SnapshotVersion.liveShop }
         guard isPrimary else { return status }
+        status.stuck = trades.stuck.count
         let hasAsks = !(charges.asks.isEmpty && finance.asks.isEmpty) && !loss.isSuspended
         let hasWork = hasAsks || !dueCharges.isEmpty || !dueEscrows.isEmpty
         let flushMs = accounts.transit.count > 0 ? nextFlushMs : Int64.max
@@ -207,6 +208,7 @@ public struct WalletMachine: ShardStateMachine, ~Copyable {
         paymentTimes = TimingWheel()
         trades.dueTimes = TimingWheel()
         trades.endTimes = TimingWheel()
+        (trades.outgoing, trades.stuck) = ([], [])
         (forgetting, holdScan, paymentScan) = (Forgetting(), TableScan(), TableScan())
         (dueCharges, dueEscrows, isPrimary) = ([], [], false)
         guard case .primary = role else { return }

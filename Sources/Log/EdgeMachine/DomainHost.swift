@@ -345,6 +345,7 @@ public struct DomainHost: ~Copyable {
         let status = machine.status
         counters[place].items += status.items - machine.counted.items
         counters[place].bytes += status.bytes - machine.counted.bytes
+        counters[place].stuck += status.stuck - machine.counted.stuck
         waiting += status.waiting - machine.counted.waiting
         machine.counted = status
         guard machine.isPrimary else { return }
@@ -360,6 +361,8 @@ public struct DomainCounters: Sendable {
     /// The items in memory, on primaries and backups.
     public var items = 0
     public var bytes = 0
+    /// See `MachineStatus.stuck`.
+    public var stuck = 0
     public var commands: UInt64 = 0
     public var records: UInt64 = 0
 }

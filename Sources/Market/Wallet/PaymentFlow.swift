@@ -82,7 +82,7 @@ struct PaymentFlow: Sendable {
     private func record(_ trade: Trade, of payment: Payment) async throws -> Payment {
         let state: Payment.State =
             switch trade.state {
-            case .pending: .pending
+            case .pending, .stuck: .pending
             case .paid, .succeeded, .refunded: .succeeded
             default: .failed
             }

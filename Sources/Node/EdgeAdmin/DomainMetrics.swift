@@ -15,6 +15,11 @@ extension MetricsText {
             text.add(
                 "downpour_domain_records_total", "counter", "Records that a domain has applied.",
                 label, Double(domain.records))
+            guard domain.name == "wallets" else { continue }
+            text.add(
+                "downpour_trades_stuck", "gauge",
+                "Refunds and payouts about which their provider gives no reply.", core,
+                Double(domain.stuck))
         }
     }
 }

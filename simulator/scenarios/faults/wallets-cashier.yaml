@@ -1,5 +1,5 @@
 # Payments, refunds and payouts at a provider that loses calls, replies and notifications, while
-# ended trades leave memory.
+# ended trades leave memory. An operator resolves those that get stuck.
 kind: faults
 name: wallets-cashier
 nodes: 3

@@ -1,7 +1,8 @@
 import EdgeMachine
 import EdgeTypes
 
-/// Freezes stop new debits. Credits, reversals and the ends of earlier holds go on.
+/// Freezes stop new debits, and the sending of payouts and refunds. Credits, reversals and the ends
+/// of earlier holds go on.
 extension WalletMachine {
     mutating func freeze(_ command: Command, isFrozen: Bool, _ step: inout ShardStep) throws {
         let given = command.arguments
@@ -28,6 +29,7 @@ extension WalletMachine {
     mutating func applyFreeze(_ record: DomainRecord, _ step: inout ShardStep) -> Bool {
         guard let freeze = Freeze(record) else { return false }
         finance.isUsed = true
+        wakeOutgoingTrades(of: freeze.wallet, step)
         guard let wallet = freeze.wallet else {
             finance.isAllFrozen = freeze.isFrozen
             let copy = WalletRecordType.freezeChanged.record(freeze)

@@ -34,7 +34,7 @@ extension Trade {
     private var cells: [Projection.Cell] {
         guard isOpen else { return row }
         return row + Self.cells([method, subject, holder, returnURL, payerIP, qr, url, parameters])
-            + Self.cells([totalFen, attempts])
+            + Self.cells([totalFen, attempts, sentMs])
     }
 
     /// Reads a row of `table`, which the fields of a pending trade may follow.
@@ -54,6 +54,7 @@ extension Trade {
         (expiresMs, paidMs, createdMs, endedMs) = (number(), number(), number(), number())
         (method, subject, holder, returnURL, payerIP) = (text(), text(), text(), text(), text())
         (qr, url, parameters, totalFen, attempts) = (text(), text(), text(), number(), number())
+        sentMs = number()
     }
 
     /// All of it, for a listener.

@@ -26,6 +26,8 @@ public struct Trade: Equatable, Sendable {
         /// In suspense, and about to be refunded.
         case due
         case suspense, settled, refunded
+        /// A refund or payout about which the provider gives no reply. Its money is still held.
+        case stuck
     }
 
     /// The most refunds of one receipt, failed ones included. WeChat Pay takes no more.
@@ -49,12 +51,13 @@ public struct Trade: Equatable, Sendable {
     public var account = ""
     public var reason = ""
     /// The ids of a receipt's refunds, each after `+` if it counts, and after `-` if it has failed.
+    /// One that has failed after a reversal follows `=`, its amount and `:`.
     public var refunds = ""
     /// Who has created or settled it.
     public var actor = ""
     public var fen: Fen
     public var refundedFen: Fen = 0
-    /// What has left suspense for a wallet or, of a top-up, what was reversed.
+    /// What has left suspense for a wallet or, of a top-up or its failed refund, what was reversed.
     public var settledFen: Fen = 0
     /// Counts the changes. The shard takes a change only from a listener that has seen the last.
     public var version: Int64 = 0
@@ -77,13 +80,15 @@ public struct Trade: Equatable, Sendable {
     public var totalFen: Fen = 0
     /// How often a refund or payout was sent.
     public var attempts: Int64 = 0
+    /// When it was sent last, by the listener's clock.
+    public var sentMs: UnixMs = 0
 
     public init(id: String, kind: Kind, provider: String, fen: Fen) {
         (self.id, self.kind, self.provider, self.fen) = (id, kind, provider, fen)
     }
 
     /// True while the cashier has work to do for it.
-    public var isOpen: Bool { state == .pending || state == .due }
+    public var isOpen: Bool { state == .pending || state == .due || state == .stuck }
     public var isOutgoing: Bool { kind == .refund || kind == .payout }
     public var hasCheckout: Bool { !(qr.isEmpty && url.isEmpty && parameters.isEmpty) }
     /// True for a receipt whose money went into suspense, even if it has left again.
@@ -143,13 +148,26 @@ public struct Trade: Equatable, Sendable {
         restate()
     }
 
-    /// Makes the amount of a failed refund available again.
+    /// Makes the amount of a failed refund available again. If the top-up was reversed meanwhile,
+    /// the amount is reversed too.
     public mutating func release(_ refund: Trade) {
         guard counts(refund: refund.id) else { return }
-        refunds = refundMarks.map { $0.hasSuffix(refund.id) ? "-" + refund.id : String($0) }.joined(
+        let isReversed = state == .paid && settledFen > 0
+        let mark = (isReversed ? "=\(refund.fen):" : "-") + refund.id
+        refunds = refundMarks.map { $0.hasSuffix(refund.id) ? mark : String($0) }.joined(
             separator: " ")
         refundedFen -= refund.fen
+        if isReversed { settledFen += refund.fen }
         restate()
+    }
+
+    public var refundIDs: [String] { refundMarks.map { String($0.suffix(32)) } }
+
+    /// The amounts of the refunds that have failed after the top-up was reversed, by id.
+    public var reversedRefunds: [String: Fen] {
+        refundMarks.filter { $0.hasPrefix("=") }.reduce(into: [:]) {
+            $0[String($1.suffix(32))] = Fen($1.dropFirst().dropLast(33))
+        }
     }
 
     private mutating func restate() {

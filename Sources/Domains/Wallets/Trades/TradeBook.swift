@@ -40,6 +40,9 @@ struct TradeBook: ~Copyable {
     /// When each ended trade leaves memory.
     var endTimes = TimingWheel()
     var scan = TableScan()
+    /// The slots of the open refunds and payouts, and of those among them that are stuck.
+    var outgoing: Set<Int> = []
+    var stuck: Set<Int> = []
 
     var isUnused: Bool { rows.count == 0 && forgottenThrough == 0 }
 

@@ -20,14 +20,14 @@ public struct TradeChange: Sendable {
 
     /// The hold of a refund or a payout, if this change begins or ends it. It never expires.
     var hold: (hold: Hold, end: HoldEnd?)? {
-        guard after.isOutgoing, before?.state != after.state, let from = WalletName(after.wallet),
+        guard after.isOutgoing, before?.isOpen != after.isOpen, let from = WalletName(after.wallet),
             let to = WalletName(external)
         else { return nil }
         let hold = Hold(
             request: RequestMark(key: Hash64.text(Text64(after.id)), values: 0), from: from, to: to,
             fen: after.fen, createdMs: after.createdMs, expiresMs: 0)
         guard !after.isOpen else { return (hold, nil) }
-        let isSent = after.state == .succeeded
+        let isSent = after.state == .succeeded || isReversedRefund
         return (
             hold,
             HoldEnd(
@@ -35,6 +35,9 @@ public struct TradeChange: Sendable {
             )
         )
     }
+
+    /// The refund has failed, but the provider has taken its payment back.
+    private var isReversedRefund: Bool { after.kind == .refund && after.settledFen > 0 }
 
     private var external: String { "external:" + after.provider }
 
@@ -61,8 +64,8 @@ public struct TradeChange: Sendable {
         let memo = Array(after.id.utf8)
         if let (hold, end) = hold {
             guard let end else { return hold.enter(in: &books) }
-            return end.enter(
-                in: &books, as: after.kind == .refund ? .providerRefund : .payout, memo: memo)
+            let kind: PostingKind = after.kind == .refund ? .providerRefund : .payout
+            return end.enter(in: &books, as: isReversedRefund ? .reversal : kind, memo: memo)
         }
         func move(_ fen: Fen, _ from: String, _ to: String, _ kind: PostingKind) {
             guard fen > 0, let from = WalletName(from), let to = WalletName(to) else { return }
@@ -98,7 +101,7 @@ public struct TradeChange: Sendable {
     private var eventType: String? {
         switch after.kind {
         case .payment, .refund, .payout:
-            after.isOpen ? nil : "\(after.kind.rawValue).\(after.state.rawValue)"
+            after.state == .pending ? nil : "\(after.kind.rawValue).\(after.state.rawValue)"
         case .receipt where after.state == .suspense: "payment.suspended"
         case .receipt: before?.state == .suspense ? "payment.settled" : nil
         case .claim: nil

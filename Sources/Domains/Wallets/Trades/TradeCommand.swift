@@ -4,7 +4,7 @@ import EdgeWire
 
 /// The cashier's commands. A listener runs them, with the internal commands below as their steps.
 public enum TradeCommand: CaseIterable, Sendable {
-    case create, info, check, close, refund, list, settle, payout
+    case create, info, check, close, refund, list, settle, payout, resolve
 
     private typealias Argument = CommandSpec.Argument
 
@@ -48,7 +48,7 @@ public enum TradeCommand: CaseIterable, Sendable {
     private var spec: CommandSpec {
         var spec = declaration
         spec.inListener = .cashier
-        spec.recordsActor = [.create, .refund, .settle, .payout].contains(self)
+        spec.recordsActor = [.create, .refund, .settle, .payout, .resolve].contains(self)
         spec.protocolVersion = ProtocolVersion.liveShop
         return spec
     }
@@ -95,6 +95,20 @@ public enum TradeCommand: CaseIterable, Sendable {
                     .init("name", .text, .option, help: "The payee's real name."), Self.subject,
                 ], .post("/v1/payouts"),
                 "Holds a wallet's money, and sends it to an account at a provider.")
+        case .resolve:
+            Self.spec(
+                "payment.resolve",
+                [
+                    Self.id,
+                    .init(
+                        "outcome", .choice(["succeeded", "failed"]),
+                        help: "Whether the provider has sent the money."),
+                    .init(
+                        "transaction", .label, .option, value: "id",
+                        help: "The provider's id of a trade that has succeeded."),
+                ], .post("/v1/payments/{id}/resolve"),
+                "Ends a refund or payout that is stuck, or that waits for a frozen wallet.",
+                role: .operator)
         case .list:
             CommandSpec(
                 "payment.list",

@@ -48,7 +48,7 @@ extension WalletMachine {
         guard isCurrent else { return step.reply(command.ticket, .null) }
         change.after.version += 1
         if change.before == nil { change.after.createdMs = step.timeMs }
-        if change.after.state != .pending, change.after.endedMs == 0 {
+        if change.after.state != .pending, change.after.state != .stuck, change.after.endedMs == 0 {
             change.after.endedMs = step.timeMs
         }
         if change.after.kind == .payment, !change.after.isOpen { change.after.account = "" }
@@ -85,6 +85,12 @@ extension WalletMachine {
         {
             try checkFreeze(of: .named(Trade.suspenseWallet))
             if trade.wallet != "external:" + trade.provider { try settings.check(payee) }
+        }
+        // A refund or payout is sent only after its attempt is recorded.
+        if let slot = trades.rows.find(Text64(trade.id)),
+            trade.attempts > trades.rows[slot].trade.attempts, let from = WalletName(trade.wallet)
+        {
+            try checkFreeze(of: from)
         }
         guard isNew, let from = change.hold?.hold.from else { return }
         try checkFreeze(of: from)
@@ -128,6 +134,10 @@ extension WalletMachine {
         let row = trades.rows[slot]
         trades.dueTimes.remove(UInt32(slot))
         trades.endTimes.remove(UInt32(slot))
+        trades.outgoing.remove(slot)
+        trades.stuck.remove(slot)
+        if row.trade.isOpen, row.trade.isOutgoing { trades.outgoing.insert(slot) }
+        if row.trade.state == .stuck { trades.stuck.insert(slot) }
         if row.trade.isOpen {
             var pauseMs = min((step.timeMs - row.trade.createdMs) / 2, Self.mostPauseMs)
             if row.trade.expiresMs > step.timeMs {
@@ -138,6 +148,15 @@ extension WalletMachine {
         } else if hasStore {
             let dueMs = step.origin(ofStampMs: row.timeMs) + settings.retentionMs
             trades.endTimes.set(slot, to: dueMs, nowMs: step.timeMs)
+        }
+    }
+
+    /// Makes the open refunds and payouts of a wallet due at once; with nil, those of all wallets.
+    mutating func wakeOutgoingTrades(of wallet: WalletName?, _ step: ShardStep) {
+        let name = wallet?.description
+        for slot in trades.outgoing.sorted()
+        where name == nil || trades.rows[slot].trade.wallet == name {
+            trades.dueTimes.set(slot, to: step.monotonicMs, nowMs: step.monotonicMs)
         }
     }
 
@@ -172,7 +191,7 @@ extension WalletMachine {
     func openTrades(of isOwn: (WalletName) -> Bool) -> [String] {
         trades.rows.slots.map { trades.rows[$0].trade }
             .filter { $0.isOpen && WalletName($0.wallet).map(isOwn) == true }
-            .map { "\($0.kind.rawValue) \($0.id) is pending" }
+            .map { "\($0.kind.rawValue) \($0.id) is \($0.state.rawValue)" }
     }
 
     mutating func renameTrades(_ names: Pseudonyms) {

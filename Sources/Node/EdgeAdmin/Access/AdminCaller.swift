@@ -29,7 +29,7 @@ struct AdminCaller: Sendable {
             """
             order.pay order.cancel order.refund wallet.transfer wallet.hold wallet.capture
             wallet.void wallet.reverse wallet.freeze wallet.unfreeze payment.create payment.check
-            payment.close payment.refund payment.settle payout.create audit
+            payment.close payment.refund payment.settle payment.resolve payout.create audit
             """),
     ]
 

@@ -34,6 +34,13 @@ extension Cashier {
             }
             return findReceipt(id) { settle($0, into: wallet, actor: given.actor.description) }
         case .payout: return open(try payout(given))
+        case .resolve:
+            let outcome: Trade.State = given.text("outcome") == "succeeded" ? .succeeded : .failed
+            return find(id) {
+                resolve(
+                    $0, as: outcome, transaction: given.text("transaction") ?? id,
+                    actor: given.actor.description)
+            }
         case .list: return Self.list(given)
         }
     }

@@ -39,20 +39,39 @@ extension Cashier {
 
     /// Once the money is held, the reply is the trade: later flows deal with any error.
     func open(_ new: Trade) -> Flow {
-        add(new) { trade in
+        let proceed: Next = { trade in
             if let mismatch = Self.mismatch(trade, new) { return mismatch }
             guard trade.isOpen, trade.attempts == 0 else { return show(trade) }
             return send(trade).then { if case .error = $0 { show(trade) } else { .reply($0) } }
         }
+        // The refund of an order is the buyer's money, whatever the seller owes.
+        guard new.order.isEmpty, let wallet = WalletName(new.wallet), wallet.kind != .external
+        else { return add(new, then: proceed) }
+        let debts = wallet.debtWallet.description
+        return read("balance", of: debts) { balance in
+            guard case .integer(let fen)? = balance, fen < 0 else { return add(new, then: proceed) }
+            let text =
+                "wallet \(wallet) owes \(-fen) fen from a reversal; repay that to \(debts) first"
+            return load(new.id) { known, _ in known.map(proceed) ?? .fail(.frozen, text) }
+        }
+    }
+
+    /// Reads a field of `WALLET.INFO`.
+    private func read(_ key: String, of wallet: String, then: @escaping @Sendable (Value?) -> Flow)
+        -> Flow
+    {
+        Flow(
+            .send(WalletCommand.info.declared, ["wallet": Array(wallet.utf8)]),
+            body: { info in
+                guard case .map(let fields) = info else { return then(nil) }
+                return then(fields.first { $0.key == key }?.value)
+            })
     }
 
     func send(_ trade: Trade) -> Flow {
         guard trade.reason.isEmpty else { return void(trade) }
-        guard trade.attempts == 0 else {
-            return ask(.query, trade) {
-                [.absent, .incomplete].contains($0.state) ? attempt(trade) : take($0, for: trade)
-            }
-        }
+        guard trade.transaction.isEmpty else { return capture(trade) }
+        guard trade.attempts == 0 else { return follow(trade) }
         guard trade.kind == .refund else { return attempt(trade) }
         return change(
             id: trade.receipt, { $0.reserve(trade) },
@@ -62,35 +81,75 @@ extension Cashier {
             })
     }
 
-    /// Each attempt is a new version, so the rejection of an older one cannot void the hold.
+    /// Goes on with a trade that may have reached the provider. A freeze cancels a payout that the
+    /// provider still holds, such as one that its payee has not confirmed.
+    private func follow(_ trade: Trade) -> Flow {
+        tryAsking(.query, trade) { result, error in
+            guard let result else { return flag(trade, after: error) }
+            let next =
+                [.absent, .incomplete].contains(result.state)
+                ? attempt(trade) : take(result, for: trade)
+            guard trade.kind == .payout, [.pending, .incomplete].contains(result.state) else {
+                return next
+            }
+            return read("frozen", of: trade.wallet) { freeze in
+                guard freeze != nil else { return next }
+                return tryAsking(.close, trade) { ended, _ in take(ended ?? result, for: trade) }
+            }
+        }
+    }
+
+    /// `then` gets the provider's result, or nil and the error.
+    func tryAsking(
+        _ call: ProviderCall, _ trade: Trade,
+        then: @escaping @Sendable (ProviderResult?, CoreAnswer) -> Flow
+    ) -> Flow {
+        Flow(
+            .provider(call, trade),
+            next: { answer in
+                guard case .body(let value) = answer else { return then(nil, answer) }
+                return then(ProviderResult(value), answer)
+            })
+    }
+
+    /// Each attempt is a new version, so the rejection of an older one cannot void the hold. The shard
+    /// rejects an attempt while the wallet is frozen, and the trade then waits.
     private func attempt(_ trade: Trade) -> Flow {
         var next = trade
-        next.attempts += 1
+        (next.state, next.attempts, next.sentMs) = (.pending, trade.attempts + 1, nowMs)
         return put(next, over: trade) { saved in
             guard let saved else { return find(trade.id, then: show) }
             return start(saved) { take($0, for: saved) }
         }
+        .then { if case .error(.frozen, _) = $0 { show(trade) } else { .reply($0) } }
     }
 
-    private func take(_ result: ProviderResult, for trade: Trade) -> Flow {
+    func take(_ result: ProviderResult, for trade: Trade) -> Flow {
         switch result.state {
         case .pending, .incomplete:
-            guard !result.parameters.isEmpty else { return show(trade) }
-            return change(trade, { if $0.isOpen { $0.parameters = result.parameters } }, then: show)
+            let edit: @Sendable (inout Trade) -> Void = {
+                guard $0.isOpen else { return }
+                $0.state = .pending
+                if !result.parameters.isEmpty { $0.parameters = result.parameters }
+            }
+            return change(trade, edit, then: show)
         case .failed, .absent:
             return fail(
                 trade, result.reason.isEmpty ? "the provider has rejected it" : result.reason)
         case .succeeded where result.fen != trade.fen:
             return fail(trade, "the provider has sent \(result.fen) fen under this id before")
-        case .succeeded:
-            let edit: @Sendable (inout Trade) -> Void = {
-                guard $0.isOpen else { return }
-                ($0.state, $0.reason) = (.succeeded, "")
-                ($0.transaction, $0.paidMs) = (result.transaction, result.timeMs)
-            }
-            return tellOrder(
-                of: trade, refundedFen: trade.fen, then: change(trade, edit, then: show))
+        case .succeeded: return capture(trade, as: result)
         }
+    }
+
+    /// - Parameter result: nil if an operator has recorded the success.
+    func capture(_ trade: Trade, as result: ProviderResult? = nil) -> Flow {
+        let edit: @Sendable (inout Trade) -> Void = {
+            guard $0.isOpen else { return }
+            ($0.state, $0.reason) = (.succeeded, "")
+            if let result { ($0.transaction, $0.paidMs) = (result.transaction, result.timeMs) }
+        }
+        return tellOrder(of: trade, refundedFen: trade.fen, then: change(trade, edit, then: show))
     }
 
     /// The reason is written first. From then on, no flow sends the trade again.
@@ -100,10 +159,18 @@ extension Cashier {
         return put(next, over: trade) { $0.map(void) ?? find(trade.id, then: show) }
     }
 
+    /// Gives the held money back to the wallet, or to the provider if the top-up was reversed.
     private func void(_ trade: Trade) -> Flow {
-        let end = change(trade, { if $0.isOpen { $0.state = .failed } }, then: show)
-        guard trade.kind == .refund else { return end }
-        return change(id: trade.receipt, { $0.release(trade) }, then: { _ in end })
+        @Sendable func end(reversedFen: Fen) -> Flow {
+            let edit: @Sendable (inout Trade) -> Void = {
+                if $0.isOpen { ($0.state, $0.settledFen) = (.failed, reversedFen) }
+            }
+            return change(trade, edit, then: show)
+        }
+        guard trade.kind == .refund else { return end(reversedFen: 0) }
+        return change(
+            id: trade.receipt, { $0.release(trade) },
+            then: { end(reversedFen: $0.reversedRefunds[trade.id] ?? 0) })
     }
 
     /// Records a refund with the order. The order rejects one that the back end has recorded in full.

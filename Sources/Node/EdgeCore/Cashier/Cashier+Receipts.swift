@@ -10,7 +10,39 @@ extension Cashier {
 
     /// Takes a callback in the format of Standard Webhooks.
     public func callback(_ report: PaymentReport) -> Flow {
-        receive(report) { answer, _ in .reply(answer) }
+        let take: @Sendable (PaymentReport) -> Flow = {
+            receive($0) { answer, _ in .reply(answer) }
+        }
+        guard Self.order(report.order) != nil, providers.contains(report.provider) else {
+            return take(report)
+        }
+        let new = receipt(for: report)
+        return load(new.id) { known, _ in
+            if let known, known.state != .suspense, known.state != .failed { return take(report) }
+            return findPayee(of: new) {
+                var report = report
+                report.wallet = $0
+                return take(report)
+            }
+        }
+    }
+
+    /// Finds the wallet that the creator of an order's payment has named; `then` gets an empty text
+    /// if there is none. An order may have several payments, and only the provider knows which was paid.
+    private func findPayee(of receipt: Trade, then: @escaping @Sendable (String) -> Flow) -> Flow {
+        ask(.query, receipt) { result in
+            var noted = PaymentReport(
+                provider: receipt.provider, transaction: receipt.transaction, fen: receipt.fen)
+            noted.read(note: result.note)
+            let payee = Self.order(noted.order)?.text == receipt.order ? noted.wallet : ""
+            guard Trade.kind(ofID: result.reference) == .payment else { return then(payee) }
+            return load(result.reference) { payment, _ in
+                guard let payment, payment.provider == receipt.provider,
+                    payment.order == receipt.order
+                else { return then(payee) }
+                return then(payment.wallet)
+            }
+        }
     }
 
     func receive(_ report: PaymentReport, problem: CoreAnswer? = nil, then: @escaping Received)
@@ -160,9 +192,10 @@ extension Cashier {
         }
     }
 
-    /// Ends the refunds of a top-up that is about to be reversed, and replies with the fen that they
-    /// have left. The receipt keeps that amount, so a retry gets the same.
-    func chargeBack(_ topUp: PaymentReport) -> Flow {
+    /// Ends the refunds of a top-up that is about to be reversed. `then` gets the fen that they have
+    /// left. The receipt keeps that amount, so a retry gets the same. A refund that fails later
+    /// returns its own amount to the provider.
+    func chargeBack(_ topUp: PaymentReport, then: @escaping @Sendable (Fen) -> Flow) -> Flow {
         let edit: @Sendable (inout Trade) -> Void = {
             if $0.settledFen == 0 { $0.settledFen = $0.restFen }
         }
@@ -171,14 +204,27 @@ extension Cashier {
                 return .fail(.tryAgain, "the top-up is still being booked; try again")
             }
             // A top-up of an earlier release has no receipt.
-            guard let known, known.state == .paid else { return .reply(.body(.integer(topUp.fen))) }
+            guard let known, known.state == .paid else { return then(topUp.fen) }
             return change(known, checked: checked, edit) { saved in
                 guard saved.settledFen > 0 else {
-                    return .fail(
-                        .badArgument, "the top-up was refunded in full; see receipt \(saved.id)")
+                    return rejectChargeBack(of: saved, refunds: saved.refundIDs[...])
                 }
-                return .reply(.body(.integer(saved.settledFen)))
+                return then(saved.settledFen - saved.reversedRefunds.values.reduce(0, +))
             }
+        }
+    }
+
+    /// The error for a top-up of which its refunds have left nothing. It is final only if they have
+    /// all succeeded.
+    private func rejectChargeBack(of receipt: Trade, refunds: ArraySlice<String>) -> Flow {
+        guard let id = refunds.first(where: { receipt.counts(refund: $0) }) else {
+            return .fail(.badArgument, "the top-up was refunded in full; see receipt \(receipt.id)")
+        }
+        return find(id) {
+            $0.state == .succeeded
+                ? rejectChargeBack(of: receipt, refunds: refunds.drop { $0 != id }.dropFirst())
+                : .fail(
+                    .tryAgain, "the top-up's refund \(id) is pending; try again once it has ended")
         }
     }
 

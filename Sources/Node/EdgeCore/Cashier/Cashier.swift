@@ -16,15 +16,17 @@ public struct Cashier: Sendable {
     let providers: Set<String>
     /// True if other providers' payments for orders are booked too.
     let booksOrders: Bool
+    /// How long after its last attempt a refund or payout can no longer be on its way to the provider.
+    let quietMs: Int64
     private let digest: @Sendable ([UInt8]) -> [UInt8]
 
     /// - Parameter digest: a hash of at least 16 bytes whose collisions users cannot find.
     public init(
         shards: Int, nowMs: UnixMs, providers: Set<String>, booksOrders: Bool,
-        digest: @escaping @Sendable ([UInt8]) -> [UInt8]
+        quietMs: Int64 = 30 * 60_000, digest: @escaping @Sendable ([UInt8]) -> [UInt8]
     ) {
         (self.shards, self.nowMs, self.providers) = (shards, nowMs, providers)
-        (self.booksOrders, self.digest) = (booksOrders, digest)
+        (self.booksOrders, self.quietMs, self.digest) = (booksOrders, quietMs, digest)
     }
 
     /// Does what can be done for a trade now, and replies with it.

@@ -5,8 +5,9 @@ import Wallets
 public enum ProviderCall: Sendable {
     /// Starts a payment, or sends a refund or a payout.
     case start
+    /// For a receipt, it asks which payment has the provider's id `transaction`.
     case query
-    /// Closes a payment.
+    /// Closes a payment, or cancels a payout. A provider that cannot cancel replies as to a query.
     case close
 }
 
@@ -30,6 +31,9 @@ public struct ProviderResult: Sendable {
     public var qr: String
     public var url: String
     public var parameters: String
+    /// Of a payment that was paid: the merchant's id, and its `PaymentReport.note`.
+    public var reference = ""
+    public var note = ""
 
     public init(
         _ state: State, transaction: String = "", fen: Fen = 0, timeMs: UnixMs = 0,
@@ -43,7 +47,7 @@ public struct ProviderResult: Sendable {
     public var answer: CoreAnswer {
         let texts = [
             state.rawValue, transaction, "\(fen)", "\(timeMs)",
-            String(reason.unicodeScalars.prefix(200)), qr, url, parameters,
+            String(reason.unicodeScalars.prefix(200)), qr, url, parameters, reference, note,
         ]
         guard texts.allSatisfy({ $0.utf8.count <= 8_192 }),
             state != .succeeded || (PaymentReport.isID(transaction) && fen > 0)
@@ -56,10 +60,11 @@ public struct ProviderResult: Sendable {
     init?(_ value: Value) {
         guard case .array(let items) = value else { return nil }
         let texts = items.compactMap { if case .text(let text) = $0 { text } else { nil } }
-        guard texts.count == 8, let state = State(rawValue: texts[0]) else { return nil }
+        guard texts.count == 10, let state = State(rawValue: texts[0]) else { return nil }
         self.init(
             state, transaction: texts[1], fen: Fen(texts[2]) ?? 0, timeMs: UnixMs(texts[3]) ?? 0,
             reason: texts[4], qr: texts[5], url: texts[6], parameters: texts[7])
+        (reference, note) = (texts[8], texts[9])
     }
 }
 

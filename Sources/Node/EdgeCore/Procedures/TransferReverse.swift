@@ -105,7 +105,8 @@ public struct TransferReverse: Procedure {
         guard named.isTopUp, case .text(let payment) = named.memo else { return reverseLegs() }
         let provider = String(payer.dropFirst("external:".count))
         let flow = cashier.chargeBack(
-            PaymentReport(provider: provider, transaction: payment, fen: named.leg.fen))
+            PaymentReport(provider: provider, transaction: payment, fen: named.leg.fen)
+        ) { .reply(.body(.integer($0))) }
         state = .chargingBack(flow)
         return flow.start()
     }

@@ -73,6 +73,8 @@ struct Alipay: PaymentProvider {
             let (code, reason) = (reply["sub_code"], "\(reply["sub_code"]): \(reply["sub_msg"])")
             let isAbsent =
                 switch call {
+                // A signed callback may have an id that is not in Alipay's form.
+                case .query where trade.kind == .receipt && code == "ACQ.INVALID_PARAMETER": true
                 case .query:
                     ["ACQ.TRADE_NOT_EXIST", "TRADE_NOT_EXIST", "ORDER_NOT_EXIST"].contains(code)
                 case .start:
@@ -85,10 +87,14 @@ struct Alipay: PaymentProvider {
             }
             return ProviderResult(.absent, reason: call == .start ? reason : "")
         }
-        let id = reply[
-            trade.kind == .payment
-                ? "out_trade_no" : trade.kind == .refund ? "out_request_no" : "out_biz_no"]
-        guard id.isEmpty || id == trade.id else {
+        let (id, asked) =
+            switch trade.kind {
+            case .payment, .claim: (reply["out_trade_no"], trade.id)
+            case .receipt: (reply["trade_no"], trade.transaction)
+            case .refund: (reply["out_request_no"], trade.id)
+            case .payout: (reply["out_biz_no"], trade.id)
+            }
+        guard id.isEmpty || id == asked else {
             throw ProviderError("the reply is about another trade")
         }
         return try Self.result(reply, call, trade)
@@ -126,6 +132,7 @@ struct Alipay: PaymentProvider {
                 { ["info_type": $0, "info_content": $1] }
             }
             return ("alipay.fund.trans.uni.transfer", content)
+        case (.receipt, _): return ("alipay.trade.query", ["trade_no": trade.transaction])
         case (_, .query): return ("alipay.trade.query", ["out_trade_no": trade.id])
         case (_, .close): return ("alipay.trade.close", ["out_trade_no": trade.id])
         case (_, .start):
@@ -230,10 +237,13 @@ struct Alipay: PaymentProvider {
         for key in ["trans_currency", "currency"] where !["", "CNY"].contains(fields[key]) {
             throw HTTPProblem(.mismatch, "the currency is \(fields[key].prefix(8)), not CNY")
         }
-        return ProviderResult(
+        var result = ProviderResult(
             .succeeded, transaction: fields["trade_no"],
             fen: ProviderText.fen(yuan: fields["total_amount"]),
             timeMs: ProviderText.timeMs(fields[time]))
+        result.reference = fields["out_trade_no"]
+        result.note = fields["passback_params"].removingPercentEncoding ?? ""
+        return result
     }
 
     // MARK: Notifications
@@ -262,9 +272,7 @@ struct Alipay: PaymentProvider {
         guard fields["seller_id"] == seller else {
             throw HTTPProblem(.noPermission, "the notification is for another merchant")
         }
-        return try .paid(
-            Self.payment(fields, time: "gmt_payment"), at: name, reference: fields["out_trade_no"],
-            note: fields["passback_params"].removingPercentEncoding ?? "")
+        return try .paid(Self.payment(fields, time: "gmt_payment"), at: name)
     }
 
     func reply(to problem: HTTPProblem?) -> String {

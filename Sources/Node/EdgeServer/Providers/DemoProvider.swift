@@ -13,6 +13,12 @@ struct DemoProvider: PaymentProvider {
     }
 
     func perform(_ call: ProviderCall, _ trade: Trade, nowMs: UnixMs) -> ProviderResult {
+        if trade.kind == .receipt {
+            // It keeps no records, and its id of a payment is the merchant's.
+            var result = ProviderResult(.pending)
+            result.reference = trade.transaction
+            return result
+        }
         guard trade.kind == .payment else {
             if trade.account == "fail" {
                 return ProviderResult(.failed, reason: "the account does not exist")

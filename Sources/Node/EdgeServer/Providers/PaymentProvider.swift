@@ -30,17 +30,16 @@ enum ProviderNotice {
     case pretended(String)
     case nothing
 
-    static func paid(_ result: ProviderResult, at provider: String, reference: String, note: String)
-        throws(HTTPProblem) -> Self
-    {
-        guard PaymentReport.isID(result.transaction), PaymentReport.isID(reference), result.fen > 0
+    static func paid(_ result: ProviderResult, at provider: String) throws(HTTPProblem) -> Self {
+        guard PaymentReport.isID(result.transaction), PaymentReport.isID(result.reference),
+            result.fen > 0
         else {
             throw HTTPProblem(.badArgument, "the notification lacks an id or an amount")
         }
         var report = PaymentReport(
             provider: provider, transaction: result.transaction, fen: result.fen)
-        (report.reference, report.paidMs) = (reference, result.timeMs)
-        report.read(note: note)
+        (report.reference, report.paidMs) = (result.reference, result.timeMs)
+        report.read(note: result.note)
         return .paid(report)
     }
 }

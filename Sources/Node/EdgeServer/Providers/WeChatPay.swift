@@ -58,6 +58,8 @@ struct WeChatPay: PaymentProvider {
             let (code, reason) = (reply["code"], "\(reply["code"]): \(reply["message"])")
             let isAbsent =
                 switch call {
+                // A signed callback may have an id that is not in WeChat Pay's form.
+                case .query where trade.kind == .receipt && code == "PARAM_ERROR": true
                 case .query: ["ORDER_NOT_EXIST", "RESOURCE_NOT_EXISTS", "NOT_FOUND"].contains(code)
                 // A refund waits until the merchant's account covers it.
                 case .start where trade.kind == .refund && code == "NOT_ENOUGH": false
@@ -73,6 +75,11 @@ struct WeChatPay: PaymentProvider {
         switch (trade.kind, call) {
         case (.payment, .start): return try checkout(reply, trade, nowMs: nowMs)
         case (.payment, .close): return ProviderResult(.failed)
+        case (.receipt, _):
+            guard reply["transaction_id"] == trade.transaction else {
+                throw ProviderError("the reply is about another trade")
+            }
+            return try Self.payment(reply)
         default:
             guard
                 ["out_trade_no", "out_refund_no", "out_bill_no"].contains(where: {
@@ -114,7 +121,11 @@ struct WeChatPay: PaymentProvider {
                 body["user_name"] = try publicKeys[publicKeyID]?.encrypt(trade.holder)
             }
             return (Self.transfers, body)
-        case (.payout, _): return ("\(Self.transfers)/out-bill-no/\(trade.id)", nil)
+        case (.payout, .query): return ("\(Self.transfers)/out-bill-no/\(trade.id)", nil)
+        case (.payout, .close): return ("\(Self.transfers)/out-bill-no/\(trade.id)/cancel", [:])
+        case (.receipt, _):
+            let id = ProviderText.escaped(trade.transaction)
+            return ("\(Self.payments)/id/\(id)?mchid=\(merchant)", nil)
         case (_, .query):
             return ("\(Self.payments)/out-trade-no/\(trade.id)?mchid=\(merchant)", nil)
         case (_, .close):
@@ -202,9 +213,11 @@ struct WeChatPay: PaymentProvider {
                 throw HTTPProblem(
                     .mismatch, "the currency is \(amount["currency"].prefix(8)), not CNY")
             }
-            return ProviderResult(
+            var result = ProviderResult(
                 .succeeded, transaction: reply["transaction_id"], fen: amount.fen("total"),
                 timeMs: ProviderText.timeMs(reply["success_time"]))
+            (result.reference, result.note) = (reply["out_trade_no"], reply["attach"])
+            return result
         case "CLOSED", "REVOKED": return ProviderResult(.failed)
         default: return ProviderResult(.pending)
         }
@@ -289,8 +302,7 @@ struct WeChatPay: PaymentProvider {
             throw HTTPProblem(.noPermission, "the notification is for another app")
         }
         guard inner["trade_state"] == "SUCCESS" else { return .nothing }
-        return try .paid(
-            Self.payment(inner), at: name, reference: inner["out_trade_no"], note: inner["attach"])
+        return try .paid(Self.payment(inner), at: name)
     }
 
     func reply(to problem: HTTPProblem?) -> String {

@@ -105,7 +105,7 @@ public struct BillComparison {
     @discardableResult
     private mutating func compare(_ kind: Bill.Kind, _ row: any SQLRow) -> Bool {
         let (fen, state, timeMs) = (row.integer(1), row.text(2), row.integer(3))
-        let hasMoved = state != "pending" && state != "failed"
+        let hasMoved = !["pending", "stuck", "failed"].contains(state)
         func difference(_ problem: Difference.Problem, _ entry: Bill.Entry?) -> Difference {
             Difference(
                 problem: problem, kind: kind, id: row.text(0),

@@ -33,7 +33,7 @@ struct PersonalTable: Sendable {
         Self("holds", .renamed, .wallet, ["wallet", "payee"], only: "state <> 'held'"),
         Self(
             "trades", .renamed, .wallet, ["wallet"], emptied: ["account"],
-            only: "state <> 'pending'"),
+            only: "state NOT IN ('pending', 'stuck')"),
         Self("provider_payments", .renamed, .wallet, ["wallet"]),
         Self("purchases", .renamed, .wallet, ["buyer", "payee"]),
         Self("room_events", .renamed, .event, ["data"]),

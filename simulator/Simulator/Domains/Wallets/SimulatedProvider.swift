@@ -9,6 +9,8 @@ import Wallets
 final class SimulatedProvider {
     private static let name = "pay"
     private static let external = "external:pay"
+    /// The provider makes or drops a payout to this account, and rejects every call about it.
+    private static let muteAccount = "mute"
 
     private unowned let clients: WalletWorkload
     private var driver: DomainDriver { clients.driver }
@@ -21,9 +23,13 @@ final class SimulatedProvider {
         for _ in 0..<2 { clients.later(ms: 500, act) }
     }
 
-    /// Its time stands still, so that only `PAYMENT.CLOSE` closes a payment.
+    /// Its time stands still, so that only `PAYMENT.CLOSE` closes a payment. Any failed query makes a
+    /// refund or payout stuck.
     static func cashier(_ world: World) -> Cashier {
-        Cashier(shards: world.scenario.shards, nowMs: 0, providers: [name], booksOrders: true) {
+        Cashier(
+            shards: world.scenario.shards, nowMs: 0, providers: [name], booksOrders: true,
+            quietMs: 0
+        ) {
             bytes in
             (0..<16).map { salt in
                 UInt8(truncatingIfNeeded: bytes.withUnsafeBytes { Hash64.bytes($0, salt: salt) })
@@ -34,6 +40,12 @@ final class SimulatedProvider {
     // MARK: The provider
 
     func perform(_ call: ProviderCall, _ trade: Trade) -> CoreAnswer {
+        if trade.account == Self.muteAccount {
+            if trades[trade.id] == nil, call == .start { finish(trade) }
+            // A first call that is overtaken by a query is dropped.
+            if trades[trade.id] == nil { trades[trade.id] = ProviderResult(.failed) }
+            return .error(.unknown, "the call was rejected")
+        }
         if driver.below(8) == 0 { return .error(.unknown, "the call was lost") }
         switch (call, trades[trade.id]?.state) {
         case (.start, nil) where !trade.isOutgoing || driver.below(5) != 0:
@@ -72,7 +84,7 @@ final class SimulatedProvider {
         let (wallet, fen) = (clients.pick(clients.userWallets), clients.nextAmount() + 1)
         let words = [Self.name, "request-\(fen)", "\(fen)", "wallet", wallet]
         if driver.below(4) == 0 {
-            send(["payout.create"] + words + ["account", "a"])
+            send(["payout.create"] + words + ["account", clients.pick(["a", Self.muteAccount])])
         } else {
             clients.insist(["payment.create"] + words) { [unowned self] in
                 let id = $0["id"].text ?? ""
@@ -105,7 +117,8 @@ final class SimulatedProvider {
     }
 
     private func send(_ words: [String]) {
-        clients.insist(words, finalErrors: [.insufficient, .badArgument]) { [unowned self] in
+        clients.insist(words, finalErrors: [.insufficient, .badArgument, .frozen]) {
+            [unowned self] in
             if let id = $0["id"].text { follow(id) {} }
         }
     }
@@ -114,7 +127,11 @@ final class SimulatedProvider {
     private func follow(_ id: String, then: @escaping () -> Void) {
         clients.insist([driver.below(4) == 0 ? "payment.check" : "payment.info", id]) {
             [unowned self] in
-            guard $0["state"] == .text("pending") else { return then() }
+            guard ["pending", "stuck"].contains($0["state"].text) else { return then() }
+            // An operator looks the trade up at the provider.
+            if $0["state"] == .text("stuck"), let state = trades[id]?.state, state != .pending {
+                clients.insist(["payment.resolve", id, state.rawValue], mayGiveUp: true)
+            }
             clients.later(ms: 1_500) { [unowned self] in follow(id, then: then) }
         }
     }

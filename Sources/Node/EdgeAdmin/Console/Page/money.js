@@ -15,7 +15,10 @@ function tradeActions({ id, kind, state, fen, refunded }) {
   const facts = [[label("fen"), format.yuan(fen - refunded)]];
   const isRefundable = ["payment", "receipt"].includes(kind) && ["paid", "suspense"].includes(state) && refunded < fen;
   return [
-    state === "pending" && [action("payment.check", { id }), kind === "payment" && action("payment.close", { id })],
+    ["pending", "stuck"].includes(state) && [
+      action("payment.check", { id }), kind === "payment" && action("payment.close", { id }),
+      ["refund", "payout"].includes(kind) && action("payment.resolve", { id }, { facts }),
+    ],
     state === "suspense" && action("payment.settle", { id }, { facts }),
     isRefundable && action("payment.refund", { id }, { defaults: { fen: ((fen - refunded) / 100).toFixed(2) } }),
   ];
@@ -26,7 +29,7 @@ export function financePage() {
   const list = () => new Listing(`payments?state=${state}&count=20`, "trades");
   let trades = list();
   const frozen = new Listing("freezes?count=20", "wallets");
-  const states = ["suspense", "pending", "unapplied", "failed", "paid"].map((one) => [one, word(one)]);
+  const states = ["suspense", "stuck", "pending", "unapplied", "failed", "paid"].map((one) => [one, word(one)]);
   return {
     load: () => loadAll(trades, frozen),
     draw: () => [

@@ -13,7 +13,7 @@ const VIEWS = {
 };
 const TONES = {
   good: ["open", "live", "paid", "ok", "succeeded", "captured"], info: ["scheduled"],
-  warn: ["paused", "closing", "reserved", "pending", "held"], bad: ["suspense", "failed", "refund_due"],
+  warn: ["paused", "closing", "reserved", "pending", "held"], bad: ["suspense", "stuck", "failed", "refund_due"],
 };
 
 export const stateBadge = (state) => badge(word(state), Object.keys(TONES).find((tone) => TONES[tone].includes(state)) ?? "idle");
