@@ -36,7 +36,7 @@ private final class Till {
 
     /// The reply's fields as texts; none if the listener has died after `steps` steps.
     @discardableResult
-    func run(_ start: some Procedure, steps: Int = 100) throws -> [String: String] {
+    func run(_ start: Flow, steps: Int = 100) throws -> [String: String] {
         var (flow, step) = (start, start.start())
         for _ in 0..<steps {
             switch step {
@@ -139,8 +139,7 @@ private final class Till {
         let topUp = try #require(postings.first { $0.isTopUp })
         let words = [topUp.leg.transfer.description, "r", "wallet", "user:1"].map { Array($0.utf8) }
         let given = try CommandArguments(WalletCommand.reverse.spec, words: words)
-        let reverse = try TransferReverse(given, cashier: cashier)
-        return try run(reverse)
+        return try run(TransferReverse(given, cashier: cashier).flow)
     }
 
     func balances(_ wallets: String...) throws -> [Fen] {

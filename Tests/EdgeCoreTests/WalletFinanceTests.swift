@@ -46,6 +46,34 @@ struct WalletFinanceTests {
         #expect(try core.run("wallet.reverse \(reversal) t") == ["-badArgument"])
     }
 
+    @Test(
+        "an old reversal leaves memory, and still counts after a crash at any entry",
+        arguments: [false, true])
+    func forgottenReversal(isGift: Bool) throws {
+        let core = try funded { $0.retentionMs = 10_000 }
+        _ = try core.settled("gift.set rose price 300 share 7000")
+        _ = try core.settled(
+            isGift ? "gift.pay user:1 hall rose a 1 host 2" : "wallet.transfer user:1 user:2 300 a")
+        _ = try core.settled("wallet.transfer user:2 user:3 200 b")
+        let id = try core.run("wallet.find user:1 a")[1]
+        func items() -> Int { core.node.domainCounters.first { $0.name == "wallets" }?.items ?? 0 }
+        _ = try core.settled("wallet.transfer external:bank \(WalletName(user: 2).debtWallet) 1 c")
+        core.pass(ms: 30_000)
+        let idle = items()
+        let first = try core.run("wallet.reverse \(id) r")
+        #expect(first.starts(with: ["reversed", "300"]) && items() > idle)
+        let before = core.journal.count
+        core.pass(ms: 30_000)
+        #expect(items() == idle)
+        let after = core.journal.count
+        try core.restart(fromSnapshots: true)
+        for node in try [core] + (before...after).map({ try core.crashed(after: $0) }) {
+            #expect(try node.run("wallet.reverse \(id) r") == ["repeat"] + first.dropFirst())
+            #expect(try node.run("wallet.reverse \(id) s") == ["already"] + first.dropFirst())
+            #expect(try node.money("user:1") == [1_000, 0])
+        }
+    }
+
     @Test("a gift is reversed as a whole, after a crash at any entry")
     func gift() throws {
         let core = try funded()
@@ -180,7 +208,7 @@ extension DomainCore {
         var procedure: (any Procedure)?
         if command == .find { procedure = try RequestFind(given) }
         let cashier = Cashier(shards: 4, nowMs: 0, providers: [], booksOrders: false) { $0 }
-        if command == .reverse { procedure = try TransferReverse(given, cashier: cashier) }
+        if command == .reverse { procedure = try TransferReverse(given, cashier: cashier).flow }
         if command == .holdInfo { procedure = HoldFind(given) }
         var step = procedure?.start() ?? .command(command.declared, given)
         while true {

@@ -66,7 +66,8 @@ public struct WalletMachine: ShardStateMachine, ~Copyable {
         let hasWork = hasAsks || !dueCharges.isEmpty || !dueEscrows.isEmpty
         let flushMs = accounts.transit.count > 0 ? nextFlushMs : Int64.max
         let cleaningMs = min(
-            forgetting.retryMs, holdScan.dueMs, min(paymentScan.dueMs, purchasesDueMs))
+            min(forgetting.retryMs, finance.scan.dueMs), holdScan.dueMs,
+            min(paymentScan.dueMs, purchasesDueMs))
         let tradesMs =
             trades.isUnused ? .max : min(trades.dueTimes.nextDeadlineMs, trades.scan.dueMs)
         status.wakeup = (
@@ -78,7 +79,8 @@ public struct WalletMachine: ShardStateMachine, ~Copyable {
 
     private var forgettingDueMs: UnixMs {
         min(
-            endedHoldTimes.nextDeadlineMs, paymentTimes.nextDeadlineMs,
+            min(endedHoldTimes.nextDeadlineMs, finance.doneTimes.nextDeadlineMs),
+            paymentTimes.nextDeadlineMs,
             min(trades.endTimes.nextDeadlineMs, nextForgettingMs))
     }
 
@@ -152,10 +154,12 @@ public struct WalletMachine: ShardStateMachine, ~Copyable {
         tickTrades(&step)
         for slot in holdScan.take(from: holds, step) { pullHoldBack(slot, &step) }
         for slot in paymentScan.take(from: payments.rows, step) { watchPayment(slot, step) }
+        for slot in finance.scan.take(from: finance.done, step) { watchReversal(slot, step) }
         if forgetting.begin(dueMs: forgettingDueMs, retentionMs: settings.retentionMs, step) {
             forgetHolds(&step)
             forgetPayments(&step)
             forgetTrades(&step)
+            forgetReversals(&step)
             if step.timeMs >= nextForgettingMs { forgetRequests(&step) }
         }
         guard accounts.transit.count > 0, step.monotonicMs >= nextFlushMs else { return }
@@ -168,6 +172,7 @@ public struct WalletMachine: ShardStateMachine, ~Copyable {
         holdScan.start()
         paymentScan.start()
         trades.scan.start()
+        finance.scan.start()
     }
 
     private mutating func forgetRequests(_ step: inout ShardStep) {
@@ -209,6 +214,8 @@ public struct WalletMachine: ShardStateMachine, ~Copyable {
         trades.dueTimes = TimingWheel()
         trades.endTimes = TimingWheel()
         (trades.outgoing, trades.stuck) = ([], [])
+        finance.doneTimes = TimingWheel()
+        finance.scan = TableScan()
         (forgetting, holdScan, paymentScan) = (Forgetting(), TableScan(), TableScan())
         (dueCharges, dueEscrows, isPrimary) = ([], [], false)
         guard case .primary = role else { return }
@@ -217,6 +224,7 @@ public struct WalletMachine: ShardStateMachine, ~Copyable {
         for slot in holds.slots { watchHold(slot, step) }
         for slot in payments.rows.slots { watchPayment(slot, step) }
         for slot in trades.rows.slots { watchTrade(slot, isSoon: true, step) }
+        for slot in finance.done.slots { watchReversal(slot, step) }
         dueCharges = charges.secured.map { ($0, true) }
         for slot in escrows.slots where owesFunder(escrows[slot]) {
             dueEscrows.append(escrows[slot].name)
@@ -245,6 +253,8 @@ public struct WalletMachine: ShardStateMachine, ~Copyable {
         case .reversalBegun: return ReversalOrder(record).map { apply($0, &step) } != nil
         case .reversalAsked: return Reversal(record).map { apply(asked: $0) } != nil
         case .reversed: return Reversal(record).map { apply(decided: $0, &step) } ?? false
+        case .reversalForgotten, .reversalOrderForgotten:
+            return applyForgetting(type, record, &step)
         case .lossChanged:
             guard let next = LossState(record) else { return false }
             loss = next

@@ -55,7 +55,7 @@ struct DomainCall {
         case .walletHoldInfo: work = .procedure { HoldFind(arguments) }
         case .walletReverse:
             let cashier = SimulatedProvider.cashier(world)
-            work = .procedure { try TransferReverse(arguments, cashier: cashier) }
+            work = .procedure { try TransferReverse(arguments, cashier: cashier).flow }
         case .walletHistory, .walletStatement, .walletFrozen, .eventsRead, .eventsAck, .eventsDrop:
             preconditionFailure("\(words[0]) is not simulated")
         }

@@ -31,7 +31,7 @@ struct RecordCredits: Books {
                 Transfer(record)?.enter(in: &self)
             case .flushed, .reversalBegun: flush()
             case .reversed: Reversal(record).map { add($0) }
-            case .freezeChanged, .reversalAsked: ()
+            case .freezeChanged, .reversalAsked, .reversalForgotten, .reversalOrderForgotten: ()
             case .parcels: Parcels(record).map { add($0) }
             case .holdEnded: HoldEnd(record)?.enter(in: &self, as: .capture, memo: [])
             case .giftPaid: PaidGift(record)?.enter(in: &self)

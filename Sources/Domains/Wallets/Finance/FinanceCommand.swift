@@ -117,7 +117,13 @@ enum FinanceCommand {
         case .holdSeek: Self.step("hold.seek", [WalletCommand.holdID])
         case .reversalReport: Self.step("reversal.report", [Self.shard, .init("transfer", .id)])
         case .reversalBegin:
-            Self.step("reversal.begin", [Self.shard, Self.request, .init("legs", .text)], .keyed)
+            Self.step(
+                "reversal.begin",
+                [
+                    Self.shard, Self.request, .init("legs", .text),
+                    .init("checked", .number(0 ... .max)),
+                ],
+                .keyed)
         }
     }
 

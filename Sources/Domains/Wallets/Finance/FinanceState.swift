@@ -1,8 +1,9 @@
 import EdgeMachine
+import EdgeMemory
 import EdgeTypes
 
 /// One shard's durable state of freezes and reversals.
-struct FinanceState {
+struct FinanceState: ~Copyable {
     struct FrozenRow: NamedRow {
         var name: WalletName
 
@@ -10,7 +11,7 @@ struct FinanceState {
         func write(to fields: inout FieldWriter) { fields.put(name) }
     }
 
-    /// A leg of a reversal. It is kept for good, so that nothing is reversed twice.
+    /// A leg of a reversal. After `WalletSettings.retentionMs`, only the store has it.
     struct LegRow: NamedRow {
         /// The id of the original transfer.
         var name: Text64
@@ -19,6 +20,8 @@ struct FinanceState {
         /// The payee's shard. An erasure changes the payee's name, but not this.
         var shard: ShardID
         var debtFen: Fen = 0
+        /// When the payee's shard has reversed it.
+        var timeMs: UnixMs = 0
     }
 
     /// True once the shard has had a record whose state needs `SnapshotVersion.liveShop`.
@@ -31,8 +34,15 @@ struct FinanceState {
     /// The reversals of credits to this shard's wallets: undecided (oldest first), and done.
     var asks: ArraySlice<Reversal> = []
     var done = NamedTable<LegRow>()
+    /// The sequence of the last record that has removed a row of `begun` or `done`.
+    var forgottenAt: Int64 = 0
     /// The sequences of the latest transfers whose replies had their ids.
     var identified = RecentRequests()
+
+    // Only on the primary.
+    /// When each row of `done` leaves memory.
+    var doneTimes = TimingWheel()
+    var scan = TableScan()
 
     var count: Int { frozen.count + begun.count + asks.count + done.count }
 
@@ -46,6 +56,7 @@ struct FinanceState {
         var fields = FieldWriter()
         fields.put(flag: isAllFrozen)
         fields.put(begunFen)
+        fields.put(forgottenAt)
         fields.put(Int64(asks.count))
         for ask in asks { ask.write(to: &fields) }
         return [
@@ -57,6 +68,7 @@ struct FinanceState {
     mutating func load(_ reader: inout FieldReader) -> Bool {
         guard reader.hasMore else { return true }
         (isUsed, isAllFrozen, begunFen) = (true, reader.flag(), reader.integer())
+        forgottenAt = reader.integer()
         for _ in 0..<reader.integer() {
             asks.append(Reversal(reading: &reader))
             guard reader.isIntact else { return false }
@@ -71,7 +83,8 @@ extension FinanceState.LegRow: RecordBody {
     init(reading reader: inout FieldReader) {
         self.init(
             name: reader.text(), key: reader.bits(),
-            shard: ShardID(reader.integer(in: 0...Int64(Limits.shards - 1))), debtFen: reader.fen())
+            shard: ShardID(reader.integer(in: 0...Int64(Limits.shards - 1))), debtFen: reader.fen(),
+            timeMs: reader.integer())
     }
 
     func write(to fields: inout FieldWriter) {
@@ -79,5 +92,6 @@ extension FinanceState.LegRow: RecordBody {
         fields.put(bits: key)
         fields.put(Int64(shard))
         fields.put(debtFen)
+        fields.put(timeMs)
     }
 }

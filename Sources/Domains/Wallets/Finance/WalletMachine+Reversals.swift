@@ -7,6 +7,10 @@ import EdgeTypes
 /// The shard that journaled the transfer decides that it is reversed, and asks each payee's shard.
 /// That message follows the credit through the same outbox, so money that is still in transit is
 /// never taken for spent.
+///
+/// An old reversal leaves the payee's shard first, and then the transfer's shard. A listener reads
+/// the sequence of the transfer's shard, and then looks on the payee's shard and in the store. So it
+/// finds every reversal that the transfer's shard had forgotten by that sequence.
 extension WalletMachine {
     /// Replies with the outcome, followed by the shard of each leg.
     mutating func beginReversal(_ command: Command, _ step: inout ShardStep) throws {
@@ -22,6 +26,10 @@ extension WalletMachine {
         if let known = order.legs.compactMap({ begun($0) }).first {
             outcome = known.key == key ? "repeat" : "already"
         } else {
+            guard given.number("checked") ?? 0 >= UInt64(finance.forgottenAt) else {
+                throw WalletError(
+                    .tryAgain, "older reversals have just moved to the store; try again")
+            }
             try checkSuspension(step)
             try checkRoom(step)
             let mostFen = WalletLimits.reversedFen(shards: step.shards)
@@ -40,13 +48,14 @@ extension WalletMachine {
         finance.begun.find(leg.transfer).map { finance.begun[$0] }
     }
 
-    /// Replies with the shard, its sequence, and a leg's debt if this shard has reversed the leg.
+    /// Replies with a `ReversalReport`.
     mutating func reportReversal(_ command: Command, _ step: inout ShardStep) {
         decideReversals(&step)
         let slot = finance.done.find(command.arguments.name("transfer"))
-        let debt = slot.map { Value.integer(finance.done[$0].debtFen) } ?? .null
-        let place: [Value] = [.integer(Int64(step.shard)), .integer(Int64(step.sequence))]
-        step.reply(command.ticket, .array(place + [debt]))
+        let report = ReversalReport(
+            shard: step.shard, sequence: step.sequence, forgottenAt: UInt64(finance.forgottenAt),
+            debtFen: slot.map { finance.done[$0].debtFen })
+        step.reply(command.ticket, report.value)
     }
 
     mutating func decideReversals(_ step: inout ShardStep) {
@@ -60,7 +69,47 @@ extension WalletMachine {
         }
     }
 
+    mutating func watchReversal(_ slot: Int, _ step: ShardStep) {
+        guard isPrimary, hasStore else { return }
+        let dueMs = step.origin(ofStampMs: finance.done[slot].timeMs) + settings.retentionMs
+        finance.doneTimes.set(slot, to: dueMs, nowMs: step.timeMs)
+    }
+
+    mutating func forgetReversals(_ step: inout ShardStep) {
+        for _ in 0..<Self.workPerTick {
+            guard let slot = finance.doneTimes.nextExpired(nowMs: step.timeMs) else { return }
+            guard step.maySend else {
+                finance.doneTimes.set(Int(slot), to: step.timeMs + 1_000, nowMs: step.timeMs)
+                continue
+            }
+            let transfer = finance.done[Int(slot)].name
+            commit(WalletRecordType.reversalForgotten.rawValue, &step) { $0.put(transfer) }
+        }
+    }
+
     // MARK: Records
+
+    mutating func applyForgetting(
+        _ type: WalletRecordType, _ record: DomainRecord, _ step: inout ShardStep
+    ) -> Bool {
+        var reader = FieldReader(record.bytes)
+        let transfer = reader.text()
+        guard reader.isComplete else { return false }
+        finance.isUsed = true
+        finance.forgottenAt = Int64(step.sequence)
+        guard type == .reversalForgotten else {
+            // A shard that has lost the end of its log may not have the row.
+            if let slot = finance.begun.find(transfer) { finance.begun.remove(slot) }
+            return true
+        }
+        guard let slot = finance.done.find(transfer) else { return false }
+        finance.doneTimes.remove(UInt32(slot))
+        finance.done.remove(slot)
+        if let id = TransferID(transfer.description), Int(id.shard) < step.shards {
+            step.send(WalletRecordType.reversalOrderForgotten.record(record.bytes), to: id.shard)
+        }
+        return true
+    }
 
     mutating func apply(_ order: ReversalOrder, _ step: inout ShardStep) {
         finance.isUsed = true
@@ -88,10 +137,11 @@ extension WalletMachine {
         guard finance.asks.first?.leg.transfer == reversal.leg.transfer else { return false }
         finance.asks.removeFirst()
         if finance.asks.isEmpty { finance.asks = [] }
-        finance.done.put(
+        let slot = finance.done.put(
             .init(
                 name: reversal.leg.transfer, key: reversal.attribution.key, shard: step.shard,
-                debtFen: reversal.debtFen))
+                debtFen: reversal.debtFen, timeMs: step.timeMs))
+        watchReversal(slot, step)
         accounts.enter { reversal.enter(in: &$0) }
         accounts.transit.flush(&step)
         return true

@@ -64,6 +64,10 @@ enum WalletRecordType: UInt8 {
     /// A `Reversal` that arrives on its payee's shard, and the same once it is decided.
     case reversalAsked
     case reversed
+    /// The id of a reversed transfer that leaves the memory of its payee's shard, and the same when
+    /// it arrives on the shard that has begun the reversal.
+    case reversalForgotten
+    case reversalOrderForgotten
 
     static let domain = GrantPayee.domain
 

@@ -75,6 +75,14 @@ public enum FinanceQueries {
     /// Its row begins with the transfer's id and that of its reversal.
     public static func reversal(of id: String) -> RowQuery { row(of: Projection.reversals, id) }
 
+    /// - Parameter row: of `reversals`.
+    public static func reversal(_ row: Row) -> (id: TransferID, debtFen: Fen)? {
+        TransferID(row[1].text ?? "").map { ($0, row[4].number ?? 0) }
+    }
+
+    /// - Parameter row: of `transfers`.
+    public static func requestKey(_ row: Row) -> Int64? { row[4].number }
+
     /// A wallet's postings from the record of a transfer.
     public static func postings(of wallet: String, beside id: TransferID) -> RowQuery {
         let record = String(id.description.dropLast(2))

@@ -91,7 +91,7 @@ private struct WalletRows: Books {
                 read(Transfer.self, record)?.enter(in: &self)
             case .reversed: Reversal(record).map { add($0) }
             case .freezeChanged: Freeze(record).map { if record.origin == nil { add($0) } }
-            case .reversalBegun, .reversalAsked: ()
+            case .reversalBegun, .reversalAsked, .reversalForgotten, .reversalOrderForgotten: ()
             case .corrected: Correction(record)?.enter(in: &self)
             case .parcels:
                 Parcels(record).map { for parcel in $0.items { parcel.enter(in: &self) } }

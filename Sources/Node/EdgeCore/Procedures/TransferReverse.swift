@@ -1,31 +1,21 @@
 import EdgeMachine
+import EdgeMemory
 import EdgeTypes
 import Wallets
 
 /// `WALLET.REVERSE`: reads a transfer's postings from the store, has its shard reverse them, and asks
-/// the payees' shards for the debts. A reversal that has begun ends even if this procedure is lost.
-public struct TransferReverse: Procedure {
-    private enum State {
-        /// Comes first, since the store would never catch up with an id that does not exist.
-        case checkingID
-        case findingPayer
-        case readingPostings(of: String)
-        case chargingBack(Flow)
-        case beginning
-        case readingDebts
-    }
+/// the payees' shards for the debts. A reversal that has begun ends even if this flow is lost.
+public struct TransferReverse: Sendable {
+    private typealias Row = FinanceQueries.Row
 
-    private var state = State.checkingID
     private let id: TransferID
     private let request: [UInt8]
     private let actor: Text64
     private let wallet: WalletName?
     private let cashier: Cashier
+    /// The sequence of the transfer's shard before the search for an earlier reversal.
+    private var checked: UInt64 = 0
     private var legs: [ReversalLeg] = []
-    private var outcome = Value.null
-    /// By leg.
-    private var shards: [Int64] = []
-    private var debtsFen: [Fen] = []
 
     public init(_ given: CommandArguments, cashier: Cashier) throws(ArgumentError) {
         self.cashier = cashier
@@ -37,101 +27,150 @@ public struct TransferReverse: Procedure {
         wallet = given["wallet"] == nil ? nil : try given.wallet(at: 2, "WALLET")
     }
 
-    public func start() -> ProcedureStep { report(on: Int64(id.shard), Text64(id.description)) }
-
-    private func report(on shard: Int64, _ transfer: Text64) -> ProcedureStep {
-        .send(
-            WalletCommand.reversalReport.declared,
-            ["shard": Array(String(shard).utf8), "transfer": transfer.bytes])
-    }
-
-    public mutating func resume(with answer: CoreAnswer) -> ProcedureStep {
-        if case .chargingBack(var flow) = state {
-            let step = flow.resume(with: answer)
-            state = .chargingBack(flow)
-            guard case .reply(.body(.integer(let fen))) = step else { return step }
-            legs[0].fen = fen
-            return reverseLegs()
-        }
-        guard case .body(.array(let items)) = answer, let rows = answer.storedRows else {
-            return switch state {
-            case .checkingID, .findingPayer, .readingPostings: .reply(answer.ofRead)
-            case .chargingBack, .beginning: .reply(answer)
-            case .readingDebts: unfinished
+    /// The shard comes first, since the store would never catch up with an id that does not exist.
+    public var flow: Flow {
+        report(on: id.shard, Text64(id.description)) { report in
+            guard report.shard == id.shard, report.sequence >= id.sequence, id.sequence > 0 else {
+                return missing
+            }
+            var next = self
+            next.checked = report.sequence
+            return read(FinanceQueries.transfer(id)) { [next] rows in
+                (wallet?.description ?? rows.first?[1].text).map(next.readPostings) ?? missing
             }
         }
-        switch state {
-        case .checkingID:
-            guard items.count == 3, items[0] == .integer(Int64(id.shard)),
-                case .integer(let sequence) = items[1], sequence >= id.sequence, id.sequence > 0
+    }
+
+    private func readPostings(of wallet: String) -> Flow {
+        read(FinanceQueries.postings(of: wallet, beside: id)) { rows in
+            let postings = rows.compactMap(StoredPosting.init)
+            guard let named = postings.first(where: { $0.leg.transfer == Text64(id.description) })
             else { return missing }
-            state = .findingPayer
-            return .readRows(FinanceQueries.transfer(id))
-        case .findingPayer:
-            guard let name = wallet?.description ?? rows.first?[1].text else { return missing }
-            return readPostings(of: name)
-        case .readingPostings(let name): return begin(rows.compactMap(StoredPosting.init), of: name)
-        case .chargingBack: preconditionFailure("the flow has taken the reply")
-        case .beginning:
-            outcome = items.first ?? .null
-            for case .integer(let shard) in items.prefix(legs.count + 1) { shards.append(shard) }
-            state = .readingDebts
-        case .readingDebts:
-            guard case .integer(let fen)? = items.last else { return unfinished }
-            debtsFen.append(fen)
+            guard named.isReversible else {
+                return .fail(
+                    .badArgument,
+                    "transfer \(id) is of the kind \(named.kind); only transfers, top-ups, gifts and "
+                        + "fees can be reversed, so refund it or make a new transfer")
+            }
+            // Only the giver has both parts of a gift.
+            let payer = named.leg.payer.description
+            if named.isGift, !payer.utf8.elementsEqual(wallet.utf8) {
+                return readPostings(of: payer)
+            }
+            guard named.isTopUp, case .text(let payment) = named.memo else {
+                return reverse(named.isGift ? postings.map(\.leg) : [named.leg])
+            }
+            let provider = String(payer.dropFirst("external:".count))
+            let topUp = PaymentReport(provider: provider, transaction: payment, fen: named.leg.fen)
+            return cashier.chargeBack(topUp) { fen in
+                var leg = named.leg
+                leg.fen = fen
+                return reverse([leg])
+            }
         }
+    }
+
+    private func reverse(_ legs: [ReversalLeg]) -> Flow {
+        var next = self
+        next.legs = legs
+        return next.findEarlier(debtsFen: [], reversal: nil)
+    }
+
+    /// Looks, leg by leg, for a reversal that has left memory, and begins one if there is none.
+    ///
+    /// - Parameters:
+    ///   - debtsFen: of the legs so far; nil for one that is not reversed.
+    ///   - reversal: the id of a reversal that only the store has.
+    private func findEarlier(debtsFen: [Fen?], reversal: TransferID?) -> Flow {
+        guard debtsFen.count < legs.count else {
+            guard let reversal else { return begin() }
+            guard !debtsFen.contains(nil) else { return unfinished }
+            let key = Int64(bitPattern: request.withUnsafeBytes { Hash64.bytes($0) })
+            return read(FinanceQueries.transfer(reversal)) { rows in
+                let isRepeat = rows.first.map(FinanceQueries.requestKey) == key
+                return reply(.text(isRepeat ? "repeat" : "already"), debtsFen.compactMap { $0 })
+            }
+        }
+        let leg = legs[debtsFen.count]
+        return report(on: leg.payee.shard(of: cashier.shards), leg.transfer) { report in
+            if let fen = report.debtFen {
+                return findEarlier(debtsFen: debtsFen + [fen], reversal: reversal)
+            }
+            var query = FinanceQueries.reversal(of: leg.transfer.description)
+            if report.forgottenAt > 0 { query.seen = (report.shard, report.forgottenAt) }
+            return read(query) { rows in
+                let stored = rows.first.flatMap(FinanceQueries.reversal)
+                return findEarlier(
+                    debtsFen: debtsFen + [stored?.debtFen], reversal: stored?.id ?? reversal)
+            }
+        }
+    }
+
+    private func begin() -> Flow {
+        let given = [
+            "shard": Array(String(id.shard).utf8), "request": request,
+            "legs": ReversalLeg.encode(legs), "checked": Array(String(checked).utf8),
+            "actor": actor.bytes,
+        ]
+        return Flow(
+            .send(WalletCommand.reversalBegin.declared, given),
+            body: { value in
+                guard case .array(let items) = value, let outcome = items.first else {
+                    return unfinished
+                }
+                var shards: [ShardID] = []
+                for case .integer(let shard) in items { shards.append(ShardID(clamping: shard)) }
+                return readDebts(on: shards, outcome, debtsFen: []).then {
+                    if case .error = $0 { unfinished } else { .reply($0) }
+                }
+            })
+    }
+
+    /// - Parameter shards: by leg.
+    private func readDebts(on shards: [ShardID], _ outcome: Value, debtsFen: [Fen]) -> Flow {
+        guard shards.count == legs.count else { return unfinished }
         let next = debtsFen.count
-        return next < shards.count ? report(on: shards[next], legs[next].transfer) : reply
-    }
-
-    private mutating func readPostings(of wallet: String) -> ProcedureStep {
-        state = .readingPostings(of: wallet)
-        return .readRows(FinanceQueries.postings(of: wallet, beside: id))
-    }
-
-    private mutating func begin(_ postings: [StoredPosting], of wallet: String) -> ProcedureStep {
-        guard let named = postings.first(where: { $0.leg.transfer == Text64(id.description) })
-        else { return missing }
-        guard named.isReversible else {
-            let text =
-                "transfer \(id) is of the kind \(named.kind); only transfers, top-ups, gifts and "
-                + "fees can be reversed, so refund it or make a new transfer"
-            return .reply(.error(.badArgument, text))
+        guard next < legs.count else { return reply(outcome, debtsFen) }
+        return report(on: shards[next], legs[next].transfer) { report in
+            report.debtFen.map { readDebts(on: shards, outcome, debtsFen: debtsFen + [$0]) }
+                ?? unfinished
         }
-        // Only the giver has both parts of a gift.
-        let payer = named.leg.payer.description
-        if named.isGift, !payer.utf8.elementsEqual(wallet.utf8) { return readPostings(of: payer) }
-        legs = named.isGift ? postings.map(\.leg) : [named.leg]
-        guard named.isTopUp, case .text(let payment) = named.memo else { return reverseLegs() }
-        let provider = String(payer.dropFirst("external:".count))
-        let flow = cashier.chargeBack(
-            PaymentReport(provider: provider, transaction: payment, fen: named.leg.fen)
-        ) { .reply(.body(.integer($0))) }
-        state = .chargingBack(flow)
-        return flow.start()
     }
 
-    private mutating func reverseLegs() -> ProcedureStep {
-        state = .beginning
-        return .send(
-            WalletCommand.reversalBegin.declared,
-            [
-                "shard": Array(String(id.shard).utf8), "request": request,
-                "legs": ReversalLeg.encode(legs), "actor": actor.bytes,
-            ])
+    // MARK: Steps
+
+    private func report(
+        on shard: ShardID, _ transfer: Text64, then: @escaping @Sendable (ReversalReport) -> Flow
+    ) -> Flow {
+        let given = ["shard": Array(String(shard).utf8), "transfer": transfer.bytes]
+        return Flow(
+            .send(WalletCommand.reversalReport.declared, given),
+            next: { answer in
+                guard case .body(let value) = answer, let report = ReversalReport(value) else {
+                    return .reply(answer.ofRead)
+                }
+                return then(report)
+            })
     }
 
-    private var missing: ProcedureStep {
+    private func read(_ query: RowQuery, then: @escaping @Sendable ([Row]) -> Flow) -> Flow {
+        Flow(.readRows(query), next: { $0.storedRows.map(then) ?? .reply($0.ofRead) })
+    }
+
+    // MARK: Replies
+
+    private var missing: Flow {
         let advice = wallet == nil ? "or name one of its wallets with WALLET" : "and WALLET"
-        return .reply(.error(.noTransfer, "there is no transfer \(id); check the id, \(advice)"))
+        return .fail(.noTransfer, "there is no transfer \(id); check the id, \(advice)")
     }
 
-    private var unfinished: ProcedureStep {
-        let text = "the reversal of \(id) waits for its payee's shard; repeat it to see the result"
-        return .reply(.error(.unknown, text))
+    private var unfinished: Flow {
+        .fail(
+            .unknown,
+            "the reversal of \(id) waits for its payee's shard; repeat it to see the result")
     }
 
-    private var reply: ProcedureStep {
+    private func reply(_ outcome: Value, _ debtsFen: [Fen]) -> Flow {
         let debtors = zip(legs, debtsFen).filter { $1 > 0 }.map { leg, fen in
             Value.map([
                 .init("wallet", .text(leg.payee.description)),

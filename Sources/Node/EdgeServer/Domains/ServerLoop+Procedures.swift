@@ -39,7 +39,7 @@ extension ServerLoop {
             case .giftSend: run(try GiftSend(given), then: then)
             case .walletFind: run(try RequestFind(given), then: then)
             case .walletHoldInfo: run(HoldFind(given), then: then)
-            case .walletReverse: run(try TransferReverse(given, cashier: cashier), then: then)
+            case .walletReverse: run(try TransferReverse(given, cashier: cashier).flow, then: then)
             case .walletFrozen:
                 let query = FinanceQueries.frozen(given)
                 read(query, reply: { .body(FinanceQueries.frozenPage($0, of: query)) }, then: then)
