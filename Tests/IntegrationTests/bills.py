@@ -64,6 +64,31 @@ def alipay(day: str, lines: Iterable[Line]) -> Iterator[str]:
         yield f"#{kind}合计：{count}笔，商家实收共{yuan(fen)}元，商家优惠共0.00元\r\n"
 
 
+def funds(provider: str, day: str, lines: list[tuple[str, int, bool]]) -> str:
+    """An account's bill. A line is the merchant's id, the fen that came in, and if it is a fee."""
+    ins, outs = ([abs(fen) for _, fen, _ in lines if fen * sign > 0] for sign in (1, -1))
+    if provider == "wechat":
+        rows = ["记账时间,微信支付业务单号,资金流水单号,业务名称,业务类型,收支类型,收支金额(元),"
+                "账户结余(元),资金变更提交申请人,备注,业务凭证号"]
+        rows += [f"`{day} 10:00:00,`1,`2,`转账,`{'扣除手续费' if is_fee else '商家转账'},"
+                 f"`{'收入' if fen > 0 else '支出'},`{yuan(abs(fen))},`9.00,`system,`提现,三月,"
+                 f"`{name}"
+                 for name, fen, is_fee in lines]
+        rows += ["资金流水总笔数,收入笔数,收入金额,支出笔数,支出金额",
+                 f"`{len(lines)}.0,`{len(ins)}.0,`{yuan(sum(ins))},"
+                 f"`{len(outs)}.0,`{yuan(sum(outs))}"]
+    else:
+        rows = ["#支付宝账务明细查询",
+                "账务流水号,业务流水号,商户订单号,商品名称,发生时间,对方账号,"
+                "收入金额（+元）,支出金额（-元）,账户余额（元）,交易渠道,业务类型,备注"]
+        rows += [f"1\t,2\t,{name}\t,提现,三月,{day} 10:00:00,*安\t,{yuan(max(fen, 0))},"
+                 f"{yuan(min(fen, 0))},9.00,支付宝,{'收费' if is_fee else '转账'},"
+                 for name, fen, is_fee in lines]
+        rows += [f"#支出合计：{len(outs)}笔，共{yuan(-sum(outs))}元",
+                 f"#收入合计：{len(ins)}笔，共{yuan(sum(ins))}元"]
+    return "\r\n".join(rows) + "\r\n"
+
+
 def download(provider: str, day: str, lines: Iterable[Line], path: Path) -> Path:
     """Writes the file that a provider gives: gzip of UTF-8, or a zip of two files in GBK."""
     if provider == "wechat":

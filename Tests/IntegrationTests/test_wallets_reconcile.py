@@ -24,7 +24,8 @@ LINES = [Line(A, 123_450, product='"大"壶, 2个'), Line(B, 500), Line(C, 700),
          Line(A, 1000, refund="r1")]
 CLEAN = {"from": DAY, "to": DAY, "payments": 4, "paymentsFen": 125_550, "refunds": 1,
          "refundsFen": 1000, "matched": 5, "matchedFen": 124_550, "suspended": 1,
-         "suspendedFen": 700, "payouts": 0, "payoutsFen": 0, "feesFen": 746, "differences": 0}
+         "suspendedFen": 700, "payouts": 4, "payoutsFen": 1000, "feesFen": 746, "differences": 0}
+PAYOUTS = [f"o{number:031}" for number in range(8)]
 providers = pytest.mark.parametrize("provider", ["wechat", "alipay"])
 
 
@@ -41,6 +42,11 @@ def reconcile():
                   "FROM provider_payments")
         wait_for(lambda: store_rows(node, booked), [(4, 4)], "the top-ups")
         with closing(sqlite3.connect(f"{node.data}/store.sqlite")) as store:
+            store.executemany(
+                "INSERT INTO trades (id, kind, provider, state, fen)"
+                " VALUES (?, 'payout', 'acme', ?, ?)",
+                zip(PAYOUTS, ["succeeded"] * 4 + ["stuck", "failed", "failed"],
+                    range(100, 800, 100), strict=False))
             # B was booked a day late, and OLD by a release without the table `trades`.
             store.executescript(f"""
                 INSERT INTO trades (id, kind, provider, state, fen) VALUES
@@ -72,6 +78,29 @@ def test_each_difference_is_listed_once(reconcile, provider, tmp_path):
     assert sorted((one["problem"], one["id"]) for one in found) == sorted([
         ("amount", A), ("repeated", C), ("state", "r2"), ("not-on-bill", B), ("not-on-bill", OLD),
         ("not-on-bill", "r1"), *(("not-in-books", one.transaction) for one in strangers)])
+
+
+@providers
+def test_payouts_are_compared_with_the_accounts_bill(reconcile, provider, tmp_path):
+    good, other, missing, bounced, stuck, returned, failed, unknown = PAYOUTS
+    text, path = bills.funds(provider, DAY, [
+        (good, -100, False), (good, -2, True), (other, -201, False), (bounced, 400, False),
+        (stuck, -500, False), (returned, 600, False), (failed, -700, False), (failed, 700, False),
+        (unknown, -800, False), ("r1", -1000, False), (A, 123_450, False)]), tmp_path / "bill"
+    path.write_bytes(text.encode("gbk"))
+    result = reconcile(path)
+    *found, totals = map(json.loads, result.stdout.splitlines())
+    assert sorted((one["id"], one["problem"]) for one in found) == [
+        (other, "amount"), (missing, "not-on-bill"), (bounced, "state"), (stuck, "state"),
+        (unknown, "not-in-books")]
+    assert (totals["matched"], totals["payoutsFen"], totals["feesFen"]) == (2, 601, 2)
+    lines = text.splitlines(keepends=True)
+    for damaged, words in (
+            (text.replace("2.01", "2"), "amounts were changed"), ("".join(lines[:-1]), "cut off"),
+            ("".join(line for line in lines if stuck not in line), "lines were lost")):
+        path.write_text(damaged)
+        result = reconcile(path)
+        assert (result.returncode, result.stdout) == (65, "") and words in result.stderr, words
 
 
 def text_of(provider):

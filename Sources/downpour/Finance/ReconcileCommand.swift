@@ -10,9 +10,9 @@ struct ReconcileCommand: ParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "reconcile", abstract: "Compare a provider's daily bill with the books.",
         discussion: """
-            Reads a trade bill of WeChat Pay or Alipay as it was downloaded, and lists the payments \
-            and refunds that are missing on either side or differ. It reads the store, and changes \
-            nothing. Days are those of Beijing.
+            Reads a bill of WeChat Pay or Alipay as it was downloaded, and lists what is missing on \
+            either side or differs: payments and refunds for a trade bill, and payouts for an \
+            account's bill. It reads the store, and changes nothing. Days are those of Beijing.
 
             Exit code 0: no difference; 1: there is one; 65: the bill is damaged; any other code: \
             the store could not be read.
@@ -76,7 +76,7 @@ struct ReconcileCommand: ParsableCommand {
 
     private func summary(_ bill: Bill, _ result: BillComparison) -> String {
         func text(_ total: Bill.Total) -> String { "\(total.count), \(Self.yuan(total.fen))" }
-        let netFen = bill.payments.fen &- bill.refunds.fen &- bill.feesFen
+        let netFen = bill.payments.fen &- bill.refunds.fen &- bill.payouts.fen &- bill.feesFen
         var lines = [
             "bill of \(bill.firstDay)"
                 + (bill.lastDay == bill.firstDay ? "" : " to \(bill.lastDay)"),
@@ -87,8 +87,10 @@ struct ReconcileCommand: ParsableCommand {
         if result.suspended.count > 0 {
             lines.append("of these in suspense: \(text(result.suspended))")
         }
-        if result.payouts.count > 0 {
-            lines.append("payouts, not compared: \(text(result.payouts))")
+        if bill.kinds.contains(.payout) {
+            lines.insert("payouts: \(text(bill.payouts))", at: 3)
+        } else if result.payouts.count > 0 {
+            lines.append("payouts, to compare with the account's bill: \(text(result.payouts))")
         }
         lines.append(
             result.differences == 0 ? "clean: no difference" : "differences: \(result.differences)")
@@ -120,7 +122,7 @@ struct ReconcileCommand: ParsableCommand {
             ("payments", "paymentsFen", bill.payments), ("refunds", "refundsFen", bill.refunds),
             ("matched", "matchedFen", result.matched),
             ("suspended", "suspendedFen", result.suspended),
-            ("payouts", "payoutsFen", result.payouts),
+            ("payouts", "payoutsFen", bill.kinds.contains(.payout) ? bill.payouts : result.payouts),
         ]
         return JSONObject.text {
             $0.add("from", bill.firstDay)

@@ -2,9 +2,9 @@ import EdgeMemory
 import EdgeReconciler
 public import EdgeTypes
 
-/// The payments and refunds of a provider's bill, with an index by id. A line takes about 80 bytes.
+/// The payments, refunds and payouts of a provider's bill, with an index by id. A line takes about 80 bytes.
 public struct Bill {
-    public enum Kind: UInt8, Sendable { case payment, refund }
+    public enum Kind: UInt8, Sendable { case payment, refund, payout }
 
     public struct Total: Sendable {
         public var count = 0
@@ -29,8 +29,9 @@ public struct Bill {
 
     public private(set) var payments = Total()
     public private(set) var refunds = Total()
+    public private(set) var payouts = Total()
     /// The kinds of which it should list all.
-    var kinds: Set<Kind> = []
+    public internal(set) var kinds: Set<Kind> = []
     /// In days since 1970.
     private(set) var days: ClosedRange<Int>?
     private(set) var entries: [Entry] = []
@@ -54,15 +55,20 @@ public struct Bill {
         ids.reserveCapacity(1 << 26)
         var isBill = false
         for member in try file.members() {
-            var parser = BillParser()
+            var (trades, funds) = (BillParser(), FundsBillParser())
+            func add(_ line: BillCell, to bill: inout Bill) throws {
+                if !funds.hasHeader { try trades.add(line, to: &bill) }
+                if !trades.hasHeader { try funds.add(line, to: &bill) }
+            }
             let lines = BillLines()
-            try file.read(member) { try lines.add($0) { try parser.add($0, to: &self) } }
-            try lines.add(nil) { try parser.add($0, to: &self) }
-            if try parser.finish() { isBill = true }
+            try file.read(member) { try lines.add($0) { try add($0, to: &self) } }
+            try lines.add(nil) { try add($0, to: &self) }
+            if try trades.finish() { isBill = true }
+            if try funds.finish(&self) { isBill = true }
         }
         guard isBill else {
             throw BillError(
-                "it has no header with 微信订单号 or 支付宝交易号; give the trade bill (交易账单 or 业务明细), "
+                "it has no header of a trade bill (交易账单 or 业务明细) or an account's bill (资金账单 or 账务明细); give one "
                     + "in an encoding that has kept its Chinese")
         }
         guard days != nil else { throw BillError("it has no lines; give its day with --date") }
@@ -116,7 +122,11 @@ public struct Bill {
                 line: UInt32(clamping: line), idBytes: UInt8(id.count), kind: kind))
         ids += id
         fees &+= fee
-        if kind == .payment { payments.add(fen) } else { refunds.add(fen) }
+        switch kind {
+        case .payment: payments.add(fen)
+        case .refund: refunds.add(fen)
+        case .payout: payouts.add(fen)
+        }
     }
 
     func id(of entry: Entry) -> BillCell { ids[Int(entry.idStart)...].prefix(Int(entry.idBytes)) }

@@ -17,7 +17,7 @@ public struct BillComparison {
 
         public var problem: Problem
         public var kind: Bill.Kind
-        /// The provider's id of a payment, or our id of a refund.
+        /// The provider's id of a payment, or our id of a refund or a payout.
         public var id: String
         public var bill: (line: Int, fen: Fen, feeFen: Fen)?
         /// The time is that of Beijing.
@@ -31,7 +31,7 @@ public struct BillComparison {
     public private(set) var differences = 0
     /// Matched payments whose money has not reached its purpose.
     public private(set) var suspended = Bill.Total()
-    /// The period's payouts, which no trade bill lists.
+    /// The period's payouts in the books. Only an account's bill lists them.
     public private(set) var payouts = Bill.Total()
 
     private let bill: Bill
@@ -88,6 +88,7 @@ public struct BillComparison {
             default:
                 let isPaid = row.text(2) == "succeeded" && period.contains(row.integer(3))
                 if isPaid { payouts.add(row.integer(1)) }
+                compare(.payout, row)
             }
         }
         try engine.read(
@@ -121,7 +122,10 @@ public struct BillComparison {
         guard !isSeen[number] else { return true }
         isSeen[number] = true
         let entry = bill.entries[number]
-        if entry.fen != fen || !hasMoved {
+        // A payout that has failed comes back on the bill of a later day.
+        if kind == .payout, entry.fen == -fen {
+            if state == "failed" { matched.add(fen) } else { add(difference(.state, entry)) }
+        } else if entry.fen != fen || !hasMoved {
             add(difference(entry.fen != fen ? .amount : .state, entry))
         } else {
             matched.add(kind == .payment ? fen : -fen)

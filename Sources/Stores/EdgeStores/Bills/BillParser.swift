@@ -22,6 +22,8 @@ struct BillParser {
     /// The lines that a summary has confirmed, by `Bill.Kind`.
     private var confirmed: [Int?] = [nil, nil]
 
+    var hasHeader: Bool { layout != nil }
+
     mutating func add(_ line: BillCell, to bill: inout Bill) throws {
         number += 1
         do { try read(line, &bill) } catch let error as BillError {
@@ -33,9 +35,7 @@ struct BillParser {
     func finish() throws -> Bool {
         guard layout != nil else { return false }
         guard confirmed != [nil, nil], confirmed.map({ $0 ?? 0 }) == counts else {
-            throw BillError(
-                "the summary after its last line is missing, so it may be cut off; download it again"
-            )
+            throw BillError.cutOff
         }
         return true
     }
@@ -92,10 +92,12 @@ struct BillParser {
     ) throws {
         for (name, cell) in totals {
             if name == "总交易单数" {
-                try check(lines: counts[0] + counts[1], cell.amount.map { Int($0 / 100_000) })
+                try BillError.check(
+                    lines: counts[0] + counts[1], cell.amount.map { Int($0 / 100_000) })
                 confirmed = counts
             } else if let sum = sums.first(where: { layout.names[$0.place] == Self.totals[name] }) {
-                try check(sum: sum.amounts[0] &+ sum.amounts[1], of: layout.names[sum.place], cell)
+                try BillError.check(
+                    sum: sum.amounts[0] &+ sum.amounts[1], of: layout.names[sum.place], cell)
             }
         }
     }
@@ -103,23 +105,30 @@ struct BillParser {
     /// Alipay ends with `#交易合计：2笔，商家实收共6.00元，…`, and the same for refunds.
     private mutating func readRemark(_ text: String, _ layout: BillLayout) throws {
         guard let kind = ["交易合计", "退款合计"].firstIndex(where: { text.contains($0) }) else { return }
-        try check(lines: counts[kind], BillCell(text.utf8).numbers(1).first)
+        try BillError.check(lines: counts[kind], BillCell(text.utf8).numbers(1).first)
         confirmed[kind] = counts[kind]
         guard let sum = sums.first, let name = text.range(of: Self.alipayTotal) else { return }
         let total = text[name.upperBound...].drop { !"-0123456789".contains($0) }.prefix {
             $0 != "元"
         }
-        try check(sum: sum.amounts[kind], of: Self.alipayTotal, BillCell(total.utf8))
+        try BillError.check(sum: sum.amounts[kind], of: Self.alipayTotal, BillCell(total.utf8))
+    }
+}
+
+/// The errors of a bill that disagrees with its own summary.
+extension BillError {
+    static var cutOff: Self {
+        Self("the summary after its last line is missing, so it may be cut off; download it again")
     }
 
-    private func check(lines: Int, _ stated: Int?) throws {
+    static func check(lines: Int, _ stated: Int?) throws {
         guard lines != stated else { return }
         throw BillError(
             "the summary counts \(stated.map(String.init) ?? "no") lines, but there are \(lines); "
                 + "lines were lost or added, so download the bill again")
     }
 
-    private func check(sum: Int64, of column: String, _ stated: BillCell) throws {
+    static func check(sum: Int64, of column: String, _ stated: BillCell) throws {
         guard sum.magnitude != stated.amount?.magnitude else { return }
         throw BillError(
             "\(column) adds up to \(sum / BillCell.unitsPerFen) fen, but the summary says "
