@@ -18,6 +18,7 @@ from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 from urllib.parse import parse_qsl, urlencode, urlsplit
 
 from alipay.aop.api.util.SignatureUtils import get_sign_content
+from cryptography import x509
 from cryptography.exceptions import InvalidSignature
 from cryptography.hazmat.primitives import hashes
 from cryptography.hazmat.primitives import serialization as formats
@@ -38,9 +39,20 @@ class Key:
         self.public = self.key.public_key().public_bytes(
             formats.Encoding.PEM, formats.PublicFormat.SubjectPublicKeyInfo).decode()
 
+    def certificate(self, serial):
+        name = x509.Name([x509.NameAttribute(x509.NameOID.COMMON_NAME, "stand-in")])
+        now, day = datetime.now(timezone.utc), timedelta(days=1)
+        made = x509.CertificateBuilder(
+            name, name, self.key.public_key(), int(serial, 16), now - day, now + day)
+        return made.sign(self.key, hashes.SHA256()).public_bytes(formats.Encoding.PEM).decode()
+
     def sign(self, text, charset="utf-8"):
         signature = self.key.sign(text.encode(charset), padding.PKCS1v15(), hashes.SHA256())
         return base64.b64encode(signature).decode()
+
+    def decrypt(self, text):
+        scheme = padding.OAEP(padding.MGF1(hashes.SHA1()), hashes.SHA1(), None)
+        return self.key.decrypt(base64.b64decode(text), scheme).decode()
 
     def verifies(self, text, signature):
         try:
@@ -201,6 +213,11 @@ class WeChatPay(Provider):
 
     def route(self, path, body):
         match path:
+            case ["certificates"]:
+                return 200, {"data": [{
+                    "serial_no": self.key_id, "effective_time": "2026-01-01T00:00:00+08:00",
+                    "encrypt_certificate": self.sealed(
+                        self.key.certificate(self.key_id), "certificate")}]}
             case ["pay", "transactions", method]:
                 trade = self.add("payment", body["out_trade_no"], body["amount"]["total"],
                                  note=body.get("attach", ""))
@@ -255,17 +272,20 @@ class WeChatPay(Provider):
                 "trade_state": "REFUND" if trade.refunded else self.states[trade.state],
                 "amount": {"total": trade.fen, "payer_total": trade.fen - 1, "currency": "CNY"}}
 
-    def notification(self, trade, age=0, key=None, api_key=None, **changes):
-        nonce, plain = secrets.token_hex(6), json.dumps({**self.describe(trade), **changes})
+    def sealed(self, plain, kind, api_key=None):
+        nonce = secrets.token_hex(6)
         sealed = AESGCM((api_key or self.api_key).encode()).encrypt(
-            nonce.encode(), plain.encode(), b"transaction")
+            nonce.encode(), plain.encode(), kind.encode())
+        return {"algorithm": "AEAD_AES_256_GCM", "associated_data": kind, "nonce": nonce,
+                "ciphertext": base64.b64encode(sealed).decode()}
+
+    def notification(self, trade, age=0, key=None, api_key=None, **changes):
+        plain = json.dumps({**self.describe(trade), **changes})
         event = {"payment": "TRANSACTION.SUCCESS", "refund": "REFUND.SUCCESS",
                  "payout": "MCHTRANSFER.BILL.FINISHED"}[trade.kind]
         text = json.dumps({
-            "id": nonce, "event_type": event, "resource_type": "encrypt-resource",
-            "summary": "成功",
-            "resource": {"algorithm": "AEAD_AES_256_GCM", "associated_data": "transaction",
-                         "nonce": nonce, "ciphertext": base64.b64encode(sealed).decode()}},
+            "id": secrets.token_hex(6), "event_type": event, "resource_type": "encrypt-resource",
+            "summary": "成功", "resource": self.sealed(plain, "transaction", api_key)},
             ensure_ascii=False)
         return self.signed(text, age, key), text.encode()
 

@@ -293,6 +293,26 @@ def test_a_providers_new_key_is_read_at_sighup(start_node, directory):
         assert info(node, "user:a") == (5, 0)
 
 
+@pytest.mark.parametrize("first", ["reply", "notification", "payout"])
+def test_a_new_platform_certificate_is_downloaded(start_node, first):
+    with providers.WeChatPay() as wechat:
+        wechat.key_id = "B1"
+        node = start_node(env={**wallets.SETTINGS, **providers.settings(wechat)})
+        wechat.key_id, wechat.key = "A2", providers.Key()
+        if first == "reply":
+            assert create(node, wechat, "b")["qr"]
+        if first == "payout":
+            fund(node, 100, "user:b")
+            command(node, "PAYOUT.CREATE wx p 100 WALLET user:b ACCOUNT o1 NAME Ann")
+            assert wechat.key.decrypt(wechat.calls[1][1]["user_name"]) == "Ann"
+        paid = wechat.add("payment", "a", 5, note="user:a", state="done")
+        assert wechat.notify(node, paid).status == 200 and info(node, "user:a") == (5, 0)
+        assert wechat.notify(node, paid, key=wechat.merchant_key).status == 401
+        wechat.key_id = "C3"
+        assert wechat.notify(node, paid).status == 401
+        assert [name for name, _ in wechat.calls].count("GET /v3/certificates") == 1
+
+
 @pytest.mark.parametrize("key, value", [
     ("format", None), ("url", None), ("url", "http://pay.invalid"), ("api_v3_key", "hunter2"),
     ("private_key", "hunter2"), ("public_keys", {}), ("merchant_id", 19), ("appid", "hunter2")])

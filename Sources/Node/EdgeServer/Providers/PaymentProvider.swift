@@ -14,7 +14,7 @@ protocol PaymentProvider: Sendable {
     /// Checks a notification's signature, merchant and currency.
     ///
     /// - Parameter headers: by their names in lower case.
-    func read(headers: [String: String], body: [UInt8], nowMs: UnixMs) throws(HTTPProblem)
+    func read(headers: [String: String], body: [UInt8], nowMs: UnixMs) async throws(HTTPProblem)
         -> ProviderNotice
 
     /// The body of the reply to a notification that was taken, or that had this problem.

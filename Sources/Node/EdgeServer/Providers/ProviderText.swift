@@ -12,6 +12,10 @@ struct ProviderJSON {
         ProviderJSON(fields: fields[key] as? [String: Any] ?? [:])
     }
 
+    func objects(_ key: String) -> [ProviderJSON] {
+        (fields[key] as? [[String: Any]] ?? []).map { ProviderJSON(fields: $0) }
+    }
+
     /// 0 unless it is a valid amount.
     func fen(_ key: String) -> Fen {
         (fields[key] as? Fen).flatMap { (0...Limits.amountFen).contains($0) ? $0 : nil } ?? 0

@@ -97,7 +97,7 @@ extension ServerLoop {
         cashierWork.notifications += 1
         let nowMs = shared.settings.clock().wallMs
         eventLoop.makeFutureWithTask {
-            try provider.read(headers: headers, body: body, nowMs: nowMs)
+            try await provider.read(headers: headers, body: body, nowMs: nowMs)
         }
         .assumeIsolated().whenComplete { [self] result in
             cashierWork.notifications -= 1

@@ -15,9 +15,7 @@ struct WeChatPay: PaymentProvider {
     private let app: String
     private let serial: String
     private let privateKey: RSAKey
-    private let publicKeys: [String: RSAKey]
-    /// The key that WeChat Pay is asked to sign with.
-    private let publicKeyID: String
+    private let keys: WeChatKeys
     private let apiKeys: [[UInt8]]
     private let notifyURL: String
     private let scene: String?
@@ -30,9 +28,7 @@ struct WeChatPay: PaymentProvider {
         app = try settings.text("app_id")
         serial = try settings.text("serial")
         privateKey = try settings.privateKey()
-        publicKeys = try settings.publicKeys()
-        // `PUB_KEY_ID_…` sorts after the serial numbers of certificates.
-        publicKeyID = publicKeys.keys.max() ?? ""
+        keys = WeChatKeys(try settings.publicKeys())
         apiKeys = try [settings.text("api_v3_key"), settings.optional("old_api_v3_key")].compactMap
         { $0.map { Array($0.utf8) } }
         guard apiKeys.allSatisfy({ $0.count == 32 }) else {
@@ -52,9 +48,19 @@ struct WeChatPay: PaymentProvider {
             return ProviderResult(
                 .failed, reason: "provider \(name) has no transfer_scene, so it makes no payouts")
         }
-        let (target, body) = try request(call, trade)
-        let (status, reply) = try await send(target, body.map(ProviderJSON.text), nowMs: nowMs)
-        guard status / 100 == 2 else {
+        // A name must not be encrypted with a certificate that WeChat Pay has replaced.
+        if call == .start, !trade.holder.isEmpty, WeChatKeys.isCertificate(keys.preferredID) {
+            try? await downloadCertificates(nowMs: nowMs)
+        }
+        let keyID = keys.preferredID
+        let (target, body) = try request(call, trade, keyID: keyID)
+        let raw = try await send(target, body.map(ProviderJSON.text), keyID: keyID, nowMs: nowMs)
+        // Errors need not be signed.
+        if raw.isSuccess, let problem = await problem(raw.header, raw.body, nowMs: nowMs) {
+            throw ProviderError(problem)
+        }
+        let (status, reply) = (raw.status, ProviderJSON(raw.body) ?? ProviderJSON())
+        guard raw.isSuccess else {
             let (code, reason) = (reply["code"], "\(reply["code"]): \(reply["message"])")
             let isAbsent =
                 switch call {
@@ -92,7 +98,9 @@ struct WeChatPay: PaymentProvider {
         }
     }
 
-    private func request(_ call: ProviderCall, _ trade: Trade) throws -> (String, [String: Any]?) {
+    private func request(_ call: ProviderCall, _ trade: Trade, keyID: String) throws -> (
+        String, [String: Any]?
+    ) {
         switch (trade.kind, call) {
         case (.refund, .start):
             let amount: [String: Any] = [
@@ -118,7 +126,7 @@ struct WeChatPay: PaymentProvider {
             }
             // WeChat Pay takes no name below 30 fen.
             if !trade.holder.isEmpty, trade.fen >= 30 {
-                body["user_name"] = try publicKeys[publicKeyID]?.encrypt(trade.holder)
+                body["user_name"] = try keys[keyID]?.encrypt(trade.holder)
             }
             return (Self.transfers, body)
         case (.payout, .query): return ("\(Self.transfers)/out-bill-no/\(trade.id)", nil)
@@ -150,9 +158,9 @@ struct WeChatPay: PaymentProvider {
         }
     }
 
-    private func send(_ target: String, _ body: String?, nowMs: UnixMs) async throws -> (
-        Int, ProviderJSON
-    ) {
+    private func send(_ target: String, _ body: String?, keyID: String, nowMs: UnixMs) async throws
+        -> HTTPPoster.Reply
+    {
         let (seconds, nonce) = ("\(nowMs / 1_000)", Self.nonce())
         let signature = try sign([body == nil ? "GET" : "POST", target, seconds, nonce, body ?? ""])
         let authorization = """
@@ -161,15 +169,31 @@ struct WeChatPay: PaymentProvider {
             """
         let headers = [
             ("Authorization", authorization), ("Accept", "application/json"),
-            ("Content-Type", "application/json"), ("Wechatpay-Serial", publicKeyID),
+            ("Content-Type", "application/json"), ("Wechatpay-Serial", keyID),
         ]
-        let reply = try await poster.call(
-            target, body: body.map { Array($0.utf8) }, headers: headers)
-        // Errors need not be signed.
-        if reply.isSuccess, let problem = problem(reply.header, reply.body, nowMs: nowMs) {
-            throw ProviderError(problem)
+        return try await poster.call(target, body: body.map { Array($0.utf8) }, headers: headers)
+    }
+
+    /// A certificate is authentic if the merchant's `api_v3_key` decrypts it.
+    private func downloadCertificates(nowMs: UnixMs) async throws {
+        try await keys.refresh(nowMs: nowMs) {
+            let reply = try await send(
+                "/v3/certificates", nil, keyID: keys.preferredID, nowMs: nowMs)
+            let listed = ProviderJSON(reply.body)?.objects("data") ?? []
+            guard reply.isSuccess, !listed.isEmpty else {
+                throw ProviderError("status \(reply.status), and no certificates")
+            }
+            return try listed.prefix(16).map { item in
+                guard let plain = decrypt(item.object("encrypt_certificate")),
+                    plain.starts(with: "-----BEGIN".utf8)
+                else { throw ProviderError("the api_v3_key does not decrypt a certificate") }
+                let key = try RSAKey(
+                    String(decoding: plain, as: UTF8.self), isPrivate: false, what: "a certificate")
+                return WeChatKeys.Certificate(
+                    serial: item["serial_no"], key: key,
+                    effectiveMs: ProviderText.timeMs(item["effective_time"]))
+            }
         }
-        return (reply.status, ProviderJSON(reply.body) ?? ProviderJSON())
     }
 
     private func sign(_ lines: [String]) throws -> String {
@@ -258,14 +282,22 @@ struct WeChatPay: PaymentProvider {
     // MARK: Notifications
 
     /// Why a reply or a notification is not authentic and recent; nil if it is.
-    private func problem(_ header: (String) -> String?, _ body: [UInt8], nowMs: UnixMs) -> String? {
+    private func problem(_ header: (String) -> String?, _ body: [UInt8], nowMs: UnixMs) async
+        -> String?
+    {
         guard let id = header("wechatpay-serial"), let stamp = header("wechatpay-timestamp"),
             let nonce = header("wechatpay-nonce"), let signature = header("wechatpay-signature")
         else {
             return "the headers Wechatpay-Serial, -Timestamp, -Nonce and -Signature are required"
         }
-        guard let key = publicKeys[id] else {
-            return "key \(id.prefix(64)) is not in the public_keys of provider \(name)"
+        let unknown = "key \(id.prefix(64)) is not in the public_keys of provider \(name)"
+        if keys[id] == nil, WeChatKeys.isCertificate(id) {
+            do { try await downloadCertificates(nowMs: nowMs) } catch {
+                return "\(unknown), and its certificates could not be downloaded: \(error)"
+            }
+        }
+        guard let key = keys[id] else {
+            return unknown
         }
         guard key.verifies(signature, of: Array("\(stamp)\n\(nonce)\n".utf8) + body + [0x0a]) else {
             return "the signature does not match key \(id)"
@@ -279,15 +311,14 @@ struct WeChatPay: PaymentProvider {
         return nil
     }
 
-    func read(headers: [String: String], body: [UInt8], nowMs: UnixMs) throws(HTTPProblem)
+    func read(headers: [String: String], body: [UInt8], nowMs: UnixMs) async throws(HTTPProblem)
         -> ProviderNotice
     {
-        if let problem = problem({ headers[$0] }, body, nowMs: nowMs) {
+        if let problem = await problem({ headers[$0] }, body, nowMs: nowMs) {
             throw .badSignature(problem)
         }
         guard let outer = ProviderJSON(body),
-            let inner = apiKeys.compactMap({ Self.decrypt(outer.object("resource"), key: $0) })
-                .first
+            let inner = decrypt(outer.object("resource")).flatMap({ ProviderJSON($0) })
         else {
             throw HTTPProblem(
                 .badArgument, "the api_v3_key of provider \(name) does not decrypt the resource")
@@ -311,7 +342,11 @@ struct WeChatPay: PaymentProvider {
         ])
     }
 
-    private static func decrypt(_ resource: ProviderJSON, key: [UInt8]) -> ProviderJSON? {
+    private func decrypt(_ resource: ProviderJSON) -> [UInt8]? {
+        apiKeys.compactMap { Self.decrypt(resource, key: $0) }.first
+    }
+
+    private static func decrypt(_ resource: ProviderJSON, key: [UInt8]) -> [UInt8]? {
         let (nonce, extra) = (
             Array(resource["nonce"].utf8), Array(resource["associated_data"].utf8)
         )
@@ -335,6 +370,6 @@ struct WeChatPay: PaymentProvider {
             EVP_CIPHER_CTX_ctrl(context, EVP_CTRL_AEAD_SET_TAG, 16, &tag) == 1,
             EVP_DecryptFinal_ex(context, &tag, &count) == 1
         else { return nil }
-        return ProviderJSON(plain)
+        return plain
     }
 }

@@ -1,0 +1,52 @@
+import EdgeTypes
+import Synchronization
+
+/// The keys that WeChat Pay signs with: those of the settings, and its downloaded certificates.
+final class WeChatKeys: Sendable {
+    struct Certificate {
+        var serial: String
+        var key: RSAKey
+        var effectiveMs: UnixMs
+    }
+
+    private struct Downloads {
+        var certificates: [Certificate] = []
+        var lastMs: UnixMs?
+    }
+
+    /// Anyone can send a notification with an unknown serial number, so downloads are spaced.
+    private static let pauseMs: Int64 = 60_000
+
+    private let configured: [String: RSAKey]
+    private let downloads = Mutex(Downloads())
+
+    init(_ configured: [String: RSAKey]) { self.configured = configured }
+
+    /// False for a public key, which cannot be downloaded.
+    static func isCertificate(_ id: String) -> Bool { !id.hasPrefix("PUB_KEY_ID_") }
+
+    subscript(id: String) -> RSAKey? {
+        configured[id] ?? downloads.withLock { $0.certificates.first { $0.serial == id }?.key }
+    }
+
+    /// The key that encrypts, and that WeChat Pay is asked to sign with.
+    var preferredID: String {
+        // `PUB_KEY_ID_…` sorts after the serial numbers of certificates.
+        let last = configured.keys.max() ?? ""
+        guard Self.isCertificate(last) else { return last }
+        let newest = downloads.withLock { $0.certificates.max { $0.effectiveMs < $1.effectiveMs } }
+        return newest?.serial ?? last
+    }
+
+    /// Replaces the certificates, unless that was tried in the last minute.
+    func refresh(nowMs: UnixMs, download: () async throws -> [Certificate]) async throws {
+        let isDue = downloads.withLock { state in
+            if let lastMs = state.lastMs, abs(nowMs - lastMs) < Self.pauseMs { return false }
+            state.lastMs = nowMs
+            return true
+        }
+        guard isDue else { return }
+        let certificates = try await download()
+        downloads.withLock { $0.certificates = certificates }
+    }
+}
