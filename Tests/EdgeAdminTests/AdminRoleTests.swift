@@ -14,7 +14,8 @@ struct AdminRoleTests {
 
     private static func accounts(_ options: inout NodeOptions) {
         let lines = AdminAccount.Role.allCases.map { "\($0.rawValue):\($0.rawValue):\(hash.text)" }
-        options.adminAccounts = try? AdminAccount.parse(lines.joined(separator: "\r\n"))
+        let tea = "tea:campaigns:\(hash.text):merchant:7, merchant:tea-* # Two shops."
+        options.adminAccounts = try? AdminAccount.parse((lines + [tea]).joined(separator: "\r\n"))
     }
 
     private func basic(_ client: RouteClient, _ name: String, _ password: String = password)
@@ -56,14 +57,63 @@ struct AdminRoleTests {
         }
     }
 
-    @Test("a campaign manager spends only the money of merchants")
+    private func rain(from wallet: String) -> String {
+        #"{"id":"r","amount":100,"count":1,"from":"\#(wallet)"}"#
+    }
+
+    @Test("a campaign manager funds a rain only from the wallets of the account")
     func funding() async throws {
         try await withAdmin(Self.accounts) { admin in
-            let client = try await signIn(admin, "campaigns")
-            for (wallet, status) in [("user:7", 403), ("external:bank", 403), ("merchant:7", 409)] {
-                let rain = #"{"id":"r","amount":100,"count":1,"from":"\#(wallet)"}"#
-                #expect(try await client.send("POST /v1/rains", rain).status == status, "\(wallet)")
+            let (tea, other) = (
+                try await signIn(admin, "tea"), try await signIn(admin, "campaigns")
+            )
+            // 409 is the reply for an empty wallet.
+            let statuses = [
+                "merchant:7": 409, "merchant:tea-1": 409, "merchant:70": 403, "merchant:tea": 403,
+                "merchant@east:7": 403, "platform:7": 403, "user:7": 403, "external:bank": 403,
+            ]
+            for (wallet, status) in statuses {
+                let body = rain(from: wallet)
+                #expect(try await tea.send("POST /v1/rains", body).status == status, "\(wallet)")
+                #expect(try await other.send("POST /v1/rains", body).status == 403, "\(wallet)")
             }
+        }
+    }
+
+    @Test("a campaign manager neither changes another shop's rain nor refunds its order")
+    func otherShops() async throws {
+        try await InProcessNode.with(Self.accounts) { node in
+            let admin = RouteClient(AdminServer.responder(node.runner))
+            let (tea, other) = (
+                try await signIn(admin, "tea"), try await signIn(admin, "campaigns")
+            )
+            let root = try await signIn(admin, "operator")
+            for wallet in ["merchant:7", "user:1"] {
+                try await root.call(
+                    "POST /v1/transfers",
+                    #"{"from":"external:bank","to":"\#(wallet)","fen":900,"request":"\#(wallet)"}"#)
+                while try await root.call("GET /v1/wallets/\(wallet)")["balance"]?.integer == 0 {}
+            }
+            try await tea.call("POST /v1/rains", rain(from: "merchant:7"))
+            let changes = [
+                "PATCH /v1/rains/r": #"{"limit":2,"request":"a"}"#, "POST /v1/rains/r/pause": "{}",
+                "POST /v1/rains/r/resume": "{}", "POST /v1/rains/r/close": "{}",
+            ]
+            for (line, body) in changes {
+                #expect(try await other.send(line, body).status == 403, "\(line)")
+            }
+            try await tea.call("POST /v1/rains/r/pause")
+
+            try await other.call("POST /v1/stock", #"{"sku":"s","units":1,"price":100}"#)
+            let edge = try DownpourClient(.init(nodes: [node.respAddress]))
+            let reserved = try await edge.call(.stockReserve("s", user: "1"))
+            await edge.close()
+            let order = try #require(reserved.order)
+            let (refund, body) = ("POST /v1/orders/\(order)/refund", #"{"request":"a","fen":50}"#)
+            try await root.call(
+                "POST /v1/orders/\(order)/pay", #"{"payment":"p","wallet":"merchant:7"}"#)
+            #expect(try await other.send(refund, body).status == 403)
+            #expect(try await tea.call(refund, body)["outcome"]?.text == "refunded")
         }
     }
 
@@ -84,7 +134,10 @@ struct AdminRoleTests {
         "a bad line is named, and its secret is not",
         arguments: [
             "ada:viewer:secret", "ada:root:HASH", "ada::HASH", "admin:viewer:HASH",
-            "bo:viewer:HASH", "a b:viewer:HASH",
+            "bo:viewer:HASH", "a b:viewer:HASH", "ada:campaigns:HASH:user:*",
+            "ada:campaigns:HASH:*", "ada:campaigns:HASH:merchant:*-tea",
+            "ada:campaigns:HASH:secret",
+            "ada:campaigns:HASH:merchant:7 merchant:8", "ada:campaigns,finance:HASH:merchant:7",
         ])
     func badLines(line: String) {
         let text = "# Staff\nbo:viewer:HASH\n\(line)".replacing("HASH", with: Self.hash.text)

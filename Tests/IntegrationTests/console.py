@@ -78,5 +78,6 @@ def fill(tab, fields):
 
 @functools.cache
 def account_line(name, roles):
-    return subprocess.run([BINARY, "account", name, "--roles", roles], input=PASSWORD + "\r\n",
-                          capture_output=True, text=True, check=True).stdout
+    wallets = ["--wallets", "merchant:shop,platform:orders"] if roles == "campaigns" else []
+    return subprocess.run([BINARY, "account", name, "--roles", roles, *wallets], check=True,
+                          input=PASSWORD + "\r\n", capture_output=True, text=True).stdout

@@ -1,5 +1,6 @@
 """Each role does its part of a show in the console. Every text that users write is hostile."""
 
+import base64
 import csv
 import json
 import os
@@ -155,6 +156,18 @@ def test_an_order_is_refunded_through_its_provider(cashier, open_tab):
     button(tab, "Done").click()
     expect(tile(tab, "Being refunded")).to_have_text("¥10.00")
     expect(button(tab, "Refund")).to_have_count(0)
+
+
+def test_a_campaign_manager_cannot_refund_what_a_provider_paid_to_another_shop(cashier):
+    cashier.call("STOCK.CREATE tea UNITS 1 PRICE 1000")
+    order = cashier.call("STOCK.RESERVE tea a 1 a")[1]
+    payment = cashier.call(f"PAYMENT.CREATE demo a 1000 ORDER {order} TO merchant:rival")["id"]
+    assert cashier.request("POST", "/v1/payments/demo", body={"id": payment}).status == 200
+    eventually(lambda: cashier.call(f"PAYMENT.INFO {payment}")["state"] == "paid")
+    basic = {"Authorization": "Basic " + base64.b64encode(f"小林:{PASSWORD}".encode()).decode()}
+    reply = cashier.request("POST", f"/v1/payments/{payment}/refund", basic,
+                            {"request": "a", "fen": 1}, "admin")
+    assert reply.status == 403 and "merchant:rival" in reply.json()["detail"]
 
 
 def test_the_log_has_what_was_settled_and_a_payout_that_failed(cashier, open_tab):

@@ -20,6 +20,8 @@ public enum WalletCommand: UInt8, CaseIterable, Sendable {
 
     /// The steps of `TradeCommand`.
     case tradeGet, tradePut, paymentFind
+    /// The first step of `PayeeFind`.
+    case purchaseSeek
 
     typealias Argument = CommandSpec.Argument
 
@@ -49,7 +51,7 @@ public enum WalletCommand: UInt8, CaseIterable, Sendable {
             spec.locate = { given, shards in
                 given.region("region")?.group.shard(for: 0, of: shards) ?? Gift.catalogueShard
             }
-        case .tradeGet, .tradePut, .paymentFind: break
+        case .tradeGet, .tradePut, .paymentFind, .purchaseSeek: break
         case .find, .holdInfo, .statement, .reverse, .freeze, .unfreeze, .frozen, .requestSeek,
             .holdSeek, .reversalBegin, .reversalReport:
             break
@@ -184,6 +186,7 @@ public enum WalletCommand: UInt8, CaseIterable, Sendable {
         case .tradeGet: TradeCommand.getSpec
         case .tradePut: TradeCommand.putSpec
         case .paymentFind: TradeCommand.findSpec
+        case .purchaseSeek: WalletMachine.purchaseSeekSpec
         case .resume: Self.aboutLoss("wallet.resume", [])
         // It commits only a flush that was due anyway, and must leave no machine on an unused shard.
         case .cut: Self.aboutLoss("wallet.cut", [], effect: .read)

@@ -1,5 +1,7 @@
 import EdgeMachine
+import EdgeMemory
 import EdgeTypes
+import EdgeWire
 
 /// A purchase leaves memory after its order has been archived.
 ///
@@ -68,6 +70,29 @@ extension WalletMachine {
             if let slot = charges.purchases.find(name) { charges.purchases.remove(slot) }
         }
         return true
+    }
+
+    static var purchaseSeekSpec: CommandSpec {
+        var spec = CommandSpec(
+            "purchase.seek", [.init("order", .id)], role: .pay, reply: .custom, route: .custom,
+            effect: .read, help: "", replyHelp: "")
+        (spec.isInternal, spec.protocolVersion) = (true, ProtocolVersion.liveShop)
+        spec.locate = { given, shards in ShardID(Int(order(in: given)?.shard ?? 0) % shards) }
+        return spec
+    }
+
+    private static func order(in given: CommandArguments) -> OrderID? {
+        given.text("order").flatMap { OrderID(text: $0) }
+    }
+
+    /// Replies with the wallet that an order was paid into. If memory has none, the reply is the
+    /// sequence up to which the store must have the log to know, or null if no purchase has left.
+    func seekPurchase(_ command: Command, _ step: inout ShardStep) {
+        if let purchase = Self.order(in: command.arguments).flatMap({ charges.purchase(of: $0) }) {
+            return step.reply(command.ticket, .text(purchase.payee.description))
+        }
+        let through = Int64(charges.forgottenThrough)
+        step.reply(command.ticket, through > 0 ? .integer(through) : .null)
     }
 
     /// The purchase of a request's order, from memory or from the store's record in the request. Nil

@@ -109,6 +109,7 @@ public struct WalletMachine: ShardStateMachine, ~Copyable {
             case .tradeGet: getTrade(command, &step)
             case .tradePut: try putTrade(command, &step)
             case .paymentFind: findPayment(command, &step)
+            case .purchaseSeek: seekPurchase(command, &step)
             case .suspend: suspend(command, &step)
             case .resume: resume(command, &step)
             case .cut: cut(command, &step)

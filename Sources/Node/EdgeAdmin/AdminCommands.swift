@@ -35,15 +35,9 @@ enum AdminCommands {
         if spec.name == "wallet.capture" {
             AdminAction.describe(reply: await read("wallet.holdinfo", given.text("hold"), runner))
         }
-        // A campaign manager refunds orders, but neither top-ups nor money in suspense.
-        guard spec.name == "payment.refund", !AdminCaller.current.mayChange("payment.settle") else {
-            return
+        if spec.name == "payment.refund" {
+            try await AdminSpending(runner).checkRefund(ofPayment: given.text("id"))
         }
-        let trade = await read("payment.info", given.text("id"), runner)
-        if case .error(let code, let detail) = trade { throw AdminJSON.problem(code, detail) }
-        guard case .body(.map(let fields)) = trade, fields.contains(.init("state", .text("paid"))),
-            !fields.contains(.init("order", .null))
-        else { throw AdminCaller.current.denial(of: "a refund of anything but a paid order") }
     }
 
     /// Runs a command that takes one id.

@@ -50,10 +50,8 @@ struct AdminPools: Sendable {
         }
         let input = try await AdminPoolRequest(command.declaration, incoming, context)
         let arguments = try input.arguments()
-        if command.createsPool, let wallet = arguments.wallet {
-            try AdminCaller.current.requireFunding(from: wallet.description)
-        }
         if !command.spec.isReadOnly { await describe(command, input, arguments) }
+        try await AdminSpending(runner).check(command, arguments)
         let answer: CoreAnswer
         switch command.request(arguments, ticket: .unassigned, actor: input.actor) {
         case .request(let request): answer = await runner.ask(request, payload: nil)
@@ -91,7 +89,7 @@ struct AdminPools: Sendable {
         }
     }
 
-    private static func read(_ command: PoolCommand, _ query: PoolArguments, _ runner: NodeRunner)
+    static func read(_ command: PoolCommand, _ query: PoolArguments, _ runner: NodeRunner)
         async -> CoreAnswer
     {
         guard

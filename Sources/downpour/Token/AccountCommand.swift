@@ -15,9 +15,17 @@ struct AccountCommand: ParsableCommand {
     var name: String
     @Option(help: "viewer, moderator, campaigns, finance or operator; or several, with commas.")
     var roles: String
+    @Option(
+        help:
+            "The wallets that the role campaigns may spend from, such as merchant:7,merchant:tea-*."
+    )
+    var wallets: String?
 
     func validate() throws {
-        do { _ = try AdminAccount(name: name, roles: roles, password: .unknown) } catch {
+        do {
+            _ = try AdminAccount(
+                name: name, roles: roles, password: .unknown, wallets: wallets ?? "")
+        } catch {
             throw ValidationError(error.description)
         }
     }
@@ -31,7 +39,8 @@ struct AccountCommand: ParsableCommand {
             Console.note("downpour account: not enough memory to hash the password")
             throw Exit.tryLater
         }
-        Console.say(try AdminAccount(name: name, roles: roles, password: hash).line)
+        Console.say(
+            try AdminAccount(name: name, roles: roles, password: hash, wallets: wallets ?? "").line)
     }
 
     private static func typedPassword() throws -> String {

@@ -48,10 +48,15 @@ struct AdminCaller: Sendable {
         isOperator || roles.contains { Self.changes[$0]?.contains(action[...]) == true }
     }
 
-    /// A rain moves its wallet's money to anyone, so a campaign manager spends only merchants' money.
-    func requireFunding(from wallet: String) throws {
-        guard mayChange("wallet.transfer") || wallet.hasPrefix("merchant") else {
-            throw denial(of: "a rain that is not paid by a merchant's wallet")
+    /// False for a campaign manager, who spends only from the wallets of the account.
+    var maySpendFromAnyWallet: Bool { mayChange("wallet.transfer") }
+
+    func requireSpending(from wallet: String) throws {
+        let own = account?.wallets ?? []
+        guard maySpendFromAnyWallet || own.contains(where: { $0.matches(wallet) }) else {
+            throw denial(
+                of: "using the money of \(wallet.debugDescription); an operator can add that "
+                    + "wallet to the account's line in the accounts file")
         }
     }
 

@@ -82,6 +82,15 @@ extension ServerLoop {
         }
     }
 
+    /// Runs a `PayeeFind`. From any thread.
+    package final func findPayee(of order: OrderID) async -> CoreAnswer {
+        await withCheckedContinuation { continuation in
+            eventLoop.execute { [self] in
+                run(PayeeFind(order)) { continuation.resume(returning: $0) }
+            }
+        }
+    }
+
     /// Sends a call to a room's home. From any thread.
     final func ask(_ call: RoomCall) async -> CoreAnswer {
         await withCheckedContinuation { continuation in
