@@ -77,6 +77,32 @@ final class AccessTests {
         #expect(try ["ann", "bo"].map { try verdict($0) } == [.revoked, .allowed])
     }
 
+    @Test("tokens spend on a current copy, and on a stale one only where the operator allows it")
+    func spending() {
+        func allowed(_ standing: AccessStanding, ageMs: Int64) -> [Bool] {
+            [(false, false), (true, false), (true, true)].map { isRegional, isStrict in
+                standing.aged(ms: ageMs).allowsSpending(isRegional: isRegional) { isStrict }
+            }
+        }
+        #expect(allowed(.current, ageMs: 9_999) == [true, true, true])
+        #expect(allowed(.current, ageMs: 10_000) == [false, true, false])
+        for standing in [AccessStanding.missing, .saved] {
+            #expect(allowed(standing, ageMs: 10_000) == [false, false, false])
+        }
+    }
+
+    @Test("a long list finds exactly its users, also from its saved copy")
+    func longList() throws {
+        for user in 1...5_000 { _ = try core.ask("user.revoke \(2 * user)") }
+        try catchUp()
+        for copy in [list, try #require(AccessList(saved: list.saved))] {
+            let revoked = (1...20_000).filter {
+                copy.verdict(AccessKey(number: UserID($0)), issuedMs: 0, nowMs: 0) == .revoked
+            }
+            #expect(revoked == (1...5_000).map { 2 * $0 })
+        }
+    }
+
     @Test("a copy that was away learns of dropped rows, and gets new bans while it reloads")
     func reload() throws {
         for user in 1...1_200 { _ = try core.ask("user.revoke \(user)") }

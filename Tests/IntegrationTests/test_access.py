@@ -78,6 +78,10 @@ def cannot_spend(viewer):
     return False
 
 
+def readiness(node):
+    return node.request("GET", "/readyz").body.decode()
+
+
 WON, DENIED = ("granted", "reserved"), ("denied", "denied")
 
 
@@ -136,6 +140,8 @@ def test_a_node_without_shard_0_accepts_no_revoked_token(directory, make_node, j
     holder, node = kill_holder_of_list(nodes)
     viewer = join(node, "2")
     eventually(lambda: cannot_spend(viewer), 30, "a stale list")
+    assert not cannot_spend(join(node, "2", claims={"wallet_region": "here"}))
+    eventually(lambda: "--strict-revocations" in node.log(), what="the warning")
 
     node.kill()
     node.start()
@@ -147,12 +153,27 @@ def test_a_node_without_shard_0_accepts_no_revoked_token(directory, make_node, j
     node.start()
     for token in (revoked, good):
         assert verdict(node, token).startswith("503 this node has no current list")
+    eventually(lambda: "no token is accepted" in readiness(node), what="the warning")
+    assert node.request("GET", "/servingz").status == 503
 
     holder.start()
     cluster.wait_settled()
     await_verdict([node], revoked, "401")
     await_verdict([node], good, "ok")
     assert not cannot_spend(join(node, "2"))
+    assert (readiness(node), node.request("GET", "/servingz").status) == ("ready\n", 200)
+
+
+@pytest.mark.long
+def test_a_strict_node_spends_nothing_on_a_stale_empty_list(directory, make_node, join):
+    env = {**rooms.UNLIMITED, "DOWNPOUR_STRICT_REVOCATIONS": "true"}
+    cluster = Cluster(directory, make_node, cores=1, arbiter="store", env=env).start()
+    _, node = kill_holder_of_list(list(cluster.nodes.values()))
+    for claims in ({}, {"wallet_region": "here"}):
+        viewer = join(node, "2", claims=claims)
+        eventually(lambda viewer=viewer: cannot_spend(viewer), 30, "a stale list")
+    assert "new revocations cannot be read" in readiness(node)
+    assert rooms.metric(node, "downpour_access_list_stale") == 1
 
 
 @pytest.mark.long

@@ -20,7 +20,7 @@ enum AdminHealth {
                     status: .serviceUnavailable, code: "not-ready",
                     detail: runner.shared.notReadyText)
             }
-            return "ok\n" + runner.shared.readyWarning
+            return "ok\n" + runner.shared.readyWarnings.map(\.description).joined()
         }
         router.get("servingz") { _, _ in
             if let text = try await runner.loops[0].readNotServingText().get() {
@@ -139,11 +139,14 @@ enum MetricsText {
         text.add(
             "downpour_ledger_export_failures_total", "counter",
             "Exports of the ledger that have failed.", "", Double(runner.exportCounters.failures))
-        let accessAgeMs = runner.shared.nowMs - runner.shared.accessReadMs.load(ordering: .relaxed)
         text.add(
             "downpour_access_list_age_seconds", "gauge",
             "Time since this node last had all revocations and bans.", "",
-            Double(max(0, accessAgeMs)) / 1_000)
+            Double(runner.shared.accessAgeMs) / 1_000)
+        text.add(
+            "downpour_access_list_stale", "gauge",
+            "1 while this node's copy of the revocations is missing, or too old for spending.", "",
+            runner.shared.isAccessListStale ? 1 : 0)
         for (core, loop) in runner.loops.enumerated() {
             let counters = try await loop.readCounters().get()
             let loopNumbers = try await loop.readStatistics().get()

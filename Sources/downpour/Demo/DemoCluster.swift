@@ -53,6 +53,7 @@ final class DemoCluster: Sendable {
         plan.settings["DOWNPOUR_STRICT_WALLETS"] = "true"
         plan.settings["DOWNPOUR_STRICT_ROOMS"] = "true"
         plan.settings["DOWNPOUR_STRICT_CRON"] = "true"
+        plan.settings["DOWNPOUR_STRICT_REVOCATIONS"] = "true"
         if let page {
             // On a wildcard address, the URL of the page to pay on is relative to the node.
             let url =

@@ -176,6 +176,12 @@ enum TokenSection: SettingSection {
             "The claim that holds the audience, such as `client_id` in Cognito's access tokens."),
         .value(
             "token-issuer", "name", default: "not checked", "A token's `iss` must be exactly this."),
+        .toggle(
+            "strict-revocations",
+            """
+            Stop viewers' spending from regional wallets too while the node cannot read \
+            [revocations](Access.md#how-nodes-learn-of-them).
+            """),
     ]
 }
 

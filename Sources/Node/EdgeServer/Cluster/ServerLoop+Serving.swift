@@ -1,4 +1,5 @@
 import NIOCore
+import Pools
 import Synchronization
 
 /// What `/servingz` says, on the client listener and on the admin listener.
@@ -12,11 +13,14 @@ extension ServerLoop {
         if peers.contains(where: { $0.diskStall.load(ordering: .relaxed) }) {
             return "this node's disk is stalled; use another node"
         }
-        guard let bus, let view = shared.cluster else { return nil }
-        let reached = Set(bus.reached + [bus.plan.own])
-        if view.servesAnyShard(isLinked: reached.contains) { return nil }
-        return "no shard can be served through this node, because the nodes that hold them are "
-            + "down or starting; see `downpour cluster status`"
+        if let bus, let view = shared.cluster,
+            !view.servesAnyShard(isLinked: Set(bus.reached + [bus.plan.own]).contains)
+        {
+            return "no shard can be served through this node, because the nodes that hold them are "
+                + "down or starting; see `downpour cluster status`"
+        }
+        guard accessStanding == .missing else { return nil }
+        return "this node accepts no token until it has read the revocations from shard 0"
     }
 
     /// The same from any thread.

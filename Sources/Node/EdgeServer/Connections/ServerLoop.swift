@@ -123,7 +123,7 @@ public class ServerLoop: @unchecked Sendable {
     final let httpTexts: HTTPTexts
 
     final var access = AccessList()
-    final var accessSource = AccessSource.cluster
+    final var accessStanding = AccessStanding.current
     /// Counts the updates that have changed `access`.
     final var accessChanges = 0
     final var largestWins = LargestWins()

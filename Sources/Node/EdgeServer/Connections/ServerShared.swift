@@ -1,5 +1,7 @@
+import EdgeMachine
 public import EdgeTypes
 public import Logging
+import Pools
 public import Rooms
 import Synchronization
 
@@ -22,6 +24,8 @@ public final class ServerShared: Sendable {
         public var hostNames: [String] = []
         public var rooms = RoomSettings()
         var reviewer: ChatReviewer?
+        /// Whether regional wallets stop, too, while the copy of the revocations is stale.
+        var staleSpending = OptionalRule()
         public var paymentSecrets = PaymentSecrets()
         var payments = PaymentOptions()
         var providers = PaymentProviders()
@@ -99,7 +103,9 @@ public final class ServerShared: Sendable {
     package let isMemoryFull = Atomic<Bool>(false)
     let isClosing = Atomic<Bool>(false)
     /// When the copy of revocations and bans was last known to be current, by `nowMs`.
-    package let accessReadMs = Atomic<Int64>(0)
+    let accessReadMs = Atomic<Int64>(0)
+    /// For health checks. Each loop has its own, which changes together with its copy.
+    let accessStanding = Mutex(AccessStanding.current)
     private let nextConnectionID = Atomic<UInt64>(1)
 
     public init(_ settings: Settings) {

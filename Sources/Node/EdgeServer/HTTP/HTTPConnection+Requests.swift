@@ -108,11 +108,7 @@ extension HTTPConnection {
                     .init(.unavailable, "not-ready", loop.shared.notReadyText, retryAfterSeconds: 1)
                 )
             }
-            guard loop.shared.readyWarning.isEmpty else {
-                return reply(
-                    .ok, "ready\nwarning: shards may have lost entries; see `downpour loss show`\n")
-            }
-            return reply(.ok, "ready\n")
+            return reply(.ok, "ready\n", more: loop.shared.readyWarnings)
         case .serving:
             guard let text = loop.notServingText else { return reply(.ok, "serving\n") }
             return refuse(.init(.unavailable, "not-serving", text, retryAfterSeconds: 1))

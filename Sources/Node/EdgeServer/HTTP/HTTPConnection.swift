@@ -215,11 +215,15 @@ final class HTTPConnection: ClientConnection, ChannelInboundHandler, RemovableCh
     }
 
     /// Answers with a short text, or with nothing.
-    func reply(_ status: HTTPStatusLine, _ text: StaticString, allow: StaticString = "") {
+    func reply(
+        _ status: HTTPStatusLine, _ text: StaticString, more: [StaticString] = [],
+        allow: StaticString = ""
+    ) {
         let exchange = closing(current)
         answer { sink in
             loop.body.removeAll()
             loop.body.append(text)
+            for line in more { loop.body.append(line) }
             sink.append(status.text)
             loop.httpTexts.plain.withUnsafeBytes { sink.append($0) }
             if allow.utf8CodeUnitCount > 0 {

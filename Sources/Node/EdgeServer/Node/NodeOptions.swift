@@ -38,6 +38,8 @@ public struct NodeOptions: Sendable {
     public var tokenAudiences: [String] = []
     public var tokenAudienceClaim = "aud"
     public var tokenIssuer: String?
+    /// True if regional wallets stop, too, while the node cannot read revocations.
+    public var hasStrictRevocations = false
     public var respUsers: String?
     public var paymentSecrets: String?
     public var payments = PaymentOptions()

@@ -2,6 +2,7 @@ import EdgeCluster
 import EdgeCore
 import EdgeJournal
 public import EdgeLedger
+import EdgeMachine
 import EdgeMemory
 import EdgeReconciler
 import EdgeRecovery
@@ -108,6 +109,8 @@ public final class NodeRunner: Sendable {
         settings.archive = archive
         settings.events = eventFeed
         settings.log = log
+        settings.staleSpending = OptionalRule(isOn: options.hasStrictRevocations)
+            .warning(of: "strict-revocations", to: log)
         settings.rooms.bannedWords?.logWarnings(to: log)
         DescriptorBudget.fit(
             &settings.limits, cores: options.cores, nodes: cluster?.nodes.count ?? 0, log: log)

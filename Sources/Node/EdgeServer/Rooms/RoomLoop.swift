@@ -276,7 +276,7 @@ package final class RoomLoop {
     }
 
     private func admit(_ identity: ViewerIdentity, _ token: [UInt8], _ viewer: ViewerConnection) {
-        guard loop.accessSource != .missing else { return viewer.close(for: .noAccessList) }
+        guard loop.accessStanding != .missing else { return viewer.close(for: .noAccessList) }
         guard let user = UserName(identity.user.description).map(AccessKey.init) else {
             return viewer.close(for: .subject)
         }

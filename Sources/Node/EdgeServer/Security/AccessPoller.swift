@@ -4,15 +4,6 @@ import NIOCore
 import Pools
 import Synchronization
 
-/// Where an event loop's `AccessList` came from.
-enum AccessSource {
-    /// No token is accepted.
-    case missing
-    /// It lacks what was revoked while the node was down, so no token may spend.
-    case disk
-    case cluster
-}
-
 /// Keeps the `AccessList`s of a node's event loops current, and saves them. It runs on the first loop.
 final class AccessPoller {
     private static let warningMs: Int64 = 30_000
@@ -48,12 +39,12 @@ final class AccessPoller {
     /// Polls until the loop halts.
     func run() {
         let nowMs = loop.shared.nowMs
-        let isEager = loop.accessSource != .cluster && !hasWarned
+        let isEager = loop.accessStanding != .current && !hasWarned
         let pauseMs = isEager ? Self.eagerPollMs : AccessFollower.pollMs
         if isBeforeUpgrade {
             heardMs = nowMs
             loop.shared.accessReadMs.store(nowMs, ordering: .relaxed)
-            if loop.accessSource != .cluster { publish(nil, isComplete: true) }
+            if loop.accessStanding != .current { publish(nil, isComplete: true) }
         } else if loop.spoken >= ProtocolVersion.liveShop {
             if askedMs.map({ nowMs - $0 >= Self.timeoutPolls * pauseMs }) ?? true { ask() }
         }
@@ -65,7 +56,7 @@ final class AccessPoller {
     private func warn() {
         hasWarned = true
         guard loop.needsAccessList else { return }
-        let effect = loop.accessSource == .missing ? "accepts no token" : "goes by its last copy"
+        let effect = loop.accessStanding == .missing ? "accepts no token" : "goes by its last copy"
         loop.shared.settings.log?.warning(
             "cannot read revocations and bans from shard 0, so this node \(effect)")
     }
@@ -91,10 +82,11 @@ final class AccessPoller {
     private func publish(_ update: AccessUpdate?, isComplete: Bool) {
         for peer in loop.peers {
             peer.eventLoop.execute {
-                if isComplete { peer.accessSource = .cluster }
+                if isComplete { peer.accessStanding = .current }
                 if let update { peer.apply(update) }
             }
         }
+        if isComplete { loop.shared.accessStanding.withLock { $0 = .current } }
     }
 }
 
@@ -102,10 +94,13 @@ extension NodeRunner {
     /// Starts to follow revocations and bans, and gives a list that is needed two seconds to come.
     func followAccess() async throws {
         let saved = AccessFile.read(in: options.dataDirectory, log: log)
+        let isNeeded = shared.settings.tokens != nil || saved?.isEmpty == false
+        let standing: AccessStanding = !isNeeded ? .current : saved == nil ? .missing : .saved
+        shared.accessStanding.withLock { $0 = standing }
         for loop in loops {
             try await loop.eventLoop.submit {
                 if let saved { loop.access = saved }
-                if loop.needsAccessList { loop.accessSource = saved == nil ? .missing : .disk }
+                loop.accessStanding = standing
             }.get()
         }
         let (loop, newest) = (loops[0], options.newestProtocol)
@@ -113,7 +108,7 @@ extension NodeRunner {
             AccessPoller(loop, file: AccessFile(directory), newestProtocol: newest).run()
         }.get()
         for _ in 0..<100 {
-            if try await loop.eventLoop.submit({ loop.accessSource == .cluster }).get() { return }
+            if try await loop.eventLoop.submit({ loop.accessStanding == .current }).get() { return }
             try await Task.sleep(for: .milliseconds(20))
         }
     }

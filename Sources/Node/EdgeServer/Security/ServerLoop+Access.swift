@@ -9,22 +9,21 @@ import ViewerProtocol
 
 /// Applies revocations, bans and pools' restrictions to this loop's clients.
 extension ServerLoop {
-    /// Longer than a failover of the list's shard takes.
-    private static let staleAccessMs: Int64 = 10_000
-
     final var needsAccessList: Bool { shared.settings.tokens != nil || !access.isEmpty }
 
-    /// False if the list is too old to let a viewer spend. Regional wallets go on by the last
-    /// list, since their purpose is to outlast the other regions.
+    /// False if the list is too old to let a viewer spend. A node without a key has no tokens that
+    /// could be revoked.
     final func maySpend(fromRegionalWallet isRegional: Bool) -> Bool {
-        guard accessSource == .cluster else { return false }
-        if isRegional || access.isEmpty { return true }
-        return shared.nowMs - shared.accessReadMs.load(ordering: .relaxed) < Self.staleAccessMs
+        guard shared.settings.tokens != nil else { return true }
+        return accessStanding.aged(ms: shared.accessAgeMs).allowsSpending(isRegional: isRegional) {
+            shared.settings.staleSpending.rejects(
+                "a token spent from a regional wallet while this node cannot read revocations")
+        }
     }
 
     /// Why a verified token is not accepted now; nil if it is.
     final func rejection(of claims: TokenClaims) -> TokenFailure? {
-        if accessSource == .missing { return .noAccessList }
+        if accessStanding == .missing { return .noAccessList }
         if access.isEmpty { return nil }
         return rejection(of: claims.accessKey, issuedMs: claims.issuedMs)
     }

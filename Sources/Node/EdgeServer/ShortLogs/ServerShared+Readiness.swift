@@ -1,3 +1,4 @@
+import Pools
 import Synchronization
 
 /// What `/readyz` says, on the client listener and on the admin listener.
@@ -15,11 +16,29 @@ extension ServerShared {
             + "see `downpour loss show`"
     }
 
-    /// A line after the usual reply of a node that is ready; empty unless a loss is reported. Such a
-    /// node stays ready, or load balancers would drop every node of the cluster.
-    package var readyWarning: String {
-        let reported = settings.losses?.counts.reported ?? 0
-        guard reported > 0 else { return "" }
-        return "warning: \(reported) shards may have lost entries; see `downpour loss show`\n"
+    /// The time since the node last had all revocations and bans.
+    package var accessAgeMs: Int64 { max(0, nowMs - accessReadMs.load(ordering: .relaxed)) }
+
+    /// How far the node can trust its revocations. A node without a key has no tokens to revoke.
+    private var tokenStanding: AccessStanding {
+        settings.tokens == nil ? .current : accessStanding.withLock { $0 }.aged(ms: accessAgeMs)
+    }
+
+    package var isAccessListStale: Bool { tokenStanding != .current }
+
+    /// Lines after the usual reply of a node that is ready. Such a node stays ready: it still serves
+    /// back ends, and in a cold start the other nodes may be started only once it is ready.
+    package var readyWarnings: [StaticString] {
+        var lines: [StaticString] = []
+        if settings.losses?.counts.reported ?? 0 > 0 {
+            lines.append("warning: shards may have lost entries; see `downpour loss show`\n")
+        }
+        switch tokenStanding {
+        case .missing:
+            lines.append("warning: no token is accepted until the revocations have been read\n")
+        case .saved, .stale: lines.append("warning: new revocations cannot be read\n")
+        case .current: break
+        }
+        return lines
     }
 }

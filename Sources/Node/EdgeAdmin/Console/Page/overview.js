@@ -53,6 +53,7 @@ function warnings({ scrape, status, cluster }) {
     add(node.openBreakers.length, "bad", t("After repeated failures, {0} has paused its calls to: {1}.", name, node.openBreakers.join(", ")), "events");
     add(node.hasWrongClock, "bad", rich("The clock of {0} may be wrong. Run `downpour clock show`.", name));
     add(node.shardsAhead, "bad", rich("Shards of {0} are in the future. Run `downpour clock show`.", name));
+    add(node.hasStaleRevocations, "bad", t("{0} cannot read new revocations and bans, and may reject gifts or all tokens.", name), "cluster");
     add(!node.isReady, "warn", rich("{0} takes no traffic. Its `/readyz` gives the reason.", name));
   }
   for (const { name, error } of scrape.nodes) add(error, "warn", t("The charts leave out {0}: {1}.", name, error));

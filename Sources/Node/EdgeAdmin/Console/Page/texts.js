@@ -44,6 +44,7 @@ export const PHRASES = {
   "Copies": "副本",
   "{0} of {1}": "{0} / {1}",
   "The link between {0} and {1} is broken. Check firewalls, routes and the MTU.": "{0} 与 {1} 之间的链路不通。请检查防火墙、路由和 MTU。",
+  "{0} cannot read new revocations and bans, and may reject gifts or all tokens.": "{0} 读不到最新的令牌吊销和封禁名单，可能会拒绝送礼，甚至拒绝所有令牌。",
   "Regions and links": "地域与链路",
   "Nodes alive": "存活节点",
   "No link is broken.": "所有链路正常。",
