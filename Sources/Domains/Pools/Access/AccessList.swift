@@ -10,15 +10,44 @@ public struct AccessList: Sendable {
     private struct Times: Sendable {
         private var parts = [[Int64: UnixMs]](repeating: [:], count: 256)
         private(set) var count = 0
+        /// A bit for each value of a key's top bits, set once such a key has been added. Most users
+        /// are not in a long list, and this spares them the tables' cache misses. It takes 2 MiB,
+        /// so a short list has none.
+        private var filter: [UInt64] = []
+
+        private static let filterBits: UInt64 = 24
+        private static let leastFiltered = 4_096
+
+        private static func place(of bits: Int64) -> (word: Int, mask: UInt64) {
+            let index = UInt64(bitPattern: bits) >> (64 - filterBits)
+            return (Int(index >> 6), 1 << (index & 63))
+        }
+
+        private func mayContain(_ key: AccessKey) -> Bool {
+            guard !filter.isEmpty else { return count > 0 }
+            let (word, mask) = Self.place(of: key.bits)
+            return filter[word] & mask != 0
+        }
+
+        private mutating func mark(_ bits: Int64) {
+            let (word, mask) = Self.place(of: bits)
+            filter[word] |= mask
+        }
 
         /// 0 stands for none.
         subscript(key: AccessKey) -> UnixMs {
-            get { count == 0 ? 0 : parts[Int(key.bits & 255)][key.bits] ?? 0 }
+            get { mayContain(key) ? parts[Int(key.bits & 255)][key.bits] ?? 0 : 0 }
             set {
                 let part = Int(key.bits & 255)
                 count -= parts[part].count
                 parts[part][key.bits] = newValue == 0 ? nil : newValue
                 count += parts[part].count
+                if !filter.isEmpty {
+                    if newValue != 0 { mark(key.bits) }
+                } else if count >= Self.leastFiltered {
+                    filter = Array(repeating: 0, count: 1 << (Self.filterBits - 6))
+                    for bits in parts.flatMap(\.keys) { mark(bits) }
+                }
             }
         }
 
@@ -53,7 +82,8 @@ public struct AccessList: Sendable {
     }
 
     private var current = Tables()
-    private var loading = Tables()
+    /// Nil between loads, which makes the list cheaper to pass around.
+    private var loading: Tables?
 
     public init() {}
 
@@ -62,8 +92,8 @@ public struct AccessList: Sendable {
     public mutating func apply(_ update: AccessUpdate) {
         current.put(update.changed)
         if update.beginsReload { loading = Tables() }
-        loading.put(update.reloaded)
-        if update.endsReload { (current, loading) = (loading, Tables()) }
+        loading?.put(update.reloaded)
+        if update.endsReload { (current, loading) = (loading ?? Tables(), nil) }
     }
 
     /// - Parameter issuedMs: the token's `iat`; 0 if it has none.
