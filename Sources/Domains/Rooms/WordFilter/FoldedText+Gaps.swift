@@ -4,7 +4,8 @@ extension FoldedText {
     private static let maxStickerLength = 10
 
     /// True if a match only joins the end of one clause to the start of the next (太大，麻烦), or the
-    /// two sides of a price's decimal point (6.9).
+    /// two sides of a price's decimal point (6.9). Clauses meet in a word of two characters by
+    /// chance, but hardly ever in a longer one.
     func isAccidental(_ match: ClosedRange<Int>) -> Bool {
         let parts = tokens[match].split { $0.symbol.kind == .separator }
         guard parts.count == 2 else { return false }
@@ -14,7 +15,7 @@ extension FoldedText {
                 && parts[1].count <= 2
         }
         let ends = [match.lowerBound - 1, match.lowerBound, match.upperBound, match.upperBound + 1]
-        return gap.contains { $0.isOne(of: ",;!?。") }
+        return parts.allSatisfy { $0.count == 1 } && gap.contains { $0.isOne(of: ",;!?。") }
             && ends.allSatisfy {
                 tokens.indices.contains($0) && tokens[$0].symbol.kind == .unspaced
             }
