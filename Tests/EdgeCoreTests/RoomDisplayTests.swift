@@ -31,4 +31,17 @@ struct RoomDisplayTests {
         #expect(node.visit(as: "cat", subscribe).joined().contains(#""enter","user":"cat""#))
         #expect(try node.ask("room.bans a") == bans)
     }
+
+    @Test("a locked room outlasts being idle, and then leaves memory", arguments: [false, true])
+    func lock(fromSnapshots: Bool) throws {
+        let node = RoomNode()
+        for line in ["room.open a HOST h", "room.close a LOCK 900", "room.close unknown"] {
+            #expect(try node.ask(line) == [.text("OK")])
+        }
+        try node.restart(fromSnapshots: fromSnapshots)
+        node.pass(ms: 800_000, strideMs: 5_000)
+        #expect(node.items(of: "rooms") == 1)
+        node.pass(ms: 200_000, strideMs: 5_000)
+        #expect(node.items(of: "rooms") == 0)
+    }
 }

@@ -66,10 +66,23 @@ def test_after_delivery_a_refusal_deletes_also_after_an_outage(start_node, join,
     assert ann.history("room.messages", room="a") == [fine]
 
 
+@pytest.mark.parametrize("mode", ["before", "after"])
+def test_a_refused_direct_message_reaches_no_inbox(start_node, join, service, mode):
+    node = start_node("--chat-review", mode, "--chat-review-fallback", "reject", env=service.env)
+    ann = join(node, "ann")
+    assert refusal(ann.rpc, "dm.send", to="bob", text="spam") == 403
+    service.faults.append((500, {}))
+    assert refusal(ann.rpc, "dm.send", to="bob", text="unchecked") == 503
+    assert ann.rpc("dm.send", to="bob", text="fine", extra=[1])["outcome"] == "sent"
+    [sent] = service.batches[-1]
+    assert sent == {"key": sent["key"], "user": "ann", "to": "bob", "text": "fine", "extra": [1]}
+    assert rooms.command(node, "USER.INFO bob")["unacknowledged"] == 1
+
+
 @pytest.mark.parametrize("flags, missing, complaint", [
     (["--chat-review", "before"], "URL", "needs DOWNPOUR_CHAT_REVIEW_URL"),
     ([], "SECRET", "needs DOWNPOUR_CHAT_REVIEW_SECRET"),
-    (["--chat-review-fallback", "reject"], "", "needs --chat-review before"),
+    (["--chat-review-fallback", "drop"], "", "expected deliver or reject"),
     (["--chat-review", "before", "--chat-review-timeout", "5s"], "", "100ms to 3s"),
 ])
 def test_settings_that_would_not_review_are_rejected(service, flags, missing, complaint):

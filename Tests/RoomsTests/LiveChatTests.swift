@@ -39,6 +39,33 @@ struct LiveChatTests {
         #expect(read.count == 20 && read.allSatisfy { $0.contains(#""listen","role":"host""#) })
     }
 
+    @Test("a host cannot open a room while an operator's closing holds")
+    func closedByOperator() {
+        let cluster = show { $0.callRate = .off }
+        func host(_ method: String) -> Bool {
+            cluster.send(#"{"id":9,"rpc":{"method":"room.\#(method)","data":{"room":"a"}}}"#, 0)
+            cluster.pass(ms: 50)
+            return cluster.take(0).contains { $0.hasPrefix(#"{"id":9,"rpc""#) }
+        }
+        func close(_ seconds: UInt32? = nil) {
+            #expect(cluster.call(.edit(room, .close(lockSeconds: seconds), by: nil)) == .ok)
+        }
+        #expect([host("close"), host("open")] == [true, true])
+        close()
+        #expect([host("open"), host("close"), host("open")] == [false, true, false])
+        close(0)
+        #expect([host("open"), host("close")] == [true, true])
+        close()
+        #expect(!host("open"))
+        cluster.call(.edit(room, .open(host: user("u0"), title: "", cover: ""), by: nil))
+        #expect([host("close"), host("open")] == [true, true])
+        close(2)
+        close()
+        #expect(!host("open"))
+        cluster.pass(ms: 2_000)
+        #expect(host("open"))
+    }
+
     @Test("a connection outlives its token by 25 s")
     func grace() {
         let cluster = TestCluster(nodes: 1)
@@ -110,16 +137,33 @@ struct LiveChatTests {
         #expect(cluster.take(1).joined().contains(#""code":100"#) == (fallback == .reject))
     }
 
+    @Test(
+        "a direct message waits for its verdict even where chat does not",
+        arguments: [ReviewPolicy.Fallback.deliver, .reject])
+    func directMessages(fallback: ReviewPolicy.Fallback) {
+        var policy = ReviewPolicy()
+        (policy.mode, policy.fallback, policy.timeoutMs) = (.after, fallback, 30_000)
+        let cluster = show { $0.review = policy }
+        cluster.send(#"{"id":4,"rpc":{"method":"dm.send","data":{"to":"u2","text":"held"}}}"#, 1)
+        cluster.pass(ms: 2_900)
+        #expect(cluster.take(2).isEmpty)
+        cluster.pass(ms: 400)
+        #expect(cluster.take(2).count == (fallback == .deliver ? 1 : 0))
+        #expect(cluster.take(1).joined().contains("cannot be reviewed") == (fallback == .reject))
+    }
+
     @Test("the queue of reviews is bounded, keeps places for the host, and empties")
     func reviewQueue() {
-        var review = ChatReview(ReviewPolicy())
+        var review = ChatReview<HeldChat>(ReviewPolicy())
         var context = RoomContext(
             place: RoomPlace(node: 0, core: 0, cores: 1, shards: 1, boot: 1),
             settings: RoomSettings())
         var chat = ChatRecord(room: room, id: "1", user: user("u"), text: [0x61], atMs: 0)
         func add() -> Int {
             let viewer = ViewerRef(node: 0, core: 0, slot: 0, serial: 1)
-            return review.add(chat, viewer, Caller(node: 0, core: 0, id: 1), nowMs: 0).count
+            return review.add(
+                HeldChat(chat: chat, viewer: viewer), Caller(node: 0, core: 0, id: 1), nowMs: 0
+            ).count
         }
         let lost = (0..<8_200).reduce(0) { sum, _ in sum + add() }
         chat.role = .host

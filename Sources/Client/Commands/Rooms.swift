@@ -22,9 +22,10 @@ extension Command<Void> {
         return Self(command, changes: [CacheKey(.room, room)])
     }
 
-    /// `ROOM.CLOSE`: takes a room off the live list.
-    public static func roomClose(_ room: String) -> Self {
+    /// `ROOM.CLOSE`: takes a room off the live list. Hosts cannot open it for `lock`, a day by default.
+    public static func roomClose(_ room: String, lock: Duration? = nil) -> Self {
         let command = Request("ROOM.CLOSE", .idempotent).with(room)
+            .option("LOCK", lock?.wholeSeconds)
         return Self(command, changes: [CacheKey(.room, room)])
     }
 

@@ -122,7 +122,14 @@ public enum RoomCommand: CaseIterable, Sendable {
                         help: "Up to \(RoomLimits.coverBytes) bytes."),
                     .region("wallet_region", help: "The region of the host's wallet."),
                 ], help: "Puts a room first in the live list, and tells the host's followers.")
-        case .close: edit("close", [], help: "Takes a room off the live list. Its viewers stay.")
+        case .close:
+            edit(
+                "close",
+                [
+                    .init(
+                        "lock", seconds, .option, value: "seconds",
+                        help: "How long hosts cannot open it themselves (a day); 0 lets them.")
+                ], help: "Takes a room off the live list. Its viewers stay.")
         case .list:
             CommandSpec(
                 "room.list", [cursor, count], role: .app, reply: .array(["cursor", "rooms"]),
@@ -226,7 +233,7 @@ public enum RoomCommand: CaseIterable, Sendable {
                     title: arguments.line("title", limit: RoomLimits.titleBytes),
                     cover: arguments.line("cover", limit: RoomLimits.coverBytes),
                     walletRegion: region))
-        case .close: return try edit(.close)
+        case .close: return try edit(.close(lockSeconds: number("lock")))
         case .set:
             guard number("slow") != nil || number("rate") != nil || number("entries") != nil else {
                 throw ArgumentError("give SLOW, RATE or ENTRIES")

@@ -96,6 +96,8 @@ public struct RoomCore: ~Copyable {
         context.setTime(now)
         let verdicts = homes.review?.finish(id, refused: refused, nowMs: context.nowMs)
         homes.carryOut(verdicts ?? [], &context)
+        let direct = directory.review?.finish(id, refused: refused, nowMs: context.nowMs)
+        directory.review?.carryOut(direct ?? [], &context)
     }
 
     /// A message was not sent, because its node cannot be reached.
@@ -163,6 +165,9 @@ public struct RoomCore: ~Copyable {
         }
         hub.runAdmissions(&context)
         homes.runDue(&context)
+        if let overdue = directory.review?.runDue(&context) {
+            directory.review?.carryOut(overdue, &context)
+        }
         courier.runDue(directory, &context)
         settle(leader)
         hub.fanOut(&context)
@@ -202,7 +207,7 @@ public struct RoomCore: ~Copyable {
             && homes.rooms.isEmpty && directory.isEmpty && liveCounts.isEmpty
         return min(
             hub.nextDueMs, homes.nextDueMs, takeovers.nextDueMs, courier.nextDueMs,
-            hub.admissions.steps.nextDueMs,
+            hub.admissions.steps.nextDueMs, directory.review?.nextDueMs ?? .max,
             isEmpty ? .max : housekeptMs + RoomTimes.housekeepingMs)
     }
 
@@ -211,7 +216,7 @@ public struct RoomCore: ~Copyable {
         counters.connections = hub.viewerCount
         counters.subscriptions = hub.subscriptionCount
         counters.rooms = homes.rooms.count
-        counters.reviewWaiting = homes.review?.count ?? 0
+        counters.reviewWaiting = (homes.review?.count ?? 0) + (directory.review?.count ?? 0)
         return counters
     }
 

@@ -142,6 +142,8 @@ enum RoomTimes {
     static let emptyRoomMs: Int64 = 60_000
     static let idleRoomMs: Int64 = 600_000
     static let attachedRoomMs: Int64 = 24 * 3_600_000
+    /// How long hosts cannot open a room that a back end has closed, unless it gave another time.
+    static let lockMs: Int64 = 24 * 3_600_000
     /// How often a live room's home repeats its count of members for the live list.
     static let liveCountMs: Int64 = 5_000
     /// How long a node waits for the live list's shard before it serves the page that it has.

@@ -81,14 +81,10 @@ extension NodeSettings {
             guard let fallback = ReviewPolicy.Fallback(rawValue: $0) else {
                 throw Complaint("expected deliver or reject")
             }
-            guard fallback == .deliver || policy.mode == .before else {
-                throw Complaint("needs --chat-review before")
-            }
             policy.fallback = fallback
         }
         try take("chat-review-timeout") {
-            // A sender waits for at most 4 s.
-            let seconds: Int64 = policy.mode == .before ? 3 : 30
+            let seconds = policy.mode == .before ? ReviewPolicy.longestWaitMs / 1_000 : 30
             policy.timeoutMs = try Self.durationMs($0)
             guard (100...(seconds * 1_000)).contains(policy.timeoutMs) else {
                 throw Complaint("expected 100ms to \(seconds)s")

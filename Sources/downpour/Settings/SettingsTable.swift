@@ -299,7 +299,7 @@ enum ViewerSection: SettingSection {
             "The wait for a verdict: up to `3s` before delivery, and `30s` after it."),
         .value(
             "chat-review-fallback", "action", default: "`deliver`",
-            "Before delivery: `deliver` or `reject` a message that gets no verdict."),
+            "`deliver` or `reject` a message that has waited for a verdict and got none."),
         .value(
             "room-sample-rate", "rate", default: "`100`",
             "Chat messages of one room that reach everyone. Only their senders see the rest."),

@@ -1,6 +1,21 @@
 import EdgeMemory
 import EdgeTypes
+import JSON
 import RoomTypes
+
+/// A chat message in review, and its sender's connection.
+struct HeldChat: ReviewedMessage {
+    let chat: ChatRecord
+    let viewer: ViewerRef
+
+    var key: String { chat.key }
+    var isUrgent: Bool { chat.role != nil }
+
+    func addFields(to object: inout JSONObject) {
+        object.add("room", chat.room.name)
+        chat.addFields(to: &object)
+    }
+}
 
 /// A chat message from its checks, through its review, to its delivery and its pin.
 extension RoomHomes {
@@ -18,7 +33,9 @@ extension RoomHomes {
             return .failure(.throttled, "too many chat messages; wait \(waitMs) ms")
         }
         let chat = rooms[slot].accept(text, details, from: sender, context)
-        if let verdicts = review?.add(chat, viewer, caller, nowMs: context.nowMs) {
+        if let verdicts = review?.add(
+            HeldChat(chat: chat, viewer: viewer), caller, nowMs: context.nowMs)
+        {
             carryOut(verdicts, &context)
         }
         guard review?.policy.mode != .before else { return nil }
@@ -33,42 +50,34 @@ extension RoomHomes {
         if item.lane != .senderOnly { recentChat.put(item.data, for: chat.key) }
     }
 
-    mutating func carryOut(_ verdicts: ChatReview.Verdicts, _ context: inout RoomContext) {
+    mutating func carryOut(_ verdicts: ChatReview<HeldChat>.Verdicts, _ context: inout RoomContext)
+    {
         guard let policy = review?.policy else { return }
         for (item, verdict) in verdicts {
-            switch verdict {
-            case .passed: context.counters.reviewPassed += 1
-            case .refused: context.counters.reviewRefused += 1
-            case .missing: context.counters.reviewMissing += 1
-            }
+            verdict.count(in: &context.counters)
+            let chat = item.message.chat
             switch (policy.mode, verdict) {
             case (.after, .passed), (.after, .missing): break
             case (.after, .refused):
                 // No hub waits for the result of this call.
                 let caller = Caller(node: context.place.node, core: context.place.core, id: 0)
-                let call = RoomCall.edit(item.chat.room, .delete(id: item.chat.id), by: nil)
-                context.send(.call(caller, call), to: context.home(of: item.chat.room))
-            case (.before, .refused):
-                let older = RoomResult.failure(.noPermission, "the message did not pass the review")
-                context.reply(context.speaksLiveShop ? .refused : older, to: item.caller)
-            case (.before, .missing) where policy.fallback == .reject:
-                let text = "the message cannot be reviewed now; try again"
-                context.reply(.failure(.tryAgain, text), to: item.caller)
-            case (.before, .passed), (.before, .missing):
-                let result = release(item, &context)
+                let call = RoomCall.edit(chat.room, .delete(id: chat.id), by: nil)
+                context.send(.call(caller, call), to: context.home(of: chat.room))
+            case (.before, .refused) where context.speaksLiveShop:
+                context.reply(.refused, to: item.caller)
+            case (.before, _):
+                let result = verdict.rejection(policy) ?? release(item.message, &context)
                 context.reply(result, to: item.caller)
             }
         }
     }
 
-    private mutating func release(_ item: ChatReview.Item, _ context: inout RoomContext)
-        -> RoomResult
-    {
-        guard let slot = rooms.slot(of: item.chat.room) else { return .noLeader }
-        if let sanction = rooms[slot].sanction(of: item.chat.user, nowMs: context.wallMs) {
+    private mutating func release(_ held: HeldChat, _ context: inout RoomContext) -> RoomResult {
+        guard let slot = rooms.slot(of: held.chat.room) else { return .noLeader }
+        if let sanction = rooms[slot].sanction(of: held.chat.user, nowMs: context.wallMs) {
             return sanction
         }
-        deliver(item.chat, from: item.viewer, slot, &context)
+        deliver(held.chat, from: held.viewer, slot, &context)
         scheduleFlush(slot, &context)
         return .ok
     }

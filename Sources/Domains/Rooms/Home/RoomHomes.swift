@@ -11,7 +11,7 @@ struct RoomHomes {
     var polls = DueQueue<PoolName>()
     private var flushes = DueQueue<RoomID>()
     var chatRates: UserBuckets
-    var review: ChatReview?
+    var review: ChatReview<HeldChat>?
     /// Messages as viewers got them, by `ChatRecord.key`.
     var recentChat = RecentBytes<String>(limitBytes: RoomLimits.recentChatBytes)
     /// The rooms that are being read from the log, and the messages that wait for them.

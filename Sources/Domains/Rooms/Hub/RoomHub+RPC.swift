@@ -132,7 +132,7 @@ extension RoomHub {
         case .pin: return edit(.pin(id: given.chatID))
         case .unpin: return edit(.unpin)
         case .open: return edit(try opening(given, by: user, slot, &context))
-        case .close: return edit(.close)
+        case .close: return edit(.close())
         case .directSend: return .call(try direct(given, from: user, slot, &context))
         case .directHistory: return inbox(.history(with: given.user, range, found: nil))
         case .block: return inbox(.block(given.user, isOn: true))

@@ -40,7 +40,7 @@ struct Decision {
         }
     }
 
-    /// Shortens the mutes and bans that were counted from a time that has been undone.
+    /// Shortens the mutes, the bans and the lock that were counted from a time that has been undone.
     init(pullingBack room: RoomState, _ setBack: TimeSetBack, nowMs: UnixMs) {
         for mute in room.mutes.pulledBack(setBack, nowMs: nowMs) {
             let untilMs = mute.untilMs == 0 ? nil : mute.untilMs
@@ -53,6 +53,10 @@ struct Decision {
             let told = event(untilMs == nil ? "unban" : "ban", ban.user, untilMs: untilMs)
             changes.append(
                 (.banned(ban.user, untilMs: ban.untilMs, isByOperator: ban.isByOperator), told))
+        }
+        if let lock = room.display.lock, lock.lowerBound > nowMs {
+            let untilMs = lock.upperBound <= setBack.fromMs ? 0 : setBack.toMs + Int64(lock.count)
+            changes.append((.locked(untilMs: untilMs), []))
         }
     }
 
@@ -134,6 +138,9 @@ struct Decision {
         let (isHost, leastMs) = (room.isHost(participant.user), room.display.leastSlowMs)
         guard room.bans.end(for: participant.user, nowMs: nowMs) == nil else { return .banned }
         switch edit {
+        case .open where room.display.lockLeftMs(nowMs: nowMs) > 0:
+            let seconds = (room.display.lockLeftMs(nowMs: nowMs) + 999) / 1_000
+            return denied("an operator has closed the room; it stays locked for \(seconds) s")
         // The hub has checked the token's `host` claim.
         case .open, .close:
             return denied("the room is live with another host", if: room.isLive && !isHost)
@@ -177,7 +184,8 @@ struct Decision {
                 Broadcast(
                     host: host, title: title, cover: cover, openedMs: nowMs, walletRegion: region),
                 room, step)
-        case .close:
+        case .close(let lockSeconds):
+            if isByOperator { lock(seconds: lockSeconds, room, nowMs) }
             guard room.isLive, let broadcast = room.broadcast else { break }
             pin([], id: "", room)
             changes.append((.closed(broadcast), []))
@@ -234,6 +242,18 @@ struct Decision {
             if id == room.display.pinID { pin([], id: "", room) }
         }
         return .ok
+    }
+
+    /// A room that is closed already is locked too, or its host could escape by closing it first.
+    /// Without a length, a lock stays as it is, and a room without a past show gets none.
+    private mutating func lock(seconds: UInt32?, _ room: RoomState, _ nowMs: UnixMs) {
+        let isLocked = room.display.lockLeftMs(nowMs: nowMs) > 0
+        switch seconds {
+        case nil where isLocked || room.broadcast == nil: break
+        case nil: changes.append((.locked(untilMs: nowMs + RoomTimes.lockMs), []))
+        case 0? where !isLocked: break
+        case let seconds?: changes.append((.locked(untilMs: nowMs + 1_000 * Int64(seconds)), []))
+        }
     }
 
     private mutating func configure(slowMs: Int64, rate: Int64, _ room: RoomState) {

@@ -1,4 +1,5 @@
 import EdgeMachine
+import EdgeTypes
 import RoomTypes
 
 /// A user, and the `info` claim that other users see.
@@ -19,13 +20,20 @@ struct RoomDisplay: Equatable, Sendable {
     var leastSlowMs: Int64 = 0
     /// The profiles of the leaderboard's top.
     var givers: [Profile] = []
+    /// From an operator's closing until hosts may open the room again.
+    var lock: Range<UnixMs>?
 
-    var isEmpty: Bool { pin.isEmpty && entries == 0 && leastSlowMs == 0 && givers.isEmpty }
+    var isEmpty: Bool {
+        pin.isEmpty && entries == 0 && leastSlowMs == 0 && givers.isEmpty && lock == nil
+    }
+
+    /// The time until hosts may open the room; 0 if they may.
+    func lockLeftMs(nowMs: UnixMs) -> Int64 { max(0, (lock?.upperBound ?? 0) - nowMs) }
 
     func info(of user: RoomUser) -> [UInt8]? { givers.first { $0.user == user }?.info }
 
     var encodedBytes: Int {
-        givers.reduce(28 + pin.count + pinID.utf8.count) {
+        givers.reduce(44 + pin.count + pinID.utf8.count) {
             $0 + $1.user.encodedBytes + 2 + $1.info.count
         }
     }
@@ -38,6 +46,8 @@ struct RoomDisplay: Equatable, Sendable {
             fields.put(giver.user)
             fields.put(blob: giver.info)
         }
+        fields.put(lock?.lowerBound ?? 0)
+        fields.put(lock?.upperBound ?? 0)
     }
 }
 
@@ -51,5 +61,7 @@ extension RoomDisplay {
             guard let user = reader.user() else { return nil }
             givers.append(Profile(user: user, info: reader.blob()))
         }
+        let (sinceMs, untilMs) = (reader.integer(), reader.integer())
+        if sinceMs < untilMs { lock = sinceMs..<untilMs }
     }
 }

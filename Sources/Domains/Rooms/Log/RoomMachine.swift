@@ -239,7 +239,7 @@ public struct RoomMachine: ShardStateMachine, ~Copyable {
                 return
             }
             let room = rooms[slot]
-            let lastEndMs = max(room.mutes.lastEndMs ?? 0, room.bans.lastEndMs ?? 0)
+            let lastEndMs = room.lastEndMs
             let hasEnded = lastEndMs != 0 && lastEndMs <= step.timeMs
             if !room.isKept || room.events.bytes > 0 || !room.pools.isEmpty || hasEnded {
                 let record = RoomRecord(

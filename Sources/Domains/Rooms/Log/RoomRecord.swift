@@ -119,6 +119,8 @@ struct RoomRecord: Sendable {
         case pinned(id: String, message: [UInt8])
         case adjusted(entries: Int64, leastSlowMs: Int64)
         case named(Profile, replacing: RoomUser?)
+        /// A time that has passed lifts the lock.
+        case locked(untilMs: UnixMs)
 
         var isSanction: Bool {
             switch self {
@@ -169,6 +171,7 @@ struct RoomRecord: Sendable {
             fields.put(profile.user)
             fields.put(blob: profile.info)
             fields.put(replaced)
+        case .locked(let untilMs): fields.put(untilMs)
         case .deleted(let id): fields.put(blob: Array(id.utf8))
         case .opened(let broadcast), .retitled(let broadcast), .closed(let broadcast):
             broadcast.write(to: &fields)
@@ -193,6 +196,7 @@ struct RoomRecord: Sendable {
         case .pinned: 34
         case .adjusted: 35
         case .named: 36
+        case .locked: 37
         }
     }
 }
@@ -242,6 +246,7 @@ extension RoomRecord {
             reader.user().map {
                 .named(Profile(user: $0, info: reader.blob()), replacing: reader.user())
             }
+        case 37: .locked(untilMs: reader.integer())
         default: nil
         }
     }

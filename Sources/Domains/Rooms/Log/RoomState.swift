@@ -35,7 +35,12 @@ struct RoomState: NamedRow {
     /// True if the room has something that must outlast being idle.
     var isKept: Bool {
         isLive || slowMs != 0 || rate != 0 || !mutes.isEmpty || !bans.isEmpty
-            || display.entries != 0
+            || display.entries != 0 || display.lock != nil
+    }
+
+    /// When the last mute, ban or lock ends that does end; 0 if there is none.
+    var lastEndMs: UnixMs {
+        max(mutes.lastEndMs ?? 0, bans.lastEndMs ?? 0, display.lock?.upperBound ?? 0)
     }
 
     /// True if only `SnapshotVersion.liveShop` can hold the room.
@@ -74,7 +79,7 @@ struct RoomState: NamedRow {
         case .deleted: deletedAt = sequence
         case .opened(let broadcast), .retitled(let broadcast):
             (self.broadcast, isLive) = (broadcast, true)
-            if case .opened = record.change { display.givers = [] }
+            if case .opened = record.change { (display.givers, display.lock) = ([], nil) }
         case .pinned(let id, let message): (display.pinID, display.pin) = (id, message)
         case .adjusted(let entries, let leastSlowMs):
             (display.entries, display.leastSlowMs) = (entries, leastSlowMs)
@@ -82,11 +87,13 @@ struct RoomState: NamedRow {
             display.givers.removeAll { $0.user == profile.user || $0.user == replaced }
             if display.givers.count < Leaderboard.topLimit { display.givers.append(profile) }
         case .closed: isLive = false
+        case .locked(let untilMs): display.lock = timeMs < untilMs ? timeMs..<untilMs : nil
         case .idled:
             events.trim(toBytes: 0, nowMs: timeMs)
             pools = []
             mutes.removeEnded(nowMs: timeMs)
             bans.removeEnded(nowMs: timeMs)
+            if display.lockLeftMs(nowMs: timeMs) == 0 { display.lock = nil }
         }
     }
 

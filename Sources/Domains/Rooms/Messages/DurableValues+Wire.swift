@@ -8,7 +8,7 @@ extension RoomEdit: WireValue {
     init(from reader: inout WireReader) throws {
         switch try UInt8(from: &reader) {
         case 1: self = try .open(host: reader.get(), title: reader.get(), cover: reader.get())
-        case 2: self = .close
+        case 2: self = .close()
         case 3: self = try .set(slowMs: reader.get(), rate: reader.get())
         case 4: self = try .mute(reader.get(), seconds: reader.get())
         case 5: self = try .ban(reader.get(), seconds: reader.get())
@@ -23,6 +23,7 @@ extension RoomEdit: WireValue {
         case 33: self = try .detach(reader.get())
         case 34: self = try .pin(id: reader.get(), message: reader.get())
         case 35: self = .unpin
+        case 36: self = try .close(lockSeconds: UInt32(from: &reader))
         default: throw MalformedRoomMessage()
         }
     }
@@ -32,7 +33,8 @@ extension RoomEdit: WireValue {
         case .open(let host, let title, let cover, nil): sink.put(tag: 1, host, title, cover)
         case .open(let host, let title, let cover, let region?):
             sink.put(tag: 16, region.bytes, host, title, cover)
-        case .close: sink.put(tag: 2)
+        case .close(nil): sink.put(tag: 2)
+        case .close(let seconds?): sink.put(tag: 36, seconds)
         case .set(let slowMs, let rate, nil): sink.put(tag: 3, slowMs, rate)
         case .set(let slowMs, let rate, let entries): sink.put(tag: 32, slowMs, rate, entries)
         case .detach(let pool): sink.put(tag: 33, pool)

@@ -38,7 +38,7 @@ public enum RoomCall: Hashable, Sendable {
     var needsLiveShop: Bool {
         switch self {
         case .query: true
-        case .edit(_, .open, let participant), .edit(_, .close, let participant): participant != nil
+        case .edit(_, .open, _?), .edit(_, .close, _?): true
         case .edit(_, let edit, _): edit.needsLiveShop
         default: false
         }
@@ -113,7 +113,8 @@ public struct ListedSanction: Hashable, Sendable {
 public enum RoomEdit: Hashable, Sendable {
     /// An empty title or cover means none.
     case open(host: RoomUser, title: String, cover: String, walletRegion: HomeRegion? = nil)
-    case close
+    /// After a back end's closing, hosts cannot open the room for `lockSeconds`; nil for the default.
+    case close(lockSeconds: UInt32? = nil)
     case set(slowMs: UInt32?, rate: UInt32?, entries: UInt32? = nil)
     /// 0 seconds lift the mute.
     case mute(RoomUser, seconds: UInt32)
@@ -128,7 +129,7 @@ public enum RoomEdit: Hashable, Sendable {
 
     var needsLiveShop: Bool {
         switch self {
-        case .detach, .pin, .unpin, .set(_, _, _?): true
+        case .detach, .pin, .unpin, .set(_, _, _?), .close(_?): true
         default: false
         }
     }

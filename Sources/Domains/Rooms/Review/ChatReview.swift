@@ -1,4 +1,5 @@
 import EdgeMemory
+import EdgeTypes
 import JSON
 import RoomTypes
 
@@ -11,7 +12,7 @@ public struct ReviewPolicy: Sendable {
         case after
     }
 
-    /// What happens in the mode `before` to a message that gets no verdict in time.
+    /// What happens to a message that waits for its verdict, and gets none in time.
     public enum Fallback: String, Sendable {
         case deliver, reject
     }
@@ -20,31 +21,62 @@ public struct ReviewPolicy: Sendable {
     public var fallback = Fallback.deliver
     public var timeoutMs: Int64 = 1_000
 
+    /// The longest that a message may wait for its verdict, so that its sender still gets the reply.
+    public static let longestWaitMs: Int64 = 3_000
+
     public init() {}
 }
 
-/// The chat messages of one event loop that wait for a verdict, and their batches.
-struct ChatReview {
-    enum Verdict { case passed, refused, missing }
+/// A message as the content service gets it.
+protocol ReviewedMessage {
+    /// Names the message in the service's reply.
+    var key: String { get }
+    /// True if it goes ahead of other messages.
+    var isUrgent: Bool { get }
+    func addFields(to object: inout JSONObject)
+}
 
+enum ReviewVerdict {
+    case passed, refused, missing
+
+    /// The reply to the sender of a message that has waited for this verdict; nil to deliver it.
+    func rejection(_ policy: ReviewPolicy) -> RoomResult? {
+        switch self {
+        case .refused: .failure(.noPermission, "the message did not pass the review")
+        case .missing where policy.fallback == .reject:
+            .failure(.tryAgain, "the message cannot be reviewed now; try again")
+        case .passed, .missing: nil
+        }
+    }
+
+    func count(in counters: inout RoomCounters) {
+        switch self {
+        case .passed: counters.reviewPassed += 1
+        case .refused: counters.reviewRefused += 1
+        case .missing: counters.reviewMissing += 1
+        }
+    }
+}
+
+/// The messages of one event loop that wait for a verdict, and their batches.
+struct ChatReview<Message: ReviewedMessage> {
     struct Item {
-        let chat: ChatRecord
-        let viewer: ViewerRef
+        let message: Message
         let caller: Caller
         let deadlineMs: Int64
     }
 
-    typealias Verdicts = [(item: Item, verdict: Verdict)]
+    typealias Verdicts = [(item: Item, verdict: ReviewVerdict)]
 
-    private static let mostItems = 8_192
+    private static var mostItems: Int { 8_192 }
     /// Places beyond `mostItems` for the messages of hosts and moderators.
-    private static let reservedItems = 256
-    private static let batchItems = 200
-    private static let mostRequests = 8
-    private static let gatherMs: Int64 = 25
+    private static var reservedItems: Int { 256 }
+    private static var batchItems: Int { 200 }
+    private static var mostRequests: Int { 8 }
+    private static var gatherMs: Int64 { 25 }
     /// In the mode `after`: the pause after a failure, and how long a message is tried.
-    private static let retryMs: Int64 = 1_000
-    private static let keptMs: Int64 = 60_000
+    private static var retryMs: Int64 { 1_000 }
+    private static var keptMs: Int64 { 60_000 }
 
     let policy: ReviewPolicy
     private var unsent: [Item] = []
@@ -57,15 +89,13 @@ struct ChatReview {
     var nextDueMs: Int64 { count == 0 ? .max : dueMs }
 
     /// - Returns: the verdict `missing` if the queue is full; otherwise nothing.
-    mutating func add(
-        _ chat: ChatRecord, _ viewer: ViewerRef, _ caller: Caller, nowMs: Int64
-    ) -> Verdicts {
+    mutating func add(_ message: Message, _ caller: Caller, nowMs: Int64) -> Verdicts {
         let deadlineMs = nowMs + (policy.mode == .before ? policy.timeoutMs : Self.keptMs)
-        let item = Item(chat: chat, viewer: viewer, caller: caller, deadlineMs: deadlineMs)
-        guard count < Self.mostItems + (chat.role == nil ? 0 : Self.reservedItems) else {
+        let item = Item(message: message, caller: caller, deadlineMs: deadlineMs)
+        guard count < Self.mostItems + (message.isUrgent ? Self.reservedItems : 0) else {
             return [(item, .missing)]
         }
-        let place = chat.role == nil ? nil : unsent.firstIndex { $0.chat.role == nil }
+        let place = message.isUrgent ? unsent.firstIndex { !$0.message.isUrgent } : nil
         unsent.insert(item, at: place ?? unsent.count)
         return []
     }
@@ -96,7 +126,7 @@ struct ChatReview {
         guard let index = requests.firstIndex(where: { $0.id == id }) else { return [] }
         let items = requests.remove(at: index).items
         if let refused {
-            return items.map { ($0, refused.contains($0.chat.key) ? .refused : .passed) }
+            return items.map { ($0, refused.contains($0.message.key) ? .refused : .passed) }
         }
         guard policy.mode == .after else { return items.map { ($0, .missing) } }
         unsent += items
@@ -109,9 +139,8 @@ struct ChatReview {
             $0.add("mode", policy.mode.rawValue)
             $0.add("messages", items) { item, sink in
                 let json = JSONObject.make {
-                    $0.add("key", item.chat.key)
-                    $0.add("room", item.chat.room.name)
-                    item.chat.addFields(to: &$0)
+                    $0.add("key", item.message.key)
+                    item.message.addFields(to: &$0)
                 }
                 sink.append(contentsOf: json)
             }

@@ -61,7 +61,11 @@ struct UserDirectory {
     private var shards = SlotMap<ShardID, Shard>()
     private var directRates: UserBuckets
 
+    /// The direct messages that this loop's users have sent, until they have a verdict.
+    var review: ChatReview<DirectMessage>?
+
     init(_ settings: RoomSettings) {
+        review = settings.review.map(ChatReview.ofDirectMessages)
         directRates = UserBuckets(settings.directRate, users: RoomLimits.ratedUsers)
     }
 
@@ -122,9 +126,10 @@ struct UserDirectory {
             return context.reply(
                 .failure(.throttled, "too many direct messages; wait \(waitMs) ms"), to: caller)
         }
-        let call = RoomCall.deliver(
-            from: sender, to: recipient, request: request, body: text, details: details)
-        context.send(.call(caller, call), to: context.directory(of: recipient))
+        let message = DirectMessage(
+            sender: sender, recipient: recipient, request: request, text: text, details: details)
+        guard review != nil else { return message.deliver(caller, &context) }
+        review?.hold(message, caller, &context)
     }
 
     func isConnected(_ user: RoomUser, _ place: RoomPlace) -> Bool {

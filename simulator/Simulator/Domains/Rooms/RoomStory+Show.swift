@@ -27,6 +27,24 @@ extension RoomStory {
         }
     }
 
+    /// A back end closes a host's room. After the faults the host still cannot open it.
+    func lockOut() {
+        let fields = #""room":"\#(room)""#
+        func reopen(_ again: @escaping () -> Void) {
+            ViewerVisit.begin(rooms, user: host, channel: nil, command: rooms.frame(.open, fields))
+            {
+                switch $0 {
+                case .error(403): conclude(true, "")
+                case .reply: conclude(false, "the host has opened a locked room")
+                case .error, .pools, .closed, .timedOut: again()
+                }
+            }
+        }
+        call(.open, fields, as: host) { _, _ in
+            command(.close, [room]) { _, _ in rooms.stories.acted(self) { insist(reopen) } }
+        }
+    }
+
     func detach() {
         let words = [room, "stock", room]
         create(["STOCK.CREATE", room, "UNITS", "10"]) {

@@ -21,7 +21,7 @@ struct RoomStory {
         case toggle(Toggle, by: Sender, isUndone: Bool)
         case delete(by: Sender)
         case pin(by: Sender)
-        case show, detach
+        case show, lockOut, detach
         case directMessage, kick, disconnect, rain, order
 
         static var all: [Plot] {
@@ -33,7 +33,7 @@ struct RoomStory {
                     plots += [false, true].map { .toggle(toggle, by: sender, isUndone: $0) }
                 }
             }
-            return plots + [.show, .detach, .pin(by: .backEnd), .pin(by: .viewer)]
+            return plots + [.show, .detach, .pin(by: .backEnd), .pin(by: .viewer), .lockOut]
         }
     }
 
@@ -57,6 +57,7 @@ struct RoomStory {
         case .delete(let sender): openRoom { chat { delete($0, sender) } }
         case .pin(let sender): openRoom { chat { pin($0, sender) } }
         case .show: hostShow()
+        case .lockOut: lockOut()
         case .detach: detach()
         case .directMessage: directMessage()
         case .kick: throwOut(.kick, [room, guest])

@@ -47,7 +47,7 @@ extension WalletWorkload {
             if index == 0 {
                 edit(.ban(Self.user("3"), seconds: 3), afterMs: atMs)
             } else {
-                edit(.close, afterMs: atMs)
+                edit(.close(), afterMs: atMs)
                 edit(open, afterMs: atMs + 2_000)
             }
         }

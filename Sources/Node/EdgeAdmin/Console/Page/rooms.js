@@ -58,7 +58,7 @@ export function roomPage(room) {
     draw: () => [
       heading([userText(info.title || room), stateBadge(info.state)], h("a", { href: "#/rooms" }, t("Back to the list")),
         ["room.attach", "room.detach", "room.publish"].map((name) => action(name, { room })),
-        action(info.state === "live" ? "room.close" : "room.open", { room }, { defaults: info })),
+        info.state !== "live" && action("room.open", { room }, { defaults: info }), action("room.close", { room })),
       tiles(
         [label("members"), format.count(info.members), t("connections")], [label("users"), format.count(info.users), t("counted on each node")],
         [label("likes"), format.count(info.likes)], [t("Events"), format.count(info.offset), t("published")]),
