@@ -1,4 +1,5 @@
 import EdgeCluster
+import EdgeMachine
 import EdgeMemory
 import EdgeTypes
 
@@ -66,11 +67,22 @@ struct KnownPool: ~Copyable {
     var announcedNs: UInt64 = 0
     /// True once the pool is removed, until its number is used again.
     fileprivate(set) var isFree = false
+    /// True once the home has announced that the pool is closed, which it does after the commit.
+    var isAnnouncedClosed = false
     /// The next definition with the same name; −1 if there is none. See `PoolTable`.
     fileprivate var next = -1
 
     /// The size of the fields up to `isMemory`.
     static let hotBytes = 64
+
+    /// True if a slice on this local shard can rely on the pool being closed, so that the home needs
+    /// none of its returns. A core that has a replica of the home sees `isClosed` before the commit,
+    /// and a failover of the home alone can undo it.
+    func isClosedForGood(at local: Int, _ log: borrowing ShardLog) -> Bool {
+        isClosed
+            && (isAnnouncedClosed || !log.isReplicated
+                || log.placement.home(of: key) == log.shards[local].id)
+    }
 
     init(_ definition: PoolDefinition, key: PoolKey, control: PoolControl) {
         self.definition = definition

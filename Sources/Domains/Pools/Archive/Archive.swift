@@ -179,7 +179,8 @@ struct Archive: ~Copyable {
         }
         if settings.has(.archivedUnsealed) { return slices[slot].claimCount > 0 }
         guard slices[slot].canArchive,
-            slices[slot].unacknowledgedReturn == nil || pools[slices[slot].poolIndex].isClosed,
+            slices[slot].unacknowledgedReturn == nil
+                || pools[slices[slot].poolIndex].isClosedForGood(at: local, log),
             stored[local] >= slices[slot].sealedAt || settings.has(.archivedUnstored)
         else { return false }
         return log.ageMs(ofStampMs: slices[slot].sealedMs, local) >= settings.archiveAfterMs
@@ -242,7 +243,7 @@ struct Archive: ~Copyable {
             return !books[local].isArchived(slot: slot) && books[local].openOrders(slot: slot) > 0
         }
         guard books[local].canArchive(slot: slot),
-            books[local].isReturnTaken(slot: slot) || pools[pool].isClosed,
+            books[local].isReturnTaken(slot: slot) || pools[pool].isClosedForGood(at: local, log),
             stored[local] >= books[local].touchedAt(slot: slot)
                 || settings.has(.archivedOrdersUnstored)
         else { return false }

@@ -79,7 +79,9 @@ extension PoolMachine {
         _ local: Int, _ log: inout ShardLog, into effects: inout EffectBuffer
     ) {
         for slot in 0..<slices.count
-        where slices[slot].localShard == local && !pools[slices[slot].poolIndex].isClosed {
+        where slices[slot].localShard == local
+            && !pools[slices[slot].poolIndex].isClosedForGood(at: local, log)
+        {
             if slices[slot].control.closing {
                 sealRain(slot, &log, into: &effects)
             } else if let transfer = slices[slot].unacknowledgedReturn {
@@ -87,9 +89,9 @@ extension PoolMachine {
             }
         }
         for slot in 0..<books[local].sliceCount {
-            guard let pool = pools.find(stock: slot, local, books), !pools[pool].isClosed else {
-                continue
-            }
+            guard let pool = pools.find(stock: slot, local, books),
+                !pools[pool].isClosedForGood(at: local, log)
+            else { continue }
             sealStock(local, slot, &log, into: &effects)
         }
     }

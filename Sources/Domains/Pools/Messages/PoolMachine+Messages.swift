@@ -71,7 +71,10 @@ extension PoolMachine {
             pools[index].isAnnounced = true
             show(index, log)
             if control.version >= pools[index].control.version { pools[index].control = control }
-            if closed { pools.setClosed(index, true) }
+            if closed {
+                pools.setClosed(index, true)
+                pools[index].isAnnouncedClosed = true
+            }
             noteAnnounced(index, log)
         case .opened(_, let holder), .controlled(_, let holder, _),
             .allotmentTaken(_, let holder, _):
