@@ -8,6 +8,7 @@ import Wallets
 @Suite("Wallets after a loss")
 struct WalletRepairTests {
     private static let shards = 4
+    private static let retentionMs: Int64 = 300_000
     private static let bank = name("external:bank", on: 0)
     private static let ann = name("user:ann", on: 1)
     private static let shop = name("merchant:shop", on: 2)
@@ -17,12 +18,16 @@ struct WalletRepairTests {
     private let ann = Self.ann
     private let shop = Self.shop
     private let bob = Self.bob
-    private let core = DomainCore(shards: Self.shards)
+    private let core: DomainCore
     private var payment: String { "wallet.transfer \(ann) \(shop) 100 pay" }
     /// The journal's length once Ann has 1,000 fen.
     private let funded: Int
 
     init() throws {
+        var settings = WalletSettings()
+        settings.retentionMs = Self.retentionMs
+        core = DomainCore(
+            shards: Self.shards, domains: Domain.all(hasStore: true, wallets: settings))
         _ = try core.settled("wallet.transfer \(Self.bank) \(Self.ann) 1000 fund")
         funded = core.journal.count
     }
@@ -119,6 +124,18 @@ struct WalletRepairTests {
         #expect(try repair() == [.lostDebit])
         #expect(try outcome(payment) == .text("repeat"))
         #expect(try balances(ann, shop, "external:loss") == [900, 100, 0])
+    }
+
+    @Test("a lost transfer is restored although an earlier one had the same, expired request id")
+    func reusedRequest() throws {
+        _ = try outcome(payment)
+        core.pass(ms: Self.retentionMs + 60_000, strideMs: 1_000)
+        _ = try outcome("wallet.transfer \(bank) \(ann) 5 more")
+        let kept = core.journal.count
+        #expect(try outcome(payment) == .text("transferred"))
+        try core.lose([1], after: kept)
+        #expect(try repair() == [.lostDebit])
+        #expect(try balances(ann, shop, "external:loss") == [805, 200, 0])
     }
 
     @Test(

@@ -6,8 +6,18 @@ struct RepairEvidence {
     /// A transfer that was credited more often than it was debited.
     struct Surplus {
         let receipt: Receipt
+        /// The debit of the first credit that counts is not before this entry of the payer's log.
+        let firstSequence: UInt64
+        /// When the period began that the payer's shard has lost.
+        let sinceMs: UnixMs
         var credits = 0
         var debits = 0
+
+        /// True for the debit of an earlier transfer with the same request id, which had expired.
+        /// Its credit does not count either.
+        func isEarlier(_ header: EntryHeader) -> Bool {
+            header.sequence < firstSequence && header.timeMs < sinceMs
+        }
     }
 
     /// How far the times of two shards may be apart.
@@ -103,7 +113,10 @@ struct RepairEvidence {
                 for receipt in sent.items {
                     if isSuspect, places[receipt] == nil {
                         places[receipt] = found.count
-                        found.append(Surplus(receipt: receipt))
+                        found.append(
+                            Surplus(
+                                receipt: receipt, firstSequence: sent.firstSequence,
+                                sinceMs: period.lowerBound))
                     }
                     if let place = places[receipt] { found[place].credits += 1 }
                 }
@@ -115,7 +128,11 @@ struct RepairEvidence {
                 guard header.sequence <= cut.at[shard].sequence,
                     let (receipt, isDebit) = settlement(record), let place = places[receipt]
                 else { return }
-                if isDebit { found[place].debits += 1 } else { found[place].credits -= 1 }
+                if !isDebit {
+                    found[place].credits -= 1
+                } else if !found[place].isEarlier(header) {
+                    found[place].debits += 1
+                }
             }
         }
         return found.filter { $0.credits > $0.debits }
