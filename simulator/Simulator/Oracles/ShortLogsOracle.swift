@@ -53,6 +53,8 @@ final class ShortLogsOracle: Oracle {
     var isDiskSuspect = false
     /// True once acknowledged entries are gone.
     private(set) var hasLostEntries = false
+    /// The ids of the orders' payments among them. It is never iterated.
+    private(set) var lostPayments: Set<Text64> = []
     /// True once such entries are gone without a report.
     private(set) var hasUnnoticedLoss = false
     /// True once more is gone than a quarantine makes up for: entries that other shards have acted on,
@@ -192,6 +194,7 @@ final class ShortLogsOracle: Oracle {
         world.note("shard \(shard) loses \(gone.map(\.entry)), and gains \(frames.count - kept)")
         world.probe(.entriesLost)
         hasLostEntries = true
+        for case .orderPaid(let paid) in gone.map(\.entry) { lostPayments.insert(paid.payment) }
         if !state.isReported { hasUnnoticedLoss = true }
         let isInStore = gone.contains { $0.header.sequence <= history.stored(shard) }
         if !state.isQuarantined || isInStore || kept < frames.count

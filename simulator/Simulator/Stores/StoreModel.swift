@@ -47,6 +47,8 @@ public final class StoreModel: LedgerStore {
     var rows: RowsModel?
     /// All its entries.
     var log = StoredLogModel()
+    /// True if one of them sets a shard's time back. O(entries).
+    var hasSetBack: Bool { log.shards.joined().contains { $0.entry.setsTimeBack } }
     private var books = BatchBooks()
     /// Watches what is committed, whoever is told of it.
     var committed: (StoreChanges) -> Void = { _ in }

@@ -145,7 +145,8 @@ final class TimerWorkload: DomainWorkload {
         }
         let times = events.map { Int64($0.data.drop { !$0.isNumber }.prefix { $0.isNumber }) ?? 0 }
         // After a set-back, a cron timer also fires for earlier times, but still once for each.
-        let ordered = wasTimeWrong ? times.sorted() : times
+        let isSetBack = wasTimeWrong || driver.world.nodes[0].store.hasSetBack
+        let ordered = isSetBack ? times.sorted() : times
         guard zip(ordered, ordered.dropFirst()).allSatisfy({ $0 < $1 }),
             zip(times, events).allSatisfy({ $0 <= $1.timeMs })
         else { return "has fired twice, out of order or early: \(times)" }

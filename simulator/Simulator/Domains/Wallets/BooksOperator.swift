@@ -26,7 +26,11 @@ final class BooksOperator {
 
     func reported(_ report: ShortShard, by node: SimulatedNode) {
         // The report of a cut journal may come after another node has continued the shard.
-        if report.reason != .journalCut { reporters[report.shard] = (node.index, node.boot) }
+        // Before an upgrade has ended, a primary cannot record a loss; `begin` stops the debits.
+        let isUpgraded = world.nodes.allSatisfy { $0.newestVersion >= ProtocolVersion.repairs }
+        if report.reason != .journalCut, isUpgraded {
+            reporters[report.shard] = (node.index, node.boot)
+        }
         reports.append(report)
         hasSeenLoss = true
         if reports.count == 1 { later(ms: 200 + driver.below(2_000)) { [unowned self] in begin() } }

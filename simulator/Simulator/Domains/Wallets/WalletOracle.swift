@@ -19,6 +19,8 @@ struct WalletOracle {
     let store: StoredWallets
     /// How long a shard must remember a request id.
     let retentionMs: Int64
+    /// True if a shard's time was set back.
+    let hasSetBack: Bool
     /// The reply to `WALLET.INFO` for every wallet that the clients have used.
     let memory: [(wallet: String, info: Value)]
 
@@ -28,7 +30,9 @@ struct WalletOracle {
     }
 
     private func requestProblem() -> String? {
-        requests.lazy.compactMap { $0.problem(in: store, retentionMs: retentionMs) }.first
+        requests.lazy.compactMap {
+            $0.problem(in: store, retentionMs: retentionMs, hasSetBack: hasSetBack)
+        }.first
     }
 
     /// An order is paid or refunded if and only if the money has moved.

@@ -29,8 +29,14 @@ final class WalletRequest: CallWatcher {
     var lateOutcomes: [String] = []
     /// Is given each reply that is not an error.
     var inspect: (Value) -> Void = { _ in }
+    /// True if its effect went with a lost disk, so that its replies prove nothing.
+    var wasLost: () -> Bool = { false }
+    /// The world's time, which no fault changes.
+    var trueMs: () -> Int64 = { 0 }
 
     private var copies = 0
+    /// By `trueMs`: when the first and the last copy reached a node.
+    private var deliveredMs: ClosedRange<Int64>?
     private var rejections = 0
     private var firsts = 0
     private var repeats = 0
@@ -58,7 +64,10 @@ final class WalletRequest: CallWatcher {
 
     var isAcknowledged: Bool { firsts + repeats > 0 }
 
-    func delivered() { copies += 1 }
+    func delivered() {
+        copies += 1
+        deliveredMs = (deliveredMs?.lowerBound ?? trueMs())...trueMs()
+    }
 
     func replied(_ result: CallResult) {
         switch result {
@@ -91,10 +100,17 @@ final class WalletRequest: CallWatcher {
     }
 
     /// Nil if the replies agree with the times that the request took effect.
-    func problem(in store: StoredWallets, retentionMs: Int64) -> String? {
+    ///
+    /// - Parameter hasSetBack: true if a shard's time was set back, so that the times of two
+    ///   effects may be closer than the effects were.
+    func problem(in store: StoredWallets, retentionMs: Int64, hasSetBack: Bool) -> String? {
+        if wasLost() { return nil }
         if let denial { return "\(label) was acknowledged, and a later retry got \(denial)" }
         let times = timesMs?(store).sorted() ?? []
-        if let gapMs = zip(times.dropFirst(), times).map({ $0 - $1 }).min(), gapMs < retentionMs {
+        let spanMs = deliveredMs.map { $0.upperBound - $0.lowerBound } ?? 0
+        if let gapMs = zip(times.dropFirst(), times).map({ $0 - $1 }).min(),
+            (hasSetBack ? max(gapMs, spanMs) : gapMs) < retentionMs
+        {
             return "\(label) took effect twice within \(gapMs) ms"
         }
         let effects = stored(store)

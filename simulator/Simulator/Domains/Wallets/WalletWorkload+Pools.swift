@@ -148,6 +148,9 @@ extension WalletWorkload {
             WalletRequest("\(payment) of order \(order)", first: ["paid", "late"]) {
                 $0.payments.count { $0.payment == Text64(payment) && $0.bought }
             })
+        request.wasLost = { [unowned driver] in
+            driver.world.shortLogs.lostPayments.contains(Text64(payment))
+        }
         submit(callback(payment, fen, for: .order(id)), request)
     }
 

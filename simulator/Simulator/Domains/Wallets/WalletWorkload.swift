@@ -107,6 +107,7 @@ final class WalletWorkload: DomainWorkload {
 
     /// Adds a request to the history that the oracle judges.
     func record(_ request: WalletRequest) -> WalletRequest {
+        request.trueMs = { [unowned driver] in Int64(driver.nowNs / 1_000_000) }
         requests.append(request)
         return request
     }
@@ -229,6 +230,7 @@ final class WalletWorkload: DomainWorkload {
         return WalletOracle(
             requests: requests, users: Self.users, walletOfUser: scenario.wallet(ofUser:),
             store: store, retentionMs: retentionMs,
+            hasSetBack: driver.world.nodes[0].store.hasSetBack,
             memory: memory
         ).problem
     }
