@@ -219,7 +219,8 @@ var targets: [Target] = [
     .executableTarget(
         name: "AllocationTest",
         dependencies: [
-            "CAllocationCounter", "EdgeCore", "Pools", "EdgeWire", "EdgeMemory", "EdgeTypes",
+            "CAllocationCounter", "EdgeCore", "EdgeMachine", "Pools", "EdgeWire", "EdgeMemory",
+            "EdgeTypes",
         ],
         path: "Tests/AllocationTest", swiftSettings: strict),
     .testTarget(

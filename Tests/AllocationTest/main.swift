@@ -178,6 +178,7 @@ let sent = leastOfBus()
 report("32 grabs and their answers between nodes", sent, holds: sent == 0)
 let parsed = leastOfParsing()
 report("32 reservations and payments, parsed", parsed, holds: parsed == 0)
+for (name, count) in leastOfCommands() { report(name, count, holds: count == 0) }
 let expected: [(Outcome, UInt64)] = [
     (.granted, 100_000 + 8 + 64 * 8 * 66), (.repeat, 64 * 8 * 32), (.soldOut, 64 * 8 * 32),
     (.reserved, 1_000 + 64 * 8 * 32), (.paid, 1_000 + 64 * 8 * 32),

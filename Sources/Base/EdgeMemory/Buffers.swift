@@ -7,6 +7,8 @@ public struct RequestBatch: ~Copyable {
     public var payloads: [Payload] = []
     /// The payloads of requests for domains. They lie apart because a `Payload` is far larger.
     public var commands: [DomainCommand] = []
+    /// The storage of earlier commands' arguments.
+    public var spareArguments = SpareArrays<UInt8>()
     public var localCalls: [LocalCall] = []
     /// The ids of text users: see `Request.userText`.
     public var userTexts = PlainList<UserText>(capacity: 8)
@@ -88,7 +90,7 @@ public struct RequestBatch: ~Copyable {
         requests.removeAll()
         userTexts.removeAll()
         if !payloads.isEmpty { payloads.removeAll(keepingCapacity: true) }
-        if !commands.isEmpty { commands.removeAll(keepingCapacity: true) }
+        while let command = commands.popLast() { spareArguments.giveBack(command.arguments) }
         if !frames.isEmpty { frames.removeAll(keepingCapacity: true) }
         if !localCalls.isEmpty { localCalls.removeAll(keepingCapacity: true) }
         if !linked.isEmpty { linked.removeAll(keepingCapacity: true) }
@@ -138,6 +140,8 @@ public struct OutboundFrame: Sendable {
 public struct EffectBuffer: ~Copyable {
     public var replies: PlainList<Reply>
     public var bodies: [Value] = []
+    /// The storage of earlier bodies that were arrays.
+    public var spareItems = SpareArrays<Value>()
     public var forwards: [Forward] = []
     public var frames: [OutboundFrame] = []
     /// For a `SignalQueue`, in order.
@@ -200,7 +204,9 @@ public struct EffectBuffer: ~Copyable {
         wantsDisk = false
         if !replicas.isEmpty { replicas.removeAll(keepingCapacity: true) }
         if !signals.isEmpty { signals.removeAll(keepingCapacity: true) }
-        if !bodies.isEmpty { bodies.removeAll(keepingCapacity: true) }
+        while let body = bodies.popLast() {
+            if case .array(let items) = consume body { spareItems.giveBack(items) }
+        }
         if !forwards.isEmpty { forwards.removeAll(keepingCapacity: true) }
         if !frames.isEmpty { frames.removeAll(keepingCapacity: true) }
     }

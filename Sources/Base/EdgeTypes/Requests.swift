@@ -90,9 +90,11 @@ extension Request {
 }
 
 /// The part of a request that has no fixed size.
+///
+/// Large, rare cases are indirect, because every forwarded request copies the size of the largest.
 public enum Payload: Sendable {
     /// `poolCreate`. `slices` 0 asks the core to choose.
-    case definition(PoolDefinition, actor: Text64)
+    indirect case definition(PoolDefinition, actor: Text64)
     /// `poolAlter`; nil keeps what is. A SKU's new price is the request's `amountFen` (or −1), and
     /// its new hold in milliseconds is the request's `quantity` (or 0).
     case alteration(opensMs: UnixMs?, closesMs: UnixMs?, limit: UInt32?, actor: Text64)
@@ -101,9 +103,9 @@ public enum Payload: Sendable {
     /// `orderPay`: the payment id. `orderRefund`: the request id.
     case text(Text64)
     /// The same once more, with what the store says of an order that has left memory.
-    case recalled(Text64, RecalledOrder)
+    indirect case recalled(Text64, RecalledOrder)
     /// `orderRefund` that names its payment.
-    case namedRefund(NamedRefund)
+    indirect case namedRefund(NamedRefund)
     /// `orderPay` from the buyer's wallet: the payment id, and the wallet that is paid.
     case walletPayment(Text64, to: WalletName, fee: WalletFee? = nil)
     /// `reserve`, where its client is traced.

@@ -8,6 +8,13 @@ enum LockCommand: UInt8, CaseIterable {
     /// See `LockWait`.
     case abandon
 
+    /// The places of the arguments that the busiest commands read, to spare a search by name.
+    enum Place {
+        static let owner = 1
+        static let ttlOfAcquire = 2
+        static let token = 2
+    }
+
     static let longestTtlMs: UInt64 = 24 * 3_600_000
     static let longestWaitMs: UInt64 = 30_000
 

@@ -14,7 +14,6 @@ public struct LockMachine: ShardStateMachine, ~Copyable {
     /// Tokens skip an hour after an accepted loss, in case the lost node's clock was ahead.
     private static let tokensAfterLoss = 3_600_000 * tokensPerMs
     private static let expiriesPerTick = 64
-    private static let released = Value.array([.text("released")])
 
     private var locks = NamedTable<Lock>()
     private var lastToken: Int64 = 0
@@ -52,10 +51,10 @@ public struct LockMachine: ShardStateMachine, ~Copyable {
         case .renew: renew(slot, command, &step)
         case .release:
             guard let slot, isHeld(slot, by: command) else {
-                return step.reply(command.ticket, .array([.text("lost")]))
+                return step.reply(command.ticket, items: .text("lost"))
             }
             free(slot, &step)
-            step.reply(command.ticket, Self.released)
+            step.reply(command.ticket, items: .text("released"))
         case .info: step.reply(command.ticket, info(slot, step))
         case .break:
             if let slot { free(slot, &step) }
@@ -73,8 +72,8 @@ public struct LockMachine: ShardStateMachine, ~Copyable {
     private mutating func acquire(
         _ name: Text64, _ slot: Int?, _ command: Command, _ step: inout ShardStep
     ) {
-        let owner = command.arguments.name("owner")
-        let ttlMs = Int64(command.arguments.number("ttl") ?? 1)
+        let owner = command.arguments.name(at: LockCommand.Place.owner)
+        let ttlMs = Int64(command.arguments.number(at: LockCommand.Place.ttlOfAcquire) ?? 1)
         guard let slot else {
             guard step.mayGrow else {
                 return step.fail(
@@ -102,13 +101,13 @@ public struct LockMachine: ShardStateMachine, ~Copyable {
 
     private mutating func renew(_ slot: Int?, _ command: Command, _ step: inout ShardStep) {
         guard let slot, isHeld(slot, by: command) else {
-            return step.reply(command.ticket, .array([.text("lost"), .null]))
+            return step.reply(command.ticket, items: .text("lost"), .null)
         }
         var lock = locks[slot]
         lock.ttlMs = Int64(command.arguments.number("ttl") ?? 1)
         // The same ttl needs no record: a new primary starts later, and grants it again.
         if lock.ttlMs == locks[slot].ttlMs { startTtl(slot, step) } else { commit(lock, &step) }
-        step.reply(command.ticket, .array([.text("renewed"), .integer(step.timeMs + lock.ttlMs)]))
+        step.reply(command.ticket, items: .text("renewed"), .integer(step.timeMs + lock.ttlMs))
     }
 
     private func info(_ slot: Int?, _ step: ShardStep) -> Value {
@@ -121,8 +120,9 @@ public struct LockMachine: ShardStateMachine, ~Copyable {
     }
 
     private func isHeld(_ slot: Int, by command: Command) -> Bool {
-        locks[slot].owner == command.arguments.name("owner")
-            && UInt64(locks[slot].token) == command.arguments.number("token")
+        let lock = locks[slot]
+        return lock.owner == command.arguments.name(at: LockCommand.Place.owner)
+            && UInt64(lock.token) == command.arguments.number(at: LockCommand.Place.token)
     }
 
     private mutating func grant(
@@ -131,7 +131,7 @@ public struct LockMachine: ShardStateMachine, ~Copyable {
         let token = max(lastToken + 1, leastToken, Self.token(atMs: step.sortableMs))
         commit(Lock(name: name, owner: owner, token: token, ttlMs: ttlMs), &step)
         step.reply(
-            ticket, .array([.text("acquired"), .integer(token), .integer(step.timeMs + ttlMs)]))
+            ticket, items: .text("acquired"), .integer(token), .integer(step.timeMs + ttlMs))
     }
 
     /// Passes a lock to its first waiter, or frees it if there is none.
@@ -150,7 +150,7 @@ public struct LockMachine: ShardStateMachine, ~Copyable {
     private func reply(_ outcome: String, _ slot: Int, _ ticket: Ticket, _ step: inout ShardStep) {
         let token: Value = outcome == "busy" ? .null : .integer(locks[slot].token)
         let expiresMs = locks[slot].expiresMs(step)
-        step.reply(ticket, .array([.text(outcome), token, .integer(expiresMs)]))
+        step.reply(ticket, items: .text(outcome), token, .integer(expiresMs))
     }
 
     private static func token(atMs timeMs: UnixMs) -> Int64 { min(timeMs, 1 << 50) * tokensPerMs }
@@ -188,14 +188,19 @@ public struct LockMachine: ShardStateMachine, ~Copyable {
 
     // MARK: Time and roles
 
+    @inline(__always)
     private mutating func startTtl(_ slot: Int, _ step: ShardStep) {
+        startTtl(slot, timeMs: step.timeMs, monotonicMs: step.monotonicMs)
+    }
+
+    private mutating func startTtl(_ slot: Int, timeMs: UnixMs, monotonicMs: Int64) {
         var lock = locks[slot]
         // The clock is rounded down, and a lock must never end early.
-        lock.deadlineMs = step.monotonicMs + lock.ttlMs + 1
-        lock.promisedMs = step.timeMs + lock.ttlMs
+        lock.deadlineMs = monotonicMs + lock.ttlMs + 1
+        lock.promisedMs = timeMs + lock.ttlMs
         locks[slot] = lock
         expiries.remove(UInt32(slot))
-        if expiries.isEmpty { expiries.start(atMs: step.monotonicMs) }
+        if expiries.isEmpty { expiries.start(atMs: monotonicMs) }
         expiries.insert(UInt32(slot), deadlineMs: lock.deadlineMs)
     }
 

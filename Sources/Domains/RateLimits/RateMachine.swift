@@ -103,8 +103,8 @@ public struct RateMachine: ShardStateMachine, ~Copyable {
         _ step: inout ShardStep
     ) {
         step.reply(
-            command.ticket,
-            .array([.text(outcome), .integer(Int64(remaining)), .integer(Int64(retryMs))]))
+            command.ticket, items: .text(outcome), .integer(Int64(remaining)),
+            .integer(Int64(retryMs)))
     }
 
     public mutating func tick(_ step: inout ShardStep) {

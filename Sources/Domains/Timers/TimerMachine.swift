@@ -100,7 +100,7 @@ public struct TimerMachine: ShardStateMachine, ~Copyable {
             let nextMs: Value =
                 definition.schedule == nil
                 ? .integer(known.definition.atMs) : known.isFinished ? .null : .integer(known.dueMs)
-            return step.reply(command.ticket, .array([nextMs]))
+            return step.reply(command.ticket, items: nextMs)
         }
         var dueMs = definition.atMs
         if let schedule = definition.schedule {
@@ -123,7 +123,7 @@ public struct TimerMachine: ShardStateMachine, ~Copyable {
         let timer = TimerRow(name: name, dueMs: dueMs, definition: definition, request: request)
         // A time that has passed fires now, and does not count as missed.
         if dueMs <= step.timeMs { fire(timer, &step) } else { commit(.set, timer, &step) }
-        step.reply(command.ticket, .array([.integer(dueMs)]))
+        step.reply(command.ticket, items: .integer(dueMs))
     }
 
     private static func info(_ timer: TimerRow?) -> Value {

@@ -27,9 +27,8 @@ extension WalletMachine {
             (outcome, balance) = ("transferred", balance - fen)
             id = TransferID(timeMs: step.timeMs, shard: step.shard, sequence: step.sequence)
         }
-        var reply: [Value] = [.text(outcome), .integer(balance)]
-        if wantsID { reply.append(id.map { .text($0.description) } ?? .null) }
-        step.reply(command.ticket, .array(reply))
+        let details: Value? = wantsID ? id.map { .text($0.description) } ?? .null : nil
+        step.reply(command.ticket, items: .text(outcome), .integer(balance), details)
     }
 
     func info(_ command: Command, _ step: inout ShardStep) throws {

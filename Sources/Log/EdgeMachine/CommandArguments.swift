@@ -33,17 +33,21 @@ public struct CommandArguments: Sendable {
     }
 
     /// Assigns words to arguments, without checking their values.
+    ///
+    /// - Parameter storage: an empty array to write to.
     init(
         _ declared: [CommandSpec.Argument], _ bytes: UnsafeRawBufferPointer, count: Int,
-        word: (Int) -> Range<Int>, usage: () -> String
+        storage: consuming [UInt8] = [], word: (Int) -> Range<Int>, usage: () -> String
     ) throws(ArgumentError) {
         self.declared = declared
         let required = declared.indices.count { declared[$0].form == .positional }
         var wrongCount: ArgumentError { .init("wrong number of arguments; use \(usage())") }
         guard count >= required else { throw wrongCount }
         let size = (0..<required).reduce(0) { $0 + 5 + word($1).count }
-        encoded = Array(unsafeUninitializedCapacity: size + Self.spareBytes) { buffer, used in
-            let target = UnsafeMutableRawBufferPointer(buffer)
+        storage.reserveCapacity(size + Self.spareBytes)
+        storage.append(contentsOf: repeatElement(0, count: size))
+        storage.withUnsafeMutableBytes { target in
+            var used = 0
             for place in 0..<required {
                 let value = UnsafeRawBufferPointer(rebasing: bytes[word(place)])
                 target[used] = UInt8(place)
@@ -54,6 +58,7 @@ public struct CommandArguments: Sendable {
                 used += 5 + value.count
             }
         }
+        encoded = storage
         findValues()
         var index = required
         func next() throws(ArgumentError) -> UnsafeRawBufferPointer {
@@ -140,6 +145,12 @@ public struct CommandArguments: Sendable {
 
     /// The argument at a place of the spec, if it was given and is a whole number.
     public func number(at place: Int) -> UInt64? { range(place).flatMap(number) }
+
+    /// As `name(_:)`, by the argument's place in the spec, which is quicker.
+    public func name(at place: Int) -> Text64 { text64(place) }
+
+    /// The argument at a place of the spec, without a copy; empty if it was left out.
+    public func bytes(at place: Int) -> ArraySlice<UInt8> { encoded[range(place) ?? 0..<0] }
 
     /// The routing key. A long one is shortened with a hash.
     var firstName: Text64 {

@@ -96,11 +96,15 @@ public final class DeclaredCommand: Sendable {
     /// Reads the words that follow the command's name in RESP. Their values are left to the shard's
     /// primary, which checks them anyway.
     ///
-    /// - Parameter word: the range in `bytes` of the word with an index below `count`.
+    /// - Parameters:
+    ///   - storage: an empty array, from `RequestBatch.spareArguments`.
+    ///   - word: the range in `bytes` of the word with an index below `count`.
     public func arguments(
-        _ bytes: UnsafeRawBufferPointer, count: Int, word: (Int) -> Range<Int>
+        _ bytes: UnsafeRawBufferPointer, count: Int, storage: consuming [UInt8],
+        word: (Int) -> Range<Int>
     ) throws(ArgumentError) -> CommandArguments {
-        let read = try CommandArguments(arguments, bytes, count: count, word: word) { spec.usage }
+        let read = try CommandArguments(
+            arguments, bytes, count: count, storage: storage, word: word, usage: { spec.usage })
         if isListing || inListener != nil { try read.check() }
         return read
     }

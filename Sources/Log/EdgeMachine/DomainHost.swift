@@ -110,9 +110,11 @@ public struct DomainHost: ~Copyable {
         if !machine.isPrimary { start(machine, local, place, .nothing, &log, into: &effects) }
         counters[place].commands &+= 1
         begin(local, place, log)
+        swap(&step.spareItems, &effects.spareItems)
         machine.execute(
             Command(ticket: request.ticket, verb: envelope.verb, arguments: arguments, page: page),
             &step)
+        swap(&step.spareItems, &effects.spareItems)
         finish(machine, local, place, &log, into: &effects)
         if step.outboxRequest != nil, let request = step.outboxRequest.take() {
             perform(request, local, &log, into: &effects)

@@ -30,7 +30,10 @@ public struct FieldWriter: Sendable {
     /// Takes two bytes more than `blob` has.
     ///
     /// - Precondition: `blob` has at most 65,535 bytes.
-    public mutating func put(blob: [UInt8]) {
+    public mutating func put(blob: [UInt8]) { put(blob: blob[...]) }
+
+    @_disfavoredOverload
+    public mutating func put(blob: ArraySlice<UInt8>) {
         withUnsafeBytes(of: UInt16(blob.count).littleEndian) { bytes.append(contentsOf: $0) }
         bytes.append(contentsOf: blob)
     }

@@ -1,4 +1,5 @@
 import EdgeCluster
+import EdgeMemory
 public import EdgeTypes
 
 /// What a state machine is given for one call, and where it leaves its results.
@@ -47,6 +48,8 @@ public struct ShardStep: Sendable {
     /// Holds the bytes of the last record, so that the next one needs no allocation.
     @usableFromInline var fields = FieldWriter()
     var replies: [Answer] = []
+    /// `EffectBuffer.spareItems`, while a command runs.
+    var spareItems = SpareArrays<Value>()
     var messages: [(shard: ShardID, record: DomainRecord)] = []
     var signals: [TimedSignal] = []
     var cleared: [ClearedRequest] = []
@@ -104,6 +107,18 @@ public struct ShardStep: Sendable {
 
     public mutating func reply(_ ticket: Ticket, _ body: Value) {
         replies.append(Answer(ticket: ticket, body: body))
+    }
+
+    /// Replies with an array of one to three items. A warm core allocates nothing for it.
+    public mutating func reply(
+        _ ticket: Ticket, items first: Value, _ second: Value? = nil, _ third: Value? = nil
+    ) {
+        var items = spareItems.take()
+        items.reserveCapacity(3)
+        items.append(first)
+        if let second { items.append(second) }
+        if let third { items.append(third) }
+        reply(ticket, .array(items))
     }
 
     /// Replies without waiting for a commit, so the body must reveal nothing that could be lost.

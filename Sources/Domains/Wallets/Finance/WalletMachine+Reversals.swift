@@ -18,7 +18,7 @@ extension WalletMachine {
         let request = given["request"] ?? []
         let key = request.withUnsafeBytes { Hash64.bytes($0) }
         var order = ReversalOrder(
-            attribution: Attribution(key: key, request: request, actor: given.actor))
+            attribution: Attribution(key: key, request: request[...], actor: given.actor))
         var reader = FieldReader(given["legs"] ?? [])
         order.readLegs(&reader)
         guard reader.isComplete else { throw ArgumentError("the legs are malformed") }

@@ -8,23 +8,23 @@ struct Attribution {
     /// The `RequestMark.key` by which `WALLET.FIND` finds the postings.
     var key: UInt64
     /// Empty if the command has no request id.
-    var request: [UInt8]
+    var request: ArraySlice<UInt8>
     var actor: Text64
 }
 
 extension Attribution: RecordBody {
     init(payer: WalletName, request: [UInt8], actor: Text64) {
         let key = request.withUnsafeBytes { Hash64.bytes($0, salt: payer.key) }
-        self.init(key: key, request: request, actor: actor)
+        self.init(key: key, request: request[...], actor: actor)
     }
 
     /// For a command whose fourth argument is its request id.
     init(_ mark: RequestMark, _ given: CommandArguments) {
-        self.init(key: mark.key, request: given.read(at: 3) { Array($0) } ?? [], actor: given.actor)
+        self.init(key: mark.key, request: given.bytes(at: 3), actor: given.actor)
     }
 
     init(reading reader: inout FieldReader) {
-        self.init(key: reader.bits(), request: reader.blob(), actor: reader.text())
+        self.init(key: reader.bits(), request: reader.blob()[...], actor: reader.text())
     }
 
     func write(to fields: inout FieldWriter) {

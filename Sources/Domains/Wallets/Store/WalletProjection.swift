@@ -155,7 +155,8 @@ private struct WalletRows: Books {
         guard let attribution else { return }
         let cells = [
             payer, Cell(unlessEmpty: attribution.actor.bytes),
-            Cell(unlessEmpty: attribution.request), .integer(Int64(bitPattern: attribution.key)),
+            Cell(unlessEmpty: Array(attribution.request)),
+            .integer(Int64(bitPattern: attribution.key)),
             time,
         ]
         output.rows.append(("transfers", [id], cells))

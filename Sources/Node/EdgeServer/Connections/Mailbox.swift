@@ -11,7 +11,9 @@ struct RemoteReply: Sendable {
 
 /// What one loop has for another.
 struct Mail: Sendable {
-    var forwards: [Forward] = []
+    /// Forwarded requests, in order. One whose `payload` is not negative has the next of `payloads`.
+    fileprivate(set) var forwards: [Request] = []
+    fileprivate(set) var payloads: [Payload] = []
     var replies: [RemoteReply] = []
     var frames: [ShardMessage] = []
     var replicas: [ReplicaInput] = []
@@ -24,8 +26,17 @@ struct Mail: Sendable {
             && traces.isEmpty
     }
 
+    @inline(__always)
+    mutating func append(_ forward: borrowing Forward) {
+        var request = forward.request
+        request.payload = forward.payload == nil ? -1 : 0
+        forwards.append(request)
+        if request.payload == 0, let payload = forward.payload { payloads.append(payload) }
+    }
+
     mutating func removeAll() {
         forwards.removeAll(keepingCapacity: true)
+        if !payloads.isEmpty { payloads.removeAll(keepingCapacity: true) }
         replies.removeAll(keepingCapacity: true)
         frames.removeAll(keepingCapacity: true)
         replicas.removeAll(keepingCapacity: true)
@@ -61,6 +72,7 @@ final class Mailbox: Sendable {
     func put(_ mail: borrowing Mail) -> Bool {
         state.withLockedValue { state in
             state.mail.forwards.append(contentsOf: mail.forwards)
+            if !mail.payloads.isEmpty { state.mail.payloads.append(contentsOf: mail.payloads) }
             state.mail.replies.append(contentsOf: mail.replies)
             state.mail.replicas.append(contentsOf: mail.replicas)
             state.mail.rooms.append(contentsOf: mail.rooms)

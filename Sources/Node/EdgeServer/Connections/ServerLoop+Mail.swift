@@ -20,11 +20,13 @@ extension ServerLoop {
         guard peers.count > 1 else { return }
         mailbox.take(&incoming)
         guard !incoming.isEmpty else { return }
-        for forward in incoming.forwards {
-            if let payload = forward.payload {
-                batch.append(forward.request, payload: payload)
+        var nextPayload = 0
+        for request in incoming.forwards {
+            if request.payload < 0 {
+                batch.requests.append(request)
             } else {
-                batch.requests.append(forward.request)
+                batch.append(request, payload: incoming.payloads[nextPayload])
+                nextPayload += 1
             }
         }
         tracer?.adopt(incoming.traces)
@@ -76,7 +78,7 @@ extension ServerLoop {
             if forward.to.isCore {
                 let core = forward.to.core
                 precondition(core != Int(index) && core < peers.count)
-                outgoing[core].forwards.append(forward)
+                outgoing[core].append(forward)
             } else if bus?.ask(forward) != true {
                 let reply = Reply(ticket: request.ticket, shape: .error, error: .tryAgain)
                 answered(reply, .text("the node that has it cannot be reached"))

@@ -14,9 +14,9 @@ extension RESPConnection {
         }
         do throws(ArgumentError) {
             var arguments = try bytes.withUnsafeBytes { (bytes) throws(ArgumentError) in
-                try command.arguments(bytes, count: count - 1) {
-                    loop.arguments.range($0 + 1)
-                }
+                try command.arguments(
+                    bytes, count: count - 1, storage: loop.batch.spareArguments.take(),
+                    word: { loop.arguments.range($0 + 1) })
             }
             if command.recordsActor { arguments.attribute(to: actor) }
             if command.mayWait { noteLockWait(command, &arguments) }

@@ -281,13 +281,14 @@ final class RESPConnection: ClientConnection, ChannelInboundHandler {
 
     /// A command of the `CommandSpec` table, or an unknown one.
     private func declaredCommand(_ bytes: RawSpan) -> Bool {
-        begin(CommandLabel.declared[bytes, loop.arguments.range(0)] ?? .other)
-        if let command = DomainCommands.byName[bytes, loop.arguments.range(0)] {
+        let name = NameKey(bytes, loop.arguments.range(0))
+        begin(name.flatMap { CommandLabel.declared[$0] } ?? .other)
+        if let name, let command = DomainCommands.byName[name] {
             return admit(command.spec.name, command.role, command.effect, bytes) {
                 submit(command, $0)
             }
         }
-        if let command = RoomCommand.byName[bytes, loop.arguments.range(0)] {
+        if let name, let command = RoomCommand.byName[name] {
             let spec = command.declared
             return admit(spec.name, spec.role, spec.effect, bytes) { submit(command, $0) }
         }
