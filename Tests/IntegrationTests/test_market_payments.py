@@ -5,7 +5,8 @@ from functools import partial
 
 import pytest
 
-from market import CAR, PASSWORD
+from cluster import Cluster
+from market import CAR, HOUR_MS, PASSWORD, TOKEN_KEY
 from market_fixtures import Marketplace
 from market_shopping import (
     DEPOSIT,
@@ -34,7 +35,7 @@ def copies(request):
     made.node.env["DOWNPOUR_PAYMENT_PROVIDERS"] = json.dumps(providers)
     made.node.options += ["--largest-transfer", 100 * DEPOSIT]
     made.node.start()
-    yield [made.start(payment_providers="demo") for _ in range(2)]
+    yield [made.start(payment_providers="demo", settlement_days=0) for _ in range(2)]
     made.close()
 
 
@@ -47,6 +48,23 @@ def market(copies, request):
 def approve_host(market, seller):
     seller.put("/v1/me/host", {"introduction": "茶农"})
     market.operator.post(f"/v1/hosts/{seller.id}/approval")
+
+
+def top_up(market, user, fen, **fields):
+    payment = user.post("/v1/me/payments", {"provider": "demo", "amount": fen, **fields}, key())
+    trade = payment["url"].split("id=")[1].split("&")[0]
+    market.node.request("POST", "/v1/payments/demo", body={"id": trade})
+    eventually(lambda: user.get(f"/v1/me/payments/{payment['id']}")["state"] == "succeeded")
+    return payment
+
+
+def give(market, host, fen):
+    """Has a new viewer send gifts that earn the host so much."""
+    viewer, room = shopper(market, fen=fen), f"room-{host.id}"
+    edge(market, "GIFT.SET", "pin", "PRICE", 100, "SHARE", 10_000)
+    edge(market, "ROOM.OPEN", room, "HOST", host.id)
+    assert edge(market, "GIFT.SEND", room, viewer.id, "pin", fen // 100, "tap")[0] == "sent"
+    eventually(lambda: host.get("/v1/me/earnings")["gifts"] == fen, what="the gifts")
 
 
 def await_states(user, *states):
@@ -81,15 +99,14 @@ def test_a_top_up_counts_once_and_can_go_back(market):
 
 def test_a_withdrawal_needs_the_password_and_happens_once(market, copies):
     host = market.user(seller=True)
-    fund(market, f"user:{host.id}", 1_000)
-    route, body = "/v1/me/withdrawals", {**WITHDRAWAL, "source": "balance", "amount": 400}
-    assert host.problem("POST", route, body, key()) == (403, None)
+    route, body = "/v1/me/withdrawals", {**WITHDRAWAL, "source": "gifts", "amount": 400}
     approve_host(market, host)
+    give(market, host, 1_000)
     assert host.problem("POST", route, {**body, "password": "wrong"}, key()) == (403, "password")
     assert host.problem("POST", route, {**body, "amount": 1_001}, key()) == (409, "amount")
     together(*[partial(host.at(copy).post, route, body, key("tap")) for copy in copies])
     host.post(route, {**body, "account": "fail"}, key())
-    await_states(host, "failed", "succeeded", "failed")
+    await_states(host, "failed", "succeeded")
     eventually(lambda: money(market, f"user:{host.id}") == (600, 0))
     notices = sorted(one["type"] for one in host.get("/v1/me/notices")["items"])
     assert notices == ["host.approved", "withdrawal.failed", "withdrawal.succeeded"]
@@ -106,9 +123,9 @@ def test_the_reserve_refunds_a_buyer_whose_seller_has_withdrawn(market):
     seller.post(*withdrawal, key())
     buyer.put(path(order, "dispute"), {"reason": "泡水车"})
     assert seller.problem("POST", *withdrawal, key()) == (409, "amount")
-    fund(market, f"user:{seller.id}", 100)
     approve_host(market, seller)
-    gifts = {**WITHDRAWAL, "amount": 100, "source": "balance"}
+    give(market, seller, 100)
+    gifts = {**WITHDRAWAL, "amount": 100, "source": "gifts"}
     assert seller.problem("POST", "/v1/me/withdrawals", gifts, key()) == (409, "amount")
     fund(market, "platform:refunds", DEPOSIT)
     market.operator.post(path(order, "dispute/decision"), {"refund": DEPOSIT, "verdict": "属实"})
@@ -205,15 +222,13 @@ def test_a_host_withdraws_gifts_but_no_top_ups_and_a_former_host_does_too(market
     host = market.user(seller=True)
     approve_host(market, host)
     host.post("/v1/shows", {"title": "春茶"})
-    fund(market, f"user:{host.id}", 700)
-    payment = host.post("/v1/me/payments", {"provider": "demo", "amount": 5_000}, key())
-    trade = payment["url"].split("id=")[1].split("&")[0]
-    market.node.request("POST", "/v1/payments/demo", body={"id": trade})
+    give(market, host, 700)
+    payment = top_up(market, host, 5_000)
     await_states(host, "succeeded")
     eventually(lambda: money(market, f"user:{host.id}") == (5_700, 0))
     host.post(f"/v1/me/payments/{payment['id']}/refunds", {"amount": 3_000}, key())
     await_states(host, "succeeded", "succeeded")
-    route, body = "/v1/me/withdrawals", {**WITHDRAWAL, "source": "balance"}
+    route, body = "/v1/me/withdrawals", {**WITHDRAWAL, "source": "gifts"}
     assert host.problem("POST", route, {**body, "amount": 701}, key()) == (409, "amount")
     market.operator.post(f"/v1/hosts/{host.id}/rejection", {"reason": "合约到期"})
     host.post(route, {**body, "amount": 700}, key())
@@ -224,3 +239,83 @@ def test_a_host_withdraws_gifts_but_no_top_ups_and_a_former_host_does_too(market
 def test_small_change_can_be_given_up_to_delete_an_account(market, fen, status):
     body = {"password": PASSWORD, "forfeit": True}
     assert shopper(market, fen=fen).request("POST", "/v1/me/deletion", body).status == status
+
+
+@pytest.mark.parametrize(("refund", "sent_back"), [(None, 3_000), (2_000, 2_000)])
+def test_a_refund_goes_back_to_the_top_up_of_its_order(market, refund, sent_back):
+    seller = market.user(seller=True)
+    buyer = shopper(market, market.publish(seller))
+    top_up(market, buyer, DEPOSIT - 3_000)
+    (order,) = check_out(buyer)
+    body = {"provider": "demo", "amount": 1, "order": order["id"]}
+    assert seller.problem("POST", "/v1/me/payments", body, key())[0] == 404
+    top_up(market, buyer, 3_000, order=order["id"])
+    eventually(lambda: money(market, f"user:{buyer.id}") == (DEPOSIT, 0))
+    buyer.post(path(order, "payment"))
+    if refund:
+        buyer.put(path(order, "dispute"), {"reason": "有划痕"})
+        market.operator.post(path(order, "dispute/decision"), {"refund": refund, "verdict": "属实"})
+    else:
+        seller.post(path(order, "cancellation"))
+    await_states(buyer, "succeeded", "succeeded", "succeeded")
+    latest = buyer.get("/v1/me/payments")["items"][0]
+    assert (latest["kind"], latest["amount"]) == ("refund", sent_back)
+    eventually(lambda: money(market, f"user:{buyer.id}") == ((refund or DEPOSIT) - sent_back, 0))
+
+
+@pytest.mark.long
+def test_a_deleted_account_is_erased_on_the_edge_once_nothing_holds_it_up(marketplace):
+    node, token = marketplace.node, "the-admin-token-of-the-market-tests"
+    node.stop()
+    node.env["DOWNPOUR_ADMIN_TOKEN"] = token
+    node.start()
+    market = marketplace.start(
+        edge_admin_url=f"http://{node.ready['admin']}", edge_admin_token=token
+    )
+    user = shopper(market, fen=37)
+    edge(market, "ROOM.OPEN", "hall", "HOST", user.id)
+    user.post("/v1/me/deletion", {"password": PASSWORD, "forfeit": True})
+    eventually(lambda: money(market, "platform:forfeited") == (37, 0))
+    eventually(lambda: edge(market, "WALLET.HISTORY", f"user:{user.id}")[1])
+    market.set_clock(market.now() + HOUR_MS)
+    (job,) = eventually(lambda: market.operator.get("/v1/jobs")["items"], what="the obstacle")
+    assert (job["kind"], job["key"]) == ("erase-user", str(user.id)) and "hall" in job["error"]
+    edge(market, "ROOM.CLOSE", "hall")
+    market.set_clock(market.now() + HOUR_MS)
+    eventually(lambda: not market.operator.get("/v1/jobs")["items"], 120, "the erasure")
+    assert edge(market, "WALLET.HISTORY", f"user:{user.id}")[1] == []
+
+
+@pytest.mark.long
+def test_an_account_keeps_its_regional_wallet_at_every_copy(marketplace, directory, make_node):
+    env = {
+        "DOWNPOUR_TOKEN_KEY": TOKEN_KEY,
+        "DOWNPOUR_PAYMENT_PROVIDERS": json.dumps({"demo": {"format": "demo"}}),
+    }
+    cluster = Cluster(
+        directory, make_node, cores=1, shards=32, arbiter="store", regions={"n2": "east"}, env=env
+    ).start()
+    marketplace.node.kill()
+    marketplace.node = node = cluster.nodes["n1"]
+    settings = {"payment_providers": "demo", "settlement_days": 0}
+    east, other = marketplace.start(wallet_region="east", **settings), marketplace.start(**settings)
+    buyer, host = east.user().at(other), east.user(seller=True).at(other)
+    wallet = f"user@east:{buyer.id}"
+    top_up(other, buyer, DEPOSIT + 100)
+    eventually(lambda: money(other, wallet) == (DEPOSIT + 100, 0))
+    buyer.put(f"/v1/cart/{other.publish(host)['id']}", {"quantity": 1})
+    (order,) = check_out(buyer)
+    buyer.post(path(order, "payment"))
+    on_edge = node.request("GET", "/v1/wallet", {"Authorization": f"Bearer {buyer.token}"}).json()
+    assert (on_edge["balance"], on_edge["held"]) == (100, DEPOSIT)
+
+    approve_host(other, host)
+    show = host.post("/v1/shows", {"title": "春茶"})
+    host.post(f"/v1/shows/{show['id']}/start")
+    edge(other, "GIFT.SET", "pin", "PRICE", 100, "SHARE", 5_000)
+    gift = "GIFT.SEND", show["room"], buyer.id, "pin", 1, "tap", "WALLET_REGION", "east"
+    eventually(lambda: edge(other, *gift)[0] == "sent")
+    eventually(lambda: host.get("/v1/me/earnings")["gifts"] == 50)
+    host.post(f"/v1/shows/{show['id']}/rains", {"amount": 10, "count": 1}, key())
+    host.post("/v1/me/withdrawals", {**WITHDRAWAL, "source": "gifts", "amount": 40}, key())
+    eventually(lambda: money(other, f"user@east:{host.id}") == (0, 0))

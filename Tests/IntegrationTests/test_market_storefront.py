@@ -171,6 +171,13 @@ def test_from_registration_to_a_paid_deposit_and_a_completed_order(demo, visit):
     )
 
 
+def sent_back(user):
+    payments = user.get("/v1/me/payments")["items"]
+    return [
+        one["amount"] for one in payments if (one["kind"], one["state"]) == ("refund", "succeeded")
+    ]
+
+
 @pytest.mark.long
 def test_goods_are_bought_through_the_cashier_and_partly_refunded(demo, browser, tmp_path):
     def phone(user, path):
@@ -204,11 +211,13 @@ def test_goods_are_bought_through_the_cashier_and_partly_refunded(demo, browser,
     step(page, "申请退款", {"申请原因": "少了一罐"})
     desk = phone(demo.operator, "manage/disputes")
     step(desk, "裁决", {"退款金额（元）": "40", "处理意见": "情况属实"})
-    eventually(lambda: buyer.get("/v1/me/wallet")["balance"] == 4_000)
+    eventually(lambda: sent_back(buyer) == [4_000])
+    buyer.post("/v1/me/wallet/top-ups")
+    eventually(lambda: buyer.get("/v1/me/wallet")["balance"])
     for one in page, shop:
         one.goto(f"{demo.url}/#/wallet")
     step(page, "原路退回", {})
-    expect(fact(page, "可用余额")).to_have_text("¥0")
+    eventually(lambda: sent_back(buyer) == [6_000, 4_000])
     step(shop, "提现", {"金额（元）": "54", "收款账号": "13800000000", "登录密码": PASSWORD})
     expect(fact(shop, "货款收入")).to_have_text("¥0")
 
