@@ -7,6 +7,8 @@ struct Registry {
     let accountHooks = AccountHooks()
     private var eventHandlers: [String: [EventConsumer.Handler]] = [:]
     private var loops: [Loop] = []
+    /// Wakes the loop of each kind of job.
+    private var jobSignals: [String: AsyncStream<Void>.Continuation] = [:]
 
     init(_ platform: Platform) { self.platform = platform }
 
@@ -34,8 +36,14 @@ struct Registry {
         _ kind: String, pace: Jobs.Pace = .init(), _ handler: @escaping Jobs.Handler
     ) {
         let jobs = Jobs(platform: platform, pace: pace)
-        loop("the job queue \(kind)", every: .milliseconds(200)) {
-            try await jobs.runDue(kind, handler)
+        let (signals, signal) = AsyncStream<Void>.makeStream(bufferingPolicy: .bufferingNewest(1))
+        precondition(jobSignals[kind] == nil, "the job \(kind) has two handlers")
+        jobSignals[kind] = signal
+        loop("the job queue \(kind)", every: .zero) {
+            if try await !jobs.runDue(kind, handler) {
+                for await _ in signals { break }
+            }
+            return true
         }
     }
 
@@ -68,10 +76,19 @@ struct Registry {
         loops.append(Loop(name: name, pause: pause, step: step))
     }
 
-    /// The loops of the services, and those that deliver events to them.
+    /// The loops of the services, and those that deliver jobs and events to them.
     var allLoops: [Loop] {
         let events = EventConsumer(platform: platform, handlers: eventHandlers)
         return loops + [
+            Loop(name: "looking for due jobs", pause: .milliseconds(200)) {
+                [platform, jobSignals] in
+                for kind in try await Jobs(platform: platform).dueKinds(
+                    among: Array(jobSignals.keys))
+                {
+                    jobSignals[kind]?.yield()
+                }
+                return false
+            },
             Loop(name: "reading the edge's events", pause: .zero) {
                 try await events.consumePage()
                 return true

@@ -49,6 +49,16 @@ struct Jobs: Sendable {
         try db.execute("INSERT INTO market_jobs (kind, job_key, due_ms, attempts) VALUES \(rows)")
     }
 
+    func dueKinds(among kinds: [String]) async throws -> [String] {
+        let nowMs = platform.clock.nowMs
+        return try await platform.database.readLatest { db in
+            try db.rows(
+                "SELECT DISTINCT kind FROM market_jobs WHERE kind IN (\(list: kinds)) AND due_ms <= \(nowMs)"
+            )
+            .map { $0.text("kind") }
+        }
+    }
+
     /// Runs some of the due jobs of one kind, and returns whether there were any.
     func runDue(_ kind: String, _ handler: @escaping Handler) async throws -> Bool {
         let nowMs = platform.clock.nowMs
