@@ -21,7 +21,7 @@ struct ValuationRouteTests {
             let listing =
                 "/v1/listings/\(try TestShop.id(await shop.seller.api.call("POST /v1/listings", car)))"
             try await shop.staff.call(
-                "POST \(listing)/approval", #"{"version":1,"tags":["a","b","c"]}"#)
+                "POST \(listing)/approval", #"{"version":1,"tags":["SUV","MPV","家用"]}"#)
             let valuation = try await shop.market.guest.call("GET \(listing)/detail")["valuation"]
             #expect(["newPrice", "floor"].compactMap { valuation?[$0]?.integer } == expected)
         }
