@@ -12,6 +12,7 @@ from playwright.sync_api import expect
 import console
 import providers
 import rooms
+import wallets
 from console import PASSWORD, account_line, button, card, fill, go, tile
 from node import ROOT, downpour, eventually
 from viewer import Viewer
@@ -158,16 +159,37 @@ def test_an_order_is_refunded_through_its_provider(cashier, open_tab):
     expect(button(tab, "Refund")).to_have_count(0)
 
 
+def refund_as_manager(node, path):
+    basic = {"Authorization": "Basic " + base64.b64encode(f"小林:{PASSWORD}".encode()).decode()}
+    return node.request("POST", f"{path}/refund", basic, {"request": "a", "fen": 1}, "admin")
+
+
 def test_a_campaign_manager_cannot_refund_what_a_provider_paid_to_another_shop(cashier):
     cashier.call("STOCK.CREATE tea UNITS 1 PRICE 1000")
     order = cashier.call("STOCK.RESERVE tea a 1 a")[1]
     payment = cashier.call(f"PAYMENT.CREATE demo a 1000 ORDER {order} TO merchant:rival")["id"]
     assert cashier.request("POST", "/v1/payments/demo", body={"id": payment}).status == 200
     eventually(lambda: cashier.call(f"PAYMENT.INFO {payment}")["state"] == "paid")
-    basic = {"Authorization": "Basic " + base64.b64encode(f"小林:{PASSWORD}".encode()).decode()}
-    reply = cashier.request("POST", f"/v1/payments/{payment}/refund", basic,
-                            {"request": "a", "fen": 1}, "admin")
+    reply = refund_as_manager(cashier, f"/v1/payments/{payment}")
     assert reply.status == 403 and "merchant:rival" in reply.json()["detail"]
+
+
+@pytest.mark.long
+def test_a_campaign_manager_refunds_archived_orders_only_from_own_wallets(start_node):
+    node = start_node(env={
+        "DOWNPOUR_ADMIN_ACCOUNTS": account_line("小林", "campaigns"),
+        "DOWNPOUR_ARCHIVE_AFTER": "100ms", "DOWNPOUR_ARCHIVE_ORDERS_AFTER": "100ms"})
+    wallets.fund(node, 200, "user:ann")
+    rooms.command(node, "STOCK.CREATE tea UNITS 2 PRICE 100 LIMIT 2")
+    orders = [rooms.command(node, f"STOCK.RESERVE tea ann 1 {key}")[1] for key in "ab"]
+    for order, shop in zip(orders, ("shop", "rival"), strict=True):
+        rooms.command(node, f"ORDER.PAY {order} p WALLET merchant:{shop}")
+    wallets.await_balances(node, {"merchant:shop": 100, "merchant:rival": 100})
+    held = rooms.metric(node, "downpour_domain_items", '"wallets"')
+    rooms.command(node, "STOCK.CLOSE tea")
+    eventually(lambda: rooms.metric(node, "downpour_domain_items", '"wallets"') <= held - 2, 60,
+               "the purchases to leave memory")
+    assert [refund_as_manager(node, f"/v1/orders/{order}").status for order in orders] == [200, 403]
 
 
 def test_the_log_has_what_was_settled_and_a_payout_that_failed(cashier, open_tab):
