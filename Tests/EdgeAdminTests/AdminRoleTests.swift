@@ -96,11 +96,12 @@ struct AdminRoleTests {
             }
             try await tea.call("POST /v1/rains", rain(from: "merchant:7"))
             let changes = [
-                "PATCH /v1/rains/r": #"{"limit":2,"request":"a"}"#, "POST /v1/rains/r/pause": "{}",
+                "PATCH /v1/rains/r": #"{"limit":2}"#, "POST /v1/rains/r/pause": "{}",
                 "POST /v1/rains/r/resume": "{}", "POST /v1/rains/r/close": "{}",
             ]
             for (line, body) in changes {
-                #expect(try await other.send(line, body).status == 403, "\(line)")
+                let reply = try await other.with("Idempotency-Key", "a").send(line, body)
+                #expect(reply.status == 403, "\(line)")
             }
             try await tea.call("POST /v1/rains/r/pause")
 
