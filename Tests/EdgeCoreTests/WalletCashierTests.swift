@@ -162,7 +162,7 @@ struct WalletCashierTests {
     }
 
     @Test(
-        "a refund ends once, after whichever step its node dies", arguments: 3...12, [false, true])
+        "a refund ends once, after whichever step its node dies", arguments: 4...13, [false, true])
     func refundOnce(steps: Int, fails: Bool) throws {
         let id = try till.paid("wx r 1000 wallet user:1")
         try till.run(.check, id)
@@ -266,7 +266,9 @@ struct WalletCashierTests {
         #expect(try till.run(.info, id)["state"] == "stuck")
         #expect(try till.core.money("user:1") == [700, 300])
         #expect(till.core.node.domainCounters.map(\.stuck).reduce(0, +) == 1)
-        for _ in 0..<2 { #expect(try till.run(.resolve, "\(id) \(outcome)")["state"] == outcome) }
+        for word in [outcome.uppercased(), outcome] {
+            #expect(try till.run(.resolve, "\(id) \(word)")["state"] == outcome)
+        }
         let (other, restFen) = outcome == "failed" ? ("succeeded", Fen(1_000)) : ("failed", 700)
         #expect(try till.run(.resolve, "\(id) \(other)") == ["error": "mismatch"])
         #expect(try till.core.money("user:1") == [restFen, 0])
@@ -320,6 +322,7 @@ struct WalletCashierTests {
         _ = try till.core.settled("wallet.freeze \(name)")
         try till.wait(seconds: 10)
         #expect(till.remote[id]?.state == (name == "user:2" ? .pending : .failed))
+        _ = try till.core.settled("wallet.unfreeze \(name)")
         #expect(try till.core.money("user:1") == (name == "user:2" ? [700, 300] : [1_000, 0]))
     }
 

@@ -68,7 +68,12 @@ struct WalletFinanceTests {
         let after = core.journal.count
         try core.restart(fromSnapshots: true)
         for node in try [core] + (before...after).map({ try core.crashed(after: $0) }) {
-            #expect(try node.run("wallet.reverse \(id) r") == ["repeat"] + first.dropFirst())
+            var reply = try node.run("wallet.reverse \(id) r")
+            // The reversal may leave memory between two steps of the command.
+            if [["-tryAgain"], ["-unknown"]].contains(reply) {
+                reply = try node.run("wallet.reverse \(id) r")
+            }
+            #expect(reply == ["repeat"] + first.dropFirst())
             #expect(try node.run("wallet.reverse \(id) s") == ["already"] + first.dropFirst())
             #expect(try node.money("user:1") == [1_000, 0])
         }

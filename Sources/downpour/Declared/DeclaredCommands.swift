@@ -110,7 +110,9 @@ private struct Declared<Index: TypeNumber>: AsyncParsableCommand {
             ["busy", "lost", "limited", "insufficient", "closed"]
             + (["wallet.capture": ["voided"], "wallet.void": ["captured"]][spec.name] ?? [])
         if failures.contains(answer.string("outcome") ?? "") { throw ExitCode(1) }
-        if !spec.isReadOnly, answer.string("state") == "failed" { throw ExitCode(1) }
+        // `payment resolve` may have asked for that state.
+        let hasFailed = answer.string("state") == "failed" && spec.name != "payment.resolve"
+        if !spec.isReadOnly, hasFailed { throw ExitCode(1) }
     }
 
     /// Reads the words of RESP, in which a duration may also have a unit, as in `30s`.

@@ -37,7 +37,7 @@ final class BillLines {
     /// Looks for a word that every header has, since a damaged name of a product proves nothing.
     private func recognise() throws {
         isRecognised = true
-        let word = "订单号"
+        let word = "单号"
         let pairs = word.utf16.map { [UInt8($0 >> 8), UInt8($0 & 0xff)] }
         let spellings: [(encoding: String, bytes: [UInt8])] = [
             ("UTF-8", Array(word.utf8)), ("UTF-16BE", pairs.flatMap { $0 }),
