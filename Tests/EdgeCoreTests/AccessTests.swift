@@ -79,13 +79,16 @@ final class AccessTests {
 
     @Test("tokens spend on a current copy, and on a stale one only where the operator allows it")
     func spending() {
-        func allowed(_ standing: AccessStanding, ageMs: Int64) -> [Bool] {
+        func allowed(_ standing: AccessStanding, ageMs: Int64, isEmpty: Bool = false) -> [Bool] {
             [(false, false), (true, false), (true, true)].map { isRegional, isStrict in
-                standing.aged(ms: ageMs).allowsSpending(isRegional: isRegional) { isStrict }
+                standing.aged(ms: ageMs).allowsSpending(isRegional: isRegional, isEmpty: isEmpty) {
+                    isStrict
+                }
             }
         }
         #expect(allowed(.current, ageMs: 9_999) == [true, true, true])
         #expect(allowed(.current, ageMs: 10_000) == [false, true, false])
+        #expect(allowed(.current, ageMs: 10_000, isEmpty: true) == [true, true, false])
         for standing in [AccessStanding.missing, .saved] {
             #expect(allowed(standing, ageMs: 10_000) == [false, false, false])
         }

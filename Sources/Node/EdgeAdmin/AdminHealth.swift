@@ -20,7 +20,7 @@ enum AdminHealth {
                     status: .serviceUnavailable, code: "not-ready",
                     detail: runner.shared.notReadyText)
             }
-            return "ok\n" + runner.shared.readyWarnings.map(\.description).joined()
+            return "ok\n" + runner.shared.readyWarnings(isPublic: false).joined()
         }
         router.get("servingz") { _, _ in
             if let text = try await runner.loops[0].readNotServingText().get() {

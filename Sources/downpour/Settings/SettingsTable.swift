@@ -179,7 +179,7 @@ enum TokenSection: SettingSection {
         .toggle(
             "strict-revocations",
             """
-            Stop viewers' spending from regional wallets too while the node cannot read \
+            Stop all spending by viewers while the node cannot read \
             [revocations](Access.md#how-nodes-learn-of-them).
             """),
     ]

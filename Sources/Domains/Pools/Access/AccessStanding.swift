@@ -4,7 +4,7 @@ public enum AccessStanding: Sendable {
     case missing
     /// The copy is from the disk, and lacks what was revoked while the node was down.
     case saved
-    /// The list has not been read for `staleMs`. An empty copy is no safer than any other.
+    /// The list has not been read for `staleMs`.
     case stale
     case current
 
@@ -18,12 +18,12 @@ public enum AccessStanding: Sendable {
 
     /// True if a token may debit its user's wallet.
     ///
-    /// - Parameter isStrict: asked only about a regional wallet and a stale copy. Such wallets are
-    ///   meant to outlast the other regions, so the operator decides.
-    public func allowsSpending(isRegional: Bool, isStrict: () -> Bool) -> Bool {
+    /// - Parameter isStrict: asked about a stale copy where the operator decides: regional wallets
+    ///   are meant to outlast the other regions, and a cluster with an empty list may never revoke.
+    public func allowsSpending(isRegional: Bool, isEmpty: Bool, isStrict: () -> Bool) -> Bool {
         switch self {
         case .missing, .saved: false
-        case .stale: isRegional && !isStrict()
+        case .stale: (isRegional || isEmpty) && !isStrict()
         case .current: true
         }
     }

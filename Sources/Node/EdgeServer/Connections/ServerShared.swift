@@ -24,7 +24,7 @@ public final class ServerShared: Sendable {
         public var hostNames: [String] = []
         public var rooms = RoomSettings()
         var reviewer: ChatReviewer?
-        /// Whether regional wallets stop, too, while the copy of the revocations is stale.
+        /// Whether all viewers stop spending while the copy of the revocations is stale.
         var staleSpending = OptionalRule()
         public var paymentSecrets = PaymentSecrets()
         var payments = PaymentOptions()

@@ -108,7 +108,7 @@ extension HTTPConnection {
                     .init(.unavailable, "not-ready", loop.shared.notReadyText, retryAfterSeconds: 1)
                 )
             }
-            return reply(.ok, "ready\n", more: loop.shared.readyWarnings)
+            return reply(.ok, "ready\n", more: loop.shared.readyWarnings(isPublic: true))
         case .serving:
             guard let text = loop.notServingText else { return reply(.ok, "serving\n") }
             return refuse(.init(.unavailable, "not-serving", text, retryAfterSeconds: 1))

@@ -216,14 +216,14 @@ final class HTTPConnection: ClientConnection, ChannelInboundHandler, RemovableCh
 
     /// Answers with a short text, or with nothing.
     func reply(
-        _ status: HTTPStatusLine, _ text: StaticString, more: [StaticString] = [],
+        _ status: HTTPStatusLine, _ text: StaticString, more: [String] = [],
         allow: StaticString = ""
     ) {
         let exchange = closing(current)
         answer { sink in
             loop.body.removeAll()
             loop.body.append(text)
-            for line in more { loop.body.append(line) }
+            for line in more { loop.body.append(text: line) }
             sink.append(status.text)
             loop.httpTexts.plain.withUnsafeBytes { sink.append($0) }
             if allow.utf8CodeUnitCount > 0 {

@@ -38,7 +38,7 @@ public struct NodeOptions: Sendable {
     public var tokenAudiences: [String] = []
     public var tokenAudienceClaim = "aud"
     public var tokenIssuer: String?
-    /// True if regional wallets stop, too, while the node cannot read revocations.
+    /// True if all viewers stop spending while the node cannot read revocations.
     public var hasStrictRevocations = false
     public var respUsers: String?
     public var paymentSecrets: String?

@@ -15,9 +15,10 @@ extension ServerLoop {
     /// could be revoked.
     final func maySpend(fromRegionalWallet isRegional: Bool) -> Bool {
         guard shared.settings.tokens != nil else { return true }
-        return accessStanding.aged(ms: shared.accessAgeMs).allowsSpending(isRegional: isRegional) {
+        let standing = accessStanding.aged(ms: shared.accessAgeMs)
+        return standing.allowsSpending(isRegional: isRegional, isEmpty: access.isEmpty) {
             shared.settings.staleSpending.rejects(
-                "a token spent from a regional wallet while this node cannot read revocations")
+                "a token has spent money while this node cannot read revocations")
         }
     }
 

@@ -28,10 +28,13 @@ extension ServerShared {
 
     /// Lines after the usual reply of a node that is ready. Such a node stays ready: it still serves
     /// back ends, and in a cold start the other nodes may be started only once it is ready.
-    package var readyWarnings: [StaticString] {
-        var lines: [StaticString] = []
-        if settings.losses?.counts.reported ?? 0 > 0 {
-            lines.append("warning: shards may have lost entries; see `downpour loss show`\n")
+    ///
+    /// - Parameter isPublic: leaves out the number of shards.
+    package func readyWarnings(isPublic: Bool) -> [String] {
+        var lines: [String] = []
+        if let reported = settings.losses?.counts.reported, reported > 0 {
+            let shards = isPublic ? "shards" : "\(reported) shards"
+            lines.append("warning: \(shards) may have lost entries; see `downpour loss show`\n")
         }
         switch tokenStanding {
         case .missing:
