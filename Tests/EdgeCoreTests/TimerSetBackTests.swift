@@ -51,6 +51,18 @@ struct TimerSetBackTests {
         #expect(firings == [5, 10, 15])
     }
 
+    @Test("a set-back soon after an upgrade repeats no firing of the earlier release")
+    func upgraded() throws {
+        core.step { $0.spoken = ProtocolVersion.clocks - 1 }
+        _ = try core.ask("timer.set t cron *~*~*~*~*")
+        pass(minutes: 3)
+        core.pass(ms: 10_000)
+        core.step { $0.spoken = ProtocolVersion.newest }
+        core.correct(byMs: 3 * minuteMs)
+        pass(minutes: 4)
+        #expect(firings == [1, 2, 3, 4])
+    }
+
     @Test("a time that AT gave stays, and new timers fire on time")
     func fixedTimes() throws {
         core.jump(byMs: 60 * minuteMs)

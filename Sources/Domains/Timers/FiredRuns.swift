@@ -13,6 +13,8 @@ struct FiredRuns: Sendable {
 
     init() {}
 
+    init(_ run: ClosedRange<UnixMs>) { runs = [run] }
+
     var isEmpty: Bool { runs.isEmpty }
 
     func run(containing timeMs: UnixMs) -> ClosedRange<UnixMs>? {

@@ -38,9 +38,17 @@ struct TimerRow: NamedRow {
     private static let runsFlag: UInt8 = 2
     private static let requestFlag: UInt8 = 4
 
+    /// Before `ProtocolVersion.clocks` a timer kept only its last firing. The times of the ten minutes
+    /// before that count as fired too, so that a small set-back repeats none of them.
+    private var knownRuns: FiredRuns {
+        guard runs.isEmpty, fired > 0 else { return runs }
+        return FiredRuns((lastMs - (fired > 1 ? 600_000 : 0))...lastMs)
+    }
+
     /// The first time of its schedule after `afterMs` for which it has not fired.
     func nextMs(afterMs: UnixMs, _ zones: any TimeZoneRules) -> UnixMs? {
         var afterMs = afterMs
+        let runs = knownRuns
         while let nextMs = definition.schedule?.next(afterMs: afterMs, zones) {
             let run = runs.run(containing: nextMs)
             guard run != nil || nextMs == lastMs else { return nextMs }
@@ -52,7 +60,7 @@ struct TimerRow: NamedRow {
     /// Adds the firing for `dueMs` to `runs`, before `lastMs` moves on.
     mutating func noteFiring(_ zones: any TimeZoneRules) {
         guard let schedule = definition.schedule else { return }
-        if runs.isEmpty, fired > 0 { runs.add(lastMs, following: nil) }
+        runs = knownRuns
         let isNext = fired > 0 && schedule.next(afterMs: lastMs, zones) == dueMs
         runs.add(dueMs, following: isNext ? lastMs : nil)
     }
