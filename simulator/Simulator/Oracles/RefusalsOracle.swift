@@ -82,7 +82,12 @@ final class RefusalsOracle: Oracle {
         case "paused":
             return slices.contains { $0.control.paused } ? nil : "it was not paused"
         case "lost":
-            return slices.contains(where: \.isQuarantined) ? nil : "nothing is out of play"
+            if slices.contains(where: \.isQuarantined) { return nil }
+            // A retired rain no longer knows which slice had a text user.
+            let isText = UserSpelling.name(of: operation.user, world.scenario).text != nil
+            let own = history.rainSlices.filter { $0.key.pool == key }.map(\.slice)
+            let mayBeLost = own.contains(where: \.isDropped) && own.contains(where: \.isQuarantined)
+            return isText && mayBeLost ? nil : "nothing is out of play"
         default: return "no such outcome"
         }
     }
