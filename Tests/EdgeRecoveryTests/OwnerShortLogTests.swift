@@ -81,6 +81,15 @@ struct OwnerShortLogTests {
         }
     }
 
+    @Test("shards wait if a cut has taken entries that the store can no longer get")
+    func unstorable() {
+        var found = facts(logs: [5, 5], store: [5, 3])
+        (found.poolsAtCut, found.unstorable) = ([:], [1])
+        var state = ShortLogState(LossFile())
+        #expect(state.open(found, wasClean: false).fenced == [0, 1])
+        #expect(state.file.waiting.map(\.reason) == [.journalCut, .journalCut])
+    }
+
     @Test("a store that returns fences a log that has outgrown its gap, and all others")
     func storeReturns() {
         let node = RunningNode()

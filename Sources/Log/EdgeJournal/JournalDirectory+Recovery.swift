@@ -15,6 +15,8 @@ public struct RecoveryReport: Sendable {
 
     /// The last sequence of every shard, snapshots included: writers go on after it.
     public internal(set) var sequences = ShardSequences()
+    /// The same for only those shards whose last entry is in their snapshot and not in the journal.
+    public internal(set) var snapshotsAhead = ShardSequences()
     /// Entries handed over, and entries known from snapshots.
     public internal(set) var entries: UInt64 = 0
     public internal(set) var coveredEntries: UInt64 = 0
@@ -81,6 +83,7 @@ extension JournalDirectory {
         report.entries = reader.entries
         report.coveredEntries = reader.coveredEntries
         report.sequences = reader.tracker.lastSequences
+        report.snapshotsAhead = reader.tracker.snapshotsAhead
         for (name, size) in reader.untrimmed { try trim(name, to: size) }
         for closing in closings { try close(closing, catalog) }
         for name in catalog.temporaries + catalog.needlessCopies {

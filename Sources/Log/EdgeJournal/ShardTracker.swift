@@ -135,6 +135,15 @@ struct ShardTracker {
         return result
     }
 
+    /// The shards whose snapshot has later entries than the journal, with the snapshot's sequence.
+    var snapshotsAhead: ShardSequences {
+        var result = ShardSequences()
+        for (shard, state) in states.enumerated() where state.covered > state.last {
+            result[ShardID(shard)] = state.covered
+        }
+        return result
+    }
+
     func epoch(_ shard: ShardID) -> UInt32 { state(shard).epoch }
 
     /// Goes on after `sequences`, as a writer does after recovery.

@@ -55,7 +55,8 @@ package struct CheckedRecovery {
             marks = try host.storeMarks() ?? host.awaitStoreMarks(after: report)
         }
         if let marks { losses.update { $0.compareAtStart(marks) } }
-        let dropped = setup.acceptsLoss ? try run.unusableLogs(recovery, marks) : []
+        let unstorable = run.unstorableLogs(report, marks)
+        let dropped = setup.acceptsLoss ? try run.unusableLogs(recovery, marks, unstorable) : []
         if !dropped.isEmpty { try run.drop(dropped, recovery, marks) }
         if try run.takeCheckpoints(recovery, marks, dropped: dropped) || !dropped.isEmpty {
             let first = report
@@ -64,7 +65,7 @@ package struct CheckedRecovery {
         }
         var facts = LogFacts(
             setup: setup, ends: (0..<setup.shards).map { recovery.end(of: ShardID($0)) },
-            marks: marks, dropped: dropped)
+            marks: marks, dropped: dropped, unstorable: unstorable)
         for file in report.truncatedFiles { losses.note(.fileCut(file)) }
         if !report.truncatedFiles.isEmpty {
             facts.poolsAtCut = Dictionary(
@@ -120,9 +121,23 @@ package struct CheckedRecovery {
             try recovery.saveWhatWasRead(to: directory)
         }
 
-        /// The shards whose logs cannot be replayed, or contradict a store that has the shard from its
-        /// first entry.
-        func unusableLogs(_ recovery: NodeRecovery, _ marks: WatermarkTable?) throws -> [ShardID] {
+        /// See `LogFacts.unstorable`. Only one start sees a cut; the shards that wait pass it on.
+        func unstorableLogs(_ report: RecoveryReport, _ marks: WatermarkTable?) -> [ShardID] {
+            let waitsAfterCut = losses.update {
+                $0.atStart.waiting.contains { $0.reason == .journalCut }
+            }
+            guard let marks, waitsAfterCut || !report.truncatedFiles.isEmpty else { return [] }
+            return report.snapshotsAhead.all.filter { marks[$0.shard].sequence < $0.sequence }
+                .map(\.shard)
+        }
+
+        /// The shards whose logs cannot be replayed, or cannot continue a store that has the shard from
+        /// its first entry.
+        func unusableLogs(
+            _ recovery: NodeRecovery, _ marks: WatermarkTable?, _ unstorable: [ShardID]
+        )
+            throws -> [ShardID]
+        {
             var unusable = Set(recovery.lost.keys)
             for record in try host.soleRecords()
             where recovery.end(of: record.shard).sequence < record.least {
@@ -133,7 +148,9 @@ package struct CheckedRecovery {
             let stored = try host.openStoredHistory()
             for shard in marks.shards where Int(shard) < setup.shards {
                 let end = recovery.end(of: shard)
-                let isOther = try diverged.contains(shard) || stored.contradicts(end)
+                let isOther =
+                    try diverged.contains(shard) || unstorable.contains(shard)
+                    || stored.contradicts(end)
                 if isOther, try stored.hasBeginning(of: shard) { unusable.insert(shard) }
             }
             // A single node that served without its store may have spread a new pool over shards

@@ -46,6 +46,9 @@ package struct LogFacts: Sendable {
     var poolsAtCut: [ShardID: [String]]?
     /// The shards whose logs this start has given up.
     package var dropped: [ShardID] = []
+    /// The shards with entries that the store lacks and can never get, because a cut has left them
+    /// only in a snapshot.
+    package var unstorable: [ShardID] = []
 
     package var isCut: Bool { poolsAtCut != nil }
 

@@ -59,6 +59,7 @@ extension ShortLogState {
         if mark.sequence > end.sequence || (mark.sequence > 0 && isOther) {
             return facts.describe(shard, .storeAhead)
         }
+        if facts.unstorable.contains(shard) { return facts.describe(shard, .journalCut) }
         if let known = diverged[shard] { return known }
         if let report = reports[shard], report.isPending { return report }
         // What an earlier process has learned holds while the store is down.

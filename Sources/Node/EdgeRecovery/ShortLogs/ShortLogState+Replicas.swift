@@ -11,6 +11,7 @@ extension ShortLogState {
     {
         var evidence = LogEvidence(
             lives: lives, stored: facts.ends.map { facts.stored($0.shard).sequence })
+        for shard in facts.unstorable { evidence.short[shard] = .journalCut }
         for shard in Array(held.lost.keys) + facts.dropped { evidence.short[shard] = .filesMissing }
         for shard in diverged.keys { evidence.short[shard] = .storeAhead }
         evidence.storedEpochs = facts.ends.map { facts.stored($0.shard).epoch }
