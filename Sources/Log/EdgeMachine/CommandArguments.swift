@@ -44,9 +44,11 @@ public struct CommandArguments: Sendable {
         var wrongCount: ArgumentError { .init("wrong number of arguments; use \(usage())") }
         guard count >= required else { throw wrongCount }
         let size = (0..<required).reduce(0) { $0 + 5 + word($1).count }
-        storage.reserveCapacity(size + Self.spareBytes)
-        storage.append(contentsOf: repeatElement(0, count: size))
-        storage.withUnsafeMutableBytes { target in
+        // A swap, because an assignment would leave two owners, and the first option would copy.
+        swap(&encoded, &storage)
+        encoded.reserveCapacity(size + Self.spareBytes)
+        encoded.append(contentsOf: repeatElement(0, count: size))
+        encoded.withUnsafeMutableBytes { target in
             var used = 0
             for place in 0..<required {
                 let value = UnsafeRawBufferPointer(rebasing: bytes[word(place)])
@@ -58,7 +60,6 @@ public struct CommandArguments: Sendable {
                 used += 5 + value.count
             }
         }
-        encoded = storage
         findValues()
         var index = required
         func next() throws(ArgumentError) -> UnsafeRawBufferPointer {
