@@ -41,9 +41,16 @@ final class SimulatedProvider {
 
     func perform(_ call: ProviderCall, _ trade: Trade) -> CoreAnswer {
         if trade.account == Self.muteAccount {
-            if trades[trade.id] == nil, call == .start { finish(trade) }
-            // A first call that is overtaken by a query is dropped.
-            if trades[trade.id] == nil { trades[trade.id] = ProviderResult(.failed) }
+            if trades[trade.id] == nil {
+                // A first call that is overtaken by a query is dropped.
+                if call == .start {
+                    finish(trade)
+                } else {
+                    trades[trade.id] = ProviderResult(.failed)
+                }
+                // The operator also sees a payout whose client has never learnt its id.
+                clients.later(ms: 0) { [unowned self] in follow(trade.id) {} }
+            }
             return .error(.unknown, "the call was rejected")
         }
         if driver.below(8) == 0 { return .error(.unknown, "the call was lost") }
