@@ -101,13 +101,14 @@ class Tables:
         rows = self.server.sql(
             text, self.market.settings["database_url"].rsplit("/", 1)[1].split("?")[0]
         )
-        return [
-            tuple(
-                None if cell == "NULL" else int(cell) if len(cell) < 12 and cell.isdigit() else cell
-                for cell in row
-            )
-            for row in rows
-        ]
+        return [tuple(map(self._value, row)) for row in rows]
+
+    @staticmethod
+    def _value(cell):
+        """MariaDB's client prints only text. Small numbers and accounts' ids become integers."""
+        if cell.isdigit() and (len(cell) < 12 or len(cell) == 16):
+            return int(cell)
+        return None if cell == "NULL" else cell
 
     def value(self, text):
         return self.rows(text)[0][0]
