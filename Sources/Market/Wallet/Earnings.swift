@@ -3,7 +3,7 @@ import DownpourClient
 /// What a user has earned and not withdrawn, in fen, and how much of it can be withdrawn now.
 ///
 /// Only completed sales and a host's share of gifts are earnings. Other money in a wallet, such as
-/// a top-up or a red packet, never becomes cash, whoever it came from.
+/// a top-up or a red packet, never becomes cash, whatever its source.
 struct Earnings: Encodable, Sendable {
     enum Source: String, CaseIterable {
         case sales, gifts
