@@ -19,13 +19,24 @@ public struct CapacityRange: Codable, Sendable {
     public let costFactor: Double
     public let objectives: [Bounds]
 
-    /// - Parameter calibrated: the judgement of the runs with `calibration` as it is.
+    /// The additional run of a scenario that holds. It does not depend on the calibrated one.
+    public static func runSlower(
+        _ scenario: CapacityScenario, calibration: Calibration, seed: UInt64
+    ) -> CapacityResult {
+        scenario.run(seed: seed, calibration: calibration.scaled(by: costFactors.upperBound))
+    }
+
+    /// - Parameters:
+    ///   - calibrated: the judgement of the runs with `calibration` as it is.
+    ///   - slower: waits for the result of `runSlower`, if the caller has begun that.
     public init(
         _ scenario: CapacityScenario, _ calibrated: CapacityJudgement, calibration: Calibration,
-        seed: UInt64
+        seed: UInt64, slower: (() -> CapacityResult)? = nil
     ) {
         costFactor = calibrated.holds ? Self.costFactors.upperBound : Self.costFactors.lowerBound
-        let result = scenario.run(seed: seed, calibration: calibration.scaled(by: costFactor))
+        let begun = calibrated.holds ? slower?() : nil
+        let result =
+            begun ?? scenario.run(seed: seed, calibration: calibration.scaled(by: costFactor))
         let other = CapacityJudgement(scenario, [result])
         answer = other.holds != calibrated.holds ? .marginal : other.holds ? .holds : .fails
         objectives = other.objectives.map { one in

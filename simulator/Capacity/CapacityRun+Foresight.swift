@@ -23,7 +23,11 @@ extension CapacityRun where Queue: ~Copyable {
         let slot = Int(event.payload)
         if link == 0 { return flights.prefetch(slot) }
         let node = Int(flights[slot].node)
-        if link == 1 { servers.prefetch(node) }
+        if link == 1 {
+            servers.prefetch(node)
+            // Unless loops share CPUs, each has the processor of its own number.
+            processors.prefetch(min(node, processors.count - 1))
+        }
         guard flights[slot].stage == .entering || flights[slot].stage == .forwarded else { return }
         if link == 1 { return nodes.prefetch(node, bytes: EdgeNode.hotBytes) }
         let pool = Int(flights[slot].pool)
@@ -34,15 +38,16 @@ extension CapacityRun where Queue: ~Copyable {
         default:
             // Others are forwarded, and read no slice.
             guard flights[slot].stage == .forwarded else { return }
-            nodes[node].prefetch(pools[pool].key, user, link == 4 ? .slice : .claim)
+            let next: PoolMachine.PrefetchLink = link == 4 ? .slice : link == 5 ? .claim : .end
+            nodes[node].prefetch(pools[pool].key, user, next)
         }
     }
 }
 
-/// How far ahead memory is asked for: the request, its node, and four links inside the core, each
+/// How far ahead memory is asked for: the request, its node, and five links inside the core, each
 /// three events nearer.
 private enum Foresight {
-    static let links = 6
+    static let links = 7
     static let distance = 3
 }
 

@@ -18,7 +18,7 @@ struct CapacityRun<Queue: ForeseeingQueue & ~Copyable>: ~Copyable {
     var servers: PlainList<NodeServer>
     var processors: PlainList<Processor>
     var flights = PlainList<InFlight>(capacity: 65_536)
-    var freeFlight = InFlight.none
+    var freeFlights = PlainList<UInt32>(capacity: 65_536)
     var inFlight = 0
     var peakInFlight = 0
     var pools = SlotArray<PoolProgress>(capacity: 8)
@@ -198,9 +198,8 @@ struct CapacityRun<Queue: ForeseeingQueue & ~Copyable>: ~Copyable {
     mutating func takeFlight(_ flight: InFlight) -> UInt32 {
         inFlight += 1
         peakInFlight = max(peakInFlight, inFlight)
-        if freeFlight != InFlight.none {
-            let slot = freeFlight
-            freeFlight = flights[Int(slot)].next
+        if let slot = freeFlights.popLast() {
+            if freeFlights.count > 8 { flights.prefetch(Int(freeFlights[freeFlights.count - 8])) }
             flights[Int(slot)] = flight
             return slot
         }
@@ -211,8 +210,7 @@ struct CapacityRun<Queue: ForeseeingQueue & ~Copyable>: ~Copyable {
 
     @inline(__always)
     mutating func giveBack(_ slot: UInt32) {
-        flights[Int(slot)].next = freeFlight
-        freeFlight = slot
+        freeFlights.append(slot)
         inFlight &-= 1
     }
 

@@ -15,6 +15,7 @@ struct PoolProgress: ~Copyable {
     private let seed: Bits256
     var window = 0
     var nextUser: UInt32 = 0
+    private let passing = PassedByAddress()
 
     /// Answers by outcome; errors last.
     var outcomes = InlineArray<32, UInt64>(repeating: 0)

@@ -1,8 +1,10 @@
+import EdgeMemory
 import EdgeTypes
 import Simulator
 
 /// The time that each piece of an event loop's work takes in one scenario.
 struct ServiceTimes: ~Copyable {
+    private let passing = PassedByAddress()
     let costs: NodeCosts
     /// A read from a client's socket and a write to it, with TLS if the scenario has it.
     let readNs: UInt64

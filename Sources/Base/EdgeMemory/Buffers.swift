@@ -33,6 +33,7 @@ public struct RequestBatch: ~Copyable {
     public var lacksOnlyMemory = false
     /// Whether all that a step asked to be durable (`EffectBuffer.asksForDurability`) is.
     public var isCaughtUp = true
+    private let passing = PassedByAddress()
 
     public init(capacity: Int = 1_024) {
         requests = PlainList(capacity: capacity)
@@ -167,6 +168,7 @@ public struct EffectBuffer: ~Copyable {
     /// Shards without other members wait for the disk: the shell syncs, and tells how far it came
     /// (`ReplicaInput.durable`).
     public var wantsDisk = false
+    private let passing = PassedByAddress()
 
     public init(capacity: Int = 1_024) {
         replies = PlainList(capacity: capacity)

@@ -1,3 +1,5 @@
+import CPrefetch
+
 /// An append-only array of plain values that never moves them: growth adds a chunk.
 ///
 /// Appending is O(1) and copies at most one chunk (64 KiB, while the log is shorter than that);
@@ -46,6 +48,17 @@ public struct ChunkedLog<Element: BitwiseCopyable>: ~Copyable {
         let chunk = chunks[count >> Self.chunkShift]
         (chunk + (count & Self.chunkMask)).initialize(to: element)
         advance()
+    }
+
+    /// Prefetches for the next `append`: first the address of its chunk, and with `isChunkKnown`
+    /// its place in that chunk.
+    @inlinable @inline(__always)
+    public func prefetchEnd(isChunkKnown: Bool) {
+        guard count < capacity else { return }
+        // SAFETY: an index below `capacity` lies in an allocated chunk.
+        let chunk = chunks + (count >> Self.chunkShift)
+        guard isChunkKnown else { return downpour_prefetch(chunk) }
+        downpour_prefetch(chunk.pointee + (count & Self.chunkMask))
     }
 
     @usableFromInline @inline(__always)

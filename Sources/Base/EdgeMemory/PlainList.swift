@@ -48,11 +48,22 @@ public struct PlainList<Element: BitwiseCopyable>: ~Copyable {
 
     @inlinable public mutating func removeAll() { used = 0 }
 
-    /// Asks for an element's cache line, for whoever reads it soon.
+    /// Prefetches an element.
     @inlinable @inline(__always)
     public func prefetch(_ index: Int) {
         precondition(index >= 0 && index < used)
-        downpour_prefetch(base + index)
+        prefetchLines(from: base + index, bytes: MemoryLayout<Element>.size)
+    }
+
+    /// Prefetches the place of the first element, which need not exist yet.
+    @inlinable @inline(__always)
+    public func prefetchStart() { downpour_prefetch(base) }
+
+    @inlinable
+    public mutating func popLast() -> Element? {
+        guard used > 0 else { return nil }
+        used &-= 1
+        return base[used]
     }
 
     /// Whether any element is as `condition` says. O(count).

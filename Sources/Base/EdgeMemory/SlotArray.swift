@@ -1,5 +1,3 @@
-import CPrefetch
-
 /// A growing array of noncopyable values with stable numbers.
 ///
 /// Appending is amortised O(1) and moves elements by their bytes; access is O(1), in place.
@@ -35,17 +33,11 @@ public struct SlotArray<Element: ~Copyable>: ~Copyable {
         }
     }
 
-    /// Asks for the cache lines of an element, or of its first `bytes`, for whoever reads them
-    /// soon.
+    /// Prefetches an element, or its first `bytes`.
     @inlinable @inline(__always)
     public func prefetch(_ index: Int, bytes: Int = MemoryLayout<Element>.size) {
         precondition(index >= 0 && index < count)
-        let start = UnsafeRawPointer(base + index)
-        var offset = 0
-        while offset < bytes {
-            downpour_prefetch(start + offset)
-            offset += 64
-        }
+        prefetchLines(from: base + index, bytes: bytes)
     }
 
     /// - Returns: the new element's number.

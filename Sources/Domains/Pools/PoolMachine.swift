@@ -51,6 +51,7 @@ public struct PoolMachine: ~Copyable {
     var archive: Archive
     var retired: RetiredPools
     var small: SmallRains
+    private let passing = PassedByAddress()
 
     /// The number of grabs that are prefetched together before they are applied.
     static let prefetchWindow = 32

@@ -5,7 +5,7 @@ import EdgeTypes
 
 /// The state that a core keeps for each pool it knows.
 struct KnownPool: ~Copyable {
-    // The fields that every grab reads come first, in one cache line. See `hotBytes`.
+    // The fields that every grab reads come first. See `hotBytes`.
     let map: SliceMap
     /// Each slice's slot in this core's tables. The value is `absent` if the slice is not here, and
     /// `-2 - slot` if this core holds a replica that another node serves (see `hide`).
@@ -20,6 +20,8 @@ struct KnownPool: ~Copyable {
     let isRestricted: Bool
     var isReplicated: Bool { definition.durability == .replicated }
     fileprivate(set) var isClosed = false
+    /// True if a certificate in `soldOut` stands.
+    private(set) var hasCertificate = false
 
     let key: PoolKey
     /// Hashes the ids of text users.
@@ -37,7 +39,7 @@ struct KnownPool: ~Copyable {
     var escrow: WalletName? { isFunded ? WalletName(escrowOf: definition.name) : nil }
     /// The slices of each part, and the part's latest sold-out certificate from the home.
     let parts: [PartSlices]
-    var soldOut: [SoldOut]
+    var soldOut: [SoldOut] { didSet { hasCertificate = soldOut.contains(where: \.stands) } }
     /// When each certificate was last received, by the monotonic clock.
     var soldOutNs: [UInt64]
     /// When the home was last asked to resend each certificate, by the monotonic clock.
@@ -71,9 +73,10 @@ struct KnownPool: ~Copyable {
     var isAnnouncedClosed = false
     /// The next definition with the same name; −1 if there is none. See `PoolTable`.
     fileprivate var next = -1
+    private let passing = PassedByAddress()
 
-    /// The size of the fields up to `isMemory`.
-    static let hotBytes = 64
+    /// The size of the fields up to `hasCertificate`.
+    static var hotBytes: Int { MemoryLayout<SliceMap>.stride + 32 }
 
     /// True if a slice on this local shard can rely on the pool being closed, so that the home needs
     /// none of its returns. A core that has a replica of the home sees `isClosed` before the commit,

@@ -42,6 +42,7 @@ public struct WalletMachine: ShardStateMachine, ~Copyable {
     var nextPurchasesMs: Int64 = 0
     private var nextFlushMs: Int64 = 0
     private var nextForgettingMs = UnixMs.max
+    private let passing = PassedByAddress()
 
     public init(_ settings: WalletSettings, hasStore: Bool) {
         self.settings = settings

@@ -20,6 +20,7 @@ public struct CommitGate: Sendable {
     private var streams = 1
     /// True if replies also wait for replicas.
     public let isReplicated: Bool
+    private let passing = PassedByAddress()
 
     public init(isReplicated: Bool) { self.isReplicated = isReplicated }
 

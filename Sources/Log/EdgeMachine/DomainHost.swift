@@ -43,6 +43,7 @@ public struct DomainHost: ~Copyable {
     private var announcedMs = UnixMs.max
     /// Reused from call to call.
     var step = ShardStep()
+    private let passing = PassedByAddress()
 
     public init(_ domains: [Domain], shards: Int) {
         precondition(Set(domains.map(\.id)).count == domains.count)

@@ -58,6 +58,7 @@ public struct ShardLog: ~Copyable {
     /// No served shard's time is after this one.
     @usableFromInline var latestMs: UnixMs = 0
     var setBackCount: UInt64 = 0
+    private let passing = PassedByAddress()
 
     /// The owner of a shard that no node serves, as far as this node knows.
     public static let noOwner = UInt16.max

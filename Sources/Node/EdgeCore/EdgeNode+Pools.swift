@@ -8,11 +8,9 @@ extension EdgeNode {
     /// Asks for the memory that `replay` of this claim will read.
     public func prefetch(_ claim: Claim) { pools.prefetch(claim) }
 
-    /// See `PoolMachine.prefetch(_:_:_:)`.
-    public mutating func prefetch(
-        _ pool: PoolKey, _ user: UserID, _ link: PoolMachine.PrefetchLink
-    ) {
-        pools.prefetch(pool, user, link)
+    /// See `PoolMachine.prefetch(_:_:_:_:)`.
+    public func prefetch(_ pool: PoolKey, _ user: UserID, _ link: PoolMachine.PrefetchLink) {
+        pools.prefetch(pool, user, link, log)
     }
 
     /// Applies a claim without making an `Entry` of it.

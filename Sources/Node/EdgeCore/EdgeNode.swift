@@ -23,7 +23,7 @@ public struct EdgeNode: ~Copyable {
     public static let noOwner = ShardLog.noOwner
 
     /// The first bytes of a core, which every grab reads: for a caller that prefetches many cores.
-    public static let hotBytes = MemoryLayout<ShardLog>.stride + 128
+    public static let hotBytes = MemoryLayout<ShardLog>.stride + 192
 
     public var counters: NodeCounters { log.counters }
     public var domainCounters: [DomainCounters] { domains.counters }

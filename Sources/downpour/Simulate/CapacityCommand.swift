@@ -2,6 +2,7 @@ import ArgumentParser
 import CapacitySimulator
 import Foundation
 import Simulator
+import Synchronization
 
 /// Answers whether so many nodes are enough for so many users.
 struct CapacityCommand: ParsableCommand {
@@ -56,6 +57,11 @@ struct CapacityCommand: ParsableCommand {
         let (wanted, named) = try CapacityInput.scenario(root, path: scenario)
         let calibration = try calibration.map(CapacityInput.calibration(at:)) ?? named
         let first = seed ?? wanted.seed
+        // Most scenarios hold, so a second CPU begins with the run that those need.
+        let slower =
+            range && wanted.hasSLO && ProcessInfo.processInfo.activeProcessorCount > 1
+            ? Self.begin { CapacityRange.runSlower(wanted, calibration: calibration, seed: first) }
+            : nil
         var results: [CapacityResult] = []
         for number in 0..<(replications ?? wanted.replications) {
             let result = wanted.run(
@@ -77,7 +83,8 @@ struct CapacityCommand: ParsableCommand {
             isBuiltIn: calibration == builtIn)
         if range, wanted.hasSLO {
             report.range = CapacityRange(
-                wanted, CapacityJudgement(wanted, results), calibration: calibration, seed: first)
+                wanted, CapacityJudgement(wanted, results), calibration: calibration, seed: first,
+                slower: slower)
         }
         if let path = self.calibration { report.replay += " --calibration \(path)" }
         // Printed first, so that a page that cannot be written does not waste the runs.
@@ -85,6 +92,16 @@ struct CapacityCommand: ParsableCommand {
         if let html { try CapacityInput.write(report.html, to: html) }
         guard report.isClean else { throw Exit.contradiction }
         guard report.holds else { throw Exit.failed }
+    }
+
+    /// Starts a run on another thread, and returns a function that waits for its result.
+    private static func begin(_ run: @escaping @Sendable () -> CapacityResult)
+        -> () -> CapacityResult
+    {
+        let queue = DispatchQueue(label: "capacity")
+        let result = Mutex<CapacityResult?>(nil)
+        queue.async { result.withLock { $0 = run() } }
+        return { queue.sync { result.withLock { $0 } } ?? run() }
     }
 
     private func run(_ room: RoomCapacityScenario) throws {

@@ -66,6 +66,7 @@ public struct RainSlice: ~Copyable {
     public private(set) var sealedMs: UnixMs = 0
     /// True once the slice's claims are only in the store. See `RainSlice+Archive.swift`.
     public internal(set) var isArchived = false
+    private let passing = PassedByAddress()
 
     @usableFromInline
     struct GrantRun {
@@ -135,13 +136,13 @@ extension RainSlice {
     @inlinable @inline(__always)
     public func prefetch(_ hash: UInt64) { index.prefetch(hash) }
 
+    /// Prefetches what the next claim is written to: see `ChunkedLog.prefetchEnd`.
+    func prefetchEnd(isChunkKnown: Bool) { users.prefetchEnd(isChunkKnown: isChunkKnown) }
+
     /// Decides a grab and changes nothing. Retries are checked first, so they get their first
     /// result whatever has happened to the pool since.
-    ///
-    /// The method is `mutating` only because Swift 6.3 passes a borrowed slice by value, which
-    /// copies 664 bytes per grab, and a mutable one by address.
     @inlinable
-    public mutating func decide(
+    public func decide(
         _ user: UserID, hash: UInt64, requestHash: UInt64, nowMs: UnixMs
     ) -> GrabDecision {
         let latest = index.find(hash) { users[$0] == user }

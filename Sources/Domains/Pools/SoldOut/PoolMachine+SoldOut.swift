@@ -12,6 +12,9 @@ extension PoolMachine {
     mutating func isRejectedLocally(
         _ request: Request, _ log: inout ShardLog, into effects: inout EffectBuffer
     ) -> Bool {
+        if request.pool == lastPool, lastPoolIndex >= 0, !pools[lastPoolIndex].hasCertificate {
+            return false
+        }
         guard let target = rejections.target(of: request, pools, log) else { return false }
         if rejections.renew(target, &pools, log, into: &effects) {
             repeatSoldOut(request.pool, target.part, &log, into: &effects)

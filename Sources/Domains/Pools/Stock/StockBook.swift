@@ -18,6 +18,7 @@ import EdgeTypes
 /// An order's number identifies it permanently. Internally the book uses the order's position in
 /// the log, which equals the number until numbers are skipped or orders are compacted away.
 public struct StockBook: ~Copyable {
+    private let passing = PassedByAddress()
     public let shard: ShardID
     @usableFromInline let orderLimit: Int
     @usableFromInline let ledgerLimit: Int

@@ -1,0 +1,12 @@
+import CPrefetch
+
+/// Prefetches every cache line of a range, which may begin in the middle of one.
+@inlinable @inline(__always)
+func prefetchLines(from start: UnsafeRawPointer, bytes: Int) {
+    var offset = 0
+    while offset < bytes {
+        downpour_prefetch(start + offset)
+        offset += 64
+    }
+    if bytes > 8 { downpour_prefetch(start + bytes - 1) }
+}
