@@ -99,6 +99,15 @@ class MariaDB(Server):
         assert answer.returncode == 0, answer.stderr
         return [line.split("\t") for line in answer.stdout.splitlines()]
 
+    def hold(self, statement):
+        """Runs a statement in a client that stays connected until its `communicate()`."""
+        client = subprocess.Popen(
+            [program("mariadb"), "--no-defaults", "-uroot", f"-S{self.socket}", "-N", "--unbuffered"],
+            stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True)
+        print(f"{statement}; SELECT 'done';", file=client.stdin, flush=True)
+        assert client.stdout.readline() == "done\n"
+        return client
+
     def dump(self):
         """All of database `dp`, as of one moment."""
         return subprocess.run(

@@ -6,6 +6,7 @@
 import json
 import os
 import shutil
+import signal
 import subprocess
 import tempfile
 import time
@@ -129,6 +130,27 @@ def test_a_starting_node_outlives_one_passing_state_after_another(database, memb
             database.sql(f"SET GLOBAL {read_only} = 0, GLOBAL read_only = 0")
             database.sql("ALTER USER dp@'127.0.0.1' WITH MAX_CONNECTIONS_PER_HOUR 0")
         grant(node.start_launched(), database, 1)
+
+
+@pytest.mark.long
+def test_a_node_that_goes_silent_while_it_makes_the_tables_holds_up_no_other(database, make_node):
+    def holds_lock():
+        return database.number_of(
+            "SELECT is_used_lock('downpour.dp.schema_migrations') IS NOT NULL")
+
+    env = {"DOWNPOUR_STORE_URL": url_of(database.port)}
+    silent, other = make_node(name="silent", env=env), make_node(name="other", env=env)
+    # Its first change of the schema waits for as long as this client lives.
+    blocker = database.hold("FLUSH TABLES WITH READ LOCK")
+    try:
+        silent.launch()
+        eventually(holds_lock, 30, "the lock of the schema")
+        silent.signal(signal.SIGSTOP)
+    finally:
+        blocker.communicate()
+    other.start()
+    eventually(lambda: not holds_lock(), 60, "the end of the lock")
+    grant(other, database, 1)
 
 
 def test_a_host_that_drops_handshakes_is_passed_over(database):

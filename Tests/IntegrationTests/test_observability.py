@@ -14,6 +14,7 @@ from node import eventually
 from observed import DURATION, by_label, command_counts, scrape
 from resp import encode
 from rooms import wait_for
+from servers import wait_for_lag
 
 
 def test_each_request_is_counted_once_under_its_command(start_node, join, run_tool):
@@ -92,6 +93,7 @@ def test_money_for_the_shards_of_a_dead_node_is_in_transit_until_it_is_back(dire
     assert transit() == []
     payers = [f"user:{number}" for number in range(20)]
     wallets.fund(node, 100_000, *payers)
+    wait_for_lag(cluster.nodes.values())
     wait_for(transit, [0], "no money in transit")
     cluster.nodes["n3"].kill()
 

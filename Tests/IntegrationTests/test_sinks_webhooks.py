@@ -267,26 +267,36 @@ def test_a_webhook_that_hangs_delays_neither_another_one_nor_a_stop(start_node, 
 
 
 @pytest.mark.long
-def test_redis_does_not_prune_events_that_a_sink_lacks(start_node, receiver, directory, request):
-    redis = Redis(directory / "redis", free_ports(1)[0]).start()
+def test_redis_does_not_prune_events_that_a_sink_lacks(make_node, receiver, directory, request):
+    """On a cluster: a node without witnesses of its clock deletes nothing for 15 minutes."""
+    def restart(env):
+        assert [one.stop() for one in cluster.nodes.values()] == [0, 0, 0]
+        for one in cluster.nodes.values():
+            one.env = {name: value for name, value in one.env.items() if name not in receiver.env}
+            one.env |= env
+        cluster.start()
+
+    def in_store(statement):
+        with closing(sqlite3.connect(directory / "shared.sqlite", timeout=10)) as store, store:
+            return store.execute(statement).fetchone()
+
+    redis = Redis(directory / "redis", free_ports(20)[-1]).start()
     request.addfinalizer(redis.kill)
     redis.client.xgroup_create("downpour:events", "g", "0", mkstream=True)
-    node = start_node(*QUICK, env={**receiver.env, "DOWNPOUR_REDIS_URL": redis.url})
+    cluster = Cluster(directory, make_node, shards=4, arbiter="store",
+                      env={**receiver.env, "DOWNPOUR_REDIS_URL": redis.url,
+                           "DOWNPOUR_EVENT_BACKOFF": "20ms:200ms"}).start()
+    node = cluster.nodes["n1"]
     fire(node, "sent")
     receiver.wait_for(["sent"])
-    assert node.stop() == 0
-    node.env = {"DOWNPOUR_REDIS_URL": redis.url}
-    node.start()
+    restart({})
     fire(node, *NAMES)
     eventually(lambda: redis.client.xlen("downpour:events") == 41)
     redis.client.xreadgroup("g", "c", {"downpour:events": ">"}, noack=True)
-    with closing(sqlite3.connect(node.data / "store.sqlite", timeout=10)) as store:
-        store.executescript("UPDATE outbox SET time = time - 2 * 86400000")
-    eventually(lambda: count_rows(node, "outbox") < 41, 90, "the pruning")
-    assert node.stop() == 0
-    assert count_rows(node, "outbox") == 40
-    node.env |= receiver.env
-    node.start()
+    in_store("UPDATE outbox SET time = time - 2 * 86400000")
+    eventually(lambda: in_store("SELECT count(*) FROM outbox")[0] < 41, 90, "the pruning")
+    restart(receiver.env)
+    assert in_store("SELECT count(*) FROM outbox") == (40,)
     receiver.wait_for(NAMES)
 
     redis.kill()

@@ -199,6 +199,8 @@ struct MySQLSchema: Sendable {
 
     private func locked(_ connection: MySQLConnection, _ body: () throws -> Void) throws {
         let name = "concat('downpour.', left(database(), 36), '.\(ledger)')"
+        // The server would otherwise keep the lock of a node that has gone silent for eight hours.
+        try connection.query("SET SESSION wait_timeout = \(Self.lockWaitSeconds / 2)") { _ in }
         var isHeld = false
         try connection.query("SELECT get_lock(\(name), \(Self.lockWaitSeconds))") { row in
             isHeld = row.integer(0) == 1
