@@ -110,6 +110,7 @@ struct InboxCourier {
     mutating func take(_ page: InboxPage, _ directory: UserDirectory, _ context: inout RoomContext)
     {
         guard slot(of: page.user, token: page.token) != nil else { return }
+        let page = Self.inOrderOfIDs(page)
         let stored = page.messages.filter { $0.content == .stored }
         guard let first = stored.first, let last = stored.last else {
             return send(page, directory, &context)
@@ -127,6 +128,19 @@ struct InboxCourier {
         }
     }
 
+    /// The store is read by id, and ids go back when a shard's time is set back. A page ends there.
+    private static func inOrderOfIDs(_ page: InboxPage) -> InboxPage {
+        var (page, latestMs) = (page, UnixMs.min)
+        for index in page.messages.indices where page.messages[index].content == .stored {
+            guard page.messages[index].timeMs >= latestMs else {
+                (page.messages, page.hasMore) = (Array(page.messages[..<index]), true)
+                break
+            }
+            latestMs = page.messages[index].timeMs
+        }
+        return page
+    }
+
     /// Completes a page with the store's rows. A message that the store has lost is passed over.
     mutating func take(
         _ reply: StoreReply, for page: InboxPage, _ directory: UserDirectory,
@@ -138,9 +152,9 @@ struct InboxCourier {
         var page = page
         var bytes = 0
         // The store also has the messages that a full inbox dropped, so its rows can end early.
-        let lastSeq = rows.count < page.messages.count ? nil : rows.last?[2].number
+        let lastID = rows.count < page.messages.count ? nil : rows.last?[1].text
         for index in page.messages.indices where page.messages[index].content == .stored {
-            let isCovered = index == 0 || page.messages[index].seq <= lastSeq ?? .max
+            let isCovered = index == 0 || lastID.map { page.messages[index].id <= $0 } != false
             guard isCovered, bytes < RoomLimits.batchBytes * 2 else {
                 (page.messages, page.hasMore) = (Array(page.messages[..<index]), true)
                 break
