@@ -19,9 +19,23 @@ extension CapacityRun where Queue: ~Copyable {
 
     @inline(__always)
     private mutating func foresee(_ link: Int, _ index: Int) {
-        guard let event = queue.ahead(index), event.payload < Happening.mask else { return }
-        let slot = Int(event.payload)
-        if link == 0 { return flights.prefetch(slot) }
+        guard let event = queue.ahead(index) else { return }
+        var slot = Int(event.payload & Happening.mask)
+        switch event.payload >> Happening.shift {
+        case Happening.arrives: if link == 0 { return flights.prefetch(slot) }
+        case Happening.wakes:
+            // The loop's first request has waited, and has left the cache since it came.
+            let loop = slot
+            if link == 0 { return servers.prefetch(loop) }
+            guard let first = servers[loop].queue.first else { return }
+            slot = Int(first)
+            if link == 1 {
+                flights.prefetch(slot)
+                return nodes.prefetch(loop, bytes: EdgeNode.hotBytes)
+            }
+            if link == 2, servers[loop].waiting > 1 { flights.prefetch(Int(flights[slot].next)) }
+        default: return
+        }
         let node = Int(flights[slot].node)
         if link == 1 {
             servers.prefetch(node)
@@ -45,10 +59,10 @@ extension CapacityRun where Queue: ~Copyable {
 }
 
 /// How far ahead memory is asked for: the request, its node, and five links inside the core, each
-/// three events nearer.
+/// four events nearer.
 private enum Foresight {
     static let links = 7
-    static let distance = 3
+    static let distance = 4
 }
 
 /// A queue that can say what comes soon. What it says changes no result.

@@ -56,6 +56,8 @@ struct FlightQueue: BitwiseCopyable {
     private var tail = InFlight.none
     private(set) var count: UInt32 = 0
 
+    var first: UInt32? { count > 0 ? head : nil }
+
     @inline(__always)
     mutating func push(_ slot: UInt32, _ flights: inout PlainList<InFlight>) {
         if count == 0 { head = slot } else { flights[Int(tail)].next = slot }
