@@ -50,7 +50,10 @@ final class RoomOrderOracle {
         }
     }
 
-    func read(_ viewer: RoomViewer, chat id: String) { follow(viewer, "chat \(id)") }
+    /// Two rooms can use the same id.
+    func read(_ viewer: RoomViewer, chat id: String) {
+        follow(viewer, "chat \(id) of room \(viewer.room)")
+    }
 
     private func follow(_ viewer: RoomViewer, _ name: String) {
         let message = numbers[name] ?? names.count
