@@ -3,6 +3,8 @@
 `./Tests/run --long` also runs the market's other tests on MariaDB, and all of them on MySQL.
 """
 
+import signal
+
 import pytest
 
 from cluster import free_ports
@@ -49,6 +51,29 @@ def test_copies_migrate_together_and_outlive_a_restart_of_the_database(marketpla
     database.sql("DELETE FROM market_migrations", "dp")
     first.kill()
     assert first.start().guest.get(path) == listing
+
+
+@pytest.mark.long
+def test_a_copy_that_goes_silent_while_it_migrates_holds_up_no_other(marketplace, start_database):
+    def holds_lock():
+        return database.number_of("SELECT is_used_lock('market_migrations') IS NOT NULL")
+
+    database = start_database()
+    silent = Market(marketplace.directory, marketplace.node, "silent", database_url=database.url)
+    marketplace.copies.append(silent)
+    # Its first change of the schema waits for as long as this client lives.
+    blocker = database.hold("FLUSH TABLES WITH READ LOCK")
+    try:
+        silent.launch()
+        eventually(holds_lock, 30, "the lock of the migrations")
+        silent.process.send_signal(signal.SIGSTOP)
+    finally:
+        blocker.communicate()
+    try:
+        eventually(lambda: not holds_lock(), 40, "the end of the lock")
+    finally:
+        silent.kill()
+    assert marketplace.start(database_url=database.url).publish()["id"]
 
 
 @pytest.mark.skipif(bool(ORACLE), reason="replication is set up in MariaDB's dialect")
