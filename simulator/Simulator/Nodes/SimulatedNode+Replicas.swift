@@ -495,12 +495,17 @@ extension SimulatedNode {
 
     private func noteCommits(_ core: Int) {
         let shell = cores[core]
+        let history = world.histories[index]
         for shard in shell.node.shardIDs {
-            // What is committed as the last before a hand-over is answered in that step, too.
-            guard let replica = shell.node.replica(of: shard), replica.mayCommit,
-                replica.committed > world.histories[index].sequence(shard)
+            guard let replica = shell.node.replica(of: shard),
+                replica.committed > history.sequence(shard)
             else { continue }
-            world.committed(self, shard, shell.node.epoch(of: shard), upTo: replica.committed)
+            // The step that commits the last entries before a hand-over also answers them, and can
+            // end with the primary as a backup already.
+            let epoch = shell.node.epoch(of: shard)
+            let lead = history.leads[Int(shard)]
+            guard replica.mayCommit || (lead.node == index && lead.epoch == epoch) else { continue }
+            world.committed(self, shard, epoch, upTo: replica.committed)
         }
     }
 }
