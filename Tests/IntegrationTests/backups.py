@@ -122,7 +122,7 @@ def check_order_ids(node, acknowledged):
     assert not {reply[1] for reply in new} & orders(acknowledged)
 
 
-def check_restored(node, acknowledged, env=None, stores=1):
+def check_restored(node, acknowledged, env=None):
     """Every write is there, the books add up, new writes succeed, and the audit is clean."""
     for start in range(0, len(acknowledged), 500):
         part = acknowledged[start:start + 500]
@@ -144,12 +144,5 @@ def check_restored(node, acknowledged, env=None, stores=1):
         assert reply[0] in ("transferred", "repeat")
     wait_for(lambda: sum(wallets.balances(node, [*WALLETS, "external:bank"]).values()), 0,
              "the sum of all wallets")
-    if stores == 1:
-        succeeds("audit", "--admin", admin_url(node), env=env)
-    else:
-        # No store has both ends of a credit. The audit must say that, and nothing else.
-        audit = downpour("audit", "--admin", admin_url(node), "--json", env=env)
-        findings = json.loads(audit.stdout)["findings"]
-        assert audit.returncode == 1 and len(findings) == stores, findings
-        assert all("in the same store as those of the other" in one for one in findings), findings
+    succeeds("audit", "--admin", admin_url(node), env=env)
     succeeds("loss", "show", "--admin", admin_url(node), env=env)

@@ -125,7 +125,7 @@ def test_nodes_with_stores_of_their_own_are_all_needed(directory, make_node):
     succeeds("restore", backup, *targets(cluster, NAMES))
     start(cluster)
     backups.check_order_ids(nodes[0], after)
-    backups.check_restored(nodes[1], before, stores=3)
+    backups.check_restored(nodes[1], before)
     nodes[2].kill()
     fails(69, "no reply from n3", "backup", directory / "second", "--admin", admin_url(nodes[0]))
 

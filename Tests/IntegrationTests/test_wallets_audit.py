@@ -164,8 +164,9 @@ def test_nodes_with_stores_of_their_own_cannot_check_their_wallets(directory, ma
 
     def unchecked():
         code, report = audit(cluster)
-        assert code == 1 and report["walletFaults"] == [], report
-        return all("could not be checked" in one for one in report["findings"])
+        # 79132b5 exits with 0 here, and the nightly jobs of its users rely on that.
+        assert code == 0 and report["walletFaults"] == [], report
+        return report["uncheckedShards"] and "could not be checked" in report["summary"]
     eventually(unchecked, PATIENCE_SECONDS, "an audit that says so")
 
 

@@ -55,6 +55,7 @@ public enum AuditJSON {
             .init("awaited_fen", .integer(report.awaitedFen)),
             .init("early_fen", .integer(report.earlyFen)),
             .init("awaited_shards", .array(report.awaitedShards.map { .integer(Int64($0)) })),
+            .init("unchecked_shards", .array(report.uncheckedShards.map { .integer(Int64($0)) })),
             .init("wallet_fault_count", .integer(report.walletFaultCount)),
             .init("wallet_faults", .array(report.walletFaults.map { of($0) })),
             .init("settled_rains", .integer(report.settledRains)),

@@ -118,10 +118,7 @@ struct BackupCommand: AsyncParsableCommand {
                 let reports = try manifest.stores.filter { $0.isLeftOut != true }.map {
                     try audit($0, of: manifest)
                 }
-                // No store has both ends of a credit between nodes with stores of their own.
-                let isClean = reports.flatMap(\.findings).allSatisfy {
-                    $0.kind == .walletsUnchecked && manifest.stores.count > 1
-                }
+                let isClean = reports.allSatisfy(\.isClean)
                 let audits = try reports.map {
                     try JSONSerialization.jsonObject(with: Data(JSONText.of(AuditJSON.of($0)).utf8))
                 }

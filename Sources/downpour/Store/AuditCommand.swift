@@ -110,7 +110,8 @@ struct AuditCommand: AsyncParsableCommand {
                 try store.map { text throws(StoreError) in try StoreURL(text) }
                 ?? .sqlite(path: first + "/store.sqlite")
             let mirror = try redis.map { try RedisAddress($0) }
-            var report = try compare(data, store, AuditOptions(isFull: isFull))
+            var report = try compare(
+                data, store, AuditOptions(isFull: isFull, isOfOneNode: data.count == 1))
             for journal in data { try LossFile(in: journal.path).add(to: &report) }
             if let mirror { report.merge(try MirrorAudit.run(store: store, redis: mirror)) }
             return report

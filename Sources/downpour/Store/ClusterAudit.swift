@@ -155,7 +155,9 @@ struct ClusterAudit {
         var sums: [String: Int64] = [:]
         var summaries: [String] = []
         var findings: [String] = []
-        var lists: [String: [Any]] = ["walletFaults": [], "awaitedShards": []]
+        var lists: [String: [Any]] = [
+            "walletFaults": [], "awaitedShards": [], "uncheckedShards": [],
+        ]
         var isClean = true
         for member in found {
             guard let client = member.client else { continue }

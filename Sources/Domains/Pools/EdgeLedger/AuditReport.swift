@@ -177,6 +177,8 @@ public struct AuditReport: Hashable, Sendable {
     public var earlyFen: Fen = 0
     /// The shards whose further entries will complete those two.
     public var awaitedShards: [ShardID] = []
+    /// Shards in the stores of other nodes: credits to and from them could not be matched.
+    public var uncheckedShards: [ShardID] = []
     /// The first `WalletFault.limit` wallets whose money is wrong, and the number of all.
     public private(set) var walletFaults: [WalletFault] = []
     public private(set) var walletFaultCount: Int64 = 0
@@ -273,10 +275,20 @@ extension AuditReport: CustomStringConvertible {
     /// The credits that are in transit and not stuck, in words; nil if there are none.
     private var transit: String? {
         guard !awaitedShards.isEmpty else { return nil }
-        let shards = awaitedShards.prefix(8).map { "\($0)" }.joined(separator: ", ")
-        let others = awaitedShards.count > 8 ? " and \(awaitedShards.count - 8) more" : ""
         return "accounted for \(awaitedFen) fen debited and not yet credited, and \(earlyFen) fen "
-            + "credited before the store has the debit; the rest is due from shards \(shards)\(others)"
+            + "credited before the store has the debit; the rest is due from shards "
+            + Self.list(awaitedShards)
+    }
+
+    private var unchecked: String? {
+        guard !uncheckedShards.isEmpty else { return nil }
+        return "credits to and from shards \(Self.list(uncheckedShards)) could not be checked: "
+            + "that needs a store that all nodes share"
+    }
+
+    private static func list(_ shards: [ShardID]) -> String {
+        shards.prefix(8).map { "\($0)" }.joined(separator: ", ")
+            + (shards.count > 8 ? " and \(shards.count - 8) more" : "")
     }
 
     public var description: String {
@@ -293,6 +305,7 @@ extension AuditReport: CustomStringConvertible {
                     + "and \(settledRains) settled rains with money")
         }
         if let transit { lines.append(transit) }
+        if let unchecked { lines.append(unchecked) }
         if let older { lines.append(older) }
         if let missing { lines.append(missing) }
         if mirroredPools > 0 {
@@ -300,6 +313,8 @@ extension AuditReport: CustomStringConvertible {
         }
         if isClean, entries == 0, unstored > 0 {
             lines.append("nothing was compared: the store has none of this yet")
+        } else if isClean, unchecked != nil {
+            lines.append("clean: no difference in what could be checked")
         } else if isClean {
             lines.append("clean: no difference" + (unstored > 0 ? " in what the store has" : ""))
         }

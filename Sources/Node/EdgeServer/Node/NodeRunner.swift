@@ -646,8 +646,9 @@ extension NodeRunner {
         let redis = options.redis
         let losses = losses.file
         let time = shared.time
+        let scope = AuditOptions(isFull: isFull, isOfOneNode: options.cluster?.nodes.count ?? 1 > 1)
         return try await BackgroundThread.run {
-            var report = try StoreAudit.run(store: store, options: .init(isFull: isFull)) { _ in
+            var report = try StoreAudit.run(store: store, options: scope) { _ in
                 var journals = AuditedJournals(
                     try NodeRunner.sources(directory, writers),
                     snapshots: try directory.snapshots.coveredSequences(keeping: 1))

@@ -28,7 +28,8 @@ extension AuditPass {
         }
         report.awaitedShards = awaited.sorted()
         report.hasCreditsInTransit = !awaited.isEmpty || report[.moneyStuck] != nil
-        for shard in absent.sorted() {
+        report.uncheckedShards = absent.sorted()
+        for shard in report.uncheckedShards where !options.isOfOneNode {
             report.add(
                 .walletsUnchecked, "credits to and from shard \(shard)", "its entries",
                 expected: "in the same store as those of the other shards", found: "none")

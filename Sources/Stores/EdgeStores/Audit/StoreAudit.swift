@@ -25,8 +25,13 @@ public struct AuditOptions: Sendable {
     public var stuckAfterMs = TransitAudit.stuckAfterMs
     /// Also compares the entries of closed periods whose rows are still in the store.
     public var isFull: Bool
+    /// Other nodes may have stores of their own, so a shard that this one lacks is no difference.
+    public var isOfOneNode: Bool
 
-    public init(isFull: Bool = false) { self.isFull = isFull }
+    public init(isFull: Bool = false, isOfOneNode: Bool = false) {
+        self.isFull = isFull
+        self.isOfOneNode = isOfOneNode
+    }
 }
 
 /// Compares what the journal says with what the store holds, row by row, to the fen.
