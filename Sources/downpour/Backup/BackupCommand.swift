@@ -141,7 +141,9 @@ struct BackupCommand: AsyncParsableCommand {
             try StoreRestore.loadForAudit(file: directory + "/" + store.file, path: copy)
             let folders = manifest.nodes.filter { store.nodes.contains($0.name) }
                 .map { directory + "/" + $0.folder }
-            return try AuditCommand.audit(folders[0], folders.dropFirst(), store: "sqlite:" + copy)
+            return try AuditCommand.audit(
+                folders[0], folders.dropFirst(), store: "sqlite:" + copy,
+                options: AuditOptions(isOfOneNode: manifest.stores.count > 1))
         }
     }
 }

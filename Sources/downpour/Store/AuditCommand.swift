@@ -76,7 +76,8 @@ struct AuditCommand: AsyncParsableCommand {
         let redis = try redis ?? Secret.read("REDIS_URL")
         let store = try store ?? Secret.read("STORE_URL")
         let report = try Self.audit(
-            first, data.dropFirst(), store: store, redis: redis, isFull: full)
+            first, data.dropFirst(), store: store, redis: redis,
+            options: AuditOptions(isFull: full, isOfOneNode: data.count == 1))
         if options.json {
             Console.say(JSONText.of(AuditJSON.of(report)))
         } else {
@@ -97,7 +98,7 @@ struct AuditCommand: AsyncParsableCommand {
     ///   - redis: nil: it is not compared.
     static func audit(
         _ first: String, _ others: some Sequence<String>, store: String?, redis: String? = nil,
-        isFull: Bool = false
+        options: AuditOptions = AuditOptions()
     ) throws -> AuditReport {
         do {
             let data = try ([first] + others).map(Journal.init)
@@ -110,8 +111,7 @@ struct AuditCommand: AsyncParsableCommand {
                 try store.map { text throws(StoreError) in try StoreURL(text) }
                 ?? .sqlite(path: first + "/store.sqlite")
             let mirror = try redis.map { try RedisAddress($0) }
-            var report = try compare(
-                data, store, AuditOptions(isFull: isFull, isOfOneNode: data.count == 1))
+            var report = try compare(data, store, options)
             for journal in data { try LossFile(in: journal.path).add(to: &report) }
             if let mirror { report.merge(try MirrorAudit.run(store: store, redis: mirror)) }
             return report

@@ -1,6 +1,7 @@
 import EdgeAdmin
 import EdgeLedger
 import EdgeServer
+import EdgeStores
 import EdgeTypes
 import Foundation
 
@@ -143,7 +144,8 @@ struct ClusterAudit {
     {
         let urls = found.compactMap(\.client?.base)
         let report = try AuditCommand.audit(
-            urls[0], urls.dropFirst(), store: store, redis: redis, isFull: isFull)
+            urls[0], urls.dropFirst(), store: store, redis: redis,
+            options: AuditOptions(isFull: isFull))
         let text = JSONText.of(AuditJSON.of(report))
         return try JSONSerialization.jsonObject(with: Data(text.utf8)) as? [String: Any] ?? [:]
     }
