@@ -5,6 +5,7 @@ import shutil
 import signal
 import socket
 import sqlite3
+import subprocess
 import threading
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import closing
@@ -15,7 +16,7 @@ import backups
 import wallets
 from backups import Load, back_up, fails, succeeds
 from cluster import NAMES, Cluster, free_ports
-from node import downpour, eventually
+from node import BINARY, clean_environment, downpour, eventually
 from operators import admin_url
 from servers import MariaDB, wait_for_lag
 
@@ -90,6 +91,31 @@ def test_a_replicated_cluster_under_load_is_restored_with_mariadb(maria, directo
     succeeds("cluster", "arbiter", "status", env=env)
     memos = "SELECT hex(memo) FROM postings WHERE memo LIKE 'tab%' LIMIT 1"
     assert maria.sql(memos, "dp") == [[backups.AWKWARD.encode().hex().upper()]]
+
+
+@pytest.mark.long
+def test_a_restore_that_goes_silent_does_not_keep_out_the_next(maria, directory, make_node):
+    def holds_lock():
+        return maria.number_of("SELECT is_used_lock('downpour.dp.restore') IS NOT NULL")
+
+    cluster = Cluster(directory, make_node, replicas=2, shards=16, store=maria.url, env=ENV)
+    back_up(start(cluster)[0], directory / "backup")
+    destroy(cluster)
+    maria.sql("DROP DATABASE dp; CREATE DATABASE dp")
+    words = ("restore", directory / "backup", "--store", maria.url)
+    # Its first change of the schema waits for as long as this client lives.
+    blocker = maria.hold("FLUSH TABLES WITH READ LOCK")
+    with subprocess.Popen([BINARY, *words], env=clean_environment(None)) as silent:
+        try:
+            eventually(holds_lock, 30, "the lock of the restore")
+            silent.send_signal(signal.SIGSTOP)
+            blocker.communicate()
+            eventually(lambda: not holds_lock(), 150, "the end of the lock")
+        finally:
+            silent.kill()
+            blocker.kill()
+    maria.sql("DROP DATABASE dp; CREATE DATABASE dp")
+    succeeds(*words)
 
 
 class OlderNode(http.server.BaseHTTPRequestHandler):

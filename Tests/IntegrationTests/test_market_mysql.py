@@ -4,6 +4,7 @@
 """
 
 import signal
+from concurrent.futures import ThreadPoolExecutor
 
 import pytest
 
@@ -74,6 +75,30 @@ def test_a_copy_that_goes_silent_while_it_migrates_holds_up_no_other(marketplace
     finally:
         silent.kill()
     assert marketplace.start(database_url=database.url).publish()["id"]
+
+
+@pytest.mark.long
+def test_a_copy_that_goes_silent_in_a_transaction_holds_up_no_other(marketplace, start_database):
+    database = start_database()
+    silent = marketplace.start(database_url=database.url)
+    seller = silent.user(seller=True)
+    path = f"/v1/listings/{silent.publish(seller)['id']}"
+    waiting = """SELECT count(*) FROM information_schema.processlist
+        WHERE info LIKE '%market_listings%' AND id <> connection_id() AND time > 0"""
+
+    blocker = database.hold("BEGIN; UPDATE dp.market_listings SET state = state")
+    with ThreadPoolExecutor() as pool:
+        try:
+            pool.submit(seller.request, "DELETE", path)
+            eventually(lambda: database.number_of(waiting), 8, "a transaction that waits")
+            silent.process.send_signal(signal.SIGSTOP)
+        finally:
+            blocker.communicate()
+        try:
+            seller = seller.at(marketplace.start(database_url=database.url))
+            eventually(lambda: seller.request("DELETE", path).status == 200, 90, "the lock's end")
+        finally:
+            silent.kill()
 
 
 @pytest.mark.skipif(bool(ORACLE), reason="replication is set up in MariaDB's dialect")

@@ -24,13 +24,9 @@ struct Migration: Sendable {
     /// Applies the migrations that the database lacks. Copies that start together take turns.
     static func apply(_ migrations: [Migration], to database: any Database) async throws {
         try await database.write { db in
-            defer {
-                if db.dialect == .mysql {
-                    _ = try? db.execute("SET SESSION wait_timeout = DEFAULT")
-                }
-            }
+            defer { if db.dialect == .mysql { _ = try? db.execute(MySQLSession.idleLimit) } }
             if db.dialect == .mysql {
-                // The server would otherwise keep the lock of a silent copy for eight hours.
+                // A change of the schema ends the transaction, and the lock outlives it.
                 try db.execute("SET SESSION wait_timeout = 15")
                 guard try db.integer("SELECT GET_LOCK('market_migrations', 25)") == 1 else {
                     throw Unavailable("the database", "another copy is migrating it")

@@ -21,6 +21,13 @@ final class MySQLSession: Connection, @unchecked Sendable {
     /// The server chose this transaction as the victim of a deadlock, and rolled it back.
     struct Deadlock: Error {}
 
+    /// Makes the server end the transaction of a copy that has gone silent, and free its locks.
+    /// Only MariaDB runs the comment. MySQL has no limit for transactions alone, so it also ends
+    /// idle connections, which the pool replaces.
+    static let idleLimit: SQL = """
+        SET SESSION wait_timeout = 60 /*M! , wait_timeout = DEFAULT, idle_transaction_timeout = 20 */
+        """
+
     let dialect = Dialect.mysql
     /// True once the connection must not be used again.
     private(set) var isLost = false
@@ -53,6 +60,7 @@ final class MySQLSession: Connection, @unchecked Sendable {
         try execute("SET NAMES utf8mb4 COLLATE utf8mb4_bin")
         try execute("SET sql_mode = 'STRICT_ALL_TABLES', innodb_lock_wait_timeout = 10")
         try execute("SET SESSION TRANSACTION ISOLATION LEVEL READ COMMITTED")
+        try execute(Self.idleLimit)
     }
 
     deinit { mysql_close(handle) }

@@ -45,7 +45,9 @@ final class MySQLLoader: RowsSink {
     }
 
     func load(_ file: String, backup: Int64, nodes: [String]) throws {
-        // Held until the connection closes. A second restore must not remove this one's tables.
+        // Held until the connection closes. A second restore must not remove this one's tables,
+        // nor wait for hours if this one's machine is gone.
+        try connection.run("SET SESSION wait_timeout = 120")
         let lock = "SELECT get_lock(concat('downpour.', left(database(), 36), '.restore'), 0)"
         guard try connection.texts(lock) == ["1"] else {
             throw StoreError.locked("another restore into \(address) is running")
