@@ -37,11 +37,16 @@ final class TrueTimeOracle: Oracle {
     private var changes = 0
     /// Nil unless the cluster is calm, and has been for long enough to serve by the true time.
     private(set) var healedSinceNs: UInt64?
+    /// From the time that was furthest behind to the one furthest ahead, of those that were excused.
+    private var excusedErrorsMs: ClosedRange<Int64> = 0...0
 
     init(nodes: Int) { self.nodes = Array(repeating: Node(), count: nodes) }
 
     /// True if no wrong time has been excused since then.
     func isTimeRight(since ns: UInt64) -> Bool { rightSinceNs.map { $0 <= ns } ?? false }
+
+    /// The most that excused times can have taken off the length of anything.
+    var excusedSpanMs: Int64 { excusedErrorsMs.upperBound - excusedErrorsMs.lowerBound }
 
     func wrote(_ world: World, _ node: Int, _ header: EntryHeader, _ entry: Entry) {
         let errorMs = header.timeMs - World.trueMs(world.nowNs)
@@ -88,6 +93,9 @@ final class TrueTimeOracle: Oracle {
     private func spoil(_ world: World, _ node: SimulatedNode, _ why: String) {
         if rightSinceNs != nil { world.note("node \(node.index) may spoil the time: \(why)") }
         rightSinceNs = nil
+        let errorMs = node.now.wallMs - World.trueMs(world.nowNs)
+        excusedErrorsMs =
+            min(excusedErrorsMs.lowerBound, errorMs)...max(excusedErrorsMs.upperBound, errorMs)
     }
 
     /// True if two other clocks can outvote the node's.

@@ -113,11 +113,18 @@ struct RoomStory {
         func acted() {
             rooms.stories.acted(self) {
                 observe(toggle) { isOn in
-                    conclude(isOn == expected ?? isOn, "it is \(isOn ? "on" : "off")")
+                    let hasEnded = toggle == .mute && !isOn && mayMuteHaveEnded
+                    conclude(isOn == expected ?? isOn || hasEnded, "it is \(isOn ? "on" : "off")")
                 }
             }
         }
         if toggle == .follow { openRoom(then: acted) } else { acted() }
+    }
+
+    /// True if a node that could not know better has served by times that are an hour apart.
+    private var mayMuteHaveEnded: Bool {
+        let passedMs = Int64(rooms.world.nowNs / 1_000_000)
+        return passedMs + (rooms.world.trueTime?.excusedSpanMs ?? 0) >= 3_600_000
     }
 
     /// Finds out whether a toggle is on, as the guest would notice it.
