@@ -130,6 +130,10 @@ class Kafka:
         self.brokers = ctypes.string_at(
             self.pointer("mock_cluster_bootstraps", self.cluster)).decode()
         assert self.library.rd_kafka_mock_topic_create(self.cluster, self.TOPIC.encode(), 4, 3) == 0
+        # The mock picks leaders at random, and a broker that leads nothing is not missed.
+        for partition in range(4):
+            assert self.library.rd_kafka_mock_partition_set_leader(
+                self.cluster, self.TOPIC.encode(), partition, self.BROKERS[partition % 3]) == 0
 
     def pointer(self, name, *arguments):
         function = getattr(self.library, "rd_kafka_" + name)

@@ -159,6 +159,7 @@ def test_a_ban_reaches_the_edge_and_the_listings_and_can_be_lifted(market, mailb
     banned = operator.put(ban, {"reason": "刷单"})
     assert operator.get("/v1/accounts", state="banned")["items"] == [banned]
     assert statuses(user)[0] == 401
+    eventually(lambda: statuses(user) == (401, 401), 2, "the node's copy of the revocation")
     limited = User(market, sign_in(user).json())
     assert statuses(limited) == (200, 401)
     assert "刷单" in limited.request("GET", "/v1/cart").json()["detail"]
