@@ -173,7 +173,8 @@ var targets: [Target] = [
     .testTarget(
         name: "SimulatorTests",
         dependencies: [
-            "Simulator", "EdgeReconciler", "EdgeRecovery", "EdgeCore", "EdgeJournal", "EdgeLedger",
+            "Simulator", "EdgeMachine", "EdgeReconciler", "EdgeRecovery", "EdgeCore", "EdgeJournal",
+            "EdgeLedger",
             "EdgeWire", "Pools", "EdgeCluster", "EdgeMemory", "EdgeTypes",
         ],
         swiftSettings: strict),
@@ -193,7 +194,9 @@ var targets: [Target] = [
         name: "EdgeMemoryTests", dependencies: ["EdgeMemory", "EdgeTypes"], swiftSettings: strict),
     .testTarget(
         name: "PoolsTests",
-        dependencies: ["Pools", "EdgeMachine", "EdgeWire", "EdgeMemory", "EdgeTypes"],
+        dependencies: [
+            "Pools", "EdgeCluster", "EdgeMachine", "EdgeWire", "EdgeMemory", "EdgeTypes",
+        ],
         swiftSettings: strict),
     .testTarget(
         name: "EdgeClusterTests", dependencies: ["EdgeCluster", "EdgeMemory", "EdgeTypes"],
@@ -226,7 +229,8 @@ var targets: [Target] = [
     .testTarget(
         name: "EdgeCoreTests",
         dependencies: [
-            "EdgeCore", "Pools", "Timers", "Rooms", "RoomTypes", "Wallets", "EdgeMachine",
+            "EdgeCore", "EdgeLedger", "ViewerProtocol", "Pools", "Timers", "Rooms", "RoomTypes",
+            "Wallets", "EdgeMachine",
             "EdgeCluster",
             "EdgeWire", "EdgeMemory", "EdgeTypes",
         ],
@@ -459,7 +463,8 @@ if !coreOnly {
         .testTarget(
             name: "EdgeServerTests",
             dependencies: [
-                "EdgeServer", "EdgeWire", "EdgeCluster", "EdgeJournal", "EdgeMemory", "EdgeTypes",
+                "EdgeServer", "EdgeStores", "EdgeWire", "EdgeCluster", "EdgeJournal", "EdgeMemory",
+                "EdgeTypes",
                 "EdgeMachine", "Pools", "Rooms", "COpenSSL", "CAllocationCounter",
                 .product(name: "Logging", package: "swift-log"),
                 .product(name: "NIOCore", package: "swift-nio"),
@@ -479,15 +484,17 @@ if !coreOnly {
             ],
             path: "Tests/RouteTestSupport", swiftSettings: application),
         .testTarget(
-            name: "EdgeAdminTests", dependencies: ["EdgeAdmin", "RouteTestSupport"],
+            name: "EdgeAdminTests",
+            dependencies: ["EdgeAdmin", "DownpourClient", "EdgeServer", "RouteTestSupport"],
             swiftSettings: application),
         .testTarget(
-            name: "MarketTests", dependencies: ["Market", "RouteTestSupport"],
+            name: "MarketTests", dependencies: ["Market", "DownpourClient", "RouteTestSupport"],
             swiftSettings: application),
         .testTarget(
             name: "EdgeStoresTests",
             dependencies: [
-                "EdgeStores", "EdgeReconciler", "EdgeJournal", "EdgeLedger", "EdgeWire",
+                "EdgeStores", "EdgeMachine", "EdgeReconciler", "EdgeJournal", "EdgeLedger",
+                "EdgeWire",
                 "EdgeMemory", "EdgeTypes", "Simulator", "StoresTestSupport", "StoresTestChild",
                 .product(name: "GRDB", package: "GRDB.swift"),
             ],
