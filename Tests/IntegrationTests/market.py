@@ -68,7 +68,8 @@ class Market:
             for name, value in self.settings.items()
             if value is not None
         }
-        return clean_environment({"TMPDIR": str(self.directory), **self.variables, **own})
+        folders = dict.fromkeys(["TMPDIR", "STATE_DIRECTORY"], str(self.directory))
+        return clean_environment({**folders, **self.variables, **own})
 
     def start(self):
         return self.launch().wait_until_ready()
