@@ -35,7 +35,8 @@ extension RoomStory {
             {
                 switch $0 {
                 case .error(403): conclude(true, "")
-                case .reply: conclude(false, "the host has opened a locked room")
+                case .reply:
+                    conclude(mayHavePassed(seconds: 86_400), "the host has opened a locked room")
                 case .error, .pools, .closed, .timedOut: again()
                 }
             }

@@ -113,7 +113,7 @@ struct RoomStory {
         func acted() {
             rooms.stories.acted(self) {
                 observe(toggle) { isOn in
-                    let hasEnded = toggle == .mute && !isOn && mayMuteHaveEnded
+                    let hasEnded = toggle == .mute && !isOn && mayHavePassed(seconds: 3_600)
                     conclude(isOn == expected ?? isOn || hasEnded, "it is \(isOn ? "on" : "off")")
                 }
             }
@@ -121,10 +121,10 @@ struct RoomStory {
         if toggle == .follow { openRoom(then: acted) } else { acted() }
     }
 
-    /// True if a node that could not know better has served by times that are an hour apart.
-    private var mayMuteHaveEnded: Bool {
+    /// True if a node that could not know better has served by times that are so far apart.
+    func mayHavePassed(seconds: Int64) -> Bool {
         let passedMs = Int64(rooms.world.nowNs / 1_000_000)
-        return passedMs + (rooms.world.trueTime?.excusedSpanMs ?? 0) >= 3_600_000
+        return passedMs + (rooms.world.trueTime?.excusedSpanMs ?? 0) >= 1_000 * seconds
     }
 
     /// Finds out whether a toggle is on, as the guest would notice it.
