@@ -164,7 +164,7 @@ def test_nodes_with_stores_of_their_own_cannot_check_their_wallets(directory, ma
 
     def unchecked():
         code, report = audit(cluster)
-        # 79132b5 exits with 0 here, and the nightly jobs of its users rely on that.
+        # 79132b5 exits with 0 here, and released exit codes stay.
         assert code == 0 and report["walletFaults"] == [], report
         return report["uncheckedShards"] and "could not be checked" in report["summary"]
     eventually(unchecked, PATIENCE_SECONDS, "an audit that says so")
