@@ -6,7 +6,7 @@ import Logging
 public struct MarketCommand: AsyncParsableCommand {
     public static let configuration = CommandConfiguration(
         commandName: "market",
-        abstract: "A marketplace for used cars, built on the edge.",
+        abstract: "A live shop with shows and flash sales, built on the edge.",
         subcommands: [Demo.self, Serve.self, GrantOperator.self, Reindex.self])
 
     public init() {}

@@ -7,7 +7,8 @@ import Market
 struct Downpour: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "downpour",
-        abstract: "An in-memory cluster for red packet rains, flash sales and live rooms.",
+        abstract:
+            "An edge cluster for red packet rains, flash sales and live rooms, with a shop on top.",
         version: NodeRunner.version,
         groupedSubcommands: [
             CommandGroup(
@@ -17,7 +18,8 @@ struct Downpour: AsyncParsableCommand {
                     TokenCommand.self, AccountCommand.self,
                 ]),
             CommandGroup(
-                name: "Shop", subcommands: PoolCommands.subcommands + DeclaredCommands.subcommands),
+                name: "Application",
+                subcommands: PoolCommands.subcommands + DeclaredCommands.subcommands),
             CommandGroup(
                 name: "Data",
                 subcommands: [
