@@ -171,7 +171,7 @@ def test_the_readme_lists_every_page_of_the_manual():
 
 def test_the_upgrade_notes_are_for_this_version():
     version = downpour("--version").stdout.strip()
-    assert f"| this one | {version} |" in (ROOT / "topology/README.md").read_text()
+    assert f"| this one | {version} |" in (MANUAL / "Upgrading.md").read_text()
 
 
 def first_cells(page, pattern):
