@@ -17,7 +17,7 @@
 
 enum { MAX_PHONES = 19000, MAX_PORTS = 8, MAX_MESSAGE = 2048 };
 enum { TIMEOUT_MS = 5000, MIN_BACKOFF_MS = 500, MAX_BACKOFF_MS = 20000 };
-enum { TEXT = 1, CLOSE = 8, PING = 9, PONG = 10 };
+enum { TEXT = 1, CLOSE = 8, PING = 9, PONG = 10, DRAINING = 3001 };
 
 enum state {
     OFFLINE, DIALING, OPENING, CONNECTING, SUBSCRIBING, AWAITS_RESUBSCRIPTION,
@@ -55,7 +55,7 @@ static uint64_t joined, outstanding;
 static struct buffer output;
 
 static uint64_t take_token(void) {
-    if (tokens.next >= tokens.count) fail("all %llu tokens are used", (unsigned long long)tokens.count);
+    if (tokens.next >= tokens.count) fail("the file of tokens is used up");
     return tokens.next++;
 }
 
@@ -84,7 +84,8 @@ static struct phone *take_idle_phone(void) {
 static uint64_t backoff_ms(struct phone *phone, uint64_t asked_ms) {
     uint64_t span = (uint64_t)MIN_BACKOFF_MS << (phone->failures < 6 ? phone->failures : 6);
     phone->failures++;
-    uint64_t ms = MIN_BACKOFF_MS + (uint64_t)random() % (span < MAX_BACKOFF_MS ? span : MAX_BACKOFF_MS);
+    if (span > MAX_BACKOFF_MS) span = MAX_BACKOFF_MS;
+    uint64_t ms = MIN_BACKOFF_MS + (uint64_t)random() % span;
     if (ms > MAX_BACKOFF_MS) ms = MAX_BACKOFF_MS;
     return ms > asked_ms ? ms : asked_ms;
 }
@@ -137,7 +138,8 @@ static void write_frame(struct phone *phone, int opcode, const char *payload, si
 }
 
 // Writes an HTTP request, or a command once the WebSocket is open.
-__attribute__((format(printf, 2, 3))) static void say(struct phone *phone, const char *format, ...) {
+__attribute__((format(printf, 2, 3)))
+static void say(struct phone *phone, const char *format, ...) {
     char text[MAX_MESSAGE];
     va_list list;
     va_start(list, format);
@@ -199,7 +201,8 @@ static void send_request(struct phone *phone) {
             TOKEN(request->token), key);
     else
         say(phone, "POST /v1/rains/rain/grab HTTP/1.1\r\nHost: 127.0.0.1\r\n"
-                   "Authorization: Bearer %.*s\r\nContent-Length: 0\r\n\r\n", TOKEN(request->token));
+                   "Authorization: Bearer %.*s\r\nContent-Length: 0\r\n\r\n",
+            TOKEN(request->token));
 }
 
 static void retry_request(struct phone *phone) {
@@ -226,7 +229,8 @@ static uint64_t number_after(const char *text, size_t length, const char *label)
 struct rejection { bool is_shed; uint64_t wait_ms; };
 
 static struct rejection read_rejection(const char *text, size_t length) {
-    struct rejection rejection = {find(text, length, "overloaded"), number_after(text, length, "; wait ")};
+    struct rejection rejection = {.is_shed = find(text, length, "overloaded") != NULL,
+                                  .wait_ms = number_after(text, length, "; wait ")};
     if (!rejection.wait_ms) rejection.wait_ms = 1000 * number_after(text, length, "Retry-After:");
     const char *blank = find(text, length, "\r\n\r\n"), *body = blank ? blank + 4 : text;
     if (!rejection.is_shed) note_unexpected(body, length - (size_t)(body - text));
@@ -240,15 +244,18 @@ static void on_rejected_join(struct phone *phone, const char *text, size_t lengt
 
 static void on_outcome(struct phone *phone, const char *text, size_t length, bool is_temporary) {
     struct request *request = &phone->request;
-    if (find(text, length, request->is_reservation ? "\"outcome\":\"reserved\"" : "\"outcome\":\"granted\"")) {
+    if (find(text, length,
+             request->is_reservation ? "\"outcome\":\"reserved\"" : "\"outcome\":\"granted\"")) {
         tally.served_ns = now_ns();
-        tally.counts[tally.served_ns - request->arrival_ns > TIMEOUT_MS * MS_NS ? SERVED_LATE : SERVED]++;
+        bool is_late = tally.served_ns - request->arrival_ns > TIMEOUT_MS * MS_NS;
+        tally.counts[is_late ? SERVED_LATE : SERVED]++;
         tally.counts[REPLAYED] += find(text, length, "\"replayed\":true") != NULL;
         record_since(&tally.served_us, request->arrival_ns);
     } else {
         struct rejection rejection = read_rejection(text, length);
         tally.counts[rejection.is_shed ? SHED : is_temporary ? UNAVAILABLE : OTHER]++;
-        if (rejection.is_shed && !request->is_retry) record_since(&tally.shed_us, request->arrival_ns);
+        if (rejection.is_shed && !request->is_retry)
+            record_since(&tally.shed_us, request->arrival_ns);
         if (is_temporary && retries)
             return enter(phone, AWAITS_RETRY, backoff_ms(phone, rejection.wait_ms));
     }
@@ -301,7 +308,8 @@ static void on_line(struct phone *phone, const char *line, size_t length) {
     } else if (phone->state == SUBSCRIBING) {
         if (!is_error) return on_joined(phone);
         tally.counts[RESUBSCRIPTIONS]++;
-        enter(phone, AWAITS_RESUBSCRIPTION, backoff_ms(phone, read_rejection(line, length).wait_ms));
+        uint64_t asked_ms = read_rejection(line, length).wait_ms;
+        enter(phone, AWAITS_RESUBSCRIPTION, backoff_ms(phone, asked_ms));
     }
 }
 
@@ -322,6 +330,8 @@ static size_t parse_frame(struct phone *phone, const char *bytes, size_t length)
         if (code >= 3500 && code < 4000) {
             note_unexpected(from + 2, size - 2);
             hang_up(phone, DISMISSED, 0);
+        } else if (code == DRAINING) {
+            hang_up(phone, JOINS_FAILED, 0);
         } else {
             on_rejected_join(phone, from + 2, size < 2 ? 0 : size - 2);
         }

@@ -131,7 +131,8 @@ static void obey(char *line) {
     } else if (strcmp(line, "status") && strcmp(line, "report")) {
         fail("a wrong command: %s", line);
     }
-    printf("{\"joined\": %llu, \"unfinished\": %llu, \"next_token\": %llu", (unsigned long long)joined,
+    printf("{\"joined\": %llu, \"unfinished\": %llu, \"next_token\": %llu",
+           (unsigned long long)joined,
            (unsigned long long)(outstanding + arrivals.count - arrivals.done),
            (unsigned long long)tokens.next);
     print_tally(!strcmp(line, "report"));
@@ -172,7 +173,8 @@ int main(int argc, char **argv) {
         uint64_t next_ns = keep_schedules(), ns = now_ns();
         uint64_t sleep_ns = next_ns <= ns ? 0 : next_ns - ns;
         if (sleep_ns && sleep_ns < SHORTEST_SLEEP_NS) sleep_ns = SHORTEST_SLEEP_NS;
-        int ready = epoll_pwait2(poller, events, EVENTS, &(struct timespec){0, (long)sleep_ns}, NULL);
+        struct timespec timeout = {.tv_nsec = (long)sleep_ns};
+        int ready = epoll_pwait2(poller, events, EVENTS, &timeout, NULL);
         if (ready < 0 && errno != EINTR) fail("epoll: %s", strerror(errno));
         for (int at = 0; at < ready; at++) {
             if (events[at].data.ptr) {

@@ -3,7 +3,7 @@
 //     sign hs256|es256|rs256|eddsa KEY FIRST COUNT
 //
 // KEY is a file: the secret itself for hs256, and otherwise a private key in PEM. All ES256
-// signatures of a run share their nonce. That makes signing ten times as fast and leaves the cost of
+// signatures of a run share their nonce. That makes signing much faster and leaves the cost of
 // verifying as it is, but two such tokens reveal the key. Use a throwaway key.
 
 #include "base.h"

@@ -4,7 +4,7 @@
 
 #include "base.h"
 
-// Each arrival ends as one of SERVED to OTHER. A request that is sent again has an outcome each time.
+// Each arrival ends as one of SERVED to OTHER. A repeated request is counted each time.
 #define COUNTERS(X)                                                                              \
     X(ARRIVALS, "arrivals")                                                                      \
     X(SERVED, "served")           /* a grant or a reservation, within 5 s of the arrival */      \
@@ -60,8 +60,10 @@ static void record_since(struct buffer *series, uint64_t since_ns) {
 static void note_unexpected(const char *text, size_t length) {
     if (tally.unexpected[0]) return;
     if (length >= sizeof tally.unexpected) length = sizeof tally.unexpected - 1;
-    for (size_t at = 0; at < length; at++)
-        tally.unexpected[at] = text[at] < ' ' || text[at] == '"' || text[at] == '\\' ? '\'' : text[at];
+    for (size_t at = 0; at < length; at++) {
+        bool is_plain = text[at] >= ' ' && text[at] <= '~' && text[at] != '"' && text[at] != '\\';
+        tally.unexpected[at] = is_plain ? text[at] : '\'';
+    }
     tally.unexpected[length] = 0;
 }
 

@@ -103,7 +103,8 @@ static void crypt_record(struct direction *way, uint8_t *record, size_t length, 
 static void tls_seal(struct tls *tls, uint8_t type, const void *bytes, size_t length,
                      struct buffer *output) {
     size_t start = output->length, size = length + 1 + TAG;
-    append(output, (uint8_t[]){APPLICATION, 3, 3, (uint8_t)(size >> 8), (uint8_t)size}, RECORD_HEAD);
+    uint8_t head[RECORD_HEAD] = {APPLICATION, 3, 3, (uint8_t)(size >> 8), (uint8_t)size};
+    append(output, head, sizeof head);
     append(output, bytes, length);
     append(output, &type, 1);
     append(output, ZEROS, TAG);
