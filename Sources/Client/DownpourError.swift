@@ -35,10 +35,17 @@ public struct DownpourError: Error, Hashable, Sendable, CustomStringConvertible 
         self.init(Code(String(code)), String(line.dropFirst(code.count + 1)))
     }
 
-    /// The wait that a `throttled` error asks for.
+    /// The wait that the node asks for: in a `throttled` error, or in the `tryAgain` error of an
+    /// overloaded node. Do not send the command again earlier.
     public var retryAfter: Duration? {
-        guard code == .throttled else { return nil }
-        return UInt32(message.prefix { $0 != " " }).map { .milliseconds($0) }
+        guard code == .throttled || code == .tryAgain else { return nil }
+        let words = message.split(separator: " ")
+        if code == .throttled, let ms = words.first.flatMap({ UInt32($0) }) {
+            return .milliseconds(ms)
+        }
+        let end = Array(words.suffix(3))
+        guard end.count == 3, end[0] == "wait", end[2] == "ms" else { return nil }
+        return UInt32(end[1]).map { .milliseconds($0) }
     }
 
     public var description: String {

@@ -37,7 +37,8 @@ public struct EventStream: AsyncSequence, Sendable {
                 guard let error = await turnPage() else { continue }
                 if error.code == .cancelled || error.code == .closed { return nil }
                 guard EventStream.temporaryErrors.contains(error.code) else { throw error }
-                try? await Task.sleep(for: .milliseconds(Int.random(in: 100...300)))
+                let jitter = Duration.milliseconds(Int.random(in: 100...300))
+                try? await Task.sleep(for: (error.retryAfter ?? .zero) + jitter)
             }
             position += 1
             return Task.isCancelled ? nil : page[position - 1]

@@ -19,6 +19,8 @@ final class FakeNode: Sendable {
     static let granted = Action.send("*4\r\n$7\r\ngranted\r\n:88\r\n:0\r\n:1700000000000")
 
     let commands = Mutex<[[String]]>([])
+    /// When each of the commands arrived.
+    let arrivals = Mutex<[ContinuousClock.Instant]>([])
     let handshakes = Mutex<[[String]]>([])
     /// What the server does with `PING` and `AUTH`.
     let greeting = Mutex(Action.send("+OK"))
@@ -66,6 +68,7 @@ final class FakeNode: Sendable {
             handshakes.withLock { $0.append(words) }
             return greeting.withLock { $0 }
         }
+        arrivals.withLock { $0.append(.now) }
         let number = commands.withLock {
             $0.append(words)
             return $0.count - 1

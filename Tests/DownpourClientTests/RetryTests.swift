@@ -57,6 +57,65 @@ import Testing
         #expect(throttled?.retryAfter == .seconds(3_600))
     }
 
+    @Test(
+        "an error gives the wait that its text asks for",
+        arguments: [
+            ("TRYAGAIN the node is overloaded; wait 2300 ms", 2_300), ("THROTTLED 15", 15),
+            ("THROTTLED the room is in slow mode; wait 4000 ms", 4_000), ("TRYAGAIN moving", nil),
+            ("TRYAGAIN 3 shards are moving", nil), ("TRYAGAIN", nil), ("TRYAGAIN wait -1 ms", nil),
+            ("TRYAGAIN wait 99999999999999999999 ms", nil), ("BADARG do not wait 5 ms", nil),
+        ] as [(String, Int64?)])
+    func askedWait(line: String, ms: Int64?) {
+        #expect(DownpourError(line: line).retryAfter?.wholeMs == ms)
+    }
+
+    @Test(
+        "a command is not sent again before the time that the node asks for",
+        arguments: ["-TRYAGAIN the node is overloaded; wait 200 ms", "-THROTTLED 200"])
+    func obeysWait(rejection: String) async throws {
+        let node = try await FakeNode(.send(rejection), FakeNode.granted)
+        let command = Command.rainGrab("r", user: "u")
+        #expect(try await node.client().call(command).fen == 88)
+        let sent = ["RAIN.GRAB", "r", "u", try #require(command.requestID)]
+        #expect(node.received == [sent, sent])
+        let arrivals = node.arrivals.withLock { $0 }
+        #expect(arrivals[0].duration(to: arrivals[1]) >= .milliseconds(200))
+    }
+
+    @Test(
+        "a wait beyond the deadline ends the call with that error, not with a timeout",
+        arguments: ["-TRYAGAIN the node is overloaded; wait 600000 ms", "-THROTTLED 600000"])
+    func waitBeyondDeadline(rejection: String) async throws {
+        let node = try await FakeNode(.send(rejection), FakeNode.granted)
+        let error = await failure {
+            try await node.client().call(.rainGrab("r", user: "u"), timeout: .seconds(300))
+        }
+        #expect(error?.retryAfter == .seconds(600))
+        #expect(error?.mayHaveApplied == false)
+        #expect(node.received.count == 1)
+    }
+
+    @Test("a wait beyond the deadline does not end the retries of the batch's other commands")
+    func waitInBatch() async throws {
+        let node = try await FakeNode(
+            .send("-TRYAGAIN the node is overloaded; wait 600000 ms"), Self.tryAgain, .send(":1"))
+        let commands: [Command<Reply>] = [.raw(["A"]), .raw(["B"])]
+        let results = try await node.client().batch(commands)
+        #expect(await failure { try results[0].get() }?.retryAfter == .seconds(600))
+        #expect(try results[1].get().integer() == 1)
+        #expect(node.received == [["A"], ["B"], ["B"]])
+    }
+
+    @Test("an event stream obeys a wait that its call did not sit out")
+    func waitInEventStream() async throws {
+        let node = try await FakeNode(.send("-THROTTLED 400"), .send("-NOPERM no"))
+        var events = try node.client { $0.maxAttempts = 1 }.events(group: "g").makeAsyncIterator()
+        #expect(await failure { try await events.next() }?.code == .noPermission)
+        let arrivals = node.arrivals.withLock { $0 }
+        try #require(arrivals.count == 2)
+        #expect(arrivals[0].duration(to: arrivals[1]) >= .milliseconds(400))
+    }
+
     @Test("the backoff doubles up to its limit, less the jitter")
     func backoff() {
         let configuration = DownpourClient.Configuration(nodes: [])

@@ -30,7 +30,7 @@ final class Job: @unchecked Sendable {
     /// The node of the latest attempt, which a retry avoids.
     var lastNode: Node?
     private(set) var attempts = 0
-    /// The longest wait that a `THROTTLED` reply to this attempt asked for.
+    /// The longest wait that the node asked for, among the requests of the next attempt.
     private(set) var retryAfter = Duration.zero
 
     private var replies: [Reply]
@@ -97,7 +97,11 @@ final class Job: @unchecked Sendable {
     private func receive(_ error: DownpourError, at index: Int) {
         switch error.code {
         case .tryAgain, .throttled:
-            retryAfter = max(retryAfter, error.retryAfter ?? .zero)
+            if let asked = error.retryAfter {
+                // This command cannot be sent again in time, but the others of its batch can.
+                guard NIODeadline.now() + asked.timeAmount < deadline else { break }
+                retryAfter = max(retryAfter, asked)
+            }
             toRetry.append(index)
         case .unknown, .connectionLost:
             inDoubt.insert(index)
