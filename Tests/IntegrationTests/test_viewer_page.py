@@ -10,6 +10,7 @@ import signal
 import socket
 import subprocess
 import tempfile
+import time
 import urllib.error
 import urllib.request
 from pathlib import Path
@@ -108,7 +109,7 @@ def open_tab(browser, request):
     context.add_init_script(KEEP_SOCKET)
     problems = []
 
-    def open_one(demo, query=""):
+    def open_one(demo, query="", overload=None):
         def check_request(request):
             host = re.escape(demo.url.rsplit(":", 1)[0])
             routes = r":\d+/v1/(nodes(\?region=here)?|cashier|orders/\w+|payments/demo.*)"
@@ -120,6 +121,8 @@ def open_tab(browser, request):
         tab.on("pageerror", lambda error: problems.append(error))
         tab.on("dialog", lambda dialog: (problems.append(dialog.message), dialog.dismiss()))
         tab.on("request", check_request)
+        if overload:
+            tab.route_web_socket("**/v1/ws", overload.relay)
         tab.goto(demo.url + query)
         expect_status(tab, "live")
         return tab
@@ -127,6 +130,34 @@ def open_tab(browser, request):
     yield open_one
     context.close()
     assert not problems
+
+
+class Overload:
+    """Stands between a tab and its real node, and sheds commands as an overloaded node does."""
+
+    def __init__(self):
+        self.waits_ms = {}  # By method or "connect": the times that the next rejections name.
+        self.commands = []  # When each came, its method, and its data.
+
+    def relay(self, page):
+        node = page.connect_to_server()
+
+        def on_message(text):
+            command = json.loads(text)
+            call = command.get("rpc") or {"method": "connect" if "connect" in command else None}
+            self.commands.append((time.monotonic(), call["method"], call.get("data")))
+            if not self.waits_ms.get(call["method"]):
+                return node.send(text)
+            reason = f"the node is overloaded; wait {self.waits_ms[call['method']].pop(0)} ms"
+            if "connect" in command:
+                return page.close(code=3013, reason=reason)
+            error = {"code": 503, "message": reason, "temporary": True}
+            return page.send(json.dumps({"id": command["id"], "error": error}))
+
+        page.on_message(on_message)
+
+    def of(self, method):
+        return [(at, data) for at, name, data in self.commands if name == method]
 
 
 def expect_status(tab, status):
@@ -290,6 +321,83 @@ def test_in_chinese_a_late_viewer_sees_names_and_the_pin_and_pays_for_a_product(
     tab.get_by_role("button", name="全部商品").tap()
     expect(lantern).to_contain_text("已付款")
     assert demo.admin("/v1/orders/" + lantern.get_attribute("data-order"))["state"] == "paid"
+
+
+@pytest.mark.parametrize("open_tab", ["zh-CN"], indirect=True)
+def test_a_shed_reservation_and_payment_wait_and_keep_their_keys(demo, open_tab):
+    overload, payments = Overload(), []
+    tab = open_tab(demo, overload=overload)
+    overload.waits_ms["stock.reserve"] = [1200, 700]
+    tab.get_by_role("button", name="马上抢").tap()
+    expect(tab.locator("#busy")).to_have_text("当前人数较多，正在自动重试…")
+    expect(tab.locator("#terms")).to_contain_text("为你保留")
+    expect(tab.locator("#busy")).to_be_hidden()
+    times, data = zip(*overload.of("stock.reserve"))
+    assert data == (data[0],) * 3
+    assert times[1] - times[0] >= 1.2 and times[2] - times[1] >= 0.7
+
+    def shed(route):
+        payments.append((time.monotonic(), route.request.headers["idempotency-key"]))
+        if len(payments) > 2:
+            return route.continue_()
+        return route.fulfill(status=[503, 429][len(payments) - 1], body="not JSON", headers={
+            "Retry-After": "1", "Access-Control-Allow-Origin": "*",
+            "Access-Control-Expose-Headers": "Retry-After"})
+
+    tab.route("**/v1/cashier", shed)
+    tab.get_by_role("button", name="去付款").tap()
+    expect(tab.locator("#busy")).to_be_visible()
+    expect(tab.get_by_role("button", name="确认支付")).to_be_visible()
+    times, keys = zip(*payments)
+    assert keys == (keys[0],) * 3
+    assert times[1] - times[0] >= 1 and times[2] - times[1] >= 1
+
+
+def test_more_taps_neither_shorten_a_wait_nor_spend_more(demo, open_tab):
+    overload = Overload()
+    tab = open_tab(demo, overload=overload)
+    expect_balance(tab, PLAY_MONEY_FEN)
+    tab.get_by_role("button", name="Gifts").tap()
+    rose = tab.get_by_role("button", name="Rose ¥1.00")
+    overload.waits_ms["gift.send"] = [2000]
+    # The page taps by itself as soon as it shows the notice, so a slow test cannot miss the wait.
+    rose.evaluate("""(rose) => new MutationObserver((_, observer) => {
+      observer.disconnect();
+      for (const button of [rose, rose, rose, document.querySelector("#like")]) button.click();
+      window.said = new Promise((resolve) => setTimeout(() => resolve(toast.textContent)));
+    }).observe(document.querySelector("#busy"), { childList: true })""")
+    rose.tap()
+    expect_balance(tab, PLAY_MONEY_FEN - 100)
+    assert tab.evaluate("said") == "Your last tap is still waiting"
+    expect(tab.locator("#busy")).to_be_hidden()
+    (shed_at, first), (again_at, second) = overload.of("gift.send")
+    assert first == second and again_at - shed_at >= 2
+    assert [at for at, _ in overload.of("room.like") if at < shed_at + 2] == []
+
+
+def test_a_shed_grab_is_sent_again_with_its_key(demo, open_tab):
+    overload = Overload()
+    tab = open_tab(demo, "?room=tea-house", overload)
+    overload.waits_ms["rain.grab"] = [1000]
+    with demo.resp() as back_end:
+        back_end.call("RAIN.CREATE rp-shed AMOUNT 123 COUNT 1")
+        back_end.call("ROOM.ATTACH tea-house RAIN rp-shed")
+    tab.locator("#red-packet").tap()
+    expect(tab.locator("#toast .win")).to_have_text("+¥1.23")
+    (shed_at, first), (again_at, second) = overload.of("rain.grab")
+    assert first == second and again_at - shed_at >= 1
+
+
+def test_a_connection_that_is_turned_away_waits_for_its_time(demo, open_tab):
+    overload = Overload()
+    tab = open_tab(demo, overload=overload)
+    overload.waits_ms["connect"] = [2000]
+    tab.evaluate("lastSocket.close()")
+    expect(tab.locator("#busy")).to_have_text("It is very busy. Trying again…")
+    expect_status(tab, "live")
+    expect(tab.locator("#busy")).to_be_hidden()
+    _, (shed_at, _), (again_at, _) = overload.of("connect")
+    assert again_at - shed_at >= 2
 
 
 def test_events_missed_while_offline_are_recovered_once_on_another_node(demo, open_tab):

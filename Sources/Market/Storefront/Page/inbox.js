@@ -3,7 +3,8 @@
 // edge's history lags.
 
 import { accessToken, config, get, isBanned, me, nameOf, post, Problem, stored } from "./api.js";
-import { describe } from "./feedback.js";
+import { toast } from "./dom.js";
+import { BUSY, describe } from "./feedback.js";
 import { Room } from "./room.js";
 import { t } from "./text.js";
 
@@ -115,7 +116,8 @@ export function followSession() {
 export async function rpc(method, data) {
   const room = await connection();
   if (!room) throw new Problem(503, { type: "unavailable", detail: "this market has no connection to the edge" });
-  return room.rpc(method, data).catch((error) => Promise.reject({ code: error.code, message: describe(error) }));
+  return room.rpc(method, data, () => toast(BUSY))
+    .catch((error) => Promise.reject({ code: error.code, message: describe(error) }));
 }
 
 // A retry with the same `requestKey` sends nothing twice.

@@ -2,18 +2,18 @@
 // moves to another node when the connection breaks, and recovers the events that it missed.
 // It also receives and acknowledges the messages of the user's inbox.
 
+import { backOffMs, Retries, retryAfterMs, sleep, waitMsIn } from "./retries.js";
+
 const REPLY_TIMEOUT_MS = 8000;
 const LIST_TIMEOUT_MS = 2000;
-const ATTEMPTS = 40;
+const FIRST_RECONNECT_MS = 500;
+// A page cannot read the Retry-After of a rejected upgrade, so it backs off as far as a node may ask.
+const LONGEST_RECONNECT_MS = 10_000;
 const TOKEN_EXPIRED = 109;
-const TOO_FAST = 111;
 const OFFLINE = { code: 0, message: "not connected", temporary: true };
 
-// Jitter keeps the viewers of a failed node from coming back all at once.
-const backOff = (attempt) => new Promise((resolve) =>
-  setTimeout(resolve, Math.min(200 * 2 ** attempt, 3000) * (0.5 + Math.random() / 2)));
-
 export class Room {
+  retries = new Retries(); // The page's HTTP requests to the node share it, and so its waits.
   #app;
   #session;
   #socket;
@@ -22,6 +22,7 @@ export class Room {
   #listed = []; // The serving nodes, nearest first, as of the last GET /v1/nodes.
   #signedIn = false;
   #isClosed = false;
+  #wasTurnedAway = false; // True from a node's request to connect later until a connection succeeds.
   #visit; // The room's `id`, its `handlers`, and the `position` of the last event that was received.
   #pending = new Map(); // Commands that await their replies, by id.
   #lastId = 0;
@@ -46,6 +47,11 @@ export class Room {
     return this.#signedIn;
   }
 
+  // True while a call or the connection is tried again because the node has asked for a wait.
+  get isBusy() {
+    return this.retries.isWaiting || this.#wasTurnedAway;
+  }
+
   // The address of a route on the node in use.
   urlOf(path) {
     return new URL(path, this.#node.url.replace(/^ws/, "http"));
@@ -53,6 +59,7 @@ export class Room {
 
   close() {
     this.#isClosed = true;
+    this.retries.stop();
     if (this.#socket) this.#drop(this.#socket);
   }
 
@@ -85,22 +92,20 @@ export class Room {
   }
 
   // One call without retries, for methods that have no key, such as room.like.
-  async rpcOnce(method, data) {
-    if (!this.#signedIn) throw OFFLINE;
-    return (await this.#call("rpc", { method, data })).data;
+  rpcOnce(method, data) {
+    return this.retries.once(method, () => this.#rpc(method, data));
   }
 
   // Retries across temporary errors and reconnects. The `key` in `data` makes that safe: a
-  // request that was applied already returns its first result.
-  async rpc(method, data) {
-    for (let attempt = 0; ; attempt++) {
-      try {
-        return await this.rpcOnce(method, data);
-      } catch (error) {
-        if (!(error.temporary || error.code === TOO_FAST) || attempt === ATTEMPTS || this.#isClosed) throw error;
-        await backOff(attempt);
-      }
-    }
+  // request that was applied already returns its first result. `onWait()` is optional, and is
+  // called when the node asks for a wait.
+  rpc(method, data, onWait) {
+    return this.retries.repeat(method, data, () => this.#rpc(method, data), onWait);
+  }
+
+  async #rpc(method, data) {
+    if (!this.#signedIn) throw OFFLINE;
+    return (await this.#call("rpc", { method, data })).data;
   }
 
   get #channel() {
@@ -135,11 +140,13 @@ export class Room {
     const isOther = (node) => node.url !== this.#node?.url;
     const known = [...this.#session.nodes, ...this.#listed].filter(isOther);
     const any = known[Math.floor(Math.random() * known.length)] ?? this.#node;
+    let waitMs = 0;
     try {
       const url = new URL("/v1/nodes", any.url.replace(/^ws/, "http"));
       this.#region = this.#session.region ?? this.#region;
       if (this.#region) url.searchParams.set("region", this.#region);
       const response = await fetch(url, { signal: AbortSignal.timeout(LIST_TIMEOUT_MS) });
+      waitMs = retryAfterMs(response);
       const { nodes } = await response.json();
       this.#region ??= nodes[0]?.region;
       this.#listed = nodes.map((node) => {
@@ -149,16 +156,24 @@ export class Room {
     } catch {
       // The last list stays.
     }
-    return (this.#failures < 3 && this.#listed.find(isOther)) || any;
+    const node = (this.#failures < 3 && this.#listed.find(isOther)) || any;
+    if (waitMs && node.url === any.url) await this.#backOff(waitMs);
+    return node;
   }
 
-  async #reconnect(renew) {
-    await backOff(this.#failures++);
+  async #reconnect(renew, waitMs = 0) {
+    await this.#backOff(waitMs);
     this.#connect(renew);
   }
 
+  // `waitMs` is the time that the node has asked for, or 0.
+  #backOff(waitMs) {
+    this.#wasTurnedAway ||= waitMs > 0;
+    return sleep(waitMs + backOffMs(this.#failures++, FIRST_RECONNECT_MS, LONGEST_RECONNECT_MS));
+  }
+
   // Gives a connection up without waiting for its close handshake, which a dead node never ends.
-  #drop(socket, { code, reason } = {}) {
+  #drop(socket, { code, reason, message } = {}) {
     if (socket !== this.#socket) return;
     socket.onopen = socket.onclose = socket.onmessage = null;
     socket.close();
@@ -171,9 +186,10 @@ export class Room {
     this.#app.onConnection?.();
     // Close codes from 3500 to 3999 are final, for example a bad token.
     const isFinal = code >= 3500 && code < 4000;
+    if (isFinal) this.#wasTurnedAway = false;
     if (isFinal && !this.#app.alwaysReconnects) return this.#visit?.handlers.onStatus("ended", reason);
     this.#visit?.handlers.onStatus("connecting");
-    this.#reconnect(isFinal || code === TOKEN_EXPIRED);
+    this.#reconnect(isFinal || code === TOKEN_EXPIRED, waitMsIn(reason ?? message));
   }
 
   // A connection that stays silent for longer than the node's ping interval is dead.
@@ -217,7 +233,7 @@ export class Room {
     const [socket, { id, handlers }] = [this.#socket, this.#visit];
     handlers.onStatus("ended", reason);
     try {
-      await this.rpcOnce("room.messages", { room: id, count: 1 });
+      await this.#rpc("room.messages", { room: id, count: 1 });
     } catch ({ code, message }) {
       if (code === 403 && socket === this.#socket) handlers.onStatus("ended", message);
     }
@@ -225,6 +241,7 @@ export class Room {
 
   #connected(result) {
     this.#signedIn = true;
+    this.#wasTurnedAway = false;
     this.#pingMs = (result.ping ?? 25) * 1000;
     this.#watchPings();
     this.#refreshBeforeExpiry(result);
@@ -241,8 +258,8 @@ export class Room {
         const { token } = await this.#app.session({ renew: false });
         if (socket !== this.#socket) return;
         this.#refreshBeforeExpiry(await this.#call("refresh", { token }));
-      } catch {
-        this.#drop(socket);
+      } catch ({ message }) {
+        this.#drop(socket, { message });
       }
     }, Math.min(ttl ?? 1, 86400) * 800);
   }
@@ -256,10 +273,8 @@ export class Room {
         return await this.#call("subscribe", { channel: this.#channel, ...recovery },
           (result) => visit === this.#visit && this.#subscribed(result));
       } catch (error) {
-        if (!error.temporary && error.code !== TOO_FAST) {
-          return visit.handlers.onStatus("ended", error.message);
-        }
-        await backOff(attempt);
+        if (!error.temporary) return visit.handlers.onStatus("ended", error.message);
+        await sleep(waitMsIn(error.message) + backOffMs(attempt));
       }
     }
   }
@@ -280,9 +295,10 @@ export class Room {
     this.#visit.handlers.onEvent(data);
   }
 
-  // A lost acknowledgement needs no retry: the node sends the message again.
+  // A lost acknowledgement needs no retry: the node sends the message again. That costs more
+  // than the acknowledgement, which is therefore sent even to a busy node.
   #deliverInbox(message) {
     this.#app.onInbox(message);
-    this.rpcOnce("inbox.ack", { seq: message.seq }).catch(() => {});
+    this.#rpc("inbox.ack", { seq: message.seq }).catch(() => {});
   }
 }

@@ -1,5 +1,6 @@
 // The demo's products, the viewer's reservations, and payments through the edge's cashier.
 
+import { retryAfterMs } from "./retries.js";
 import { room, save, saved, session, stage } from "./session.js";
 import { isChinese } from "./text.js";
 import { picture, randomKey } from "./ui.js";
@@ -7,19 +8,22 @@ import { picture, randomKey } from "./ui.js";
 const TOP_UP_FEN = 10_000;
 const CHECK_MS = 2000;
 
-async function request(path, body) {
+async function request(path, body, key) {
   const response = await fetch(room.urlOf(path), {
     method: body ? "POST" : "GET", body: JSON.stringify(body), signal: AbortSignal.timeout(15_000),
-    headers: { Authorization: `Bearer ${session.token}`, ...(body && { "Content-Type": "application/json", "Idempotency-Key": randomKey() }) },
+    headers: { Authorization: `Bearer ${session.token}`, ...(body && { "Content-Type": "application/json", "Idempotency-Key": key }) },
   });
-  const reply = await response.json();
-  if (!response.ok) throw { code: response.status, message: reply.detail };
-  return reply;
+  if (response.ok) return response.json();
+  // A proxy's error may not be JSON.
+  const { detail = response.statusText } = await response.json().catch(() => ({}));
+  const waitMs = retryAfterMs(response);
+  throw { code: response.status, message: detail, temporary: waitMs > 0, retryAfterMs: waitMs };
 }
 
 // The provider's page takes the money, and then comes back to this one.
 async function pay(payment) {
-  const { url } = await request("/v1/cashier", { provider: "demo", method: "h5", return: location.href, ...payment });
+  const [body, key] = [{ provider: "demo", method: "h5", return: location.href, ...payment }, randomKey()];
+  const { url } = await room.retries.repeat("cashier", { ...payment, key }, () => request("/v1/cashier", body, key));
   // The demo's provider is the node itself, which this browser may know by another name.
   const { pathname, hash } = new URL(url, location.href);
   location.assign(room.urlOf(pathname + hash));
@@ -52,7 +56,8 @@ export const shop = {
 stage.every(CHECK_MS, async () => {
   for (const [sku, held] of Object.entries(saved.reservations)) {
     if (held.isPaid || !room.isConnected) continue;
-    const { state } = await request(`/v1/orders/${held.order}`).catch(({ code }) => ({ state: code === 404 ? "gone" : "reserved" }));
+    const { state } = await room.retries.once("order", () => request(`/v1/orders/${held.order}`))
+      .catch(({ code }) => ({ state: code === 404 ? "gone" : "reserved" }));
     if (state !== "reserved" && saved.reservations[sku] === held) keep(sku, state === "paid" && { ...held, isPaid: true });
   }
 });

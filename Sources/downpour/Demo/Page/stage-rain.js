@@ -90,7 +90,11 @@ function addViewersPackets(stage) {
     const id = next();
     tried.set(id, true);
     draw();
-    grab(stage, id).catch(stage.showError);
+    grab(stage, id).catch((error) => {
+      if (error.temporary && tried.has(id)) tried.set(id, false);
+      draw();
+      stage.showError(error);
+    });
   };
   stage.on("rain", ({ id, state }) => {
     if (state !== "open") tried.delete(id);

@@ -2,11 +2,12 @@
 // frame, the counts and the likes; the files stage-*.js add chat, rains, gifts and sales.
 // Text from other users reaches the page only as text nodes, never as HTML.
 
-import { describe, describeRemoval } from "./feedback.js";
+import { BUSY, describe, describeRemoval } from "./feedback.js";
 import { roughly, t } from "./text.js";
 import { button, make, picture, spawn } from "./ui.js";
 
 const FLOATING_HEARTS = 20;
+const BUSY_CHECK_MS = 200;
 
 export class Stage {
   #handlers = new Map();
@@ -23,6 +24,7 @@ export class Stage {
     this.composer = make("form", { id: "composer" });
     this.element = make("div", { className: "stage" }, this.header, this.nav, this.shelf, this.composer, this.#toast);
     this.#addHeader();
+    this.#addBusyNotice();
     this.#addLikes();
     addEventListener("keydown", ({ key }) => key === "Escape" && this.closeSheets(), { signal });
   }
@@ -129,6 +131,15 @@ export class Stage {
       hasCounts = false;
       const count = await this.room.members().catch(() => 0);
       if (count && !hasCounts) members.textContent = roughly(count);
+    });
+  }
+
+  #addBusyNotice() {
+    const notice = make("p", { id: "busy", role: "status" });
+    this.composer.before(notice);
+    this.every(BUSY_CHECK_MS, () => {
+      const text = this.room?.isBusy ? BUSY : "";
+      if (notice.textContent !== text) notice.textContent = text;
     });
   }
 
