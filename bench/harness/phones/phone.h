@@ -182,7 +182,8 @@ static void subscribe(struct phone *phone) {
     say(phone, "{\"id\":%u,\"subscribe\":{\"channel\":\"room:show\"}}", ++phone->command_id);
 }
 
-// A viewer asks many times, so it takes from pools whose limit for one user is above 1.
+// A viewer asks many times, so it takes from pools whose limit for one user is above 1. An HTTP grab
+// has no header to spare: short requests are the hardest case, since they look cheap to a server.
 static void send_request(struct phone *phone) {
     struct request *request = &phone->request;
     unsigned long long key = request->key;
@@ -201,8 +202,7 @@ static void send_request(struct phone *phone) {
             TOKEN(request->token), key);
     else
         say(phone, "POST /v1/rains/rain/grab HTTP/1.1\r\nHost: 127.0.0.1\r\n"
-                   "Authorization: Bearer %.*s\r\nContent-Length: 0\r\n\r\n",
-            TOKEN(request->token));
+                   "Authorization: Bearer %.*s\r\n\r\n", TOKEN(request->token));
 }
 
 static void retry_request(struct phone *phone) {
