@@ -62,10 +62,10 @@ select_domain() {
             domain_files=(input_files)
             ;;
         server)
-            domain_units=(EdgeServerTests EdgeWireTests)
+            domain_units=(EdgeServerTests AdmissionTests EdgeWireTests)
             domain_files=(
                 'http*' 'resp*' proxies_tls 'settings*' logs operators misbehaving_clients secrets
-                socket_paths 'token*' deadlines limits secrets_reload
+                socket_paths 'token*' deadlines limits secrets_reload 'crowd*'
             )
             ;;
         admin)

@@ -50,6 +50,18 @@ struct DeadlineTests {
         #expect(waiter == [20, 6])
     }
 
+    @Test(
+        "the wait for a turn shortens a deadline, but leaves at least one interval",
+        arguments: [(0, 9), (2_000, 5), (60_000, 2)] as [(Int64, UInt32)])
+    func backdated(waitedMs: Int64, sweeps: UInt32) {
+        var deadlines = RequestDeadlines()
+        deadlines.backdate(byMs: waitedMs, before: 2, replied: 0, timeout)
+        let waiters = firstExpiry(&deadlines, replied: 0, next: 2)
+        #expect(waiters == [sweeps, 2])
+        let later = firstExpiry(&deadlines, replied: 2, next: 3)
+        #expect(later == [9, 3])
+    }
+
     @Test("a wait that has ended leaves later requests their usual deadline")
     func waitEnds() {
         var deadlines = RequestDeadlines()

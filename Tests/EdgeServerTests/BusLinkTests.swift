@@ -96,6 +96,40 @@ extension ServerTests {
             }
         }
 
+        @Test("a loop that cannot poll reads ahead, and gets each message once")
+        func readAhead() async throws {
+            try await withGroup { group in
+                let keys = try BusKeys.ring(BusKeys.one)
+                let a = BusSide("a", boot: 1, keys: keys)
+                let b = BusSide("b", boot: 2, keys: keys, echoes: true)
+                let other = MultiThreadedEventLoopGroup(numberOfThreads: 1)
+                let listener = try await listen(b, other)
+                let link = try await dial(a, group, port: listener.address.port ?? 0)
+                #expect(try await eventually { a.owner.log.ups.count == 1 })
+                // The task keeps its loop, so NIO reads nothing meanwhile.
+                let readAhead = try await link.eventLoop.submit { [owner = a.owner] in
+                    let deadline = NIODeadline.now() + .seconds(10)
+                    for number in 1...3 {
+                        link.connection?.send(.beacon(number: UInt64(number)))
+                        link.connection?.flush()
+                        while owner.log.messages.count < number, .now() < deadline {
+                            link.connection?.readAhead()
+                        }
+                    }
+                    link.connection?.send(.beacon(number: 4))
+                    link.connection?.flush()
+                    return owner.log.messages.count
+                }.get()
+                #expect(readAhead == 3)
+                #expect(try await eventually { a.owner.log.messages.count >= 4 })
+                #expect(a.owner.log.messages == b.owner.log.messages)
+                #expect(a.owner.log.downs.isEmpty)
+                try await stop(link)
+                try await listener.close()
+                try await other.shutdownGracefully()
+            }
+        }
+
         @Test("a link calls again until somebody answers, and again after it broke")
         func reconnection() async throws {
             try await withGroup { group in

@@ -32,6 +32,21 @@ public struct RequestDeadlines: Sendable {
         groups.append(Group(end: number &+ 1, dueSweep: dueSweep + waitSweeps))
     }
 
+    /// Shortens the deadline of the requests before `next` by the time that they have waited for
+    /// their turn. They still get at least the time between two sweeps.
+    ///
+    /// - Parameter replied: the number of the first request whose reply has not been released.
+    public mutating func backdate(
+        byMs waitedMs: Int64, before next: UInt32, replied: UInt32, _ timeout: RequestTimeout
+    ) {
+        precondition(waitedMs >= 0)
+        dropGroups(before: replied)
+        guard next != groups.last?.end ?? replied else { return }
+        let waitedSweeps = (waitedMs + RequestTimeout.sweepMs / 2) / RequestTimeout.sweepMs
+        let leftSweeps = max(1, timeout.requestSweeps - waitedSweeps)
+        groups.append(Group(end: next, dueSweep: sweeps + 1 + leftSweeps))
+    }
+
     /// Call it every `RequestTimeout.sweepMs`. An idle connection costs O(1), and holds no memory.
     ///
     /// - Parameters:

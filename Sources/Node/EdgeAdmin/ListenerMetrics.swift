@@ -1,3 +1,4 @@
+import Admission
 import EdgeServer
 import NIOCore
 import Synchronization
@@ -24,6 +25,7 @@ extension MetricsText {
                 "downpour_token_unknown_regions_total", "counter",
                 "Tokens whose wallet_region is not a region of the cluster.", label,
                 Double(numbers.unknownWalletRegions))
+            addAdmission(numbers.admission, label, &text)
         }
         let shared = runner.shared
         let limits = shared.settings.limits
@@ -59,5 +61,29 @@ extension MetricsText {
                 "listener=\"\(listener.rawValue)\"", Double(shared.failedLogins.count(on: listener))
             )
         }
+    }
+
+    private static func addAdmission(
+        _ numbers: AdmissionStatistics, _ core: String, _ text: inout Page
+    ) {
+        for lane in Lane.allCases {
+            let label = "\(core),lane=\"\(lane.name)\""
+            text.add(
+                "downpour_admission_waiting", "gauge", "Clients that wait for their turn.", label,
+                Double(numbers[lane].waiting))
+            text.add(
+                "downpour_admission_wait_seconds", "gauge",
+                "The longest wait for a turn within the last 30 to 60 seconds.", label,
+                Double(numbers[lane].longestWaitNs) / 1e9)
+            for cause in ShedCause.allCases {
+                text.add(
+                    "downpour_admission_shed_total", "counter",
+                    "Requests and handshakes rejected because the node was overloaded.",
+                    "\(label),cause=\"\(cause.name)\"", Double(numbers[lane].shed[cause.rawValue]))
+            }
+        }
+        text.add(
+            "downpour_admission_hung_up_total", "counter",
+            "Clients that left while they waited for their turn.", core, Double(numbers.hungUp))
     }
 }

@@ -346,6 +346,13 @@ struct NodeSettings {
             guard RequestTimeout.rangeMs.contains(ms) else { throw Complaint("expected 2s to 1h") }
             options.limits.requestTimeout = RequestTimeout(ms: ms)
         }
+        try take("max-wait") {
+            let (ms, mostMs) = (try Self.durationMs($0), options.limits.requestTimeout.ms / 2)
+            guard (50...mostMs).contains(ms) else {
+                throw Complaint("expected 50ms to \(mostMs)ms, which is half of --request-timeout")
+            }
+            options.limits.maxWaitMs = ms
+        }
         try take("max-connections") {
             options.limits.connections = try Self.integer($0, 1...1_000_000)
         }

@@ -232,6 +232,10 @@ enum LimitSection: SettingSection {
             "The time within which every request [gets a reply](Errors.md#deadlines), `2s` to `1h`."
         ),
         .value(
+            "max-wait", "duration", default: "two fifths of `--request-timeout`",
+            "How long a request may wait for its turn before it is [shed](Overload.md), `50ms` to half of `--request-timeout`."
+        ),
+        .value(
             "io-uring", "auto|off", default: "auto",
             "With `auto`, replies to many clients are written with one system call if the kernel allows it."
         ),

@@ -1,7 +1,9 @@
 import EdgeMemory
 public import EdgeTypes
 import EdgeWire
+import Glibc
 public import NIOCore
+import NIOPosix
 
 /// One connection to another node, dialed or accepted: who it is, then sealed records of messages.
 ///
@@ -60,6 +62,8 @@ public final class BusConnection: ChannelInboundHandler, RemovableChannelHandler
     private var keyIDs: [UInt32] = []
 
     private var input = ByteQueue()
+    /// Bytes that `readAhead` has taken, and that are still in the socket.
+    private var peekedBytes = 0
     private var output = ByteQueue()
     /// Where records end in `output`, but the last; from its front.
     private var cuts: [Int] = []
@@ -278,7 +282,27 @@ public final class BusConnection: ChannelInboundHandler, RemovableChannelHandler
 
     public func channelRead(context: ChannelHandlerContext, data: NIOAny) {
         heard = context.eventLoop.now
-        unwrapInboundIn(data).withUnsafeReadableBytes { input.append($0) }
+        var buffer = unwrapInboundIn(data)
+        let known = min(peekedBytes, buffer.readableBytes)
+        peekedBytes -= known
+        buffer.moveReaderIndex(forwardBy: known)
+        buffer.withUnsafeReadableBytes { input.append($0) }
+        take(context)
+    }
+
+    /// Takes what has arrived without waiting for NIO's next poll. The bytes stay in the socket,
+    /// because NIO may already have been told that it is readable.
+    func readAhead() {
+        guard isUp, let context,
+            let socket = try? context.pipeline.syncOperations.withUnsafeTransportIfAvailable(
+                of: NIOBSDSocket.Handle.self, { $0 })
+        else { return }
+        var bytes = [UInt8](repeating: 0, count: peekedBytes + 16_384)
+        let count = recv(socket, &bytes, bytes.count, Int32(MSG_PEEK | MSG_DONTWAIT))
+        guard count > peekedBytes else { return }
+        heard = context.eventLoop.now
+        bytes[peekedBytes..<count].withUnsafeBytes { input.append($0) }
+        peekedBytes = count
         take(context)
     }
 

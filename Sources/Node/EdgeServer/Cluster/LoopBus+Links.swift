@@ -46,6 +46,20 @@ extension LoopBus {
         judgeLinks()
     }
 
+    /// Does within a long poll what cannot wait for its end: it renews the leases, and shows the
+    /// peers that the data links work. It steps no core and writes to no client.
+    func exchangeHeartbeats() {
+        for connection in connections {
+            if connection.purpose == .beacons {
+                connection.readAhead()
+            } else {
+                connection.probe(padding: 0)
+            }
+        }
+        if loop.index == 0 { view.replicas.withLock { $0 }?.tickIfRunning() }
+        flush()
+    }
+
     private func judgeLinks() {
         let report = monitor.tick()
         let card = renewDirectory()

@@ -134,6 +134,9 @@ package final class ReplicaService: @unchecked Sendable {
     private var nowNs: UInt64 { SystemClock.now().monotonicNs }
     private var isRunning: Bool { timer != nil }
 
+    /// For a first loop whose timers cannot fire, because it is reading a crowd's sockets.
+    func tickIfRunning() { if isRunning { tick() } }
+
     private func tick() {
         var outputs: [AgentOutput] = []
         lookAtDisk()

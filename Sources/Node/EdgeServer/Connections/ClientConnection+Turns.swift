@@ -1,29 +1,65 @@
+import Admission
 import NIOCore
 
 /// Waiting in the loop's `TurnQueue`, and waiting after a wrong password.
 extension ClientConnection {
     /// Has input decoded in turns, until none is left.
-    final func waitForTurn() {
+    final func waitForTurn(in lane: Lane? = nil) {
         pauses.insert(.turn)
         // Otherwise the end of the other pause brings it here again.
         guard pauses == .turn, !isQueued, context != nil else { return }
         isQueued = true
-        loop.turns.add(self)
+        loop.turns.add(self, to: lane ?? self.lane(for: gate?.held))
     }
 
     /// Decodes one quantum of input.
-    final func takeTurn() {
+    ///
+    /// - Returns: false if the client has gone.
+    final func take(_ given: Turn, waitedMs: Int64) -> Bool {
         isQueued = false
-        guard pauses == .turn, context != nil, !isFinishing else { return }
+        guard pauses == .turn, context != nil, !isFinishing else { return true }
+        if gate?.holdsEnd == true, given.lane == .handshakes || isJoiningViewer {
+            closeNow()
+            return false
+        }
+        // A request that is longer than a quantum keeps what was decided for its beginning.
+        if turn == nil || given.shedCause != nil { turn = given }
+        let first = nextIn
         decodeMore()
         if pauses == .turn, !isFinishing { gate?.passQuantum() }
         // The replies so far decide whether the client may send more.
         loop.closeRun()
-        guard pauses == .turn, let gate, !isFinishing else { return }
-        guard gate.heldBytes == 0 else { return waitForTurn() }
+        if given.lane != .backEnds, given.lane != .backEndPipelines { backdate(byMs: waitedMs) }
+        let isWithinRequest = nextIn == first && gate?.heldBytes ?? 0 > 0
+        if !isWithinRequest { turn = nil }
+        guard pauses == .turn, let gate, !isFinishing else { return true }
+        if gate.heldBytes > 0 {
+            let isBackEnd = given.lane == .backEnds || given.lane == .backEndPipelines
+            let isCallback = given.lane == .callbacks && isWithinRequest
+            waitForTurn(
+                in: isBackEnd ? .backEndPipelines : isCallback ? .callbacks : .phonePipelines)
+            return true
+        }
         pauses = []
         setReading(true)
         gate.passEnd()
+        return true
+    }
+
+    /// Decides on the request that has begun, which waited in the lane of its own kind.
+    ///
+    /// - Returns: when the client should come back, in ms; nil if the request is served.
+    final func shedIfOverdue() -> Int64? {
+        guard let turn, let cause = turn.shedCause else { return nil }
+        return loop.turns.shed(turn.lane, cause)
+    }
+
+    /// The same for a phone's request. One that comes behind a health check or in a pipeline has not
+    /// waited with the other phones, and must not overtake them.
+    @inline(__always)
+    final func shedPhoneRequest() -> Int64? {
+        if let turn, turn.lane == .phones || turn.shedCause != nil { return shedIfOverdue() }
+        return loop.turns.arePhonesBehind ? loop.turns.shed(.phonePipelines, .queueFull) : nil
     }
 
     /// Records a wrong password. If its address has sent many, the connection neither replies nor

@@ -1,3 +1,4 @@
+import Admission
 import EdgeMachine
 import EdgeMemory
 import EdgeTypes
@@ -17,6 +18,8 @@ class ClientConnection {
     final let id: UInt64
     final var context: ChannelHandlerContext?
     final var gate: InputGate?
+    /// Nil without TLS, and once its handshake is complete.
+    final var handshake: HandshakeGate?
     /// The socket, if the loop's `WriteBatch` may write to it while `context` is set; otherwise -1.
     final var descriptor: Int32 = -1
 
@@ -51,6 +54,8 @@ class ClientConnection {
     private final var isResumable = false
     /// True while it is in the loop's `TurnQueue`.
     final var isQueued = false
+    /// The turn in which the input that is being decoded was admitted; nil if it did not wait.
+    final var turn: Turn? { didSet { turnChanged() } }
     /// Nothing more is decoded; it closes after the last answer.
     final var isFinishing = false
     private final var lingerUntilMs: Int64 = 0
@@ -112,7 +117,8 @@ class ClientConnection {
     /// wait for the journal are not the client's fault, and do not count.
     final var bufferedBytes: Int {
         let unsent = max(stuckBytes, isWritable ? 0 : unwritableBytes)
-        return (gate?.heldBytes ?? 0) + releasable + unsent + protocolBytes
+        let held = (gate?.heldBytes ?? 0) + (handshake?.heldBytes ?? 0)
+        return held + releasable + unsent + protocolBytes
     }
 
     @inline(__always) final var ticket: Ticket {
@@ -135,6 +141,14 @@ class ClientConnection {
     func receive(_ input: ByteBuffer, through context: ChannelHandlerContext) {
         context.fireChannelRead(NIOAny(input))
     }
+
+    /// The lane in which this input waits, if it has to.
+    func lane(for input: ByteBuffer?) -> Lane { .phones }
+
+    func turnChanged() {}
+
+    /// True for a WebSocket that has not signed in yet. Nothing is done for it once it has hung up.
+    var isJoiningViewer: Bool { false }
 
     /// Decodes what has been read and not decoded. Nothing pauses decoding when it is called.
     func decodeMore() {}
@@ -404,6 +418,13 @@ class ClientConnection {
         deadlines.allow(waitMs: waitMs, for: nextIn, replied: released, loop.limits.requestTimeout)
     }
 
+    /// Makes the deadlines of the requests that have just begun count from their arrival.
+    final func backdate(byMs waitedMs: Int64) {
+        guard waitedMs >= RequestTimeout.sweepMs / 2 else { return }
+        deadlines.backdate(
+            byMs: waitedMs, before: nextIn, replied: released, loop.limits.requestTimeout)
+    }
+
     /// Gives `UNKNOWN` to the requests that have run out of time. Call it once in each sweep, and
     /// then `ServerLoop.releaseHeld`.
     ///
@@ -580,6 +601,7 @@ class ClientConnection {
 
     /// Closes what has been silent, stuck or closing for too long.
     final func sweep(nowMs: Int64) {
+        handshake?.sweep(nowMs: nowMs)
         if lingerUntilMs != 0 {
             if nowMs >= lingerUntilMs { closeNow() }
             return

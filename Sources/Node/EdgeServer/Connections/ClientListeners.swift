@@ -110,25 +110,27 @@ public final class ClientListeners: Sendable {
         _ channel: any Channel, _ kind: Kind, _ loop: ServerLoop, _ tls: TLSHolder?
     ) throws {
         let pipeline = channel.pipeline.syncOperations
-        if let tls { try pipeline.addHandler(NIOSSLServerHandler(context: tls.context)) }
-        var descriptor: Int32?
-        if tls == nil, loop.writeBatch != nil {
-            descriptor = try pipeline.withUnsafeTransportIfAvailable(of: NIOBSDSocket.Handle.self) {
-                $0
+        let socket = try pipeline.withUnsafeTransportIfAvailable(of: NIOBSDSocket.Handle.self) {
+            $0
+        }
+        func addGates(for connection: ClientConnection, quantumBytes: Int) throws {
+            if let tls {
+                try pipeline.addHandler(
+                    HandshakeGate(for: connection, descriptor: socket, isBackEnd: kind == .resp))
+                try pipeline.addHandler(NIOSSLServerHandler(context: tls.context))
+            } else if loop.writeBatch != nil {
+                connection.descriptor = socket ?? -1
             }
+            try pipeline.addHandler(InputGate(for: connection, quantumBytes: quantumBytes))
         }
         switch kind {
         case .resp:
             let connection = RESPConnection(loop: loop)
-            connection.descriptor = descriptor ?? -1
-            try pipeline.addHandler(
-                InputGate(for: connection, quantumBytes: loop.limits.respQuantumBytes))
+            try addGates(for: connection, quantumBytes: loop.limits.respQuantumBytes)
             try pipeline.addHandler(connection)
         case .http:
-            let connection = HTTPConnection(loop: loop)
-            connection.descriptor = descriptor ?? -1
-            try pipeline.addHandler(
-                InputGate(for: connection, quantumBytes: loop.limits.httpQuantumBytes))
+            let connection = HTTPConnection(loop: loop, isEncrypted: tls != nil)
+            try addGates(for: connection, quantumBytes: loop.limits.httpQuantumBytes)
             try pipeline.addHandler(ByteToMessageHandler(connection.decoder))
             try pipeline.addHandler(connection)
         }

@@ -1,9 +1,10 @@
 import NIOCore
+import NIOTLS
 
 /// Stands between a client's socket and its decoder, and lets input through a quantum at a time.
 ///
-/// A short read passes at once. A longer one, and any read of a paused connection, is held here
-/// until the connection's turn comes (`TurnQueue`). Decoders therefore never get more than a
+/// A short read passes at once if the loop has time for it. Any other is held here until the
+/// connection's turn comes (`TurnQueue`). Decoders therefore never get more than a
 /// quantum at once, which bounds both the time that they take and the replies that they cause.
 final class InputGate: ChannelInboundHandler {
     typealias InboundIn = ByteBuffer
@@ -13,16 +14,18 @@ final class InputGate: ChannelInboundHandler {
     private var connection: ClientConnection?
     private var context: ChannelHandlerContext?
     private let turns: TurnQueue
+    private let budget: LoopBudget
     private let quantumBytes: Int
-    private var held: ByteBuffer?
+    private(set) var held: ByteBuffer?
     /// The client has closed its output, and the decoder has yet to learn of it.
-    private var holdsEnd = false
+    private(set) var holdsEnd = false
 
     /// A read of this size suggests that more waits in the socket, so reading stops at once.
     private static let longReadBytes = 8 * 1_024
 
     init(for connection: ClientConnection, quantumBytes: Int) {
         turns = connection.loop.turns
+        budget = connection.loop.budget
         self.quantumBytes = quantumBytes
         attach(connection)
     }
@@ -51,25 +54,38 @@ final class InputGate: ChannelInboundHandler {
     func handlerRemoved(context: ChannelHandlerContext) {
         self.context = nil
         detach()
+        budget.noteEvent()
     }
 
     func channelRead(context: ChannelHandlerContext, data: NIOAny) {
         guard let connection, !connection.isFinishing else { return }
         let buffer = unwrapInboundIn(data)
         let size = buffer.readableBytes
-        if held == nil { connection.times.didRead(atNs: connection.loop.readNs()) }
-        if connection.pauses.isEmpty, size <= quantumBytes, turns.admits(size) {
+        let nowNs = monotonicNowNs()
+        if held == nil { connection.times.didRead(atNs: nowNs) }
+        turns.didBuffer(size)
+        if connection.pauses.isEmpty, size <= quantumBytes,
+            turns.admits(nowNs: nowNs, in: connection.lane(for: buffer))
+        {
             connection.unparsedBytes &+= size
             return connection.receive(buffer, through: context)
         }
         let isEnough = held != nil || size >= Self.longReadBytes
         held.setOrWriteImmutableBuffer(buffer)
-        turns.didHold(size)
         if isEnough { connection.pause(.turn) }
         connection.waitForTurn()
     }
 
+    /// No handler behind the gate needs this event.
+    func channelReadComplete(context: ChannelHandlerContext) { budget.noteEvent() }
+
+    func errorCaught(context: ChannelHandlerContext, error: any Error) {
+        budget.noteEvent()
+        context.fireErrorCaught(error)
+    }
+
     func userInboundEventTriggered(context: ChannelHandlerContext, event: Any) {
+        if case .handshakeCompleted? = event as? TLSUserEvent { connection?.handshake?.finish() }
         guard case .inputClosed? = event as? ChannelEvent, let connection,
             !connection.isFinishing, !connection.pauses.isEmpty
         else { return context.fireUserInboundEventTriggered(event) }

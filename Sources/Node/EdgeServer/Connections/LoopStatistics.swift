@@ -18,6 +18,7 @@ public struct LoopStatistics: Sendable {
     public var holds: UInt64 = 0
     /// Quanta of input that waited in the `TurnQueue`.
     public var turns: UInt64 = 0
+    public var admission = AdmissionStatistics()
     /// Connections closed to keep within `ServerLimits.bufferedBytes`.
     public var shed: UInt64 = 0
     /// What connections buffered when they were last counted.

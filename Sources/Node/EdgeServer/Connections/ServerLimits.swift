@@ -16,10 +16,17 @@ public struct ServerLimits: Sendable {
     public var respQuantumBytes = 4 * 1_024
     /// The same for HTTP and WebSocket, whose requests cost more and cause longer replies.
     public var httpQuantumBytes = 2 * 1_024
-    /// Time that an event loop spends on turns before it polls its sockets again.
+    /// Time that an event loop spends on ticks before it polls its sockets again.
     public var turnsNs: UInt64 = 2_000_000
-    /// Time of one tick after which even a read within the quantum waits for its turn.
+    /// Time of one poll after which even a read within the quantum waits for its turn.
     public var directNs: UInt64 = 4_000_000
+    /// How long a request may wait for its turn before it is shed. By default two fifths of
+    /// `requestTimeout`, which leaves the rest for serving it.
+    public var maxWaitMs: Int64 {
+        get { chosenMaxWaitMs ?? requestTimeout.ms * 2 / 5 }
+        set { chosenMaxWaitMs = newValue }
+    }
+    private var chosenMaxWaitMs: Int64?
     /// Replies ready to leave above which a connection decodes nothing until they are written.
     public var writeBytes = 16 * 1_024
     /// Bytes that the kernel keeps for a client that does not read, beyond those in flight.

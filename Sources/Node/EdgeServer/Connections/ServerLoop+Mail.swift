@@ -171,9 +171,10 @@ extension ServerLoop {
 
     /// Runs one tick though no request came: at start, so that the core can name its deadline.
     public func start() -> EventLoopFuture<Void> {
-        eventLoop.submit { [unowned self] in
+        eventLoop.flatSubmit { [unowned self] in
             startSweeping()
             forceStep()
+            return budget.start()
         }
     }
 
@@ -182,6 +183,7 @@ extension ServerLoop {
         eventLoop.submit { [unowned self] in
             var statistics = statistics
             statistics.connections = live
+            statistics.admission = turns.statistics()
             return statistics
         }
     }

@@ -53,6 +53,7 @@ public class ServerLoop: @unchecked Sendable {
     /// Nil if io_uring is turned off or not available.
     final let writeBatch: WriteBatch?
     final private(set) var turns: TurnQueue!
+    final private(set) var budget: LoopBudget!
 
     // Connections by slot.
     final var table: [ClientConnection?] = []
@@ -150,6 +151,7 @@ public class ServerLoop: @unchecked Sendable {
         httpTexts = HTTPTexts(shared.settings, variesByOrigin: !shared.cors.isEmpty)
         now = shared.settings.clock()
         turns = TurnQueue(self)
+        budget = LoopBudget(self)
         tickTask = { [unowned self] in tick() }
         commitTask = { [unowned self] in takeCommit() }
     }
@@ -204,11 +206,11 @@ public class ServerLoop: @unchecked Sendable {
 
     private final func tick() {
         isTickScheduled = false
-        guard !isHalted else { return }
+        guard !isHalted, budget.beginTick() else { return }
         now = shared.settings.clock()
         statistics.ticks &+= 1
         takeMail()
-        turns.serve()
+        let isCutShort = turns.serve()
         if !batch.isEmpty || now.wallMs >= deadlineMs { step() }
         resumeReaders()
         // Before any answer leaves: whoever hears it may ask another loop the next moment.
@@ -223,7 +225,7 @@ public class ServerLoop: @unchecked Sendable {
         if !batch.isEmpty { scheduleTick() }
         // What came after the step took its time: sockets are read before the next one all the same.
         if deadlineMs <= now.wallMs { armTimer() }
-        turns.endTick()
+        budget.endTick(isCutShort: isCutShort)
     }
 
     /// Runs an action on this loop later, unless the loop has halted by then.

@@ -90,6 +90,7 @@ public final class ServerShared: Sendable {
     package let dueTrades = Atomic<Int>(0)
     package let failedLogins = FailedLogins()
     let shedLog = LogPacer()
+    let overloadLog = LogPacer()
     private let rejectionLog = LogPacer()
     let cors: CORSPolicy
     /// What `Host` may be on the client listener of a node without a token key.

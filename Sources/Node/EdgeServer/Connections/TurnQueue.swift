@@ -1,104 +1,150 @@
-import EdgeTypes
+import Admission
+import EdgeMemory
+import Logging
 import NIOCore
 
-/// Shares one event loop's time among its connections.
+/// The connections whose input waits on one event loop.
 ///
-/// Connections with more input than a quantum wait here and get one quantum each, in turn. After
-/// `ServerLimits.turnsNs` of that the loop polls its sockets again, so a client with a single
-/// request, a peer's beacon or a timer waits for that long and not for the queue.
+/// `AdmissionQueue` decides who is next and who is shed, and `LoopBudget` how long turns may go on.
+/// A turn decodes one quantum of input, verifies one viewer's token, or runs one step of a handshake.
 final class TurnQueue {
     private unowned let loop: ServerLoop
-    private let clock: @Sendable () -> Instant
-    private let limits: ServerLimits
-    private var waiting = CircularBuffer<ClientConnection>()
-    /// Time spent on turns since the sockets were last polled.
-    private var spentNs: UInt64 = 0
-    /// When the first read of this tick that is not tiny was admitted; 0 if there was none.
-    private var admittedSinceNs: UInt64 = 0
-    private var isTimerSet = false
+    private var queue: AdmissionQueue
+    private var numbers = AdmissionStatistics()
+    /// The longest wait of each lane, in the current window and in the one before.
+    private var longestWaitsNs = [(now: UInt64, before: UInt64)](
+        repeating: (0, 0), count: Lane.allCases.count)
+    private var window: UInt64 = 0
     /// Bytes that connections may have added to their buffers since they were last counted.
     private var uncountedBytes = 0
     private let countAfterBytes: Int
 
-    /// A read of at most this size holds a few requests only, and never waits.
-    private static let tinyReadBytes = 256
-    /// NIO polls no socket while a task is due, so the queue waits this long for it to do so.
-    private static let pollWait = TimeAmount.microseconds(50)
+    /// Writing the replies of a tick takes time too, however short its turns were.
+    private static let turnsPerTick = 256
+    private static let windowNs: UInt64 = 30_000_000_000
+    /// Marks the turn of a connection's `HandshakeGate`.
+    private static let handshakeBit: UInt64 = 1 << 48
 
     init(_ loop: ServerLoop) {
         self.loop = loop
-        clock = loop.shared.settings.clock
-        limits = loop.limits
+        queue = AdmissionQueue(maxWaitNs: UInt64(loop.limits.maxWaitMs) * 1_000_000)
         countAfterBytes = loop.limits.bufferedBytes / 16
     }
 
-    /// True if a read of `size` bytes, at most a quantum, may be decoded without waiting its turn.
+    var isEmpty: Bool { queue.isEmpty }
+
+    /// True if input may be decoded at once: the poll has time, and it overtakes no one in its lane.
     @inline(__always)
-    func admits(_ size: Int) -> Bool { size <= Self.tinyReadBytes || hasTime(for: size) }
-
-    private func hasTime(for size: Int) -> Bool {
-        didBuffer(size)
-        let nowNs = clock().monotonicNs
-        if admittedSinceNs == 0 { admittedSinceNs = nowNs }
-        return nowNs &- admittedSinceNs < limits.directNs
-    }
-
-    /// A read was held back. It also shows that the sockets have just been polled.
-    func didHold(_ size: Int) {
-        spentNs = 0
-        didBuffer(size)
+    func admits(nowNs: UInt64, in lane: @autoclosure () -> Lane) -> Bool {
+        loop.budget.mayDecode(nowNs: nowNs) && (queue.isEmpty || queue.count(in: lane()) == 0)
     }
 
     /// Has the loop count its buffers early, if they may have grown by much.
+    @inline(__always)
     func didBuffer(_ size: Int) {
         uncountedBytes += size
         if uncountedBytes > countAfterBytes { loop.scheduleTick() }
     }
 
-    func add(_ connection: ClientConnection) {
-        waiting.append(connection)
-        if spentNs < limits.turnsNs || !isTimerSet { loop.scheduleTick() }
+    /// The queue names connections by their slots, so it keeps nothing of those that close.
+    func add(_ connection: ClientConnection, to lane: Lane, forHandshake: Bool = false) {
+        let name = UInt64(connection.generation) << 32 | UInt64(connection.slot)
+        queue.add(name | (forHandshake ? Self.handshakeBit : 0), to: lane, nowNs: monotonicNowNs())
+        loop.scheduleTick()
     }
 
     /// Serves turns while there is time. At the start of a tick.
+    ///
+    /// - Returns: true if turns are left.
     @inline(__always)
-    func serve() {
-        admittedSinceNs = 0
-        if !waiting.isEmpty || uncountedBytes > countAfterBytes { serveWaiting() }
-    }
-
-    private func serveWaiting() {
+    func serve() -> Bool {
         if uncountedBytes > countAfterBytes {
             uncountedBytes = 0
             loop.enforceBufferBudget()
         }
-        var lastNs = clock().monotonicNs
-        while spentNs < limits.turnsNs, let connection = waiting.popFirst() {
-            loop.statistics.turns &+= 1
-            connection.takeTurn()
-            let nowNs = clock().monotonicNs
-            spentNs &+= nowNs &- lastNs
-            lastNs = nowNs
-        }
+        if !queue.isEmpty { serveWaiting() }
+        return !queue.isEmpty
     }
 
-    /// Makes sure that connections which still wait are served after the next poll.
-    @inline(__always)
-    func endTick() {
-        if !waiting.isEmpty, !isTimerSet, spentNs >= limits.turnsNs { awaitPoll(attempts: 3) }
-    }
-
-    private func awaitPoll(attempts: Int) {
-        isTimerSet = true
-        let ticks = loop.statistics.ticks
-        loop.eventLoop.assumeIsolated().scheduleTask(in: Self.pollWait) { [self, loop] in
-            // Another tick may have used up the wait, and then NIO has not polled.
-            if loop.statistics.ticks != ticks, attempts > 1 {
-                return awaitPoll(attempts: attempts - 1)
+    private func serveWaiting() {
+        var (nowNs, left) = (monotonicNowNs(), Self.turnsPerTick)
+        advanceWindow(nowNs: nowNs)
+        while left > 0, loop.budget.hasTime(nowNs: nowNs), let turn = queue.next(nowNs: nowNs) {
+            let waitNs = nowNs - min(nowNs, turn.queuedNs)
+            let lane = turn.lane.rawValue
+            longestWaitsNs[lane].now = max(longestWaitsNs[lane].now, waitNs)
+            let isTaken = give(turn, waitNs: waitNs)
+            let endNs = monotonicNowNs()
+            if isTaken {
+                left -= 1
+                loop.statistics.turns &+= 1
+                queue.charge(turn, costNs: endNs &- nowNs, nowNs: endNs)
+            } else {
+                numbers.hungUp &+= 1
             }
-            isTimerSet = false
-            spentNs = 0
-            loop.scheduleTick()
+            nowNs = endNs
         }
+    }
+
+    /// - Returns: false if the client has gone.
+    private func give(_ turn: Turn, waitNs: UInt64) -> Bool {
+        guard let connection = loop.table[Int(UInt32(truncatingIfNeeded: turn.client))],
+            connection.generation == UInt16(truncatingIfNeeded: turn.client >> 32)
+        else { return false }
+        guard turn.client & Self.handshakeBit == 0 else {
+            return connection.handshake?.take(turn) ?? false
+        }
+        return connection.take(turn, waitedMs: Int64(waitNs / 1_000_000))
+    }
+
+    // MARK: Shedding
+
+    /// True while a phone's request may be served only in a turn of the phones' own lane.
+    @inline(__always)
+    var arePhonesBehind: Bool { !queue.isEmpty && queue.arePhonesBehind(nowNs: monotonicNowNs()) }
+
+    /// Counts one rejection.
+    ///
+    /// - Returns: when the client should come back, in ms.
+    @discardableResult
+    func shed(_ lane: Lane, _ cause: ShedCause) -> Int64 {
+        numbers[lane].shed[cause.rawValue] &+= 1
+        if loop.shared.overloadLog.admits(nowMs: loop.nowMs) {
+            loop.shared.settings.log?.warning(
+                "this node is overloaded and tells some clients to come back; add cores or nodes",
+                metadata: [
+                    "core": "\(loop.index)", "lane": "\(lane.name)", "cause": "\(cause.name)",
+                ]
+            )
+        }
+        let nowNs = monotonicNowNs()
+        return queue.retryAfterMs(nowNs: nowNs, random: Hash64.mix(nowNs, loop.statistics.turns))
+    }
+
+    /// What every listener says to a client that it sheds. Clients read the time from it.
+    static func overloadText(waitMs: Int64) -> String {
+        "the node is overloaded; wait " + String(waitMs) + " ms"
+    }
+
+    // MARK: Statistics
+
+    func statistics() -> AdmissionStatistics {
+        let nowNs = monotonicNowNs()
+        advanceWindow(nowNs: nowNs)
+        var statistics = numbers
+        for lane in Lane.allCases {
+            let longest = longestWaitsNs[lane.rawValue]
+            statistics[lane].waiting = queue.count(in: lane)
+            statistics[lane].longestWaitNs = max(
+                longest.now, longest.before, queue.waitNs(in: lane, nowNs: nowNs))
+        }
+        return statistics
+    }
+
+    private func advanceWindow(nowNs: UInt64) {
+        let current = nowNs / Self.windowNs
+        guard current != window else { return }
+        longestWaitsNs = longestWaitsNs.map { (0, current == window + 1 ? $0.now : 0) }
+        window = current
     }
 }

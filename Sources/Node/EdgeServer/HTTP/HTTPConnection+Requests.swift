@@ -72,7 +72,7 @@ extension HTTPConnection {
         switch (route.method, fields.method) {
         case (.get, .GET), (.get, .HEAD), (.post, .POST):
             begin(CommandLabel(route: route))
-            serve(route, body)
+            if !shed(route) { serve(route, body) }
         case (_, .OPTIONS): preflight(route.method.allowed)
         default:
             begin(.other)

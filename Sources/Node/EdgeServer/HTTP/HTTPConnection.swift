@@ -1,3 +1,4 @@
+import Admission
 import EdgeMemory
 import EdgeTypes
 import EdgeWire
@@ -12,6 +13,7 @@ final class HTTPConnection: ClientConnection, ChannelInboundHandler, RemovableCh
     typealias OutboundOut = ByteBuffer
 
     let decoder: RequestDecoder
+    let isEncrypted: Bool
     /// The request being read.
     var current = HTTPExchange()
     var fields = HTTPFields()
@@ -38,7 +40,8 @@ final class HTTPConnection: ClientConnection, ChannelInboundHandler, RemovableCh
 
     var lastToken = LastToken()
 
-    init(loop: ServerLoop) {
+    init(loop: ServerLoop, isEncrypted: Bool) {
+        self.isEncrypted = isEncrypted
         decoder = RequestDecoder(
             headerBytes: loop.limits.headerBytes, headerFields: loop.limits.headerFields)
         super.init(loop: loop, rate: loop.limits.httpRate)
@@ -170,6 +173,12 @@ final class HTTPConnection: ClientConnection, ChannelInboundHandler, RemovableCh
     }
 
     override var protocolBytes: Int { unparsedBytes }
+
+    override func lane(for input: ByteBuffer?) -> Lane {
+        guard isReading else { return input.map(lane(ofRequest:)) ?? .phones }
+        var target = fields.target
+        return target.withUTF8 { lane(ofTarget: UnsafeRawBufferPointer($0)) }
+    }
 
     /// `100 Continue`, in its turn: after the answers of earlier requests.
     private func sendContinue() {

@@ -138,8 +138,9 @@ package enum HTTPStatusLine: UInt16, Sendable {
         }
     }
 
-    var title: String {
-        // The end of the line is one Character.
-        String(text.description.dropFirst(13).dropLast(1))
+    /// The reason phrase, which needs no escaping in JSON.
+    var title: UnsafeRawBufferPointer {
+        // SAFETY: a literal's bytes last as long as the process.
+        UnsafeRawBufferPointer(start: text.utf8Start + 13, count: text.utf8CodeUnitCount - 15)
     }
 }

@@ -1,3 +1,4 @@
+import Admission
 import EdgeMachine
 import EdgeMemory
 import EdgeTypes
@@ -50,8 +51,12 @@ final class RESPConnection: ClientConnection, ChannelInboundHandler {
     func updateFastPath() {
         takesPlainGrabs =
             role >= .app && !isRated && !isUserRated && order.running == .take
-            && !transaction.isOpen
+            && !transaction.isOpen && turn?.shedCause == nil
     }
+
+    override func lane(for input: ByteBuffer?) -> Lane { .backEnds }
+
+    override func turnChanged() { updateFastPath() }
 
     // MARK: channel events
 
@@ -264,6 +269,11 @@ final class RESPConnection: ClientConnection, ChannelInboundHandler {
         guard mayStart(command.effect, bytes) else { return false }
         // The first grab of a run is read as the others are.
         if takesPlainGrabs, !wasFast, command == .rainGrab { return self.command(bytes) }
+        // These two are the crowd's requests, passed on by a back end. Payments are never shed.
+        if command == .rainGrab || command == .stockReserve, let waitMs = shedIfOverdue() {
+            refuse(RESPRefusal("TRYAGAIN", TurnQueue.overloadText(waitMs: waitMs)))
+            return true
+        }
         let parsed = command.parse(bytes, loop.arguments, ticket: ticket, actor: userName)
         if let waitMs = throttle(parsed) {
             loop.statistics.throttled &+= 1

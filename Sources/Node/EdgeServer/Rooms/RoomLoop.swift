@@ -246,13 +246,21 @@ package final class RoomLoop {
         case .fanOut(let payload, let format, let slots):
             fanOut(payload, ServerFrame(format), to: slots)
         case .close(let slot, let code): viewer(slot)?.close(code.rawValue, reason: code.reason)
-        case .verify(let slot, let token): verify(token, slot: slot, mayWait: true)
+        case .verify(let slot, let token):
+            guard let viewer = viewer(slot) else { return }
+            // A public-key signature costs too much to be checked outside the loop's budget.
+            if loop.shared.settings.tokens?.issuerKeys == nil {
+                verify(token, of: viewer, mayWait: true)
+            } else {
+                viewer.verifyInTurn(token, mayWait: true)
+            }
         }
     }
 
     /// - Parameter mayWait: false once the token has waited for the issuer's keys to be refreshed.
-    private func verify(_ token: [UInt8], slot: UInt32, mayWait: Bool) {
-        guard let viewer = viewer(slot) else { return }
+    func verify(_ token: [UInt8], of viewer: ViewerConnection, mayWait: Bool) {
+        let slot = viewer.slot
+        guard self.viewer(slot) === viewer else { return }
         defer { wake() }
         guard let tokens = loop.shared.settings.tokens else {
             return core.verified(slot: slot, .invalid)
@@ -303,18 +311,17 @@ package final class RoomLoop {
             if checksLeft > 1, loop.shared.settings.tokens?.issuerKeys?.isRefreshing == true {
                 return verifyAfterRefresh(token, of: viewer, checksLeft: checksLeft - 1)
             }
-            verify(token, slot: viewer.slot, mayWait: false)
+            viewer.verifyInTurn(token, mayWait: false)
         }
     }
 
-    /// NIO reads no socket while a timer is due, so the next slice of a fan-out waits this long.
-    private static let shortestWait = TimeAmount.microseconds(20)
-
     private func setTimer(nowMs: Int64) {
-        let dueMs = max(core.nextDueMs, nowMs)
+        let dueMs = core.nextDueMs
+        // The next slice of a fan-out. `LoopBudget` lets NIO poll in between.
+        if dueMs <= nowMs { return wake() }
         guard dueMs < timer?.dueMs ?? .max else { return }
         timer?.task.cancel()
-        let wait = max(.milliseconds(dueMs - nowMs), Self.shortestWait)
+        let wait = TimeAmount.milliseconds(dueMs - nowMs)
         let task = loop.eventLoop.assumeIsolated().scheduleTask(in: wait) { [self] in
             // NIO also runs a task that was cancelled in the turn in which it came due.
             guard timer?.dueMs == dueMs else { return }

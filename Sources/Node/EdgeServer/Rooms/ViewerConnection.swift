@@ -1,3 +1,4 @@
+import Admission
 import EdgeMemory
 import EdgeTypes
 import EdgeWebSocket
@@ -21,6 +22,9 @@ final class ViewerConnection: ClientConnection, ChannelInboundHandler {
     private var calls = PositionRing<(id: UInt32, method: ViewerMethod, pool: PoolKey)>()
     /// Nil until a token was accepted.
     var pass: ViewerPass?
+    /// A token that waits for the connection's turn, and whether it may wait for the issuer's keys.
+    private var unverified: (token: [UInt8], mayWait: Bool)?
+    private var hasSentMessage = false
     let compresses: Bool
     /// The descriptor, if the loop's `WriteBatch` may write shared frames to it; otherwise -1.
     var socket: Int32 = -1
@@ -111,12 +115,35 @@ final class ViewerConnection: ClientConnection, ChannelInboundHandler {
         switch action {
         case .none: break
         case .message(let message, _):
+            hasSentMessage = true
             message.withUnsafeReadableBytes { loop.rooms.receive($0, from: self) }
         case .pong(let payload): reply(payload.withUnsafeReadableBytes(ServerFrame.pong.encode))
         case .close(let code, let reason):
             if !reason.isEmpty { loop.statistics.protocolErrors &+= 1 }
             close(code, reason: reason)
         }
+    }
+
+    // MARK: Turns
+
+    override var isJoiningViewer: Bool { !hasSentMessage || (unverified != nil && pass == nil) }
+
+    override func lane(for input: ByteBuffer?) -> Lane { isJoiningViewer ? .joins : .phones }
+
+    /// Has the token verified in this connection's next turn.
+    func verifyInTurn(_ token: [UInt8], mayWait: Bool) {
+        unverified = (token, mayWait)
+        waitForTurn()
+    }
+
+    override func decodeMore() {
+        // A `refresh` is never shed: its viewer would come back with a handshake as well.
+        if isJoiningViewer, let waitMs = shedIfOverdue() {
+            return close(
+                CloseCode.tooManyRequests.rawValue, reason: TurnQueue.overloadText(waitMs: waitMs))
+        }
+        guard let (token, mayWait) = unverified.take() else { return }
+        loop.rooms.verify(token, of: self, mayWait: mayWait)
     }
 
     // MARK: Output
@@ -187,6 +214,9 @@ final class ViewerConnection: ClientConnection, ChannelInboundHandler {
     /// Appends an rpc to the loop's batch.
     func send(_ call: RoomEffects.PoolCall) {
         begin(CommandLabel(method: call.method))
+        if let waitMs = shedPhoneRequest() {
+            return reject(call, 503, "try-again", TurnQueue.overloadText(waitMs: waitMs))
+        }
         guard loop.limits.httpUserRate.isOff || isWithinUserRate(call) else { return }
         var pool = PoolKey(rawValue: 0)
         switch call.task {
@@ -208,13 +238,19 @@ final class ViewerConnection: ClientConnection, ChannelInboundHandler {
         let waitMs = loop.httpUserBuckets.take(key ?? 0, nowMs: loop.nowMs)
         guard waitMs > 0 else { return true }
         loop.statistics.throttled &+= 1
-        noteRejection("throttled")
+        reject(call, 429, "throttled", "too many requests; wait \(waitMs) ms")
+        return false
+    }
+
+    private func reject(
+        _ call: RoomEffects.PoolCall, _ status: UInt32, _ code: String, _ text: String
+    ) {
+        noteRejection(code)
         var encoder = ReplyEncoder()
         encoder.begin(format)
-        encoder.error(id: call.commandID, .http(429, "too many requests; wait \(waitMs) ms"))
+        encoder.error(id: call.commandID, .http(status, text))
         let reply = encoder.takeBytes()
         answer { sink in reply.withUnsafeBytes { ServerFrame(format).append($0, to: &sink) } }
-        return false
     }
 
     override func encode(_ reply: Reply, body: Value?, to sink: inout ByteSink) {
