@@ -1,5 +1,6 @@
 """The console, in headless Chromium against real nodes."""
 
+import itertools
 import re
 
 import pytest
@@ -173,6 +174,37 @@ def test_percentiles_are_interpolated_within_buckets(shared, open_tab):
         .map(([command, share]) => percentile(point, command, share));
     }""")
     assert found == [0.5, 1.5, 1, 2, None]
+
+
+@pytest.mark.parametrize(("locale", "title", "warning", "lane"), [
+    ("en", "Overload", "come back later", "Phones' requests"),
+    ("zh-CN", "过载情况", "稍后重试", "手机请求")])
+def test_the_overview_shows_the_wait_and_what_was_shed(
+        start_node, open_tab, locale, title, warning, lane):
+    """The node's own series get the values of an overload, so their names and labels are real."""
+    tab = open_tab(start_node("--cores", 2), locale=locale, width=1366)
+    expect(tab.locator(".tiles")).to_be_visible()
+    assert card(tab, title).count() == tab.locator(".notice").count() == 0
+    shed = itertools.count(100, 100)
+
+    def overload(route):
+        reply = route.fetch().json()
+        [node] = reply["nodes"]
+        for name, labels, value in [
+                ("waiting", "", 600), ("wait_seconds", "", 1.5),
+                ("shed_total", ',cause="queue_full"', 4000),
+                ("shed_total", ',cause="standing_queue"', next(shed))]:
+            series = rf'(downpour_admission_{name}{{core="\d",lane="phones"{labels}}}) \S+'
+            node["samples"] = re.sub(series, rf"\1 {value}", node["samples"])
+        route.fulfill(json=reply)
+
+    tab.route(re.compile("/v1/cluster/metrics"), overload)
+    expect(tab.locator(".notice.bad")).to_contain_text(warning)
+    expect(card(tab, title).locator("td")).to_have_text(
+        [re.compile("."), lane, "1,200", re.compile(r"^1\.5 "), "8,000", "0", re.compile("00$")])
+    assert tab.evaluate("""[document.documentElement, ...document.querySelectorAll(".scroll")]
+        .every((element) => element.scrollWidth <= element.clientWidth)""")
+    tab.unroute_all(behavior="ignoreErrors")
 
 
 @pytest.fixture

@@ -320,6 +320,47 @@ tests:
           - exp_labels: {severity: warning, job: downpour, instance: n2, command: rain.grab}
             exp_annotations: {summary: "Over 1 % of rain.grab on n2 take more than 250 ms."}
 
+  - name: DownpourShedding
+    interval: 15s
+    input_series:
+      # n1 sheds one burst. n2 sheds for 6 minutes, first for one cause and then for another.
+      - series: 'downpour_admission_shed_total{job="other",instance="n1",core="0",lane="phones",cause="queue_full"}'
+        values: 0 4000 9000x40
+      - series: 'downpour_admission_shed_total{job="downpour",instance="n2",core="0",lane="phones",cause="overdue"}'
+        values: 0+100x6 600x35
+      - series: 'downpour_admission_shed_total{job="downpour",instance="n2",core="1",lane="phones",cause="standing_queue"}'
+        values: 0x5 0+100x18 1800x17
+    alert_rule_test:
+      - {alertname: DownpourShedding, eval_time: 165s, exp_alerts: []}
+      - alertname: DownpourShedding
+        eval_time: 210s
+        exp_alerts:
+          - exp_labels: {severity: critical, job: downpour, instance: n2}
+            exp_annotations:
+              summary: "n2 is overloaded, and keeps telling clients to come back later."
+              description: "Add cores or nodes. If only this node sheds, check its CPU and how the balancer spreads clients."
+      - {alertname: DownpourShedding, eval_time: 8m, exp_alerts: []}
+
+  - name: DownpourLongWait
+    interval: 30s
+    input_series:
+      # n1 has one burst, and then short waits on two cores, which must not be added up.
+      - series: 'downpour_admission_wait_seconds{job="other",instance="n1",core="0",lane="phones"}'
+        values: 1.9 1.9 0.3x28
+      - series: 'downpour_admission_wait_seconds{job="other",instance="n1",core="1",lane="phones"}'
+        values: 0.3x30
+      - series: 'downpour_admission_wait_seconds{job="downpour",instance="n2",core="0",lane="handshakes"}'
+        values: 1.2x30
+    alert_rule_test:
+      - {alertname: DownpourLongWait, eval_time: 165s, exp_alerts: []}
+      - alertname: DownpourLongWait
+        eval_time: 4m
+        exp_alerts:
+          - exp_labels: {severity: warning, job: downpour, instance: n2}
+            exp_annotations:
+              summary: "Clients keep waiting over 500 ms for their turn on n2."
+              description: "Check that the node has its cores to itself, and add cores or nodes. A higher --max-wait only makes the wait longer."
+
   - name: DownpourManyErrors
     interval: 30s
     input_series:

@@ -147,6 +147,23 @@ groups:
         annotations:
           summary: "Over 1 % of {{ $labels.command }} on {{ $labels.instance }} take more than 250 ms."
 
+      # One burst, such as the start of a rain, shows in these two for a minute, and fires neither.
+      - alert: DownpourShedding
+        expr: sum by (job, instance) (rate(downpour_admission_shed_total[1m])) > 0
+        for: 3m
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }} is overloaded, and keeps telling clients to come back later."
+          description: "Add cores or nodes. If only this node sheds, check its CPU and how the balancer spreads clients."
+
+      - alert: DownpourLongWait
+        expr: max by (job, instance) (downpour_admission_wait_seconds) > 0.5
+        for: 3m
+        labels: {severity: warning}
+        annotations:
+          summary: "Clients keep waiting over 500 ms for their turn on {{ $labels.instance }}."
+          description: "Check that the node has its cores to itself, and add cores or nodes. A higher --max-wait only makes the wait longer."
+
       - alert: DownpourManyErrors
         expr: |-
           sum by (job, instance) (rate(downpour_request_errors_total[5m]))

@@ -6,11 +6,12 @@ import { GAP_MS } from "./chart.js";
 const KEPT_MS = 300_000;
 const BUCKET = "downpour_command_duration_seconds_bucket";
 const COUNT = "downpour_command_duration_seconds_count";
+const SHED = "downpour_admission_shed_total";
 const PREFIXES = [
   "downpour_grabs_total", "downpour_order_commands_total",
   "downpour_store_lag_", "downpour_connections{", "downpour_room_connections", "downpour_ready",
   "downpour_journal_full", "downpour_breaker_open", "downpour_clock_problem", "downpour_clock_shards_ahead",
-  "downpour_access_list_stale",
+  "downpour_access_list_stale", "downpour_admission_",
   BUCKET, COUNT,
 ].join(",");
 
@@ -62,6 +63,20 @@ function addRates(point, nodeRates) {
   }
 }
 
+/** Each lane over all cores: `{lane, waiting, waitSeconds, shed}`, where `shed` has the totals by cause. */
+function lanes(samples) {
+  const found = new Map();
+  for (const { name, labels: { lane, cause }, value } of samples.values()) {
+    if (!lane || !name.startsWith("downpour_admission_")) continue;
+    if (!found.has(lane)) found.set(lane, { lane, waiting: 0, waitSeconds: 0, shed: new Map() });
+    const numbers = found.get(lane);
+    if (name === "downpour_admission_waiting") numbers.waiting += value;
+    if (name === "downpour_admission_wait_seconds") numbers.waitSeconds = Math.max(numbers.waitSeconds, value);
+    if (name === SHED) add(numbers.shed, cause, value);
+  }
+  return [...found.values()];
+}
+
 /** Adds a point, and returns the node's reply. */
 export async function sample() {
   const reply = await get(`cluster/metrics?prefix=${encodeURIComponent(PREFIXES)}`);
@@ -75,7 +90,11 @@ export async function sample() {
     current.set(node.name, { at: node.at, samples });
     const nodeRates = rates(previous.get(node.name), current.get(node.name));
     if (nodeRates) addRates(point, nodeRates);
+    const nodeLanes = lanes(samples);
     point.nodes.set(node.name, {
+      lanes: nodeLanes,
+      waitSeconds: nodeLanes.length ? Math.max(...nodeLanes.map((lane) => lane.waitSeconds)) : null,
+      shed: nodeRates && total(nodeRates, SHED),
       requests: nodeRates && (total(nodeRates, COUNT) ?? 0),
       lagSeconds: total(samples, "downpour_store_lag_seconds"),
       lagEntries: total(samples, "downpour_store_lag_entries"),

@@ -8,6 +8,7 @@ import { deadLetterCount, noStore } from "./events.js";
 import * as format from "./format.js";
 import { t, word } from "./language.js";
 import { percentile, points, sample } from "./metrics.js";
+import { overloadCard, overloadWarnings } from "./overload.js";
 
 const OUTCOMES = [["granted", "c2"], ["reserved", "c0"], ["paid", "c4"], ["soldout", "c1"]];
 const PERCENTILES = [[t("median"), 0.5, "c2"], ["99%", 0.99, "c1"], ["99.9%", 0.999, "c3"]];
@@ -41,7 +42,7 @@ function byOutcome() {
 }
 
 function warnings({ scrape, status, cluster }) {
-  const found = brokenLinks(cluster);
+  const found = [...brokenLinks(cluster), ...overloadWarnings(points)];
   const add = (condition, tone, text, view) =>
     condition && found.push(notice(tone, text, view && [" ", h("a", { href: `#/${view}` }, t("Details"))]));
   add(cluster?.unserved, "bad", t("{0} shard{s} cannot be reached.", cluster?.unserved), "cluster");
@@ -87,6 +88,11 @@ export function overview() {
         series: PERCENTILES.map(([name, share, color]) =>
           ({ name, color, values: points.map((point) => percentile(point, command, share)) })),
       }),
+      chart(t("Wait for a turn"), null, {
+        unit: t("longest of the last 30 to 60 s"), show: format.duration, least: 0.1,
+        series: byNode(names, "waitSeconds", t("slowest node"), most),
+      }),
+      chart(t("Shed"), null, { ...rate, unit: t("rejections a second"), series: byNode(names, "shed", t("all nodes"), sum) }),
       chart(t("Grabs and orders"), null, { ...rate, unit: t("outcomes a second"), series: byOutcome() }),
       data.status.store
         ? chart(t("Store lag"), null, {
@@ -115,6 +121,7 @@ export function overview() {
           [t("Latency, 99%"), format.duration(percentile(last, "", 0.99)), t("of all commands")],
           [t("Store lag"), format.duration(most(ofNodes(last, "lagSeconds"))), t("{0} entries", format.count(sum(ofNodes(last, "lagEntries"))))],
           [t("Connections"), format.count(sum(ofNodes(last, "connections"))), t("{0} WebSockets", format.count(sum(ofNodes(last, "viewers"))))]),
+        overloadCard(last),
         charts(),
       ];
     },
