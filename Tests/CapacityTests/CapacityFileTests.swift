@@ -40,6 +40,21 @@ struct CapacityFileTests {
         #expect(scenario.losses[0].retryAfterNs == 1_000_000_000)
     }
 
+    @Test("tokens and tls take true, false or a kind")
+    func kinds() throws {
+        func entrance(_ keys: String) throws -> Entrance {
+            try Self.read(Self.sound + "\nentrance: {via: http, \(keys)}").scenario.entrance
+        }
+        let plain = try entrance("tokens: true, tls: true")
+        #expect(plain == Entrance(via: .http, hasTokens: true, hasTLS: true))
+        let named = try entrance("tokens: eddsa, tls: RSA-2048")
+        #expect(named.hasTokens && named.token == .edDSA)
+        #expect(named.hasTLS && named.certificate == .rsa2048)
+        for keys in ["tls: rsa", "connected: true", "attempts: 0"] {
+            #expect(throws: StrictYAMLError.self) { _ = try entrance(keys) }
+        }
+    }
+
     @Test(
         "what is wrong is told with its line",
         arguments: [

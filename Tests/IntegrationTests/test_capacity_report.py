@@ -157,3 +157,28 @@ def test_the_page_does_not_overwrite_its_scenario(simulate, directory):
     before = path.read_text()
     assert downpour("simulate", "capacity", path, "--html", path).returncode == 64
     assert path.read_text() == before
+
+
+def test_a_shed_user_waits_and_the_report_says_so(simulate, calibration):
+    # The calibration is of an earlier release, and has no cost for the token.
+    extra = "entrance: {via: http, connections: each, connected: true, tokens: EdDSA}\n"
+    extra += "max-wait: 20ms\nslo: {p99: 500ms}"
+    pools = RAIN.replace("to: 200ms", "to: 10ms")
+    report = simulate(extra, "--json", "--calibration", calibration, nodes=1, pools=pools)
+    [run] = report["replications"]
+    assert run["admission"]["shedRequests"] > 1000 and run["admission"]["signatures"] == 2000
+    assert not report["holds"] and run["p50Ms"] > 1000 and run["unserved"] == 0
+    assert any("come back seconds later" in cause for cause in report["causes"])
+    assert "no cost for EdDSA" in report["warnings"][-1]
+    text = simulate(extra, "--calibration", calibration, nodes=1, pools=pools)
+    assert f"Nodes shed {run['admission']['shedRequests']:,} requests" in text
+
+
+def test_a_lost_nodes_phones_return_sooner_with_an_ecdsa_certificate(simulate):
+    def herd(certificate):
+        extra = f"entrance: {{via: websocket, tls: {certificate}}}\nlosses: [{{nodes: 1, at: 0s}}]"
+        return simulate(extra, "--json")["replications"][0]["admission"]
+
+    ecdsa, rsa = herd("ECDSA"), herd("RSA-4096")
+    assert 900 < ecdsa["displacedPhones"] == ecdsa["joins"] == rsa["joins"] < 1100
+    assert ecdsa["shedDials"] == 0 and ecdsa["joinMaxMs"] < rsa["joinMaxMs"]

@@ -69,10 +69,7 @@ extension Calibration {
                 scale(&scaled.measurements[index].quantiles[place].ns)
             }
         }
-        if var costs = node {
-            for time in NodeCosts.times { scale(&costs[keyPath: time]) }
-            scaled.node = costs
-        }
+        scaled.node?.scale(by: factor)
         return scaled
     }
 }

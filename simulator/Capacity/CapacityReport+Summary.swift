@@ -55,10 +55,10 @@ extension CapacityReport {
         }
     }
 
-    /// Facts about the disk, the store and the traffic between nodes.
+    /// Facts about shedding, the disk, the store and the traffic between nodes.
     var notes: [String] {
         let first = replications[0]
-        var notes: [String] = []
+        var notes = first.admission.sentences
         if utilisations[2].value >= 0.5 {
             notes.append(
                 "The busiest disk syncs \(Text.percent(utilisations[2].value)) of the time. That is "
@@ -146,6 +146,10 @@ extension CapacityReport {
                 + "\(Text.duration(ns: link.quantileNs(0.99))) (p99)"
         }
         add("entrance", scenario.entrance.text(connectionsPerNode: scenario.connectionsPerNode))
+        add(
+            "shedding",
+            "max-wait \(Text.duration(ns: scenario.maxWaitNs)); a client makes up to "
+                + Text.count(Int(scenario.entrance.attempts), "attempt"))
         let cpus = scenario.cpus.map { ", all on \(Text.count($0, "CPU"))" } ?? ""
         add("cores", "\(Text.count(scenario.cores, "event loop")) on each node\(cpus)")
         let copies = scenario.replicas == 1 ? "1 copy" : "\(scenario.replicas) copies"
@@ -176,7 +180,9 @@ extension CapacityReport {
         return all
     }
 
-    static func warnings(_ calibration: Calibration, isBuiltIn: Bool) -> [String] {
+    static func warnings(_ entrance: Entrance, _ calibration: Calibration, isBuiltIn: Bool)
+        -> [String]
+    {
         var warnings: [String] = []
         if isBuiltIn {
             warnings.append(
@@ -187,6 +193,14 @@ extension CapacityReport {
             warnings.append(
                 "The calibration has no `node` costs, so the costs of sockets, protocols and TLS are "
                     + "only estimated. A new file from `downpour simulate calibrate` has them.")
+        }
+        for kind in [entrance.certificate.rawValue, entrance.token.rawValue]
+        where NodeCosts.estimatedSignaturesNs[kind] != nil
+            && calibration.node?.signaturesNs?[kind] == nil
+        {
+            warnings.append(
+                "The calibration has no cost for \(kind), so that is only estimated. A new file "
+                    + "from `downpour simulate calibrate` has it.")
         }
         return warnings
     }

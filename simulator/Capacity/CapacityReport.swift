@@ -77,6 +77,7 @@ public struct CapacityReport: Codable, Sendable {
         public var stranded: Int64
         public var quarantined: Int64
         public var retries: UInt64
+        public var admission: AdmissionCounts
         /// Frames between pools' homes and slices while pools were open.
         public var frames: UInt64
         /// Requests passed on to another node, and those refused by the node that they reached.
@@ -174,7 +175,7 @@ extension CapacityReport {
         bottleneck = Self.bottleneck(diagnosis)
         causes = diagnosis.causes(judgement)
         assumptions = Self.assumptions(scenario, calibration)
-        warnings = Self.warnings(calibration, isBuiltIn: isBuiltIn)
+        warnings = Self.warnings(scenario.entrance, calibration, isBuiltIn: isBuiltIn)
         lossSeconds = scenario.losses.map { Double($0.atNs) / 1e9 }
         latencyCurve = Self.percentiles.map {
             CurvePoint(percentile: $0, ms: Self.ms(first.percentileNs($0)))
@@ -276,6 +277,7 @@ extension CapacityReport.Replication {
         stranded = result.stranded
         quarantined = result.quarantined
         retries = result.retries
+        admission = result.admission
         frames = result.frames
         forwards = result.forwards
         refusedAtDoor = result.refusedAtDoor

@@ -26,6 +26,7 @@ public struct CapacityResult: Sendable {
     /// Frames between pools' homes and slices, but for those of the opening.
     public var frames: UInt64
     public var retries: UInt64
+    public var admission: AdmissionCounts
     public var peakInFlight: Int
     public var journalBytes: UInt64
     public var store: StoreResult
@@ -104,11 +105,14 @@ public struct CapacityResult: Sendable {
     /// The worst pool's.
     public var unservedPart: Double { pools.map(\.unservedPart).max() ?? 0 }
 
-    /// The part of all users whose reply was an error.
+    /// The users whose reply was an error, or who gave up.
+    var errors: UInt64 {
+        pools.flatMap(\.answers).filter { $0.outcome == "error" }.reduce(0) { $0 + $1.count }
+    }
+
+    /// Those users as a part of all.
     public var errorPart: Double {
-        let errors = pools.flatMap(\.answers).filter { $0.outcome == "error" }
-        return Double(errors.reduce(0) { $0 + $1.count })
-            / Double(max(1, pools.reduce(0) { $0 + $1.users }))
+        Double(errors) / Double(max(1, pools.reduce(0) { $0 + $1.users }))
     }
 }
 
@@ -156,12 +160,24 @@ extension CapacityRun where Queue: ~Copyable {
             refusedAtDoor: (0..<scenario.loops).reduce(UInt64(0)) {
                 $0 + nodes[$1].counters.doorRefusals
             },
-            doorsNs: doorsNs, frames: framesSent, retries: retries, peakInFlight: peakInFlight,
+            doorsNs: doorsNs, frames: framesSent, retries: retries, admission: admissionCounts,
+            peakInFlight: peakInFlight,
             journalBytes: journalBytes,
             store: CapacityResult.StoreResult(
                 rows: store.rows, drainNs: store.drainNs, longestLagNs: store.longestLagNs,
                 utilisation: store.utilisation),
             load: loadOverTime(), arrivals: arrivalsOverTime(), contradictions: contradictions)
+    }
+
+    private var admissionCounts: AdmissionCounts {
+        var counts = admission
+        for loop in 0..<scenario.loops { counts.cpuSeconds += Double(servers[loop].busyNs) / 1e9 }
+        counts.joins = joinTimes.totalCount
+        guard counts.joins > 0 else { return counts }
+        counts.joinP50Ms = CapacityReport.ms(joinTimes.valueAtPercentile(50))
+        counts.joinP99Ms = CapacityReport.ms(joinTimes.valueAtPercentile(99))
+        counts.joinMaxMs = CapacityReport.ms(joinTimes.maxRecorded)
+        return counts
     }
 
     private var doorsNs: UInt64? {

@@ -4,7 +4,9 @@ import Simulator
 
 /// The way from a client to an event loop and back, through a proxy or not.
 extension CapacityRun where Queue: ~Copyable {
-    /// A client sends, for the first time or again, to a node that it does not know to be lost.
+    /// A client chooses a node that it does not know to be lost, and dials or sends.
+    ///
+    /// - Parameter attempt: selects the draws. With 0, a user has not tried before.
     @inline(__always)
     mutating func enter(_ slot: UInt32, atNs: UInt64, attempt: UInt64) {
         let index = Int(slot)
@@ -13,9 +15,15 @@ extension CapacityRun where Queue: ~Copyable {
         let word = random.word(isPayment ? .operators : .clients, entity, attempt)
         let zone = zones.count == 1 ? 0 : self.zone(of: flights[index])
         var node = zones.node(word, zone, scenario.entry)
-        if !losses.isEmpty { node = known(node, zone, entity, attempt) }
+        let isOwn = connections == 0 && !isPayment
+        var isOpen = isOwn && attempt == 0 && scenario.entrance.isConnected
+        if !losses.isEmpty, !(isOpen && scenario.entrance.hasStandingPhones) {
+            let first = node
+            node = known(first, zone, entity, attempt)
+            if node != first { isOpen = false }
+        }
         let draw = Hash64.mix(word, entity)
-        let loop = node &* scenario.cores &+ Int(Hash64.reduce(draw, below: UInt64(scenario.cores)))
+        let loop = loop(of: node, draw)
         let choices = isPayment ? Entrance.backEndConnections : max(1, connections)
         flights[index].connection = UInt16(
             truncatingIfNeeded: (draw & 0xffff_ffff) % UInt64(choices))
@@ -23,13 +31,44 @@ extension CapacityRun where Queue: ~Copyable {
         flights[index].entry = UInt16(truncatingIfNeeded: loop)
         flights[index].stage = .entering
         if isPayment { return queue.push(timeNs: atNs &+ links.frameNs, payload: slot) }
-        var delayNs = links.client.sampleNs(low: word)
-        if zones.count > 1 && zones.zone(ofNode: node) != zone {
-            delayNs &+= links.far.sampleNs(high: word)
+        var delayNs = delayNs(word, zone, node)
+        if flights[index].isReturning || (isOwn && !isOpen) {
+            dial(slot, atNs: atNs)
+            // TCP's handshake takes a round trip before the first step.
+            delayNs &*= 3
         }
-        // TCP's handshake takes a round trip before the request, and that of TLS 1.3 another.
-        if scenario.entrance.connectsForEachRequest { delayNs &*= scenario.entrance.hasTLS ? 5 : 3 }
         queue.push(timeNs: atNs &+ delayNs, payload: slot)
+    }
+
+    /// A client sends on the connection that it has.
+    mutating func send(_ slot: UInt32, atNs: UInt64) {
+        flights[Int(slot)].node = flights[Int(slot)].entry
+        flights[Int(slot)].stage = .entering
+        queue.push(timeNs: atNs + delayNs(of: flights[Int(slot)]), payload: slot)
+    }
+
+    /// The one-way delay on a client's own connection.
+    func delayNs(of flight: InFlight) -> UInt64 {
+        let word = random.word(.clients, flight.entity, UInt64(flight.failures))
+        return delayNs(word, zone(of: flight), Int(flight.entry) / scenario.cores)
+    }
+
+    @inline(__always)
+    private func delayNs(_ word: UInt64, _ zone: Int, _ node: Int) -> UInt64 {
+        let isFar = zones.count > 1 && zones.zone(ofNode: node) != zone
+        return links.client.sampleNs(low: word) &+ (isFar ? links.far.sampleNs(high: word) : 0)
+    }
+
+    /// The event loop that holds a user's connection before any loss, as `enter` draws it.
+    func firstLoop(of flight: InFlight) -> Int {
+        let word = random.word(.clients, flight.entity, 0)
+        let node = zones.node(word, zones.count == 1 ? 0 : zone(of: flight), scenario.entry)
+        return loop(of: node, Hash64.mix(word, flight.entity))
+    }
+
+    @inline(__always)
+    private func loop(of node: Int, _ draw: UInt64) -> Int {
+        node &* scenario.cores &+ Int(Hash64.reduce(draw, below: UInt64(scenario.cores)))
     }
 
     /// Returns the node, or another one if it is known to be lost.
@@ -52,7 +91,7 @@ extension CapacityRun where Queue: ~Copyable {
     mutating func passesProxy(_ slot: UInt32) -> Bool {
         let flight = flights[Int(slot)]
         guard scenario.entrance.via == .http, connections > 0, !flight.isPayment,
-            !flight.holdsConnection
+            !flight.holdsConnection, !flight.isReturning
         else { return true }
         let loop = Int(flight.entry)
         guard servers[loop].connectionsInUse < connections else {

@@ -33,7 +33,9 @@ extension CapacityRun where Queue: ~Copyable {
                 flights.prefetch(slot)
                 return nodes.prefetch(loop, bytes: EdgeNode.hotBytes)
             }
-            if link == 2, servers[loop].waiting > 1 { flights.prefetch(Int(flights[slot].next)) }
+            if link == 2, servers[loop].queue.count > 1 {
+                flights.prefetch(Int(flights[slot].next))
+            }
         default: return
         }
         let node = Int(flights[slot].node)

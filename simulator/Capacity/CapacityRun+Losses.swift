@@ -1,3 +1,4 @@
+import Admission
 import EdgeMemory
 import Simulator
 
@@ -23,8 +24,12 @@ extension CapacityRun where Queue: ~Copyable {
             draw += 1
             if servers[node * scenario.cores].isLost { continue }
             losses[index].nodes.append(node)
-            for loop in loops(of: node) { kill(loop) }
+            for loop in loops(of: node) { servers[loop].isLost = true }
         }
+        let lost = losses[index].nodes.flatMap { loops(of: $0) }
+        displacePhones(of: index, share: Double(lost.count) / Double(livingLoops))
+        livingLoops -= lost.count
+        for loop in lost { kill(loop) }
     }
 
     private func loops(of node: Int) -> Range<Int> {
@@ -33,10 +38,13 @@ extension CapacityRun where Queue: ~Copyable {
 
     private mutating func kill(_ loop: Int) {
         servers[loop].touch(nowNs)
-        servers[loop].isLost = true
         servers[loop].viewerWrites = 0
         stopWaitingForCPU(loop)
         while let slot = servers[loop].proxyQueue.pop(flights) { miss(slot) }
+        while let turn = admissions[loop].next(nowNs: nowNs) {
+            servers[loop].queue.push(UInt32(turn.client), &flights)
+        }
+        servers[loop].deferred = 0
         while let slot = servers[loop].queue.pop(flights) {
             servers[loop].sojournNs &+= nowNs &- flights[Int(slot)].arrivedNs
             miss(slot)
@@ -71,12 +79,17 @@ extension CapacityRun where Queue: ~Copyable {
             flights[Int(slot)].node = flight.peer
             queue.push(timeNs: max(detectionNs(Int(flight.node)), flight.durableNs), payload: slot)
         case .entering, .forwarded, .copied, .syncing, .answered:
-            // The client tries another node after its timeout, as often as it takes.
+            // The client tries again after its timeout, as often as it takes.
             retries += 1
             freeConnection(of: slot, atNs: nowNs)
             let retryNs = losses.map(\.retryAfterNs).min() ?? 1_000_000_000
             let attempt = (nowNs - flight.sendNs) / retryNs + 1
-            enter(slot, atNs: flight.sendNs + attempt * retryNs, attempt: attempt)
+            let atNs = flight.sendNs + attempt * retryNs
+            if scenario.entrance.via == .websocket, flight.step == .request, !flight.isPayment {
+                if !servers[Int(flight.entry)].isLost { return send(slot, atNs: atNs) }
+                if scenario.entrance.isConnected { return awaitPhone(slot) }
+            }
+            enter(slot, atNs: atNs, attempt: attempt)
         }
     }
 }

@@ -1,3 +1,4 @@
+import Admission
 import EdgeCore
 import EdgeMemory
 import EdgeTypes
@@ -8,6 +9,10 @@ import Simulator
 extension CapacityRun where Queue: ~Copyable {
     /// The viewers that a loop writes to between two polls, as in `RoomHub`.
     private static var viewersPerTurn: Int { 256 }
+    /// For how long a loop decodes clients' input as it reads it, and for how long it then serves
+    /// the clients that it has queued, before it polls again.
+    private static var directNs: UInt64 { 4_000_000 }
+    private static var queuedNs: UInt64 { 2_000_000 }
 
     /// A message reaches its event loop.
     @inline(__always)
@@ -66,17 +71,11 @@ extension CapacityRun where Queue: ~Copyable {
         let startNs = nowNs &+ processors[cpu].begin(atNs: nowNs, service, random)
         processors[cpu].lastLoop = loop
         var clockNs = startNs &+ service.costs.wakeNs
-        var arrivalsNs: UInt64 = 0
-        var firstNs = nowNs
-        var count = 0
+        var taken = Taken(firstNs: nowNs)
         batch.removeAll()
         sockets.reset()
-        while count < turnLimit, let slot = servers[loop].queue.pop(flights) {
-            arrivalsNs &+= flights[Int(slot)].arrivedNs
-            firstNs = min(firstNs, flights[Int(slot)].arrivedNs)
-            count += 1
-            clockNs &+= read(slot, loop)
-        }
+        poll(loop, &clockNs, &taken)
+        if servers[loop].deferred > 0 { serveQueued(loop, &clockNs, &taken) }
         if !batch.requests.isEmpty {
             nodes[loop].step(batch, now: instant(nowNs), into: &effects)
             servers[loop].steps &+= 1
@@ -90,26 +89,66 @@ extension CapacityRun where Queue: ~Copyable {
         let costNs = clockNs &- startNs
         processors[cpu].end(atNs: clockNs, costNs: costNs, storeShare: service.costs.storeShare)
         load.add(loop, fromNs: startNs, costNs: costNs)
-        servers[loop].serving = UInt32(truncatingIfNeeded: count)
-        servers[loop].served &+= UInt64(count)
-        servers[loop].sojournNs &+= UInt64(count) &* clockNs &- arrivalsNs
-        servers[loop].longestNs = max(servers[loop].longestNs, clockNs &- firstNs)
+        servers[loop].serving = UInt32(truncatingIfNeeded: taken.count)
+        servers[loop].served &+= taken.count
+        servers[loop].sojournNs &+= taken.count &* clockNs &- taken.arrivalsNs
+        servers[loop].longestNs = max(servers[loop].longestNs, clockNs &- taken.firstNs)
         servers[loop].busyNs &+= costNs
         servers[loop].busyUntilNs = clockNs
         if servers[loop].waiting > 0 || servers[loop].viewerWrites > 0 { scheduleWake(loop) }
+    }
+
+    /// Reads the sockets that have input. A loop that is behind only queues its clients.
+    @inline(__always)
+    private mutating func poll(_ loop: Int, _ clockNs: inout UInt64, _ taken: inout Taken) {
+        let directUntilNs = clockNs &+ Self.directNs
+        for _ in 0..<turnLimit {
+            guard let slot = servers[loop].queue.pop(flights) else { return }
+            let flight = flights[Int(slot)]
+            if flight.stage == .entering {
+                if flight.needsAccept {
+                    flights[Int(slot)].needsAccept = false
+                    clockNs &+= service.costs.connectNs
+                }
+                if flight.step != .clientHello, isFirstOnClientSocket(flight) {
+                    clockNs &+= service.readNs
+                }
+                if defers(slot, flight, atNs: clockNs, isLate: clockNs > directUntilNs) { continue }
+            }
+            taken.add(flight)
+            clockNs &+= decode(slot, loop, atNs: clockNs)
+        }
+    }
+
+    /// Serves or rejects queued clients, as the node's own `AdmissionQueue` decides.
+    @inline(never)
+    private mutating func serveQueued(_ loop: Int, _ clockNs: inout UInt64, _ taken: inout Taken) {
+        let untilNs = clockNs + Self.queuedNs
+        while clockNs < untilNs, let turn = admissions[loop].next(nowNs: clockNs) {
+            let slot = UInt32(truncatingIfNeeded: turn.client)
+            servers[loop].deferred -= 1
+            taken.add(flights[Int(slot)])
+            if hangsUp(slot, byNs: clockNs) { continue }
+            let costNs =
+                turn.shedCause == nil
+                ? decode(slot, loop, atNs: clockNs) : shed(slot, atNs: clockNs)
+            clockNs += costNs
+            admissions[loop].charge(turn, costNs: costNs, nowNs: clockNs)
+        }
     }
 
     /// Takes one message into the turn.
     ///
     /// - Returns: the time that this takes.
     @inline(__always)
-    private mutating func read(_ slot: UInt32, _ loop: Int) -> UInt64 {
+    private mutating func decode(_ slot: UInt32, _ loop: Int, atNs: UInt64) -> UInt64 {
         let flight = flights[Int(slot)]
         switch flight.stage {
         case .entering:
+            guard flight.step == .request else { return admit(slot, atNs: atNs) }
             addRequest(flight, slot)
-            let requestNs = flight.isPayment ? service.paymentRequestNs : service.userRequestNs
-            return requestNs &+ (isFirstOnClientSocket(flight) ? service.readNs : 0)
+            if flight.isPayment { return service.paymentRequestNs }
+            return service.userRequestNs &+ (scenario.entrance.via == .http ? verify(slot) : 0)
         case .forwarded:
             addRequest(flight, slot)
             return hopNs(Int(flight.peer), loop) &+ linkNs(Int(flight.peer), loop)
@@ -181,7 +220,9 @@ extension CapacityRun where Queue: ~Copyable {
     private mutating func isFirstOnClientSocket(_ flight: InFlight) -> Bool {
         let socket = scenario.loops &+ Int(flight.connection)
         if flight.isPayment { return sockets.isFirstUse(of: socket) }
-        guard scenario.entrance.via == .resp, connections > 0 else { return true }
+        guard scenario.entrance.via == .resp, connections > 0, !flight.isReturning else {
+            return true
+        }
         return sockets.isFirstUse(of: socket &+ Entrance.backEndConnections)
     }
 
@@ -217,5 +258,19 @@ extension CapacityRun where Queue: ~Copyable {
     @inline(__always)
     func instant(_ ns: UInt64) -> Instant {
         Instant(wallMs: Self.epochMs &+ Int64(ns / 1_000_000), monotonicNs: ns)
+    }
+}
+
+/// The messages that one turn has taken, for the statistics of their waits.
+private struct Taken {
+    var count: UInt64 = 0
+    var arrivalsNs: UInt64 = 0
+    var firstNs: UInt64
+
+    @inline(__always)
+    mutating func add(_ flight: InFlight) {
+        count &+= 1
+        arrivalsNs &+= flight.arrivedNs
+        firstNs = min(firstNs, flight.arrivedNs)
     }
 }

@@ -1,6 +1,8 @@
+import Admission
 import EdgeCore
 import EdgeMemory
 import EdgeTypes
+import Histogram
 import Simulator
 
 /// One replication: every user of a scenario against its nodes, in one thread and one queue.
@@ -17,6 +19,13 @@ struct CapacityRun<Queue: ForeseeingQueue & ~Copyable>: ~Copyable {
     var nodes: SlotArray<EdgeNode>
     var servers: PlainList<NodeServer>
     var processors: PlainList<Processor>
+    var admissions: [AdmissionQueue]
+    var admission = AdmissionCounts()
+    /// From a phone's first dial, or from its node's death, until its WebSocket has joined.
+    var joinTimes = PoolProgress.histogram()
+    /// The users' phones whose first node has died, by entity. It is never iterated.
+    var displaced: [UInt64: DisplacedPhone] = [:]
+    var livingLoops: Int
     var flights = PlainList<InFlight>(capacity: 65_536)
     var freeFlights = PlainList<UInt32>(capacity: 65_536)
     var inFlight = 0
@@ -83,6 +92,9 @@ struct CapacityRun<Queue: ForeseeingQueue & ~Copyable>: ~Copyable {
         random = RandomSource(seed: seed)
         nodes = SlotArray(capacity: scenario.loops)
         servers = PlainList(capacity: scenario.loops)
+        admissions = Array(
+            repeating: AdmissionQueue(maxWaitNs: scenario.maxWaitNs), count: scenario.loops)
+        livingLoops = scenario.loops
         deadlinesMs = PlainList(capacity: scenario.loops)
         linkArrivalsNs = PlainList(capacity: scenario.loops)
         let cpus = scenario.cpus ?? scenario.loops
@@ -217,10 +229,12 @@ struct CapacityRun<Queue: ForeseeingQueue & ~Copyable>: ~Copyable {
     /// Gives every loop the writes of a room's event, and schedules the room's next event.
     private mutating func publish(_ index: Int) {
         let room = scenario.rooms[index]
+        let limit = viewerWritesLimit * scenario.loops / livingLoops
+        var rank = 0
         for loop in 0..<scenario.loops where !servers[loop].isLost {
-            let viewers = (room.viewers + scenario.loops - 1 - loop) / scenario.loops
-            servers[loop].viewerWrites = min(
-                servers[loop].viewerWrites + viewers, viewerWritesLimit)
+            rank += 1
+            let viewers = (room.viewers + livingLoops - rank) / livingLoops
+            servers[loop].viewerWrites = min(servers[loop].viewerWrites + viewers, limit)
             if viewers > 0 { scheduleWake(loop) }
         }
         guard arrivingPools > 0 else { return }

@@ -22,6 +22,8 @@ public struct CapacityScenario: Sendable, Hashable {
     public var replications = 1
     /// Most messages that an event loop handles between two polls; nil: as many as a real node.
     public var batchLimit: Int?
+    /// The nodes' `--max-wait`.
+    public var maxWaitNs: UInt64 = 2_000_000_000
     public var entry = Entry.random
     /// Where users and nodes are. One zone: all in one place.
     public var zones: [Zone] = [Zone(users: 1, nodes: 1)]
@@ -183,7 +185,8 @@ public struct CapacityScenario: Sendable, Hashable {
         /// How long after that everybody knows: balancers send nobody there any more, and nodes
         /// answer `lost` for its slices.
         public var detectedAfterNs: UInt64 = 2_000_000_000
-        /// When a client that hears nothing tries another node.
+        /// When a client without a reply tries another node. The lost nodes' WebSockets dial again
+        /// between half of this time and all of it.
         public var retryAfterNs: UInt64 = 1_000_000_000
 
         public init(nodes: Int, atNs: UInt64) {
@@ -212,6 +215,9 @@ public struct CapacityScenario: Sendable, Hashable {
         guard rooms.count <= 1_000 else { return "rooms must be at most 1000" }
         guard Set(rooms.map(\.name)).count == rooms.count else { return "two rooms of one name" }
         if let problem = entrance.problem { return problem }
+        guard (1_000_000...60_000_000_000).contains(maxWaitNs) else {
+            return "max-wait must be 1ms to 1m"
+        }
         guard !pools.isEmpty, pools.count <= 1_000 else { return "pools must be 1 to 1000" }
         guard Set(pools.map(\.name)).count == pools.count else { return "two pools of one name" }
         guard users <= Self.usersLimit else { return "more than \(Self.usersLimit) users" }

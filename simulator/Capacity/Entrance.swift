@@ -10,16 +10,38 @@ public struct Entrance: Sendable, Hashable {
         /// Connections from proxies or back ends, which users share. RESP pipelines on them; HTTP
         /// has one request at a time on each, and further requests wait in the proxy.
         case perNode(Int)
-        /// Each user has a connection. A WebSocket is open before the crowd arrives; the others
-        /// are opened for the one request.
+        /// Each user has a connection. See `isConnected`.
         case each
+    }
+
+    /// The algorithm that signs users' tokens.
+    public enum Token: String, Sendable, Hashable, CaseIterable {
+        case hs256 = "HS256"
+        case es256 = "ES256"
+        case rs256 = "RS256"
+        case edDSA = "EdDSA"
+    }
+
+    /// The key of the nodes' certificate. ECDSA means P-256.
+    public enum Certificate: String, Sendable, Hashable, CaseIterable {
+        case ecdsa = "ECDSA"
+        case rsa2048 = "RSA-2048"
+        case rsa4096 = "RSA-4096"
     }
 
     public var via = Via.resp
     public var connections = Connections.standard
-    /// True if the node verifies a token (HS256) for each HTTP request.
+    /// True if the node verifies a token for each HTTP request, or for each WebSocket that joins.
     public var hasTokens = false
+    public var token = Token.hs256
     public var hasTLS = false
+    public var certificate = Certificate.ecdsa
+    /// True if each user's own connection is open before the crowd arrives. By default only a
+    /// WebSocket is.
+    public var isConnected: Bool
+    /// How often a client is shed or abandons a dial before it stops trying. The default is that
+    /// of the viewer's page.
+    public var attempts: UInt8 = 40
 
     public static let standardConnections = 50
     /// Connections to each node on which back ends report payments and publish room events.
@@ -36,10 +58,20 @@ public struct Entrance: Sendable, Hashable {
         self.connections = connections
         self.hasTokens = hasTokens
         self.hasTLS = hasTLS
+        isConnected = via == .websocket
     }
 
     /// True if each request opens a connection.
-    public var connectsForEachRequest: Bool { connections == .each && via != .websocket }
+    public var connectsForEachRequest: Bool { connections == .each && !isConnected }
+
+    /// True if users hold WebSockets, which they open again as soon as their node dies.
+    var hasStandingPhones: Bool { via == .websocket && isConnected }
+
+    /// The one-way trips until a user's request reaches a node. TCP, TLS 1.3, the upgrade and
+    /// `connect` take a round trip each.
+    var tripsOfRequest: Int {
+        connectsForEachRequest ? 3 + (hasTLS ? 2 : 0) + (via == .websocket ? 4 : 0) : 1
+    }
 
     var problem: String? {
         if via == .resp, hasTokens { return "RESP has no tokens; use via: http or websocket" }
@@ -49,17 +81,24 @@ public struct Entrance: Sendable, Hashable {
         if via == .websocket, connections != .each {
             return "a WebSocket belongs to one user; use connections: each"
         }
-        return nil
+        if isConnected, connections != .each {
+            return "shared connections are always open; remove connected, or use connections: each"
+        }
+        return attempts >= 1 ? nil : "attempts must be at least 1"
     }
 
     /// For example "HTTP with tokens, 64 connections to each node".
     public func text(connectionsPerNode: Int?) -> String {
         let name = via == .websocket ? "WebSocket" : via.rawValue.uppercased()
-        let extras = (hasTokens ? ["tokens"] : []) + (hasTLS ? ["TLS"] : [])
+        let tokens = token == .hs256 ? "tokens" : "\(token.rawValue) tokens"
+        let tls = certificate == .ecdsa ? "TLS" : "TLS (\(certificate.rawValue))"
+        let extras = (hasTokens ? [tokens] : []) + (hasTLS ? [tls] : [])
+        let opening = isConnected ? ", open beforehand" : ", opened for the request"
+        let own = "a connection for each user" + (isConnected == (via == .websocket) ? "" : opening)
         let sockets = connectionsPerNode.map {
             $0 == 1 ? "1 connection to each node" : "\($0) connections to each node"
         }
         return name + (extras.isEmpty ? "" : " with " + extras.joined(separator: " and ")) + ", "
-            + (sockets ?? "a connection for each user")
+            + (sockets ?? own)
     }
 }

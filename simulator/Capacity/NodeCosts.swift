@@ -19,9 +19,14 @@ public struct NodeCosts: Codable, Sendable, Hashable {
     public var tokenNs: UInt64 = 0
     /// What TLS adds to a read or a write.
     public var tlsNs: UInt64 = 0
-    /// Accepting and closing a connection, and what a TLS handshake adds to that.
+    /// Accepting and closing a connection, and what a TLS handshake with ECDSA adds to that.
     public var connectNs: UInt64 = 0
     public var handshakeNs: UInt64 = 0
+    /// What an RSA certificate adds to `handshakeNs`, and a public-key token to `tokenNs`, by the
+    /// raw value of `Entrance.Certificate` or `Entrance.Token`. Missing kinds are estimated.
+    public var signaturesNs: [String: UInt64]?
+    /// A WebSocket's upgrade and `connect`, without sockets, TLS and the token. Estimated if nil.
+    public var joinNs: UInt64?
     /// One sync of the journal: the writer thread's work and the kernel's.
     public var syncNs: UInt64 = 0
     /// What syncing adds to each entry, beyond that.
@@ -61,7 +66,27 @@ public struct NodeCosts: Codable, Sendable, Hashable {
         (linkNs, viewerNs) = ((read + write) / 2, write)
     }
 
-    static var times: [WritableKeyPath<NodeCosts, UInt64>] {
+    /// Round figures for a calibration that lacks a kind of `signaturesNs`.
+    static let estimatedSignaturesNs: [String: UInt64] = [
+        "RSA-2048": 800_000, "RSA-4096": 6_000_000, "ES256": 100_000, "RS256": 35_000,
+        "EdDSA": 130_000,
+    ]
+
+    /// What a kind of certificate or token costs beyond ECDSA or HS256.
+    func signatureNs(_ kind: String) -> UInt64 {
+        signaturesNs?[kind] ?? Self.estimatedSignaturesNs[kind] ?? 0
+    }
+
+    /// Multiplies every CPU time, also those that are estimated.
+    mutating func scale(by factor: Double) {
+        func scaled(_ ns: UInt64) -> UInt64 { UInt64(Double(ns) * factor) }
+        for time in Self.times { self[keyPath: time] = scaled(self[keyPath: time]) }
+        signaturesNs = Self.estimatedSignaturesNs.merging(signaturesNs ?? [:]) { $1 }
+            .mapValues(scaled)
+        joinNs = joinNs.map(scaled)
+    }
+
+    private static var times: [WritableKeyPath<NodeCosts, UInt64>] {
         [
             \.wakeNs, \.readNs, \.writeNs, \.respNs, \.httpNs, \.webSocketNs, \.reserveNs, \.payNs,
             \.tokenNs, \.tlsNs,
@@ -72,8 +97,14 @@ public struct NodeCosts: Codable, Sendable, Hashable {
     }
 
     var problem: String? {
-        guard Self.times.allSatisfy({ self[keyPath: $0] <= 1_000_000_000 }) else {
+        let signaturesNs = signaturesNs ?? [:]
+        let allNs = Self.times.map { self[keyPath: $0] } + signaturesNs.values + [joinNs ?? 0]
+        guard allNs.allSatisfy({ $0 <= 1_000_000_000 }) else {
             return "node: a cost exceeds one second"
+        }
+        let kinds = Self.estimatedSignaturesNs.keys.sorted()
+        if let unknown = signaturesNs.keys.sorted().first(where: { !kinds.contains($0) }) {
+            return "node: signaturesNs has \(unknown); use \(kinds.joined(separator: ", "))"
         }
         guard (0...0.9).contains(storeShare) else { return "node: storeShare must be 0 to 0.9" }
         guard (0...1_000).contains(stallsPerSecond), stallsPerSecond == 0 || !stalls.isEmpty else {

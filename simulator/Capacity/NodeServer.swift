@@ -24,11 +24,25 @@ struct InFlight: BitwiseCopyable {
     var pool: UInt16 = 0
     /// Which of the entry's shared connections it uses.
     var connection: UInt16 = 0
+    /// The last event loop that verified its token's signature, and remembers that.
+    var verifiedAt = UInt16.max
     var stage = Stage.entering
+    var step = Step.request
+    /// How often it was shed, or its dial was abandoned.
+    var failures: UInt8 = 0
     var outcome: UInt8 = 0
     var isPayment = false
+    /// True for a phone that only opens its WebSocket again, and has no request.
+    var isReturning = false
+    /// True until a node has accepted its new connection.
+    var needsAccept = false
     /// True while it occupies one of a proxy's HTTP connections.
     var holdsConnection = false
+
+    /// What a client sends next. A new connection begins with those steps that its entrance has.
+    enum Step: UInt8, BitwiseCopyable {
+        case clientHello, upgrade, connect, request
+    }
 
     enum Stage: UInt8, BitwiseCopyable {
         /// From the client to any event loop.
@@ -48,6 +62,16 @@ struct InFlight: BitwiseCopyable {
     }
 
     static let none = UInt32.max
+
+    /// When its client abandons the dial that is going on. A dial has no entry, so the two times
+    /// share a field, and a flight fits a cache line.
+    var giveUpNs: UInt64 {
+        get { durableNs }
+        set { durableNs = newValue }
+    }
+
+    /// Names its user in random draws.
+    var entity: UInt64 { CapacityScenario.entity(Int(pool), user) }
 }
 
 /// A first-in, first-out list of requests, linked through `InFlight.next`.
@@ -82,7 +106,9 @@ struct NodeServer: BitwiseCopyable {
     /// Until then it serves a batch.
     var busyUntilNs: UInt64 = 0
     var queue = FlightQueue()
-    var waiting: UInt32 { queue.count }
+    /// Clients whose input was read, and who wait in the loop's `AdmissionQueue`.
+    var deferred: UInt32 = 0
+    var waiting: UInt32 { queue.count &+ deferred }
     var serving: UInt32 = 0
     /// The index of its `Processor`.
     var cpu: Int

@@ -9,10 +9,19 @@ struct ServiceTimes: ~Copyable {
     /// A read from a client's socket and a write to it, with TLS if the scenario has it.
     let readNs: UInt64
     let writeNs: UInt64
-    /// The work of the node that a user's request enters: all but the core's decision.
+    /// The work of the node that a user's request enters: all but the core's decision, and a
+    /// token's public-key signature.
     let userRequestNs: UInt64
     /// The same for a back end's payment.
     let paymentRequestNs: UInt64
+    /// Decoding a request and encoding its rejection.
+    let shedNs: UInt64
+    /// A token's public-key signature; 0 with HS256.
+    let signatureNs: UInt64
+    /// A TLS handshake with the scenario's certificate, with its reads and writes.
+    let handshakeNs: UInt64
+    /// Each of a WebSocket's upgrade and `connect`.
+    let joinStepNs: UInt64
     let storeRowNs: UInt64
     let sync: FastQuantiles
     let stall: Distribution?
@@ -30,15 +39,18 @@ struct ServiceTimes: ~Copyable {
         rejectedNs = calibration.meanNs(.soldOut)
         readNs = costs.readNs + (entrance.hasTLS ? costs.tlsNs : 0)
         writeNs = costs.writeNs + (entrance.hasTLS ? costs.tlsNs : 0)
-        var requestNs =
+        let protocolNs =
             switch entrance.via {
             case .resp: costs.respNs
-            case .http: costs.httpNs + (entrance.hasTokens ? costs.tokenNs : 0)
+            case .http: costs.httpNs
             case .websocket: costs.webSocketNs
             }
-        if entrance.connectsForEachRequest {
-            requestNs += costs.connectNs + (entrance.hasTLS ? costs.handshakeNs : 0)
-        }
+        let requestNs =
+            protocolNs + (entrance.via == .http && entrance.hasTokens ? costs.tokenNs : 0)
+        shedNs = protocolNs - min(protocolNs, grantedNs)
+        signatureNs = entrance.hasTokens ? costs.signatureNs(entrance.token.rawValue) : 0
+        handshakeNs = costs.handshakeNs + costs.signatureNs(entrance.certificate.rawValue)
+        joinStepNs = (costs.joinNs ?? costs.httpNs + 2 * costs.webSocketNs) / 2
         userRequestNs = requestNs - min(requestNs, grantedNs)
         paymentRequestNs = costs.respNs - min(costs.respNs, grantedNs)
         storeRowNs = scenario.storeRowNs ?? costs.storeRowNs

@@ -84,6 +84,7 @@ public struct CapacityFile: Sendable {
         if let value = map.optional("batch") {
             scenario.batchLimit = try value.count(in: 1...65_536)
         }
+        if let value = map.optional("max-wait") { scenario.maxWaitNs = try value.durationNs() }
         if let value = map.optional("cores") { scenario.cores = try value.count(in: 1...64) }
         if let value = map.optional("cpus") { scenario.cpus = try value.count(in: 1...65_536) }
         if let value = map.optional("replicas") { scenario.replicas = try value.count(in: 1...3) }
@@ -146,9 +147,32 @@ public struct CapacityFile: Sendable {
             let isEach = (try? value.text())?.lowercased() == "each"
             entrance.connections = isEach ? .each : .perNode(try value.count(in: 1...10_000))
         }
-        entrance.hasTokens = try map.optional("tokens")?.bool() ?? (entrance.via == .websocket)
-        entrance.hasTLS = try map.optional("tls")?.bool() ?? false
+        entrance.hasTokens = entrance.via == .websocket
+        if let value = map.optional("tokens") {
+            entrance.hasTokens = try readSwitch(value, orKind: &entrance.token)
+        }
+        if let value = map.optional("tls") {
+            entrance.hasTLS = try readSwitch(value, orKind: &entrance.certificate)
+        }
+        if let value = map.optional("connected") { entrance.isConnected = try value.bool() }
+        if let value = map.optional("attempts") {
+            entrance.attempts = UInt8(try value.count(in: 1...100))
+        }
         return entrance
+    }
+
+    /// Reads `true`, `false`, or the name of a kind, in any case, which also means true.
+    private static func readSwitch<Kind: RawRepresentable<String> & CaseIterable>(
+        _ value: StrictValue, orKind kind: inout Kind
+    ) throws(StrictYAMLError) -> Bool {
+        if let isOn = try? value.bool() { return isOn }
+        let name = try value.text().lowercased()
+        guard let named = Kind.allCases.first(where: { $0.rawValue.lowercased() == name }) else {
+            let names = Kind.allCases.map(\.rawValue).joined(separator: ", ")
+            throw value.unexpected("must be true, false or one of \(names)")
+        }
+        kind = named
+        return true
     }
 
     private static func readRoom(

@@ -96,7 +96,9 @@ struct CalibrateCommand: ParsableCommand {
             ("a read or write between nodes", costs.linkNs), ("a copy to a backup", costs.copyNs),
             ("a room event for a viewer", costs.viewerNs), ("a row of the store", costs.storeRowNs),
         ]
-        let rows = times.map { [$0, String(format: "%.2f", Double($1) / 1_000)] }
+        let signatures = (costs.signaturesNs ?? [:]).sorted { $0.key < $1.key }
+            .map { ("+ a signature with \($0.key)", $0.value) }
+        let rows = (times + signatures).map { [$0, String(format: "%.2f", Double($1) / 1_000)] }
         let longestMs = Double(costs.stalls.last?.ns ?? 0) / 1e6
         return Figures.table([["", "CPU, µs"]] + rows) + [
             String(

@@ -1,12 +1,19 @@
 import COpenSSL
+import CapacitySimulator
 
-/// A self-signed ECDSA P-256 certificate for 127.0.0.1 that is valid for a day.
+/// A self-signed certificate for 127.0.0.1 that is valid for a day.
 enum LoopbackCertificate {
     /// Writes the certificate and its key as PEM files.
-    static func write(certificate certificatePath: String, key keyPath: String) throws {
+    static func write(
+        _ kind: Entrance.Certificate, certificate certificatePath: String, key keyPath: String
+    ) throws {
         // SAFETY: each object is freed once, below; OpenSSL's functions accept nil for the others.
-        var key: OpaquePointer?
-        let generator = EVP_PKEY_CTX_new_from_name(nil, "EC", nil)
+        let key =
+            switch kind {
+            case .ecdsa: SigningKey.p256.generate()
+            case .rsa2048: SigningKey.rsa(bits: 2_048).generate()
+            case .rsa4096: SigningKey.rsa(bits: 4_096).generate()
+            }
         let certificate = X509_new()
         let address = X509V3_EXT_conf_nid(nil, nil, NID_subject_alt_name, "IP:127.0.0.1")
         let files = [BIO_new_file(certificatePath, "w"), BIO_new_file(keyPath, "w")]
@@ -15,14 +22,11 @@ enum LoopbackCertificate {
             X509_EXTENSION_free(address)
             X509_free(certificate)
             EVP_PKEY_free(key)
-            EVP_PKEY_CTX_free(generator)
         }
         let failure = LoadFailure(description: "cannot write \(certificatePath)")
-        guard generator != nil, certificate != nil, address != nil, !files.contains(nil),
-            EVP_PKEY_keygen_init(generator) == 1,
-            EVP_PKEY_CTX_set_group_name(generator, "P-256") == 1,
-            EVP_PKEY_keygen(generator, &key) == 1
-        else { throw failure }
+        guard key != nil, certificate != nil, address != nil, !files.contains(nil) else {
+            throw failure
+        }
         let name = X509_get_subject_name(certificate)
         X509_NAME_add_entry_by_txt(name, "CN", MBSTRING_ASC, "calibrate", -1, -1, 0)
         X509_set_issuer_name(certificate, name)

@@ -13,6 +13,7 @@ struct NodeCalibration {
     private let cpus: (nodes: Int32, own: Int32)?
     private let children: ChildProcesses
     private var costs = NodeCosts()
+    private var signaturesNs: [String: UInt64] = [:]
     /// The runs of each probe, by its name.
     private var results: [String: [NodeProbe.Result]] = [:]
     /// The read and the write of one request that is not pipelined.
@@ -46,6 +47,13 @@ struct NodeCalibration {
             let room = try run("room events", NodeProbe(viewers: 2_000, requests: 1_000))
             costs.viewerNs = Self.ns(room.servingNs)
         }
+        let keys: KeyValuePairs<Entrance.Token, SigningKey> = [
+            .es256: .p256, .rs256: .rsa(bits: 2_048), .edDSA: .ed25519,
+        ]
+        for (token, key) in keys {
+            signaturesNs[token.rawValue] = Self.ns(try key.verificationNs())
+        }
+        costs.signaturesNs = signaturesNs
         return costs
     }
 
@@ -150,7 +158,13 @@ struct NodeCalibration {
         let connect = try work("a connection for each request", probe) - http
         costs.connectNs = Self.ns(connect)
         probe.shape.hasTLS = true
-        costs.handshakeNs = Self.ns(try work("TLS handshakes", probe) - tls - connect)
+        let handshake = try work("TLS handshakes", probe)
+        costs.handshakeNs = Self.ns(handshake - tls - connect)
+        for kind in [Entrance.Certificate.rsa2048, .rsa4096] {
+            probe.shape.certificate = kind
+            let added = try work("TLS handshakes with \(kind.rawValue)", probe) - handshake
+            signaturesNs[kind.rawValue] = Self.ns(added)
+        }
         probe = NodeProbe(via: .websocket, connections: nil, open: 256, requests: 160_000)
         costs.webSocketNs = Self.ns(try work("WebSockets", probe) - exchangeNs)
     }

@@ -1,4 +1,5 @@
 import CLoad
+import CapacitySimulator
 import ChildNodes
 import Foundation
 import Glibc
@@ -12,6 +13,7 @@ final class ProbeCluster {
         var replicas = 1
         var hasTokens = false
         var hasTLS = false
+        var certificate = Entrance.Certificate.ecdsa
     }
 
     /// What the processes have used and done so far.
@@ -64,7 +66,8 @@ final class ProbeCluster {
         settings["DOWNPOUR_TOKEN_KEY"] = shape.hasTokens ? tokenKey : nil
         settings["DOWNPOUR_STORE_URL"] = "sqlite:" + file("store.sqlite")
         if shape.hasTLS {
-            try LoopbackCertificate.write(certificate: file("tls.crt"), key: file("tls.key"))
+            try LoopbackCertificate.write(
+                shape.certificate, certificate: file("tls.crt"), key: file("tls.key"))
             settings["DOWNPOUR_TLS_CERT"] = file("tls.crt")
             settings["DOWNPOUR_TLS_KEY"] = file("tls.key")
         }

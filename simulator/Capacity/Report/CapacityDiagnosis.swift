@@ -71,8 +71,7 @@ struct CapacityDiagnosis {
 
     /// A percentile of the time on the client link alone, with handshakes, from a sample.
     private func linkMs(_ percentile: Double) -> Double {
-        let entrance = scenario.entrance
-        let trips: Double = entrance.connectsForEachRequest ? (entrance.hasTLS ? 5 : 3) : 1
+        let trips = Double(scenario.entrance.tripsOfRequest)
         let random = RandomSource(seed: result.seed)
         let link = scenario.links.client
         var timesNs: [Double] = []
@@ -92,8 +91,18 @@ struct CapacityDiagnosis {
     func causes(_ judgement: CapacityJudgement) -> [String] {
         let missed = judgement.objectives.filter { !$0.holds }
         var causes = latencyCauses(missed.filter { $0.percentile != nil })
-        if missed.contains(where: { $0.name == "unserved" }) { causes.append(unservedCause) }
-        if missed.contains(where: { $0.name == "errors" }) {
+        let gaveUp = result.admission.usersWhoGaveUp
+        if gaveUp > 0, missed.contains(where: { $0.name == "unserved" || $0.name == "errors" }) {
+            causes.append(
+                "\(Text.count(gaveUp, "user")) used up their `attempts` without being served. "
+                    + admissionRemedy)
+        }
+        if missed.contains(where: { $0.name == "unserved" }),
+            gaveUp == 0 || result.unserved > gaveUp
+        {
+            causes.append(unservedCause)
+        }
+        if missed.contains(where: { $0.name == "errors" }), gaveUp == 0 || result.errors > gaveUp {
             causes.append(
                 "Users are told to try again while a pool's last units may be in a slice that does "
                     + "not reply, such as a lost node's. The model does not retry these. More "
@@ -123,6 +132,11 @@ struct CapacityDiagnosis {
                 "One event loop runs out of CPU while the cluster is \(Text.percent(clusterCPU)) "
                     + "busy. More `slices` would spread the requests more evenly.")
         }
+        if result.admission.delayedClients > result.admission.usersWhoGaveUp {
+            causes.append(
+                "Clients that are shed, or abandon a dial, come back seconds later, and that wait "
+                    + "is part of their latency. " + admissionRemedy)
+        }
         if let loss = scenario.losses.first, result.retries > 0 {
             causes.append(
                 "A lost node delays its users whatever the number of nodes: they retry after "
@@ -133,6 +147,16 @@ struct CapacityDiagnosis {
                     + "for `detected` and `retry` would help, or an SLO that allows for them.")
         }
         return causes.isEmpty ? [waitingCause] : causes
+    }
+
+    private var admissionRemedy: String {
+        var remedies = ["more nodes or `cores`"]
+        if result.admission.handshakes > 0 {
+            remedies.append("a proxy that ends TLS")
+            if scenario.entrance.certificate != .ecdsa { remedies.append("an ECDSA certificate") }
+        }
+        if result.admission.signatures > 0 { remedies.append("HS256 tokens") }
+        return "Fewer are turned away with \(remedies.joined(separator: ", or "))."
     }
 
     private func linkCause(_ objective: CapacityReport.Judged) -> String? {

@@ -1,0 +1,156 @@
+import Admission
+import EdgeMemory
+import Histogram
+import Simulator
+
+/// The steps of a new connection, tokens' signatures, and clients that are shed or hang up.
+extension CapacityRun where Queue: ~Copyable {
+    /// As in Centrifugo's SDKs: the time for opening a connection, which `connect` gets once more,
+    /// and the bounds of the back-off after a failure.
+    private static var dialTimeoutNs: UInt64 { 5_000_000_000 }
+    private static var backOffMs: ClosedRange<UInt64> { 500...20_000 }
+
+    /// Prepares the first step of a new connection.
+    mutating func dial(_ slot: UInt32, atNs: UInt64) {
+        let isWebSocket = scenario.entrance.via == .websocket || flights[Int(slot)].isReturning
+        flights[Int(slot)].step =
+            scenario.entrance.hasTLS ? .clientHello : isWebSocket ? .upgrade : .request
+        flights[Int(slot)].needsAccept = true
+        flights[Int(slot)].giveUpNs = atNs + Self.dialTimeoutNs
+    }
+
+    /// Queues a client, unless its input may be decoded at once: the poll has time, the input
+    /// overtakes no one in its lane, and it is not a ClientHello.
+    @inline(__always)
+    mutating func defers(_ slot: UInt32, _ flight: InFlight, atNs: UInt64, isLate: Bool) -> Bool {
+        let loop = Int(flight.node)
+        let mustWait = isLate || flight.step == .clientHello
+        guard mustWait || servers[loop].deferred > 0, let lane = lane(of: flight),
+            mustWait || admissions[loop].count(in: lane) > 0
+        else { return false }
+        admissions[loop].add(UInt64(slot), to: lane, nowNs: atNs)
+        servers[loop].deferred &+= 1
+        return true
+    }
+
+    /// Where a client waits for a loop that is behind. Nil for shared RESP connections, which go
+    /// first, and whose pipelines get backpressure instead of rejections.
+    private func lane(of flight: InFlight) -> Lane? {
+        if flight.isPayment { return nil }
+        if scenario.entrance.via == .resp, !flight.isReturning {
+            return connections > 0 ? nil : flight.step == .request ? .backEnds : .callbacks
+        }
+        return switch flight.step {
+        case .clientHello: .handshakes
+        case .upgrade: scenario.entrance.hasTLS ? .joins : .handshakes
+        case .connect: .joins
+        case .request: .phones
+        }
+    }
+
+    /// Serves one step of a new connection.
+    ///
+    /// - Returns: the time that this takes.
+    @inline(never)
+    mutating func admit(_ slot: UInt32, atNs: UInt64) -> UInt64 {
+        if hangsUp(slot, byNs: atNs) { return 0 }
+        let flight = flights[Int(slot)]
+        var costNs = service.joinStepNs + service.writeNs
+        var next = InFlight.Step.request
+        switch flight.step {
+        case .clientHello:
+            admission.handshakes += 1
+            costNs = service.handshakeNs
+            if scenario.entrance.via == .websocket || flight.isReturning { next = .upgrade }
+        case .upgrade: next = .connect
+        case .connect: costNs += service.costs.tokenNs + verify(slot)
+        case .request: preconditionFailure("a request is not a step of a dial")
+        }
+        let repliedNs = atNs + costNs + delayNs(of: flight)
+        if hangsUp(slot, byNs: repliedNs) { return costNs }
+        flights[Int(slot)].step = next
+        if next == .connect { flights[Int(slot)].giveUpNs = repliedNs + Self.dialTimeoutNs }
+        if flight.step == .connect { joinTimes.record(repliedNs - flight.sendNs) }
+        if flight.isReturning, next == .request {
+            finishReturn(slot, hasJoined: true, atNs: repliedNs)
+        } else {
+            send(slot, atNs: repliedNs)
+        }
+        return costNs
+    }
+
+    /// The time for a token's public-key signature; 0 if the loop has verified it before.
+    @inline(__always)
+    mutating func verify(_ slot: UInt32) -> UInt64 {
+        let loop = flights[Int(slot)].entry
+        guard service.signatureNs > 0, flights[Int(slot)].verifiedAt != loop else { return 0 }
+        flights[Int(slot)].verifiedAt = loop
+        admission.signatures += 1
+        return service.signatureNs
+    }
+
+    /// Ends a dial whose time is over, and has its client dial again.
+    ///
+    /// A client's timer is no event: it is looked at when the node comes to the client.
+    mutating func hangsUp(_ slot: UInt32, byNs: UInt64) -> Bool {
+        let flight = flights[Int(slot)]
+        guard flight.step != .request, byNs > flight.giveUpNs else { return false }
+        admission.abandonedDials += 1
+        tryAgain(slot, failedNs: flight.giveUpNs, toldMs: 0)
+        return true
+    }
+
+    /// Rejects a client, without any signature.
+    ///
+    /// - Returns: the time that this takes.
+    mutating func shed(_ slot: UInt32, atNs: UInt64) -> UInt64 {
+        let flight = flights[Int(slot)]
+        if flight.step == .request { admission.shedRequests += 1 } else { admission.shedDials += 1 }
+        // A ClientHello gets no reply, and so no time to come back.
+        let hasReply = flight.step != .clientHello
+        let costNs = hasReply ? service.shedNs + service.writeNs : 0
+        let word = random.word(.retries, ~flight.entity, atNs)
+        let afterMs = admissions[Int(flight.entry)].retryAfterMs(nowNs: atNs, random: word)
+        freeConnection(of: slot, atNs: atNs + costNs)
+        tryAgain(
+            slot, failedNs: atNs + costNs + delayNs(of: flight),
+            toldMs: hasReply ? UInt64(afterMs) : 0)
+        return costNs
+    }
+
+    /// The shortest back-off, plus a random part of a time that doubles with each failure.
+    private func backOffNs(_ flight: InFlight) -> UInt64 {
+        let (leastMs, mostMs) = (Self.backOffMs.lowerBound, Self.backOffMs.upperBound)
+        let spreadMs = min(mostMs, leastMs << UInt64(min(flight.failures, 16)))
+        let draw = random.below(spreadMs * 1_000, .retries, ~flight.entity, UInt64(flight.failures))
+        return min(mostMs * 1_000_000, leastMs * 1_000_000 + draw * 1_000)
+    }
+
+    /// Backs off, for at least the time that the node has named.
+    ///
+    /// `sendNs` stays, so a user's latency includes every failed attempt and every wait.
+    private mutating func tryAgain(_ slot: UInt32, failedNs: UInt64, toldMs: UInt64) {
+        let waitNs = max(toldMs * 1_000_000, backOffNs(flights[Int(slot)]))
+        if flights[Int(slot)].failures == 0 { admission.delayedClients += 1 }
+        flights[Int(slot)].failures += 1
+        let flight = flights[Int(slot)]
+        let atNs = max(nowNs, failedNs + waitNs)
+        if flight.failures >= scenario.entrance.attempts {
+            if flight.isReturning { return finishReturn(slot, hasJoined: false, atNs: failedNs) }
+            giveUp(slot, atNs: failedNs)
+        } else if flight.step == .request, connections == 0 {
+            send(slot, atNs: atNs)
+        } else {
+            enter(slot, atNs: atNs, attempt: (UInt64(flight.failures) << 32))
+        }
+    }
+
+    /// A user stops trying, and has the outcome `error`.
+    mutating func giveUp(_ slot: UInt32, atNs: UInt64) {
+        let flight = flights[Int(slot)]
+        admission.usersWhoGaveUp += 1
+        pools[Int(flight.pool)].tell(PoolProgress.error, latencyNs: atNs - flight.sendNs)
+        endNs = max(endNs, atNs)
+        giveBack(slot)
+    }
+}
