@@ -8,6 +8,7 @@ import sqlite3
 import subprocess
 import tempfile
 import threading
+import time
 from pathlib import Path
 
 import openapi_spec_validator
@@ -349,16 +350,73 @@ def test_the_demo_kills_one_of_three_nodes_and_holds():
     assert room["moved"] == 100 and room["nodes"][1]["after"] == 0
     assert room["membersBefore"] == [300] * 3 and room["membersAfter"] == [300] * 2
     assert sum(report["outcomes"].values()) == report["users"]
+    # Without --rate there was a trial, and the audit's counts leave it out.
+    rate = report["rate"]
+    assert rate["peak"] == int(rate["trial"]["grants"] / rate["trial"]["seconds"]) > 0
+    half, spread = (rate["peak"] // 200 + 1) * 100, round(20000 / 1.8)
+    assert (rate["chosen"], rate["reason"]) == min((half, "measured"), (spread, "smallCrowd"))
+    assert (report["audit"]["pools"], report["audit"]["settledRains"]) == (2, 1)
+
+
+@pytest.mark.long
+def test_the_trial_changes_no_count_of_the_demo():
+    options = ["--nodes", 1, "--viewers", 0, "--users", 300000]
+    measured, given = demo(*options), demo(*options, "--rate", 100000)
+    for count in ("claims", "claimsFen", "orders", "pools", "slices", "wallets", "postings"):
+        assert measured["audit"][count] == given["audit"][count], count
+    assert measured["wallets"] == given["wallets"]
+    assert measured["outcomes"] == given["outcomes"]
+    rate = measured["rate"]
+    assert rate["reason"] == "measured" and rate["soldOut"] == 4 * rate["chosen"]
+    assert 0 < rate["chosen"] - rate["peak"] / 2 <= 100
+    # The users who came after the packets were gone did come faster.
+    arrivals = [users for _, users, _, _ in measured["timeline"]]
+    last_ms = measured["timeline"][-1][0]
+    assert sum(arrivals) > 299000 and last_ms < 1000 * (300000 / rate["chosen"] * 0.7 + 1.5)
+    assert given["rate"] == {
+        "chosen": 100000, "soldOut": 100000, "reason": "given", "peak": None, "trial": None}
+
+
+def test_the_crowd_of_the_demo_waits_as_long_as_an_overloaded_node_asks():
+    grabs = []
+
+    def serve(listener):
+        with listener.accept()[0] as connection, connection.makefile("rb") as lines:
+            # The crowd ends its connections with a reset.
+            with contextlib.suppress(ConnectionResetError):
+                for line in lines:
+                    if not line.startswith(b"RAIN.GRAB"):
+                        connection.sendall(b"+PONG\r\n")
+                        continue
+                    grabs.append(time.monotonic())
+                    connection.sendall(
+                        b"-TRYAGAIN the node is overloaded; wait 600 ms\r\n" if len(grabs) == 1
+                        else b"*2\r\n$7\r\nsoldout\r\n:0\r\n")
+
+    with socket.create_server(("127.0.0.1", 0)) as listener:
+        threading.Thread(target=serve, args=[listener], daemon=True).start()
+        result = downpour(
+            "load-worker", "--resp", f"127.0.0.1:{listener.getsockname()[1]}", "--rain", "r",
+            "--sku", "s", "--users", 1, "--buyers", 0, "--price", 1, "--connections", 1,
+            "--spread-ms", 1)
+    report = json.loads(result.stdout.splitlines()[-1])
+    assert report["outcomes"] == {"soldout": 1} and report["delayed"] == 1
+    assert len(grabs) == 2 and grabs[1] - grabs[0] >= 0.6
+    assert report["latencyUs"][-1] >= 600_000, "the wait counts as latency"
 
 
 def test_the_demo_of_one_node_holds():
-    report = demo("--nodes", 1)
+    report = demo("--nodes", 1, "--rate", 11000)
+    assert report["rate"] == {
+        "chosen": 11000, "soldOut": 11000, "reason": "given", "peak": None, "trial": None}
     assert report["granted"] == 10000 and report["crash"] is None and report["delayed"] == 0
     assert report["room"]["membersAfter"] == [300] and report["room"]["moved"] == 0
 
 
 def test_the_demo_without_viewers_has_no_room():
-    assert demo("--nodes", 1, "--viewers", 0)["room"] is None
+    report = demo("--nodes", 1, "--viewers", 0, "--rate", 50000)
+    assert report["room"] is None
+    assert (report["rate"]["chosen"], report["rate"]["reason"]) == (11111, "smallCrowd")
 
 
 @pytest.mark.long
@@ -366,15 +424,16 @@ def test_the_demo_of_two_nodes_goes_on_with_one():
     assert demo("--nodes", 2)["crash"]["node"] == "demo-2"
 
 
-@pytest.mark.parametrize("number", [signal.SIGTERM, signal.SIGINT])
-def test_a_demo_that_is_asked_to_end_leaves_nothing_behind(number):
+@pytest.mark.parametrize(("number", "options", "stage"), [
+    (signal.SIGTERM, ["--rate", "50000"], "users are coming"), (signal.SIGINT, [], "measuring")])
+def test_a_demo_that_is_asked_to_end_leaves_nothing_behind(number, options, stage):
     process = subprocess.Popen(
-        [BINARY, "demo", "--users", "5000000"], stdin=subprocess.DEVNULL,
+        [BINARY, "demo", "--users", "5000000", *options], stdin=subprocess.DEVNULL,
         stdout=subprocess.DEVNULL, stderr=subprocess.PIPE, text=True, env=clean_environment())
     place = Path(tempfile.gettempdir()) / f"downpour-demo-{process.pid}"
     try:
         line = process.stderr.readline()
-        assert "users are coming" in line, line
+        assert stage in line, line
         assert place.exists() and children(process.pid)
         begun = children(process.pid)
         process.send_signal(number)

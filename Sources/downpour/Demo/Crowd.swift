@@ -12,12 +12,16 @@ struct Crowd {
     /// Users are notified evenly over this part of the spread.
     static let notifiedShare = 0.6
 
-    init(users: Int, spreadMs: Double, seed: UInt64) {
+    /// - Parameter earlyShare: the part of the users who are notified at the spread's pace. The others
+    ///   follow `DemoPace.lateFactor` times as fast.
+    init(users: Int, spreadMs: Double, earlyShare: Double, seed: UInt64) {
         self.users = users
         self.seed = seed
         var times = [UInt32](repeating: 0, count: users)
         for user in 0..<users {
-            let notified = Self.draw(seed, UInt64(user), 1) * spreadMs * Self.notifiedShare
+            let place = Self.draw(seed, UInt64(user), 1)
+            let part = min(place, earlyShare) + max(0, place - earlyShare) / DemoPace.lateFactor
+            let notified = part * spreadMs * Self.notifiedShare
             let u = max(Self.draw(seed, UInt64(user), 2), 1e-12)
             let normal = sqrt(-2 * log(u)) * cos(2 * .pi * Self.draw(seed, UInt64(user), 3))
             times[user] = UInt32(min(notified + 350 * exp(0.5 * normal), spreadMs * 4))

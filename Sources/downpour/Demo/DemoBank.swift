@@ -22,7 +22,7 @@ final class DemoBank: Sendable {
             try await admins[0].retrying(
                 "POST", "/v1/gifts/\(gift.id)/set", ["price": gift.priceFen, "name": gift.name])
         }
-        try await DemoSponsor.fund(DemoSponsor.limitFen, admins[0])
+        try await DemoSponsor.main.fund(DemoSponsor.limitFen, admins[0])
     }
 
     /// Gives a user their play money, once. Returns false if no node confirmed the transfer.
@@ -30,7 +30,7 @@ final class DemoBank: Sendable {
     func welcome(_ user: String) async -> Bool {
         if welcomed.withLock({ $0.contains(user) }) { return true }
         let transfer: [String: Any] = [
-            "from": DemoSponsor.source, "to": "user:" + user, "fen": Self.welcomeFen,
+            "from": DemoSponsor.main.source, "to": "user:" + user, "fen": Self.welcomeFen,
             "request": "welcome-" + user, "memo": "Play money",
         ]
         for admin in admins.shuffled() {

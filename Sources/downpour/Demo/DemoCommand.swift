@@ -31,7 +31,10 @@ struct DemoCommand: AsyncParsableCommand {
     @Option(help: "The rain's total: whole fen, or yuan such as ¥1,000.", transform: FlagValue.fen)
     var amount: Int64 = 1_000_000_000
     @Option(
-        help: "Users a second at the crowd's height. (default: 25,000 for each CPU, up to 8)",
+        help: """
+            Users a second at the crowd's height. (default: half of the peak that a short trial \
+            measures on this machine, and four times that rate once the packets are gone)
+            """,
         transform: FlagValue.count)
     var rate: Int?
     @Option(help: "Units of the sale.", transform: FlagValue.count64) var units: Int64 = 1_000
@@ -65,15 +68,6 @@ struct DemoCommand: AsyncParsableCommand {
     var rainEvery: Int?
 
     static let price: Int64 = 19_900
-    /// Few connections make large batches, as an app's back end does.
-    private static let connectionsPerNode = 2
-
-    /// The time over which users are notified. The nodes, their store and the crowd share this
-    /// machine, so a faster crowd would show a queue for its CPUs and not the cluster's latency.
-    private var crowdSeconds: Double {
-        let cpus = min(8, ProcessInfo.processInfo.activeProcessorCount)
-        return max(1.8, Double(users) / Double(rate ?? 25_000 * cpus))
-    }
 
     func validate() throws {
         guard (1...9).contains(nodes) else { throw ValidationError("--nodes: 1 to 9") }
@@ -83,7 +77,7 @@ struct DemoCommand: AsyncParsableCommand {
         guard packets >= 1, amount >= packets, units >= 1 else {
             throw ValidationError("--packets, --amount and --units: at least 1, a fen a packet")
         }
-        guard rate ?? users >= max(1, users / 3_600) else {
+        guard rate ?? users >= max(1, users / DemoPace.longestSeconds) else {
             throw ValidationError("--rate: at least 1, and enough for all users to come in an hour")
         }
         guard (0...500).contains(viewers ?? 0) else { throw ValidationError("--viewers: 0 to 500") }
@@ -138,11 +132,11 @@ struct DemoCommand: AsyncParsableCommand {
                 try show.announce(page, json: json)
                 return try await show.run()
             }
-            result = try await play(cluster)
+            let pace = try await pace(on: cluster)
+            result = try await play(cluster, at: pace)
             try await cluster.stop()
-            let data = cluster.nodes.map(\.data)
-            result.audit = try AuditCommand.audit(
-                data[0], data.dropFirst(), store: cluster.storeURL, redis: redis)
+            let audit = try cluster.audit(redis: redis)
+            result.audit = pace.trial?.subtracted(from: audit) ?? audit
         } catch {
             await children.standStillIfOver()
             // How a node ended is known a moment after its connections break.
@@ -197,25 +191,24 @@ struct DemoCommand: AsyncParsableCommand {
         }
     }
 
-    private func play(_ cluster: DemoCluster) async throws -> DemoResult {
+    private func pace(on cluster: DemoCluster) async throws -> DemoPace {
+        if let rate { return DemoPace(users: users, rate: rate) }
+        Console.note("measuring how many grabs a second this machine bears …")
+        let trial = try await DemoTrial.run(on: cluster, users: users, redis: redis)
+        return DemoPace(users: users, packets: packets, trial: trial)
+    }
+
+    private func play(_ cluster: DemoCluster, at pace: DemoPace) async throws -> DemoResult {
         let first = cluster.nodes[0].client
-        // Enough for every node to get its part, as far as there are packets for them.
-        let slices = nodes == 1 ? 1 : min(packets, Int64(16 * nodes))
-        var draft: [String: Any] = [
-            "id": "demo-rain", "amount": amount, "count": packets, "slices": slices,
-        ]
-        let usesWallets = amount <= DemoSponsor.limitFen
-        if usesWallets {
-            try await DemoSponsor.fund(amount, first)
-            draft["from"] = DemoSponsor.wallet
-            draft["durability"] = "journal"
-        }
-        try await first.retrying("POST", "/v1/rains", draft)
+        let sponsor = amount <= DemoSponsor.limitFen ? DemoSponsor.main : nil
+        try await sponsor?.fund(amount, first)
+        let slices = try await cluster.createRain(
+            "demo-rain", packets: packets, amountFen: amount, from: sponsor)
         _ = try await first.require(
             "POST", "/v1/stock", ["sku": "demo-sku", "units": units, "price": Self.price])
         Console.note(
             "\(users) users are coming for \(packets) packets and \(units) units, "
-                + "over \(Int(crowdSeconds.rounded())) s …")
+                + "over \(Int(pace.seconds.rounded())) s …")
         let watching = min(viewers ?? 300, users / 2)
         let room = watching > 0 ? DemoRoom(viewers: watching, cluster) : nil
         var seen = try await room?.open(rain: "demo-rain")
@@ -224,11 +217,12 @@ struct DemoCommand: AsyncParsableCommand {
         let crash = DemoCrash(cluster)
         let load = try await cluster.crowd(
             [
-                "load-worker", "--resp", cluster.nodes.map(\.resp).joined(separator: ","),
+                "load-worker", "--resp", cluster.respAddresses,
                 "--rain", "demo-rain", "--sku", "demo-sku", "--users", "\(users - watching)",
                 "--buyers", "\(buyers)", "--price", "\(Self.price)", "--packets", "\(packets)",
-                "--spread-ms", "\(crowdSeconds * 1_000 / Crowd.notifiedShare)",
-                "--connections", "\(Self.connectionsPerNode * nodes)",
+                "--spread-ms", "\(pace.evenSeconds * 1_000 / Crowd.notifiedShare)",
+                "--early-share", "\(pace.earlyShare)",
+                "--connections", "\(cluster.connections)",
             ],
             halfway: {
                 room?.startLateGrabs()
@@ -240,15 +234,17 @@ struct DemoCommand: AsyncParsableCommand {
         Console.note("closing the rain; the store catches up …")
         _ = try await first.require("POST", "/v1/rains/demo-rain/close")
         let rain = try await first.require("GET", "/v1/rains/demo-rain")
-        let payout = usesWallets ? try await DemoSponsor.payout(of: amount, cluster) : nil
-        let shares = try await drain(cluster, claims: rain.integer("granted") ?? 0)
+        let payout = try await sponsor?.payout(of: amount, cluster, after: pace.trial)
+        let shares = try await cluster.drain(
+            rain: "demo-rain", claims: rain.integer("granted") ?? 0)
         let sale = try await first.require("GET", "/v1/stock/demo-sku")
         if let room, let before = seen { seen = try await room.close(before) }
         Console.note("verifying every amount, auditing …")
         let verdict = try await RainVerify.verify("demo-rain", first)
         return DemoResult(
             users: users, packets: packets, amountFen: amount, units: units, price: Self.price,
-            wanted: wanted(slices, crowd: users - watching), load: load, rain: rain, sale: sale,
+            pace: pace, wanted: wanted(slices, crowd: users - watching), load: load, rain: rain,
+            sale: sale,
             verdict: verdict, payout: payout,
             shares: shares, crash: crashed, room: seen)
     }
@@ -269,43 +265,6 @@ struct DemoCommand: AsyncParsableCommand {
             if let slice = map.slice(of: UserID(user), region: 0) { came[Int(slice)] += 1 }
         }
         return zip(came, map.shares(of: packets)).reduce(0) { $0 + min($1.0, $1.1.count) }
-    }
-
-    /// What each node's shards gave, as the store has it: those that it serves now.
-    private func shares(_ cluster: DemoCluster) async throws -> [DemoResult.Share] {
-        let store = try StoreURL(cluster.storeURL)
-        let totals = try StoreHistory(store).claimsByShard(ofPool: "demo-rain")
-        let told = try await cluster.nodes[0].client.require("GET", "/v1/shards")
-        let rows = told["shards"] as? [[String: Any]] ?? []
-        let owners = rows.map { ($0["nodes"] as? [String])?.first }
-        return cluster.nodes.map { node in
-            let owned = totals.filter {
-                cluster.nodes.count == 1 || owners[Int($0.shard)] == node.name
-            }
-            return DemoResult.Share(
-                node: node.name,
-                shards: cluster.nodes.count == 1
-                    ? owners.count : owners.count { $0 == node.name },
-                grants: owned.reduce(0) { $0 + $1.claims }, fen: owned.reduce(0) { $0 + $1.fen })
-        }
-    }
-
-    /// Waits until the store has every claim of the rain: a node's word that it lags behind by
-    /// nothing may be some milliseconds old.
-    private func drain(_ cluster: DemoCluster, claims: Int64) async throws -> [DemoResult.Share] {
-        for _ in 0..<2_400 {
-            var lag: Int64 = 0
-            for node in cluster.nodes where node.isRunning {
-                lag += try await node.client.require("GET", "/v1/status").integer("lagEntries") ?? 0
-            }
-            if lag == 0 {
-                let shares = try await shares(cluster)
-                if shares.reduce(0, { $0 + $1.grants }) >= claims { return shares }
-            }
-            try await Task.sleep(for: .milliseconds(50))
-        }
-        Console.note("downpour demo: the store did not catch up within two minutes")
-        throw Exit.failed
     }
 }
 

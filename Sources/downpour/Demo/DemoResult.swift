@@ -18,6 +18,7 @@ struct DemoResult {
     let amountFen: Int64
     let units: Int64
     let price: Int64
+    let pace: DemoPace
     /// Packets for which somebody came.
     let wanted: Int64
     let load: [String: Any]
@@ -111,7 +112,7 @@ struct DemoResult {
             "wallets": payout.map {
                 ["credited": $0.wallets, "paidFen": $0.paidFen, "returnedFen": $0.returnedFen]
             } ?? NSNull(),
-            "room": room?.document ?? NSNull(),
+            "room": room?.document ?? NSNull(), "rate": pace.document,
             "checks": Dictionary(uniqueKeysWithValues: checks.map { ($0.name, $0.holds) }),
         ]
     }
@@ -131,7 +132,7 @@ struct DemoResult {
     var text: String {
         var lines = rainLines + walletLines
         lines += ["", "Amounts"] + plot
-        lines += latencyLines
+        lines += pace.lines + latencyLines
         lines += ["", "Flash sale: \(Figures.grouped(units)) units at \(Figures.yuan(price))"]
         lines += Self.outcomes(counts("sale"))
         lines.append(
@@ -171,7 +172,7 @@ struct DemoResult {
         return [
             "  wallets   \(Figures.yuan(payout.paidFen)) paid into "
                 + "\(Figures.grouped(payout.wallets)) wallets, "
-                + "\(Figures.yuan(payout.returnedFen)) returned to \(DemoSponsor.wallet)"
+                + "\(Figures.yuan(payout.returnedFen)) returned to \(DemoSponsor.main.wallet)"
         ]
     }
 

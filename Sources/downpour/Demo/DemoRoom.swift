@@ -106,6 +106,17 @@ struct DemoRoom: Sendable {
     }
 }
 
+extension AdminClient.Answer {
+    /// True if the same request may succeed later.
+    var isTemporary: Bool { [429, 503, 504].contains(status) }
+
+    /// How long to wait before that. Every 503 of the admin API has `Retry-After: 1`.
+    var retryAfter: Duration {
+        .milliseconds(
+            max(RetryHint.waitMs(in: string("detail") ?? ""), status == 503 ? 1_000 : 100))
+    }
+}
+
 extension AdminClient {
     /// Like `require`, but repeats the request for up to 30 s while the node asks for a retry.
     @discardableResult
@@ -115,10 +126,10 @@ extension AdminClient {
         let deadline = ContinuousClock.now + .seconds(30)
         while true {
             let reply = try await send(method, path, body)
-            guard [429, 503, 504].contains(reply.status), ContinuousClock.now < deadline else {
+            guard reply.isTemporary, ContinuousClock.now < deadline else {
                 return try checked(reply)
             }
-            try await Task.sleep(for: .milliseconds(100))
+            try await Task.sleep(for: reply.retryAfter)
         }
     }
 }

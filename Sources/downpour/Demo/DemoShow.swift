@@ -158,7 +158,7 @@ struct DemoShow {
         let packets = 100 + audience.viewers.count
         let rain: [String: Any] = [
             "id": id, "count": packets, "amount": packets * 888, "limit": 5, "slices": 1,
-            "opens": opensMs, "closes": opensMs + intervalMs / 2, "from": DemoSponsor.wallet,
+            "opens": opensMs, "closes": opensMs + intervalMs / 2, "from": DemoSponsor.main.wallet,
             "durability": "journal", "tiers": "2x8800",
         ]
         guard await send("POST", "/v1/rains", rain) != nil else { return false }
@@ -187,7 +187,9 @@ struct DemoShow {
             let reply = try? await node.client.send(method, path, body, timeoutSeconds: 5)
         else { return nil }
         if (200..<300).contains(reply.status) { return reply }
-        if ![429, 503, 504].contains(reply.status) {
+        if reply.isTemporary {
+            try? await Task.sleep(for: reply.retryAfter)
+        } else {
             Console.note("downpour demo: \(method) \(path): \(reply.string("detail") ?? "failed")")
         }
         return nil

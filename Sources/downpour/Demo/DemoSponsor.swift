@@ -1,11 +1,14 @@
 import EdgeStores
 import Foundation
 
-/// The wallet that pays for the demo's rains.
-enum DemoSponsor {
-    static let wallet = "merchant:demo"
-    /// Stands for a payment provider. All of the demo's money comes from it.
-    static let source = "external:demo"
+/// A wallet that pays for rains.
+struct DemoSponsor {
+    let wallet: String
+    /// Stands for a payment provider. All of the sponsor's money comes from it.
+    let source: String
+
+    /// Pays for every rain but the trial's.
+    static let main = DemoSponsor(wallet: "merchant:demo", source: "external:demo")
     /// Safely below what an external wallet may owe. A larger rain runs without wallets.
     static let limitFen: Int64 = 1_000_000_000_000_000
 
@@ -19,7 +22,7 @@ enum DemoSponsor {
     }
 
     /// Transfers `fen` to the sponsor, and waits for the credit, which follows the reply.
-    static func fund(_ fen: Int64, _ admin: AdminClient) async throws {
+    func fund(_ fen: Int64, _ admin: AdminClient) async throws {
         try await admin.retrying(
             "POST", "/v1/transfers",
             ["from": source, "to": wallet, "fen": fen, "request": "sponsor"])
@@ -35,14 +38,19 @@ enum DemoSponsor {
 
     /// Waits until a closed rain's whole amount is with the users or the sponsor.
     ///
+    /// - Parameter trial: an earlier rain, whose winners are left out.
     /// - Returns: the last reading, which is short if the total stood still for a minute.
-    static func payout(of amountFen: Int64, _ cluster: DemoCluster) async throws -> Payout {
+    func payout(of amountFen: Int64, _ cluster: DemoCluster, after trial: DemoTrial? = nil)
+        async throws -> Payout
+    {
         let store = try StoreURL(cluster.storeURL)
         var (lastFen, deadline) = (Int64(-1), ContinuousClock.now)
         while true {
             let began = ContinuousClock.now
             let returnedFen = try await balance(of: wallet, cluster.nodes[0].client)
-            let users = try StoreAudit.userBalances(store: store)
+            var users = try StoreAudit.userBalances(store: store)
+            users.wallets -= trial?.grants ?? 0
+            users.fen -= trial?.fen ?? 0
             let totalFen = users.fen + returnedFen
             if totalFen != lastFen { (lastFen, deadline) = (totalFen, .now + .seconds(60)) }
             if totalFen >= amountFen || ContinuousClock.now > deadline {
@@ -53,7 +61,7 @@ enum DemoSponsor {
         }
     }
 
-    private static func balance(of wallet: String, _ admin: AdminClient) async throws -> Int64 {
+    private func balance(of wallet: String, _ admin: AdminClient) async throws -> Int64 {
         try await admin.retrying("GET", "/v1/wallets/\(wallet)").integer("balance") ?? 0
     }
 }

@@ -63,12 +63,17 @@ actor DemoViewer {
     func run() async {
         while !hasLeft {
             let port = venue.ports[nodeIndex]
-            if let socket = try? await ViewerSocket.open(host: venue.host, port: port) {
+            var waitMs = 0
+            do {
+                let socket = try await ViewerSocket.open(host: venue.host, port: port)
                 await read(socket)
+                waitMs = socket.waitMs
+            } catch {
+                waitMs = (error as? ViewerSocket.Rejection)?.waitMs ?? 0
             }
             let others = venue.ports.indices.filter { $0 != nodeIndex }
             nodeIndex = others.randomElement() ?? nodeIndex
-            await Self.pause()
+            await Self.pause(afterMs: waitMs)
         }
     }
 
@@ -100,8 +105,8 @@ actor DemoViewer {
     private func subscribe() async {
         while !Task.isCancelled {
             guard let reply = await call("subscribe", ["channel": channel]) else { return }
-            guard reply.error?.isRetryable == true else { return }
-            await Self.pause()
+            guard let error = reply.error, error.isRetryable else { return }
+            await Self.pause(afterMs: error.waitMs)
         }
     }
 
@@ -154,8 +159,10 @@ actor DemoViewer {
     }
 
     /// Waits before a retry, for a random time so that the viewers do not retry all at once.
-    private static func pause() async {
-        try? await Task.sleep(for: .milliseconds(Int.random(in: 100...400)))
+    ///
+    /// - Parameter afterMs: the wait that the node asked for, which comes first.
+    private static func pause(afterMs: Int) async {
+        try? await Task.sleep(for: .milliseconds(afterMs + Int.random(in: 100...400)))
     }
 
     // MARK: In the room
@@ -203,12 +210,9 @@ actor DemoViewer {
             "method": "rain.grab", "data": ["id": rain, "key": "tap-1"],
         ]
         for _ in 0..<Self.attempts where !hasLeft {
-            if state.node != nil, let reply = await call("rpc", request),
-                reply.error?.isRetryable != true
-            {
-                return reply.rpc?.data
-            }
-            await Self.pause()
+            let reply = state.node == nil ? nil : await call("rpc", request)
+            if let reply, reply.error?.isRetryable != true { return reply.rpc?.data }
+            await Self.pause(afterMs: reply?.error?.waitMs ?? 0)
         }
         return nil
     }

@@ -20,6 +20,8 @@ struct LoadWorker: AsyncParsableCommand {
     @Option var buyers: Int
     @Option var price: Int64
     @Option var spreadMs: Double = 3_000
+    @Option(help: "The part of the users who come at the spread's pace; the others come faster.")
+    var earlyShare = 1.0
     @Option var connections: Int = 50
     @Option(help: "The rain's packets, if they are fewer than the users.") var packets: Int?
     @Option var seed: UInt64 = 1
@@ -32,7 +34,7 @@ struct LoadWorker: AsyncParsableCommand {
         open: .max, attempts: 200, patienceNs: 60_000_000_000, spins: false)
 
     func run() async throws {
-        let crowd = Crowd(users: users, spreadMs: spreadMs, seed: seed)
+        let crowd = Crowd(users: users, spreadMs: spreadMs, earlyShare: earlyShare, seed: seed)
         let driver = try LoadDriver(
             connectingTo: LoadTarget(resp: LoadTarget.addresses(resp)), count: connections)
         let grabs = DemoRain(

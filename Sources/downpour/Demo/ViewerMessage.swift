@@ -7,6 +7,8 @@ struct ViewerMessage: Decodable, Sendable {
 
         /// True if the same command may succeed later. Code 111 means "too fast".
         var isRetryable: Bool { temporary == true || code == 111 }
+        /// How long the node asks the viewer to wait before that; 0 if it does not say.
+        var waitMs: Int { RetryHint.waitMs(in: message ?? "") }
     }
 
     /// The result of a command, or a publication: both carry their content in `data`.

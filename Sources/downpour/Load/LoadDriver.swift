@@ -71,7 +71,9 @@ final class LoadDriver {
                 replies += 1
                 take($0, workload, atNs: Self.now())
             }
-            if !worked, isDueSoon, !bounds.spins { usleep(100) }
+            if !worked, isDueSoon, !bounds.spins {
+                lines.waitForInput(untilNs: startNs + workload.sendNs(at: sent))
+            }
             retryLost(workload, nowNs)
             nowNs = Self.now()
             if replies > 0 { heardNs = max(heardNs, nowNs) }
@@ -111,7 +113,9 @@ final class LoadDriver {
     @inline(__always)
     private func take(_ input: LoadLine.Input, _ workload: some Workload, atNs nowNs: UInt64) {
         guard case .reply(let job, let reply) = input else { return workload.noteDelivery() }
-        if reply.isTemporary, job.attempts < bounds.attempts { return retry(job, nowNs) }
+        if reply.isTemporary, job.attempts < bounds.attempts {
+            return retry(job, nowNs, afterMs: RetryHint.waitMs(in: reply.text))
+        }
         open -= 1
         workload.finish(job, reply, atNs: nowNs)
     }
@@ -130,13 +134,15 @@ final class LoadDriver {
     }
 
     /// Backs off from 25 to 400 ms, with jitter so that retries do not return together.
-    private func retry(_ job: LoadJob, _ nowNs: UInt64) {
+    ///
+    /// - Parameter afterMs: the wait that the node asked for, which comes before the back-off.
+    private func retry(_ job: LoadJob, _ nowNs: UInt64, afterMs: Int = 0) {
         retries += 1
         var job = job
         let mostNs = min(400e6, 25e6 * Double(1 << min(job.attempts, 10)))
         job.attempts += 1
         let draw = Crowd.draw(UInt64(job.attempts), UInt64(job.number), 11)
-        later.append((nowNs + UInt64(mostNs * (1 + draw) / 2), job))
+        later.append((nowNs + UInt64(afterMs) * 1_000_000 + UInt64(mostNs * (1 + draw) / 2), job))
     }
 
     /// Finishes every remaining request without a reply. The connections are closed, so that a late

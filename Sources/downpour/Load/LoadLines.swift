@@ -262,6 +262,19 @@ final class LoadLines {
         return wrote || count > 0
     }
 
+    /// Sleeps until there is input, or until a time less than a second away. `exchange` can only wait
+    /// for a whole millisecond, which would make the next request late.
+    func waitForInput(untilNs: UInt64) {
+        let leftNs = untilNs - min(untilNs, LoadDriver.now())
+        var timeout = timespec(tv_sec: 0, tv_nsec: Int(leftNs))
+        // Glibc's module has neither ppoll nor FD_SET. A descriptor beyond the set's first word is
+        // not watched, so its input waits for the time.
+        var watched = fd_set()
+        let count = poll < Int.bitWidth ? poll + 1 : 0
+        if count > 0 { watched.__fds_bits.0 = 1 << Int(poll) }
+        _ = pselect(count, &watched, nil, nil, &timeout, nil)
+    }
+
     private func flush() {
         for line in dirty {
             line.isDirty = false
