@@ -33,17 +33,22 @@ def saturate(crowd: Phones, count: int, reservation_percent: int = 0) -> Figures
 
 
 def step(crowd: Phones, plan: Plan, rate: float, cpu_seconds: Callable[[], float]) -> Figures:
-    """Offers one rate. What is served after the last arrival does not count as throughput."""
+    """Offers one rate.
+
+    The rate served is the useful replies over the time until the last of them. So a server neither
+    gains by queueing what it cannot serve, nor loses by replying in large batches.
+    """
     crowd.await_joined()
     before = cpu_seconds()
     crowd.offer(rate, max(1, int(rate * plan.seconds)), plan.reservation_percent)
     status = crowd.watch(lambda _: False, plan.seconds)[-1]
     used = cpu_seconds() - before
     report = crowd.drain()
+    serving_seconds = max(plan.seconds, report.get("last_served_s", 0))
     return {
         "offered_a_second": round(rate),
         "sent_a_second": round((status["arrivals"] - status["no_connection"]) / status["seconds"]),
-        "served_a_second": round(status["served"] / status["seconds"]),
+        "served_a_second": round(report["served"] / serving_seconds),
         **requests(report), "server_busy": round(used / status["seconds"], 2),
         "generator": effort(report | status)}
 
