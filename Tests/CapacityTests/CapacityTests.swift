@@ -142,6 +142,19 @@ struct CapacityTests {
         #expect(lost != nil)
     }
 
+    @Test("users who wait for units at a node that dies try again")
+    func lostWaitQueue() {
+        var scenario = Self.scenario(users: 4_000, nodes: 4, slices: 8)
+        scenario.pools[0].packets = 2_000
+        // Frames are so slow that slices still wait for units at the second loss.
+        scenario.links.node = .constant(ns: 100_000_000)
+        scenario.losses = [100_000_000, 1_300_000_000].map { .init(nodes: 1, atNs: $0) }
+        for seed in 1...UInt64(4) {
+            let answers = scenario.run(seed: seed, calibration: .constant()).pools[0].answers
+            #expect(answers.reduce(0) { $0 + $1.count } == 4_000)
+        }
+    }
+
     @Test("a rain that closes gives everything back at its time")
     func closes() {
         var scenario = Self.scenario(users: 20_000, nodes: 10, slices: 20)

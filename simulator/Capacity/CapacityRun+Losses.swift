@@ -30,6 +30,12 @@ extension CapacityRun where Queue: ~Copyable {
         displacePhones(of: index, share: Double(lost.count) / Double(livingLoops))
         livingLoops -= lost.count
         for loop in lost { kill(loop) }
+        // Without a backup, no core will reply to the requests in the lost wait queues.
+        guard scenario.replicas == 1 else { return }
+        for slot in 0..<flights.count
+        where flights[slot].stage == .deciding && servers[Int(flights[slot].node)].isLost {
+            miss(UInt32(slot))
+        }
     }
 
     private func loops(of node: Int) -> Range<Int> {
@@ -78,9 +84,10 @@ extension CapacityRun where Queue: ~Copyable {
             flights[Int(slot)].stage = .syncing
             flights[Int(slot)].node = flight.peer
             queue.push(timeNs: max(detectionNs(Int(flight.node)), flight.durableNs), payload: slot)
-        case .entering, .forwarded, .copied, .syncing, .answered:
+        case .entering, .forwarded, .deciding, .copied, .syncing, .answered:
             // The client tries again after its timeout, as often as it takes.
             retries += 1
+            flights[Int(slot)].stage = .entering
             freeConnection(of: slot, atNs: nowNs)
             let retryNs = losses.map(\.retryAfterNs).min() ?? 1_000_000_000
             let attempt = (nowNs - flight.sendNs) / retryNs + 1

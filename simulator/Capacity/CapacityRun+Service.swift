@@ -152,6 +152,7 @@ extension CapacityRun where Queue: ~Copyable {
         case .forwarded:
             addRequest(flight, slot)
             return hopNs(Int(flight.peer), loop) &+ linkNs(Int(flight.peer), loop)
+        case .deciding: preconditionFailure("a request that a core holds is no message")
         case .answered:
             outgoing.append(slot)
             return hopNs(Int(flight.peer), loop) &+ linkNs(Int(flight.peer), loop)
@@ -175,6 +176,7 @@ extension CapacityRun where Queue: ~Copyable {
 
     @inline(__always)
     private mutating func addRequest(_ flight: InFlight, _ slot: UInt32) {
+        flights[Int(slot)].stage = .deciding
         var request = pools[Int(flight.pool)].request(flight, slot: slot)
         if flight.isPayment {
             batch.append(request, payload: .text("payment"))

@@ -49,6 +49,8 @@ struct InFlight: BitwiseCopyable {
         case entering
         /// From there to the owner.
         case forwarded
+        /// In a core's step, or in its wait queue for the units of other slices.
+        case deciding
         /// The entry goes to a backup, and the reply waits for it.
         case copying
         /// The backup's acknowledgement goes to the owner.
