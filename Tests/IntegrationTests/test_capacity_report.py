@@ -2,11 +2,12 @@
 
 import json
 import shutil
+import subprocess
 
 import pytest
 from playwright.sync_api import sync_playwright
 
-from node import downpour
+from node import BINARY, ROOT, downpour
 
 RAIN = """  - {name: rain, kind: rain, users: 2000, packets: 2000, amount: 200.00 CNY, slices: 4,
      arrivals: {notification: {uniform: {from: 0ms, to: 200ms}}, reaction: 1ms}}
@@ -182,3 +183,26 @@ def test_a_lost_nodes_phones_return_sooner_with_an_ecdsa_certificate(simulate):
     ecdsa, rsa = herd("ECDSA"), herd("RSA-4096")
     assert 900 < ecdsa["displacedPhones"] == ecdsa["joins"] == rsa["joins"] < 1100
     assert ecdsa["shedDials"] == 0 and ecdsa["joinMaxMs"] < rsa["joinMaxMs"]
+
+
+def test_the_crowd_comparison_calibrates_from_costs_alone(directory):
+    def compare(*documents):
+        paths = [directory / f"{index}.json" for index in range(len(documents))]
+        for path, document in zip(paths, documents, strict=True):
+            path.write_text(json.dumps(document))
+        return subprocess.run(
+            [ROOT / "bench/capacity", BINARY, "--scratch", directory, "--crowd", *paths],
+            capture_output=True, text=True, timeout=120, check=False)
+
+    options = {"token": "es256", "certificate": "rsa2048", "node_options": []}
+    costs = {"options": options | {"part": "costs"}, "figures": {
+        "join_cpu_us": {"none": 400, "ecdsa": 900, "rsa2048": 2000},
+        "grab_cpu_us": {"plain": {"hs256": 20, "es256": 200}}, "shed_without_tls": None}}
+    join = {"options": options | {"part": "join"}, "figures": {"herd": {
+        "phones": 1000, "joined": 1000, "dials": 1000, "all_joined_s": None, "server_cpu_s": 8,
+        "generator": {"all_sent_ms": 10}}}}
+    result = compare(costs, join)
+    assert result.returncode == 0, result.stderr
+    *_, predicted, measured, error, _ = result.stdout.splitlines()[-1].split("|")
+    assert 1.9 < float(predicted) < 2.1 and float(measured) == 8 and error.strip() == "-75 %"
+    assert "give one file of `crowd costs`" in compare(join).stderr
