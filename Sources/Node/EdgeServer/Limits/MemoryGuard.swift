@@ -10,7 +10,9 @@ struct MemoryGuard: Sendable {
     let shared: ServerShared
     let log: Logger
 
-    private static let interval = Duration.milliseconds(100)
+    /// It looks again before the process can have reached the limit, so an idle node rarely wakes.
+    private static let intervalMs = 100...2_000
+    private static let fastestBytesPerMs = 2 << 20
     /// Trimming locks the allocator, so it is rare.
     private static let trimInterval = Duration.seconds(5)
 
@@ -19,6 +21,7 @@ struct MemoryGuard: Sendable {
         var isFull = false
         var nextTrim = ContinuousClock.now
         var trimmedBytes = 0
+        var pauseMs = 0
         ProcessMemory.limitSpareMemory()
         repeat {
             // The gap keeps a node at its limit from changing its mind with every request.
@@ -29,6 +32,8 @@ struct MemoryGuard: Sendable {
                 (used, nextTrim) = (ProcessMemory.usedBytes, .now + Self.trimInterval)
                 trimmedBytes = used
             }
+            pauseMs = (limit - used) / Self.fastestBytesPerMs
+            pauseMs = min(max(pauseMs, Self.intervalMs.lowerBound), Self.intervalMs.upperBound)
             guard isFull != (used >= limit) else { continue }
             isFull.toggle()
             shared.isMemoryFull.store(isFull, ordering: .relaxed)
@@ -38,6 +43,6 @@ struct MemoryGuard: Sendable {
             } else {
                 log.info("accepting new work again: memory is below --max-memory", metadata: sizes)
             }
-        } while (try? await Task.sleep(for: Self.interval)) != nil
+        } while (try? await Task.sleep(for: .milliseconds(pauseMs))) != nil
     }
 }

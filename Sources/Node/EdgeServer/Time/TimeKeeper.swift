@@ -16,10 +16,11 @@ final class TimeKeeper: Sendable {
     private let directory: JournalDirectory
     private let log: Logger
     private let isStopped = Atomic(false)
-    private let tasks = Mutex<[Task<Void, Never>]>([])
+    private let stopping = MonotonicSemaphore()
+    private let saving = Mutex<Task<Void, Never>?>(nil)
     private let hasSaveFailed = Atomic(false)
 
-    private static let tick = Duration.milliseconds(100)
+    private static let tick = DispatchTimeInterval.milliseconds(250)
     /// A larger cluster has witnesses enough, and spares the database a connection from each node.
     private static let mostNodesThatAskStore = 4
 
@@ -57,40 +58,40 @@ final class TimeKeeper: Sendable {
         time.update { clock, _ in clock.expect(witnesses: awaited) }
         while !Task.isCancelled, !observe().mayLead { try? await Task.sleep(for: .milliseconds(2)) }
         await greeter?.close()
-        await saveIfDue()
+        if let memory = takeMemory() { await save(memory) }
     }
 
     /// Runs until `stop`. Call it once the cores may be stepped.
     func follow(_ loops: [NodeLoop]) {
-        let watching = Task { [self] in
+        let (memories, unsaved) = AsyncStream.makeStream(
+            of: ClockMemory.self, bufferingPolicy: .bufferingNewest(1))
+        // A thread of its own: a task's timer wakes three threads, and an idle node pays for each.
+        let watching = Thread { [self] in
             var verdictCount = time.verdictCount
-            while !Task.isCancelled {
+            repeat {
                 let hasStepped = observe().hasStepped
                 let count = time.verdictCount
                 if hasStepped || count != verdictCount {
                     for loop in loops { loop.timeChanged() }
                 }
                 verdictCount = count
-                try? await Task.sleep(for: Self.tick)
-            }
+                if let memory = takeMemory() { unsaved.yield(memory) }
+            } while stopping.wait(timeout: .now() + Self.tick) == .timedOut
+            unsaved.finish()
         }
-        // Apart from the other task, which a stalled disk must not hold up.
-        let saving = Task { [self] in
-            while !Task.isCancelled {
-                await saveIfDue()
-                try? await Task.sleep(for: Self.tick)
-            }
-        }
-        tasks.withLock { $0 = [watching, saving] }
+        watching.name = "downpour.time"
+        watching.start()
+        // Apart from the thread, which a stalled disk must not hold up.
+        let task = Task { [self] in for await memory in memories { await save(memory) } }
+        saving.withLock { $0 = task }
         for loop in loops { loop.timeChanged() }
     }
 
     func stop() async {
         isStopped.store(true, ordering: .relaxed)
-        for task in tasks.withLock({ $0 }) {
-            task.cancel()
-            await task.value
-        }
+        stopping.signal()
+        // It ends after the thread.
+        await saving.withLock { $0 }?.value
         await save(time.update { clock, _ in clock.memory })
     }
 
@@ -107,9 +108,8 @@ final class TimeKeeper: Sendable {
         return (mayLead, hasStepped)
     }
 
-    private func saveIfDue() async {
-        if let memory = time.update({ clock, _ in clock.takeMemory() }) { await save(memory) }
-    }
+    /// What the clock file should hold; nil if it is up to date.
+    private func takeMemory() -> ClockMemory? { time.update { clock, _ in clock.takeMemory() } }
 
     /// A failure is not fatal: the node only knows less after its next start.
     private func save(_ memory: ClockMemory) async {
