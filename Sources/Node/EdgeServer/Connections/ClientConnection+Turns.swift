@@ -22,6 +22,11 @@ extension ClientConnection {
             closeNow()
             return false
         }
+        // A pipeline must not overtake the phones that wait.
+        if given.lane == .phonePipelines, turn == nil, loop.turns.arePhonesBehind {
+            waitForTurn(in: .phones)
+            return true
+        }
         // A request that is longer than a quantum keeps what was decided for its beginning.
         if turn == nil || given.shedCause != nil { turn = given }
         let first = nextIn
@@ -54,11 +59,13 @@ extension ClientConnection {
         return loop.turns.shed(turn.lane, cause)
     }
 
-    /// The same for a phone's request. One that comes behind a health check or in a pipeline has not
+    /// The same for a phone's request. One that comes behind a health check or a `connect` has not
     /// waited with the other phones, and must not overtake them.
     @inline(__always)
     final func shedPhoneRequest() -> Int64? {
-        if let turn, turn.lane == .phones || turn.shedCause != nil { return shedIfOverdue() }
+        if let turn, turn.lane == .phones || turn.lane == .phonePipelines || turn.shedCause != nil {
+            return shedIfOverdue()
+        }
         return loop.turns.arePhonesBehind ? loop.turns.shed(.phonePipelines, .queueFull) : nil
     }
 

@@ -28,9 +28,10 @@ extension HTTPConnection {
     }
 
     /// The same for a request that keeps its connection, and has no upgrade and no `Expect`.
-    func readHead(plain: consuming HTTPFields) {
+    func readHead(plain: inout HTTPFields) {
         current = HTTPExchange()
-        fields = plain
+        // A copy would retain and release each of its strings.
+        swap(&fields, &plain)
         ignoresUpgrade = false
         readOrigin()
         if let problem = problemOfHead() { refuseAndClose(problem) }

@@ -138,11 +138,11 @@ final class HTTPConnection: ClientConnection, ChannelInboundHandler, RemovableCh
     override func receive(_ input: ByteBuffer, through gate: ChannelHandlerContext) {
         var input = input
         while isDecoderEmpty, context != nil,
-            let request = input.withUnsafeReadableBytes(PlainRequest.init)
+            var request = input.withUnsafeReadableBytes(PlainRequest.init)
         {
             let body = request.body
             isReading = true
-            readHead(plain: request.fields)
+            readHead(plain: &request.fields)
             if isFinishing { return }
             if !bodyBytes.isEmpty { bodyBytes.removeAll(keepingCapacity: true) }
             if !body.isEmpty {
