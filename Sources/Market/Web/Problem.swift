@@ -52,7 +52,8 @@ struct Problem: Error {
             log.warning("request failed", metadata: ["error": "\(error)"])
             let part = (error as? Unavailable)?.part ?? "the edge"
             self.init(.serviceUnavailable, "unavailable", "\(part) is unavailable; try again")
-            headers[.retryAfter] = "1"
+            let wait = (error as? DownpourError)?.retryAfter ?? .zero
+            headers[.retryAfter] = String(max(1, Int((wait / .seconds(1)).rounded(.up))))
         default:
             log.error("request failed", metadata: ["error": "\(error)"])
             self.init(.internalServerError, "internal", "the request failed; the log has the cause")
