@@ -3,8 +3,9 @@ info:
   title: Downpour Market
   version: "1"
   description: >-
-    A marketplace for used cars. Amounts are in fen and times in Unix milliseconds. Texts may not
-    contain control characters, and bodies have at most 64 KiB. Every error is an RFC 9457 problem.
+    A live shop with shows and flash sales. Amounts are in fen and times in Unix milliseconds.
+    Texts may not contain control characters, and bodies have at most 64 KiB. Every error is an
+    RFC 9457 problem.
 security: [{bearer: []}]
 
 paths:
