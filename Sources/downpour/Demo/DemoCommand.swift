@@ -195,7 +195,10 @@ struct DemoCommand: AsyncParsableCommand {
         if let rate { return DemoPace(users: users, rate: rate) }
         Console.note("measuring how many grabs a second this machine bears …")
         let trial = try await DemoTrial.run(on: cluster, users: users, redis: redis)
-        return DemoPace(users: users, packets: packets, trial: trial)
+        let pace = DemoPace(users: users, packets: packets, trial: trial)
+        let advice = pace.seconds > 90 ? "; fewer --users and --packets make a shorter demo" : ""
+        Console.note("its peak is \(Figures.grouped(trial.peak)) grabs a second" + advice)
+        return pace
     }
 
     private func play(_ cluster: DemoCluster, at pace: DemoPace) async throws -> DemoResult {
