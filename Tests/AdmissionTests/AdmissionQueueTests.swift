@@ -130,11 +130,22 @@ private struct Loop {
         #expect(during.filter { $0.waitMs < 100 }.count >= 5_000)
     }
 
-    @Test("the queue of providers' notifications has a limit")
+    @Test("no handshake is begun while many joins wait")
+    func joinsFirst() {
+        let loop = Loop(
+            .init(lane: .handshakes, costUs: 50, count: 100),
+            .init(lane: .joins, costUs: 1_000, count: 100))
+        #expect(loop.outcomes.prefix(85).allSatisfy { $0.turn.lane == .joins })
+        #expect(loop.served(.handshakes).count == 100)
+    }
+
+    @Test("a burst of providers' notifications waits, and a flood is limited by time")
     func callbacks() {
-        let loop = Loop(.init(lane: .callbacks, costUs: 50, count: 5_000))
-        #expect(loop.served(.callbacks).count == 1_024)
-        #expect(loop.shed(.callbacks).allSatisfy { $0.turn.shedCause == .queueFull })
+        let burst = Loop(.init(lane: .callbacks, costUs: 50, count: 5_000))
+        #expect(burst.served(.callbacks).count == 5_000)
+        let flood = Loop(.init(lane: .callbacks, costUs: 992, count: 20_000, perSecond: 3_000))
+        #expect(flood.shed(.callbacks).contains { $0.turn.shedCause == .queueFull })
+        #expect(flood.served(.callbacks).allSatisfy { $0.waitMs <= 3_000 })
     }
 
     @Test("a back end is shed only after the longest wait, and its pipelines never")

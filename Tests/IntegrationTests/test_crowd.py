@@ -2,6 +2,7 @@
 
 import contextlib
 import json
+import signal
 import socket
 import ssl
 import time
@@ -166,23 +167,75 @@ def test_health_checks_back_ends_and_providers_go_before_phones(start, stack, op
 
 
 def test_a_pipelined_health_check_carries_no_grab_past_the_queue(start, stack):
-    node = start()
+    node = start(*PATIENTLY)
     phones, requests = connections(stack, node), grabs()
     [cheat], hidden = connections(stack, node, 1), request("GET", "/healthz") + grab("cheat")
     with frozen(node):
         send_each(phones, requests)
-    replies = [phone.read() for phone in phones[:SIZE // 10]]
-    with frozen(node):
-        # Phones count as behind once they have waited a sixteenth of --max-wait.
-        time.sleep(0.2)
         cheat.send(hidden)
     assert cheat.read().status == 200
     reply = cheat.read()
-    replies += [phone.read() for phone in phones[SIZE // 10:]]
-    if reply.status == 503:
-        wait_ms(reply.json()["detail"])
-    else:
-        assert reply.json()["packet"] > max(one.json().get("packet", 0) for one in replies)
+    assert reply.status == 503
+    wait_ms(reply.json()["detail"])
+    assert {phone.read().status for phone in phones} == {200}
+
+
+def test_a_grab_behind_a_connect_waits_with_the_phones(start, stack):
+    node = start(*PATIENTLY)
+    phones, requests = connections(stack, node), grabs()
+    viewer = open_socket(stack, node)
+    commands = [{"id": 1, "connect": {"token": crowd.token("viewer")}},
+                {"id": 2, "rpc": {"method": "rain.grab", "data": {"id": "rain"}}}]
+    with frozen(node):
+        send_each(phones, requests)
+        viewer.send(frame(TEXT, "\n".join(map(json.dumps, commands)).encode()))
+    packet = reply_to(viewer, 2)["rpc"]["data"]["packet"]
+    assert packet > max(phone.read().json()["packet"] for phone in phones)
+
+
+def test_a_notification_is_served_among_health_checks_and_in_two_pieces(start, stack):
+    node = start(*PATIENTLY)
+    probes, [provider] = connections(stack, node), connections(stack, node, 1)
+    phones, requests = connections(stack, node), grabs()
+    body = json.dumps({"payment": "p1", "fen": 100, "wallet": "user:ann"}).encode()
+    headers = [f"{name}: {value}" for name, value in wallets.signed(body).items()]
+    notification = request("POST", "/v1/payments/acme", *headers, body=body)
+    provider.send(notification[:40])
+    assert probes[0].ask("GET", "/healthz").status == 200
+    with frozen(node):
+        send_each(phones, requests)
+        send_each(probes, [request("GET", "/healthz")] * SIZE)
+        provider.send(notification[40:])
+    assert provider.read().status == 200
+    assert granted(node) < SIZE, "the notification waited behind the phones"
+    assert {one.read().status for one in probes + phones} == {200}
+
+
+def test_a_node_that_stops_replies_to_those_who_wait(start, stack):
+    node = start(*PATIENTLY, "--drain", "0s")
+    phones, requests = connections(stack, node), grabs()
+    # After this long without a request, a node that stops takes a connection for idle.
+    time.sleep(1.1)
+    with frozen(node):
+        send_each(phones, requests)
+    first = [phone.read() for phone in phones[:SIZE // 4]]
+    node.signal(signal.SIGTERM)
+    assert {reply.status for reply in first + [one.read() for one in phones[SIZE // 4:]]} == {200}
+    assert node.wait() == 0
+
+
+def test_many_transactions_at_once_all_run_in_order(start, stack):
+    node = start(*BRIEFLY)
+    back_ends = [stack.enter_context(node.resp()) for _ in range(20)]
+    for number, back_end in enumerate(back_ends):
+        commands = [("RAIN.GRAB", "rain", f"user-{number}")] * 2000
+        back_end.send(b"".join(encode(*words) for words in [("MULTI",), *commands]))
+        assert [back_end.read() for _ in range(2001)][-1] == "QUEUED"
+    with frozen(node):
+        send_each(back_ends, [encode("EXEC") + encode("PING")] * len(back_ends))
+    for back_end in back_ends:
+        assert [reply[0] for reply in back_end.read()] == ["granted"] + ["repeat"] * 1999
+        assert back_end.read() == "PONG"
 
 
 def test_a_viewers_grab_is_shed_and_the_viewer_stays(start, stack):

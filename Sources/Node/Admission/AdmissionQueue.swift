@@ -9,8 +9,8 @@
 public struct AdmissionQueue {
     /// What reading a request and writing its reply cost, which a turn's own time does not show.
     static let socketCostNs: UInt64 = 8_000
-    /// Providers' notifications that may wait. Providers send a rejected one again.
-    static let callbackLimit = 1_024
+    /// Joins that may wait before no further handshake is begun.
+    static let joinsUnderWay = 16
     /// The latest time to come back that a rejection names.
     static let longestRetryMs: UInt64 = 10_000
 
@@ -44,7 +44,7 @@ public struct AdmissionQueue {
         lines[lane.rawValue].waitNs(nowNs: nowNs)
     }
 
-    /// True while phones wait noticeably. A phone's request must then not be served in another lane.
+    /// True while phones wait noticeably.
     public func arePhonesBehind(nowNs: UInt64) -> Bool {
         waitNs(in: .phones, nowNs: nowNs) > shortWaitNs / 2
     }
@@ -55,8 +55,7 @@ public struct AdmissionQueue {
         let line = lane.rawValue
         let isHopeless =
             switch lane {
-            case .phones: UInt64(lines[line].count) * lines[line].meanCostNs > maxWaitNs
-            case .callbacks: lines[line].count >= Self.callbackLimit
+            case .phones, .callbacks: UInt64(lines[line].count) * lines[line].meanCostNs > maxWaitNs
             case .backEnds, .backEndPipelines, .phonePipelines, .joins, .handshakes: false
             }
         count += 1
@@ -68,7 +67,8 @@ public struct AdmissionQueue {
         guard count > 0 else { return nil }
         shedOverdue(nowNs: nowNs)
         var line = -1
-        for index in lines.indices where !lines[index].isEmpty {
+        let held = count(in: .joins) >= Self.joinsUnderWay ? Lane.handshakes.rawValue : -1
+        for index in lines.indices where !lines[index].isEmpty && index != held {
             if line < 0 || lines[index].usedNs < lines[line].usedNs { line = index }
         }
         precondition(line >= 0)

@@ -15,7 +15,7 @@ public enum Lane: Int, CaseIterable, Sendable {
     case phonePipelines
     /// The later steps of connections that the node has begun to admit.
     case joins
-    /// The first step of a phone's connection: its ClientHello, or its upgrade without TLS.
+    /// The first step of a phone's connection: its dial or ClientHello, or its upgrade without TLS.
     case handshakes
 
     /// As metrics and logs spell it.

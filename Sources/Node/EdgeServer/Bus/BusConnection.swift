@@ -3,7 +3,6 @@ public import EdgeTypes
 import EdgeWire
 import Glibc
 public import NIOCore
-import NIOPosix
 
 /// One connection to another node, dialed or accepted: who it is, then sealed records of messages.
 ///
@@ -293,10 +292,7 @@ public final class BusConnection: ChannelInboundHandler, RemovableChannelHandler
     /// Takes what has arrived without waiting for NIO's next poll. The bytes stay in the socket,
     /// because NIO may already have been told that it is readable.
     func readAhead() {
-        guard isUp, let context,
-            let socket = try? context.pipeline.syncOperations.withUnsafeTransportIfAvailable(
-                of: NIOBSDSocket.Handle.self, { $0 })
-        else { return }
+        guard isUp, let context, let socket = context.channel.descriptor else { return }
         var bytes = [UInt8](repeating: 0, count: peekedBytes + 16_384)
         let count = recv(socket, &bytes, bytes.count, Int32(MSG_PEEK | MSG_DONTWAIT))
         guard count > peekedBytes else { return }

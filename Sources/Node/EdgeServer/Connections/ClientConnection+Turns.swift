@@ -22,13 +22,13 @@ extension ClientConnection {
             closeNow()
             return false
         }
-        // A pipeline must not overtake the phones that wait.
+        // Its input is older than theirs, but it must not keep a lane to itself while they are shed.
         if given.lane == .phonePipelines, turn == nil, loop.turns.arePhonesBehind {
             waitForTurn(in: .phones)
             return true
         }
         // A request that is longer than a quantum keeps what was decided for its beginning.
-        if turn == nil || given.shedCause != nil { turn = given }
+        if turn == nil || given.shedCause != nil || given.lane == .phones { turn = given }
         let first = nextIn
         decodeMore()
         if pauses == .turn, !isFinishing { gate?.passQuantum() }
@@ -37,7 +37,7 @@ extension ClientConnection {
         if given.lane != .backEnds, given.lane != .backEndPipelines { backdate(byMs: waitedMs) }
         let isWithinRequest = nextIn == first && gate?.heldBytes ?? 0 > 0
         if !isWithinRequest { turn = nil }
-        guard pauses == .turn, let gate, !isFinishing else { return true }
+        guard pauses == .turn, let gate, !isFinishing, !isQueued else { return true }
         if gate.heldBytes > 0 {
             let isBackEnd = given.lane == .backEnds || given.lane == .backEndPipelines
             let isCallback = given.lane == .callbacks && isWithinRequest
@@ -51,7 +51,7 @@ extension ClientConnection {
         return true
     }
 
-    /// Decides on the request that has begun, which waited in the lane of its own kind.
+    /// Decides on the request that has begun.
     ///
     /// - Returns: when the client should come back, in ms; nil if the request is served.
     final func shedIfOverdue() -> Int64? {
@@ -59,15 +59,15 @@ extension ClientConnection {
         return loop.turns.shed(turn.lane, cause)
     }
 
-    /// The same for a phone's request. One that comes behind a health check or a `connect` has not
-    /// waited with the other phones, and must not overtake them.
+    /// True if a phone's request that is served now would overtake phones that wait, because it has
+    /// come behind something that waits in another lane, such as a health check or a `connect`.
     @inline(__always)
-    final func shedPhoneRequest() -> Int64? {
-        if let turn, turn.lane == .phones || turn.lane == .phonePipelines || turn.shedCause != nil {
-            return shedIfOverdue()
-        }
-        return loop.turns.arePhonesBehind ? loop.turns.shed(.phonePipelines, .queueFull) : nil
+    final var wouldOvertakePhones: Bool {
+        turn?.lane != .phones && turn?.lane != .phonePipelines && loop.turns.hasWaitingPhones
     }
+
+    /// True while a request has arrived and not begun. The connection is then not idle.
+    final var hasWaitingInput: Bool { pauses.contains(.turn) }
 
     /// Records a wrong password. If its address has sent many, the connection neither replies nor
     /// decodes for a while.

@@ -536,7 +536,9 @@ class ClientConnection {
             pauses.insert(.turn)
         }
         guard pauses.isDisjoint(with: .decoding) else { return }
-        if pauses.contains(.turn) { return waitForTurn() }
+        // Any number of connections may resume in one tick, each with a transaction to decode.
+        let isOutOfTime = protocolBytes > 0 && !loop.budget.hasTime(nowNs: monotonicNowNs())
+        if pauses.contains(.turn) || (isOutOfTime && !isFinishing) { return waitForTurn() }
         if !isFinishing { decodeMore() }
         if pauses.isEmpty { setReading(true) }
     }

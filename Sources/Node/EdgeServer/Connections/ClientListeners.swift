@@ -1,3 +1,4 @@
+import Admission
 import Glibc
 public import NIOCore
 import NIOPosix
@@ -81,45 +82,60 @@ public final class ClientListeners: Sendable {
                     try channel.pipeline.syncOperations.addHandler(AcceptLimiter(table.shared))
                 }
             }
-            .childChannelInitializer { channel in
-                channel.eventLoop.makeCompletedFuture {
-                    try prepare(channel, kind, table.loop(of: channel.eventLoop), tls)
-                }
-            }
-            .childChannelOption(.tcpOption(.tcp_nodelay), value: 1)
-            .childChannelOption(.socketOption(.so_reuseaddr), value: 1)
-            // One read of each socket between two polls. The buffer is the channel's own, and is
-            // used again.
-            .childChannelOption(.maxMessagesPerRead, value: 1)
-            .childChannelOption(
-                .recvAllocator,
-                value: AdaptiveRecvByteBufferAllocator(
-                    minimum: 1_024, initial: 2_048, maximum: limits.readBytes)
-            )
-            .childChannelOption(
-                .writeBufferWaterMark,
-                value: ChannelOptions.Types.WriteBufferWaterMark(low: 32_768, high: highWaterBytes)
-            )
-            // A peer that has said all it wants still gets its answers.
-            .childChannelOption(.allowRemoteHalfClosure, value: tls == nil)
+            .childChannelInitializer { admit($0, kind, table.loop(of: $0.eventLoop), tls) }
         return try await bootstrap.bind(host: address.host, port: address.port)
             .naming(address.host, address.port).get()
     }
 
-    static func prepare(
+    /// Sets up an accepted socket: at once, or in its turn if phones' handshakes wait already.
+    private static func admit(
         _ channel: any Channel, _ kind: Kind, _ loop: ServerLoop, _ tls: TLSHolder?
+    ) -> EventLoopFuture<Void> {
+        func setUp(helloLane: Lane) throws {
+            try setOptions(channel, loop.limits, isEncrypted: tls != nil)
+            try prepare(channel, kind, loop, tls, helloLane: helloLane)
+        }
+        guard tls != nil, kind == .http, loop.turns.hasWaitingHandshakes, !loop.shared.isClosingNow
+        else {
+            return channel.eventLoop.makeCompletedFuture {
+                try setUp(helloLane: kind == .resp ? .callbacks : .handshakes)
+            }
+        }
+        let dial = Dial(channel) { try setUp(helloLane: .joins) }
+        loop.turns.add(dial)
+        return dial.admission
+    }
+
+    private static func setOptions(
+        _ channel: any Channel, _ limits: ServerLimits, isEncrypted: Bool
+    ) throws {
+        guard let options = channel.syncOptions else { preconditionFailure("not a socket channel") }
+        try options.setOption(.tcpOption(.tcp_nodelay), value: 1)
+        try options.setOption(.socketOption(.so_reuseaddr), value: 1)
+        // One read of each socket between two polls. The buffer is the channel's own, and is used again.
+        try options.setOption(.maxMessagesPerRead, value: 1)
+        try options.setOption(
+            .recvAllocator,
+            value: AdaptiveRecvByteBufferAllocator(
+                minimum: 1_024, initial: 2_048, maximum: limits.readBytes))
+        try options.setOption(
+            .writeBufferWaterMark,
+            value: ChannelOptions.Types.WriteBufferWaterMark(low: 32_768, high: highWaterBytes))
+        // A peer that has said all it wants still gets its answers.
+        try options.setOption(.allowRemoteHalfClosure, value: !isEncrypted)
+    }
+
+    static func prepare(
+        _ channel: any Channel, _ kind: Kind, _ loop: ServerLoop, _ tls: TLSHolder?,
+        helloLane: Lane = .handshakes
     ) throws {
         let pipeline = channel.pipeline.syncOperations
-        let socket = try pipeline.withUnsafeTransportIfAvailable(of: NIOBSDSocket.Handle.self) {
-            $0
-        }
         func addGates(for connection: ClientConnection, quantumBytes: Int) throws {
             if let tls {
-                try pipeline.addHandler(
-                    HandshakeGate(for: connection, descriptor: socket, isBackEnd: kind == .resp))
+                try pipeline.addHandler(HandshakeGate(for: connection, firstLane: helloLane))
                 try pipeline.addHandler(NIOSSLServerHandler(context: tls.context))
             } else if loop.writeBatch != nil {
-                connection.descriptor = socket ?? -1
+                connection.descriptor = channel.descriptor ?? -1
             }
             try pipeline.addHandler(InputGate(for: connection, quantumBytes: quantumBytes))
         }

@@ -1,5 +1,4 @@
 import Admission
-import Glibc
 import NIOCore
 
 /// Stands between a client's socket and TLS, and lets the handshake go on only in turns.
@@ -14,8 +13,8 @@ final class HandshakeGate: ChannelDuplexHandler, RemovableChannelHandler {
     /// A cycle until the gate leaves the pipeline.
     private var connection: ClientConnection?
     private var context: ChannelHandlerContext?
-    private let descriptor: Int32?
-    private let isBackEnd: Bool
+    /// Where the ClientHello waits.
+    private let firstLane: Lane
     private var held: ByteBuffer?
     /// True once the node has replied, which is after the expensive signature.
     private var hasReplied = false
@@ -25,18 +24,16 @@ final class HandshakeGate: ChannelDuplexHandler, RemovableChannelHandler {
 
     /// A ClientHello is far shorter, but requests may follow the end of a handshake at once.
     private static let enoughBytes = 8 * 1_024
-    private static let peerHasClosed = Int16(0x2000)  // POLLRDHUP
 
-    init(for connection: ClientConnection, descriptor: Int32?, isBackEnd: Bool) {
+    init(for connection: ClientConnection, firstLane: Lane) {
         self.connection = connection
-        self.descriptor = descriptor
-        self.isBackEnd = isBackEnd
+        self.firstLane = firstLane
         connection.handshake = self
     }
 
     var heldBytes: Int { held?.readableBytes ?? 0 }
 
-    private var lane: Lane { isBackEnd ? .callbacks : hasReplied ? .joins : .handshakes }
+    private var lane: Lane { hasReplied && firstLane == .handshakes ? .joins : firstLane }
 
     func handlerAdded(context: ChannelHandlerContext) { self.context = context }
 
@@ -85,7 +82,7 @@ final class HandshakeGate: ChannelDuplexHandler, RemovableChannelHandler {
             return true
         }
         // NIO would see the end only in its next poll.
-        if !hasReplied, hasHungUp {
+        if !hasReplied, context.channel.hasHungUp {
             context.close(promise: nil)
             return false
         }
@@ -97,12 +94,6 @@ final class HandshakeGate: ChannelDuplexHandler, RemovableChannelHandler {
         // From the head, because the gate may have left the pipeline by now.
         context.pipeline.syncOperations.fireChannelReadComplete()
         return true
-    }
-
-    private var hasHungUp: Bool {
-        guard let descriptor else { return false }
-        var socket = pollfd(fd: descriptor, events: Self.peerHasClosed, revents: 0)
-        return poll(&socket, 1, 0) > 0
     }
 
     /// TLS has completed the handshake, with the input that this gate gave it last.

@@ -194,6 +194,7 @@ extension ServerLoop {
     public func closeConnections(deadline: NIODeadline) -> EventLoopFuture<Void> {
         let promise = eventLoop.makePromise(of: Void.self)
         eventLoop.execute { [unowned self] in
+            turns.dropDials()
             guard live > 0 else { return promise.succeed() }
             precondition(emptied == nil, "closing once")
             emptied = promise

@@ -10,6 +10,8 @@ import NIOCore
 final class TurnQueue {
     private unowned let loop: ServerLoop
     private var queue: AdmissionQueue
+    private var dials: [UInt64: Dial] = [:]
+    private var dialCount: UInt64 = 0
     private var numbers = AdmissionStatistics()
     /// The longest wait of each lane, in the current window and in the one before.
     private var longestWaitsNs = [(now: UInt64, before: UInt64)](
@@ -24,6 +26,8 @@ final class TurnQueue {
     private static let windowNs: UInt64 = 30_000_000_000
     /// Marks the turn of a connection's `HandshakeGate`.
     private static let handshakeBit: UInt64 = 1 << 48
+    /// Marks a key of `dials`.
+    private static let dialBit: UInt64 = 1 << 63
 
     init(_ loop: ServerLoop) {
         self.loop = loop
@@ -31,7 +35,7 @@ final class TurnQueue {
         countAfterBytes = loop.limits.bufferedBytes / 16
     }
 
-    var isEmpty: Bool { queue.isEmpty }
+    var hasWaitingHandshakes: Bool { queue.count(in: .handshakes) > 0 }
 
     /// True if input may be decoded at once: the poll has time, and it overtakes no one in its lane.
     @inline(__always)
@@ -51,6 +55,20 @@ final class TurnQueue {
         let name = UInt64(connection.generation) << 32 | UInt64(connection.slot)
         queue.add(name | (forHandshake ? Self.handshakeBit : 0), to: lane, nowNs: monotonicNowNs())
         loop.scheduleTick()
+    }
+
+    func add(_ dial: Dial) {
+        dialCount += 1
+        dials[dialCount | Self.dialBit] = dial
+        queue.add(dialCount | Self.dialBit, to: .handshakes, nowNs: monotonicNowNs())
+        loop.scheduleTick()
+    }
+
+    /// Closes the sockets that have not been set up, because the node stops.
+    func dropDials() {
+        let dropped = dials.values
+        dials = [:]
+        for dial in dropped { dial.drop() }
     }
 
     /// Serves turns while there is time. At the start of a tick.
@@ -88,6 +106,7 @@ final class TurnQueue {
 
     /// - Returns: false if the client has gone.
     private func give(_ turn: Turn, waitNs: UInt64) -> Bool {
+        if turn.client & Self.dialBit != 0 { return admitDial(turn) }
         guard let connection = loop.table[Int(UInt32(truncatingIfNeeded: turn.client))],
             connection.generation == UInt16(truncatingIfNeeded: turn.client >> 32)
         else { return false }
@@ -97,11 +116,27 @@ final class TurnQueue {
         return connection.take(turn, waitedMs: Int64(waitNs / 1_000_000))
     }
 
+    private func admitDial(_ turn: Turn) -> Bool {
+        guard let dial = dials.removeValue(forKey: turn.client) else { return false }
+        if dial.hasHungUp {
+            dial.drop()
+            return false
+        }
+        if let cause = turn.shedCause {
+            shed(turn.lane, cause)
+            dial.drop()
+        } else {
+            dial.admit()
+        }
+        return true
+    }
+
     // MARK: Shedding
 
-    /// True while a phone's request may be served only in a turn of the phones' own lane.
     @inline(__always)
-    var arePhonesBehind: Bool { !queue.isEmpty && queue.arePhonesBehind(nowNs: monotonicNowNs()) }
+    var hasWaitingPhones: Bool { !queue.isEmpty && queue.count(in: .phones) > 0 }
+
+    var arePhonesBehind: Bool { queue.arePhonesBehind(nowNs: monotonicNowNs()) }
 
     /// Counts one rejection.
     ///

@@ -35,8 +35,10 @@ extension HTTPConnection {
             switch route {
             // A balancer that took an overloaded node for dead would overload the next one.
             case .health, .ready, .serving: nil
-            case .webSocket, .payment: shedIfOverdue()
-            default: shedPhoneRequest()
+            case .webSocket, .payment, .paymentPage: shedIfOverdue()
+            // No honest client pipelines a grab behind a health check.
+            default:
+                wouldOvertakePhones ? loop.turns.shed(.phonePipelines, .queueFull) : shedIfOverdue()
             }
         guard let waitMs else { return false }
         refuse(

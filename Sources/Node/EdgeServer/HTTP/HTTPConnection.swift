@@ -20,6 +20,8 @@ final class HTTPConnection: ClientConnection, ChannelInboundHandler, RemovableCh
     private var isReading = false
     /// True if NIO's decoder is known to hold no part of a request.
     private var isDecoderEmpty = true
+    /// The lane of the request whose head NIO's decoder has begun to read.
+    private var headLane = Lane.phones
     private var bodyBytes: [UInt8] = []
     private var awaitsContinue = false
     /// The request being read offers an upgrade, and the connection goes on without it.
@@ -155,6 +157,7 @@ final class HTTPConnection: ClientConnection, ChannelInboundHandler, RemovableCh
         let endsWithEmptyLine =
             input.readableBytes >= 4
             && input.getInteger(at: input.writerIndex - 4) == UInt32(0x0d0a_0d0a)
+        if !isReading, !decoder.hasBegun { headLane = lane(ofRequest: input) }
         gate.fireChannelRead(NIOAny(input))
         // After an empty line the decoder is within a body, or else between two requests.
         isDecoderEmpty = endsWithEmptyLine && !isReading && !decoder.hasBegun
@@ -175,6 +178,7 @@ final class HTTPConnection: ClientConnection, ChannelInboundHandler, RemovableCh
     override var protocolBytes: Int { unparsedBytes }
 
     override func lane(for input: ByteBuffer?) -> Lane {
+        if !isReading, decoder.hasBegun { return headLane }
         guard isReading else { return input.map(lane(ofRequest:)) ?? .phones }
         var target = fields.target
         return target.withUTF8 { lane(ofTarget: UnsafeRawBufferPointer($0)) }
@@ -302,7 +306,8 @@ final class HTTPConnection: ClientConnection, ChannelInboundHandler, RemovableCh
 
     /// Who asked a moment ago is about to ask again, and hears `Connection: close` then.
     override func finishAnswers(nowMs: Int64) {
-        if outstanding == 0, !isReading, nowMs - lastRequestMs >= Self.recentMs { finish() }
+        guard outstanding == 0, !isReading, !hasWaitingInput else { return }
+        if nowMs - lastRequestMs >= Self.recentMs { finish() }
     }
 
     override func sweepProtocol(nowMs: Int64) {
@@ -323,9 +328,8 @@ final class HTTPConnection: ClientConnection, ChannelInboundHandler, RemovableCh
             let detail = "the body did not arrive within \(loop.limits.stallMs / 1_000) s"
             return refuseAndClose(.init(.requestTimeout, "timeout", detail))
         }
-        if outstanding == 0, partialSinceMs == 0, nowMs - lastRequestMs >= loop.limits.httpIdleMs {
-            cutOff()
-        }
+        guard outstanding == 0, partialSinceMs == 0, !hasWaitingInput else { return }
+        if nowMs - lastRequestMs >= loop.limits.httpIdleMs { cutOff() }
     }
 }
 

@@ -54,7 +54,9 @@ final class RESPConnection: ClientConnection, ChannelInboundHandler {
             && !transaction.isOpen && turn?.shedCause == nil
     }
 
-    override func lane(for input: ByteBuffer?) -> Lane { .backEnds }
+    override func lane(for input: ByteBuffer?) -> Lane {
+        pending.readableBytes > 0 || transaction.state == .running ? .backEndPipelines : .backEnds
+    }
 
     override func turnChanged() { updateFastPath() }
 
@@ -412,6 +414,7 @@ final class RESPConnection: ClientConnection, ChannelInboundHandler {
             return cutOff()
         }
         let idleMs = loop.limits.respIdleMs
-        if idleMs > 0, outstanding == 0, nowMs - lastRequestMs >= idleMs { cutOff() }
+        guard idleMs > 0, outstanding == 0, !hasWaitingInput else { return }
+        if nowMs - lastRequestMs >= idleMs { cutOff() }
     }
 }

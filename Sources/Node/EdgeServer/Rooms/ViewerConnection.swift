@@ -25,6 +25,8 @@ final class ViewerConnection: ClientConnection, ChannelInboundHandler {
     /// A token that waits for the connection's turn, and whether it may wait for the issuer's keys.
     private var unverified: (token: [UInt8], mayWait: Bool)?
     private var hasSentMessage = false
+    /// Calls that the hub has held behind another command, and that now wait with the other phones.
+    private var deferred: [RoomEffects.PoolCall] = []
     let compresses: Bool
     /// The descriptor, if the loop's `WriteBatch` may write shared frames to it; otherwise -1.
     var socket: Int32 = -1
@@ -142,8 +144,13 @@ final class ViewerConnection: ClientConnection, ChannelInboundHandler {
             return close(
                 CloseCode.tooManyRequests.rawValue, reason: TurnQueue.overloadText(waitMs: waitMs))
         }
-        guard let (token, mayWait) = unverified.take() else { return }
-        loop.rooms.verify(token, of: self, mayWait: mayWait)
+        if let (token, mayWait) = unverified.take() {
+            loop.rooms.verify(token, of: self, mayWait: mayWait)
+        }
+        guard !deferred.isEmpty, !isFinishing else { return }
+        let calls = deferred
+        deferred = []
+        for call in calls { send(call) }
     }
 
     // MARK: Output
@@ -213,8 +220,12 @@ final class ViewerConnection: ClientConnection, ChannelInboundHandler {
 
     /// Appends an rpc to the loop's batch.
     func send(_ call: RoomEffects.PoolCall) {
+        if wouldOvertakePhones || !deferred.isEmpty {
+            deferred.append(call)
+            return waitForTurn(in: .phones)
+        }
         begin(CommandLabel(method: call.method))
-        if let waitMs = shedPhoneRequest() {
+        if let waitMs = shedIfOverdue() {
             return reject(call, 503, "try-again", TurnQueue.overloadText(waitMs: waitMs))
         }
         guard loop.limits.httpUserRate.isOff || isWithinUserRate(call) else { return }
