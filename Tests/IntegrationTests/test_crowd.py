@@ -218,9 +218,10 @@ def test_a_node_that_stops_replies_to_those_who_wait(start, stack):
     time.sleep(1.1)
     with frozen(node):
         send_each(phones, requests)
-    first = [phone.read() for phone in phones[:SIZE // 4]]
+    replies = [phone.read() for phone in phones[:-500]]
     node.signal(signal.SIGTERM)
-    assert {reply.status for reply in first + [one.read() for one in phones[SIZE // 4:]]} == {200}
+    replies += [phone.read() for phone in phones[-500:]]
+    assert {reply.status for reply in replies} == {200}
     assert node.wait() == 0
 
 
