@@ -180,6 +180,22 @@ def test_a_pipelined_health_check_carries_no_grab_past_the_queue(start, stack):
     assert {phone.read().status for phone in phones} == {200}
 
 
+def test_a_long_health_check_carries_no_grab_into_the_lane_of_pipelines(start, stack):
+    node = start(*PATIENTLY)
+    phones, requests = connections(stack, node), grabs()
+    [cheat] = connections(stack, node, 1)
+    # A read buffer grows with long requests, until one read brings more than a turn decodes.
+    for _ in range(3):
+        assert cheat.ask("GET", "/healthz", "Cookie: " + "x" * 8000).status == 200
+    filler = 2048 - len(request("GET", "/healthz", "Cookie: "))
+    with frozen(node):
+        send_each(phones, requests)
+        cheat.send(request("GET", "/healthz", "Cookie: " + "x" * filler) + grab("cheat"))
+    assert cheat.read().status == 200
+    packet = cheat.read().json()["packet"]
+    assert packet > max(phone.read().json()["packet"] for phone in phones)
+
+
 def test_a_grab_behind_a_connect_waits_with_the_phones(start, stack):
     node = start(*PATIENTLY)
     phones, requests = connections(stack, node), grabs()

@@ -7,6 +7,7 @@ import pytest
 import crowd
 from cluster import NAMES, Cluster, rows
 from node import eventually
+from resp import encode
 from rooms import command, metric
 
 
@@ -43,6 +44,25 @@ def test_a_burst_changes_no_replica_and_fails_nothing_at_another_node(cluster):
                 crowd.wait_ms(reply.json()["detail"])
     assert replica_changes(cluster) == before
     assert metric(busy, "downpour_admission_wait_seconds", 'lane="phones"') > 0
+
+
+def test_forwards_beyond_one_step_keep_their_order(cluster):
+    entrance = cluster.nodes["n1"]
+    # Of several rains of one slice, some are on other nodes.
+    rains, count = [f"rain-{number}" for number in range(6)], 1000
+    for rain in rains:
+        command(entrance, f"RAIN.CREATE {rain} AMOUNT 100000 COUNT 100000 SLICES 1")
+        command(entrance, f"RAIN.WARM {rain}")
+    with contextlib.ExitStack() as stack:
+        back_ends = [stack.enter_context(entrance.resp()) for _ in range(4 * len(rains))]
+        for number, back_end in enumerate(back_ends):
+            back_end.send(b"".join(
+                encode("RAIN.GRAB", rains[number // 4], number * count + user)
+                for user in range(count)))
+        for back_end in back_ends:
+            replies = [back_end.read() for _ in range(count)]
+            assert {reply[0] for reply in replies} == {"granted"}
+            assert [reply[2] for reply in replies] == sorted(reply[2] for reply in replies)
 
 
 def test_a_node_that_stands_still_loses_its_shards(cluster):

@@ -350,13 +350,11 @@ final class LoopBus: BusOwner, @unchecked Sendable {
             return connection.close()
         case .request(let id, let hops, let request):
             if let request = owing(id, hops, request, connection) {
-                loop.batch.requests.append(request)
-                loop.stepIfFull()
+                loop.takeForward(request, nil)
             }
         case .command(let id, let hops, let request, let payload):
             if let request = owing(id, hops, request, connection) {
-                loop.batch.append(request, payload: payload)
-                loop.stepIfFull()
+                loop.takeForward(request, payload)
             }
         case .reply(let id, var reply, let body):
             // One that came too late, of a link that broke: its asker was told that.

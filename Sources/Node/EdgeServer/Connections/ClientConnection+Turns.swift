@@ -39,16 +39,23 @@ extension ClientConnection {
         if !isWithinRequest { turn = nil }
         guard pauses == .turn, let gate, !isFinishing, !isQueued else { return true }
         if gate.heldBytes > 0 {
-            let isBackEnd = given.lane == .backEnds || given.lane == .backEndPipelines
-            let isCallback = given.lane == .callbacks && isWithinRequest
-            waitForTurn(
-                in: isBackEnd ? .backEndPipelines : isCallback ? .callbacks : .phonePipelines)
+            waitForTurn(in: Self.lane(after: given.lane, isWithinRequest: isWithinRequest))
             return true
         }
         pauses = []
         setReading(true)
         gate.passEnd()
         return true
+    }
+
+    /// Where the rest of a connection's input waits.
+    private static func lane(after lane: Lane, isWithinRequest: Bool) -> Lane {
+        switch lane {
+        case .backEnds, .backEndPipelines: .backEndPipelines
+        case .phones, .phonePipelines: .phonePipelines
+        // What follows such a request has not waited with the phones yet.
+        case .callbacks, .joins, .handshakes: isWithinRequest ? lane : .phones
+        }
     }
 
     /// Decides on the request that has begun.

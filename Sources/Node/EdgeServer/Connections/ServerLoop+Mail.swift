@@ -23,9 +23,9 @@ extension ServerLoop {
         var nextPayload = 0
         for request in incoming.forwards {
             if request.payload < 0 {
-                batch.requests.append(request)
+                takeForward(request, nil)
             } else {
-                batch.append(request, payload: incoming.payloads[nextPayload])
+                takeForward(request, incoming.payloads[nextPayload])
                 nextPayload += 1
             }
         }

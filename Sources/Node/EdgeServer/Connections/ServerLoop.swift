@@ -92,6 +92,7 @@ public class ServerLoop: @unchecked Sendable {
     final var outgoing: [Mail] = []
     final var incoming = Mail()
     final var forwardsInFlight = 0
+    final var waitingForwards = CircularBuffer<(Request, Payload?)>()
     /// Questions of the admin plane, by position.
     final var asks: [UInt32: (CoreAnswer) -> Void] = [:]
     final var nextAsk: UInt32 = 0
@@ -209,6 +210,7 @@ public class ServerLoop: @unchecked Sendable {
         guard !isHalted, budget.beginTick() else { return }
         now = shared.settings.clock()
         statistics.ticks &+= 1
+        if !waitingForwards.isEmpty { admitForwards() }
         takeMail()
         let isCutShort = turns.serve()
         if !batch.isEmpty || now.wallMs >= deadlineMs { step() }
@@ -222,7 +224,7 @@ public class ServerLoop: @unchecked Sendable {
             postMail()
         }
         bus?.flush()
-        if !batch.isEmpty { scheduleTick() }
+        if !batch.isEmpty || !waitingForwards.isEmpty { scheduleTick() }
         // What came after the step took its time: sockets are read before the next one all the same.
         if deadlineMs <= now.wallMs { armTimer() }
         budget.endTick(isCutShort: isCutShort)
