@@ -8,6 +8,11 @@ enum ExampleFiles {
     static let all: [(path: String, bytes: [UInt8])] = [
         ("simulator/calibration/default.json", PackageResources.default_json),
         ("simulator/scenarios/capacity/arrivals.csv", PackageResources.arrivals_csv),
+        (
+            "simulator/scenarios/capacity/herd-after-loss.yaml",
+            PackageResources.herd_after_loss_yaml
+        ),
+        ("simulator/scenarios/capacity/overload-es256.yaml", PackageResources.overload_es256_yaml),
         ("simulator/scenarios/capacity/rain-10m-16384.yaml", PackageResources.rain_10m_16384_yaml),
         ("simulator/scenarios/capacity/rain-10m-500.yaml", PackageResources.rain_10m_500_yaml),
         ("simulator/scenarios/capacity/rain-1m-50.yaml", PackageResources.rain_1m_50_yaml),

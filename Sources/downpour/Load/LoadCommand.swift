@@ -142,6 +142,12 @@ struct LoadCommand: ParsableCommand {
             }
             wanted = wanted.scaled(toUsers: users)
         }
+        guard wanted.entrance.token == .hs256 else {
+            throw ValidationError("only HS256 tokens can be sent; use tokens: true")
+        }
+        guard wanted.entrance.isConnected == (wanted.entrance.via == .websocket) else {
+            throw ValidationError("only WebSockets are opened beforehand; remove connected")
+        }
         let most = wanted.entrance.hasTokens ? Self.mostUsersWithTokens : Self.mostUsers
         guard wanted.users <= most,
             wanted.pools.reduce(0, { $0 + $1.packets }) <= Limits.unitsPerPool

@@ -1,0 +1,1 @@
+../../../../simulator/scenarios/capacity/herd-after-loss.yaml

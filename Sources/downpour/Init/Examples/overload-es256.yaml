@@ -1,0 +1,1 @@
+../../../../simulator/scenarios/capacity/overload-es256.yaml
