@@ -14,7 +14,7 @@ import wallets
 from crowd import SIZE, connections, frozen, grab, grabs, send_each, wait_ms
 from raw_http import request
 from raw_websocket import TEXT, Ended, Rejected, WebSocket, frame
-from resp import encode
+from resp import Failure, encode
 from rooms import command, metric, wait_for
 from test_proxies_tls import certificate
 
@@ -239,6 +239,25 @@ def test_a_node_that_stops_replies_to_those_who_wait(start, stack):
     replies += [phone.read() for phone in phones[-500:]]
     assert {reply.status for reply in replies} == {200}
     assert node.wait() == 0
+
+
+def test_an_overdue_back_end_loses_only_its_grab(start, stack):
+    node = start("--max-wait", "50ms")
+    back_ends = [stack.enter_context(node.resp()) for _ in range(SIZE)]
+    for back_end in back_ends:
+        back_end.call("PING")
+    # Wrong arguments take the loop some time, and get short replies.
+    rest = encode("RAIN.INFO") * 90
+    with frozen(node):
+        send_each(back_ends, [encode("RAIN.GRAB", "rain", user) + rest for user in range(SIZE)])
+    shed = 0
+    for back_end in back_ends:
+        reply = back_end.read()
+        if isinstance(reply, Failure):
+            wait_ms(str(reply).removeprefix("TRYAGAIN "))
+            shed += 1
+        assert {str(back_end.read()).split()[0] for _ in range(90)} == {"ERR"}
+    assert 0 < shed == metric(node, SHED, 'lane="back_ends"') == SIZE - granted(node)
 
 
 def test_many_transactions_at_once_all_run_in_order(start, stack):
