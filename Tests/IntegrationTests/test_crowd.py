@@ -246,8 +246,8 @@ def test_an_overdue_back_end_loses_only_its_grab(start, stack):
     back_ends = [stack.enter_context(node.resp()) for _ in range(SIZE)]
     for back_end in back_ends:
         back_end.call("PING")
-    # Wrong arguments take the loop some time, and get short replies.
-    rest = encode("RAIN.INFO") * 90
+    # Unknown commands take the loop some time, and do not wait for the grab.
+    rest = encode("X", "a") * 90
     with frozen(node):
         send_each(back_ends, [encode("RAIN.GRAB", "rain", user) + rest for user in range(SIZE)])
     shed = 0
