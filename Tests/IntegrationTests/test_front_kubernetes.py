@@ -9,6 +9,7 @@ import http.client
 import json
 import os
 import subprocess
+import sys
 
 import pytest
 import yaml
@@ -16,7 +17,7 @@ import yaml
 from cluster import KEY
 from node import BINARY, ROOT, eventually
 from resp import Connection, Failure
-from servers import Server
+from servers import Server, program
 
 OBJECTS = {one["kind"]: one for one in
            yaml.safe_load_all((ROOT / "topology/deploy/kubernetes.yaml").read_text())}
@@ -36,7 +37,7 @@ class Pod(Server):
         for name, text in OBJECTS["ConfigMap"]["data"].items():
             (self.directory / "etc/downpour" / name).write_text(text)
 
-    def start(self):
+    def start(self, has_own_network=False):
         shared = self.directory.parent
         fields = {"metadata.name": self.name, "status.podIP": self.address}
         env = {"DOWNPOUR_CLUSTER_KEY": KEY, "DOWNPOUR_TOKEN_KEY": SECRET,
@@ -47,7 +48,13 @@ class Pod(Server):
             for name, earlier in env.items():
                 value = value.replace(f"$({name})", earlier)
             env[item["name"]] = f"{self.directory}{value}" if value.startswith("/") else value
-        self.launch("unshare", "--mount", "sh", "-c", 'mount --bind "$0" /etc/hosts && exec "$@"',
+        namespaces, setup = ["--mount"], 'mount --bind "$0" /etc/hosts'
+        if has_own_network:
+            namespaces, setup = ["--mount", "--net"], setup + " && ip link set lo up"
+        else:
+            # Pods that share a network cannot all listen on every address.
+            env = {name: text.replace("0.0.0.0", self.address) for name, text in env.items()}
+        self.launch("unshare", *namespaces, "sh", "-c", setup + ' && exec "$@"',
                     shared / "hosts", "env", "-i", *(f"{k}={v}" for k, v in env.items()),
                     BINARY, *CONTAINER["args"])
 
@@ -73,6 +80,33 @@ class Pod(Server):
                 return resp.call(*words)
 
         return eventually(attempt, 30, words[0])
+
+
+@pytest.mark.long
+def test_port_forward_reaches_the_console(directory):
+    """`kubectl port-forward` connects to the pod's localhost, and probes to its address."""
+    if subprocess.run(["unshare", "--mount", "--net", "true"], check=False).returncode:
+        pytest.skip("needs mount and network namespaces")
+    pod = Pod(directory, 0)
+    (directory / "hosts").write_text(f"{pod.address} {pod.name}.{SET['spec']['serviceName']}\n")
+
+    def get(host, path):
+        pod.alive()
+        script = "import sys, urllib.request as u; print(u.urlopen(sys.argv[1]).read().decode())"
+        done = subprocess.run(
+            [program("nsenter"), f"--net=/proc/{pod.process.pid}/ns/net", sys.executable,
+             "-c", script, f"http://{host}:{PORTS['admin']}{path}"],
+            capture_output=True, text=True, timeout=30, env={}, check=False)
+        assert done.returncode == 0, done.stderr
+        return done.stdout
+
+    try:
+        pod.start(has_own_network=True)
+        eventually(lambda: (pod.directory / "log").read_text(), 60, "the pod's start")
+        assert eventually(lambda: get(pod.address, "/healthz"), 60).startswith("ok")
+        assert "console/" in get("127.0.0.1", "/")
+    finally:
+        pod.kill()
 
 
 @pytest.mark.long

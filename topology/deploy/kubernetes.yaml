@@ -102,7 +102,8 @@ spec:
             - {name: DOWNPOUR_HTTP, value: "$(POD_IP):7600"}
             - {name: DOWNPOUR_RESP, value: "$(POD_IP):7601"}
             - {name: DOWNPOUR_BUS, value: "$(POD_IP):7602"}
-            - {name: DOWNPOUR_ADMIN, value: "$(POD_IP):7603"}
+            # Also on localhost, where `kubectl port-forward` connects.
+            - {name: DOWNPOUR_ADMIN, value: "0.0.0.0:7603"}
             - {name: DOWNPOUR_TOPOLOGY, value: /etc/downpour/topology.yaml}
             - {name: DOWNPOUR_DATA, value: /var/lib/downpour/data}
             - {name: DOWNPOUR_CORES, value: "2"}
