@@ -1,12 +1,20 @@
 """Three real etcd members on free loopback ports, ended by pid."""
 
 import json
+import os
 import shutil
 import subprocess
 
 from cluster import free_ports
 from node import eventually
 from servers import Server, program
+
+# The folder of another release's `etcd`, `etcdctl` and `etcdutl`.
+RELEASE = os.environ.get("DOWNPOUR_TEST_ETCD")
+
+
+def tool(name):
+    return os.path.join(RELEASE, name) if RELEASE else program(name)
 
 
 class Member(Server):
@@ -18,13 +26,13 @@ class Member(Server):
 class Etcd:
     """With `tls`, which has the files `ca`, `cert` and `key`, clients connect by HTTPS."""
 
-    def __init__(self, directory, tls=None, checks_clients=False):
+    def __init__(self, directory, tls=None, checks_clients=False, options=()):
         ports, scheme = iter(free_ports(6)), "https" if tls else "http"
         self.members = [
             Member(directory / f"etcd-{number}", f"{scheme}://127.0.0.1:{next(ports)}",
                    f"http://127.0.0.1:{next(ports)}") for number in range(3)]
         self.endpoints = self.urls = ",".join(member.url for member in self.members)
-        self.options, self.credentials = [], []
+        self.options, self.credentials = [*options], []
         if tls:
             self.urls += f"?ca={tls.ca}"
             self.options += ["--cert-file", tls.cert, "--key-file", tls.key]
@@ -39,17 +47,17 @@ class Etcd:
         return ["--name", member.directory.name, "--data-dir", member.directory / "data",
                 "--initial-cluster", peers, "--initial-advertise-peer-urls", member.peer]
 
-    def start(self, *members):
+    def start(self, *members, state="new"):
         for member in members or self.members:
             member.launch(
-                program("etcd"), *self.membership(member), "--listen-peer-urls", member.peer,
+                tool("etcd"), *self.membership(member), "--listen-peer-urls", member.peer,
                 "--listen-client-urls", member.url, "--advertise-client-urls", member.url,
-                "--bcrypt-cost", 4, *self.options)
+                "--initial-cluster-state", state, "--bcrypt-cost", 4, *self.options)
         eventually(self.leader, 60, "etcd's leader")
         return self
 
     def control(self, *words, at=None, typed=""):
-        command = [program("etcdctl"), "--endpoints", at.url if at else self.endpoints,
+        command = [tool("etcdctl"), "--endpoints", at.url if at else self.endpoints,
                    *self.credentials, *words]
         done = subprocess.run([*map(str, command)], capture_output=True, text=True, timeout=60,
                               input=typed, env={}, check=False)
@@ -81,9 +89,25 @@ class Etcd:
         for member in self.members:
             shutil.rmtree(member.directory / "data")
             if snapshot:
-                self.control("snapshot", "restore", snapshot, *self.membership(member),
-                             "--initial-cluster-token", token)
+                # etcd 3.5 moved this command to etcdutl.
+                name = "etcdutl" if RELEASE and os.path.exists(tool("etcdutl")) else "etcdctl"
+                command = [tool(name), "snapshot", "restore", snapshot, *self.membership(member),
+                           "--initial-cluster-token", token]
+                subprocess.run([*map(str, command)], capture_output=True, timeout=60, env={},
+                               check=True)
         self.start()
+
+    def replace_member(self, member):
+        """Removes a member, and adds an empty one with a new id at the same address."""
+        number = self.statuses()[self.members.index(member)]["header"]["member_id"]
+        other = next(one for one in self.members if one is not member)
+        member.kill()
+        shutil.rmtree(member.directory / "data")
+        # etcd rejects both until the other members have been connected for a while.
+        for words in (["remove", f"{number:x}"],
+                      ["add", member.directory.name, "--peer-urls", member.peer]):
+            eventually(lambda words=words: self.control("member", *words, at=other), 60, words[0])
+        self.start(member, state="existing")
 
     def kill(self):
         for member in self.members:

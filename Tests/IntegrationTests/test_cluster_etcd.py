@@ -11,6 +11,7 @@ import pytest
 from backups import back_up, fails, succeeds
 from cluster import NAMES, Cluster, free_ports
 from etcd_servers import Etcd
+from failover import status, wait_suspended, wait_works
 from node import downpour, eventually
 from operators import admin_url
 from resp import Closed, Failure
@@ -113,6 +114,64 @@ def test_a_node_fails_over_with_tls_and_a_login_while_etcd_loses_its_leader(
     assert not any("s3%2C" in node.log() or "s3," in node.log() for node in shop.nodes.values())
 
 
+@pytest.mark.long
+def test_a_login_may_be_given_before_etcd_requires_it(make_etcd, directory, make_node):
+    etcd = make_etcd()
+    anonymous = etcd.urls
+    etcd.urls = anonymous.replace("://", "://downpour:s3%2Ccret@", 1)
+    shop = Shop(directory, make_node, etcd)
+    assert shop.standing()[0] == 0
+    etcd.urls = anonymous
+    etcd.require_login()
+    wait_works(shop.nodes["n1"])
+    etcd.control("role", "grant-permission", "downpour", "--prefix", "read", "/downpour/")
+    wait_suspended(shop.nodes["n1"], "denied", "rights")
+    etcd.control("role", "grant-permission", "downpour", "--prefix", "readwrite", "/downpour/")
+    shop.nodes["n3"].kill()
+    shop.serves("n1")
+
+
+@pytest.mark.long
+def test_a_full_etcd_is_reported_and_probes_do_not_fill_it(make_etcd, directory, make_node):
+    etcd = make_etcd(options=["--quota-backend-bytes", 4 << 20])
+    shop = Shop(directory, make_node, etcd)
+    node = shop.nodes["n1"]
+    shop.wait_whole()
+    wait_works(node)
+    before = etcd.statuses()[0]
+    eventually(lambda: etcd.statuses()[0]["raftIndex"] >= before["raftIndex"] + 3, 60, "probes")
+    assert etcd.statuses()[0]["header"]["revision"] == before["header"]["revision"]
+
+    with pytest.raises(AssertionError, match="space exceeded"):
+        for _ in range(100):
+            etcd.control("put", "ballast", typed="x" * 500_000)
+    assert "3 of 3 nodes are healthy" in wait_suspended(node, "full", "alarm disarm")
+    etcd.control("del", "ballast")
+    etcd.control("compact", "--physical", max(one["header"]["revision"] for one in etcd.statuses()))
+    etcd.control("defrag")
+    etcd.control("alarm", "disarm")
+    wait_works(node)
+    shop.nodes["n3"].kill()
+    shop.serves("n1")
+
+
+@pytest.mark.long
+def test_a_member_of_etcd_is_replaced_without_an_acceptance(make_etcd, directory, make_node):
+    etcd = make_etcd(tls=make_certificates(directory))
+    shop = Shop(directory, make_node, etcd)
+    accepted = shop.standing()[1]["accepted"]
+    etcd.replace_member(etcd.members[0])
+    # Each majority now includes the new member, which is also the first that nodes try.
+    etcd.members[1].kill()
+    wait_works(shop.nodes["n1"])
+    code, standing = eventually(lambda: (one := shop.standing())[0] == 0 and one, 30)
+    assert (code, standing["answers"], standing["place"]) == (0, accepted, etcd.members[0].url)
+    shop.nodes["n3"].kill()
+    shop.serves("n1")
+    shop.restart("n3")
+    assert "suspended" not in status(shop.nodes["n3"]).stdout
+
+
 def test_a_node_needs_valid_urls_of_etcd(directory, make_node):
     node = Cluster(directory, make_node, replicas=2, arbiter="etcd").nodes["n1"]
     assert node.launch().wait() == 78 and "members in DOWNPOUR_ETCD_URLS" in node.log()
@@ -141,6 +200,7 @@ def test_failover_needs_a_majority_of_etcd_and_requests_do_not(make_etcd, direct
         member.kill()
     shop.serves("n3")
     fails(69, "etcd at", "cluster", "arbiter", "status", env=shop.env)
+    wait_suspended(shop.nodes["n1"], "no_quorum", "a majority")
     shop.nodes["n2"].kill()
     etcd.start(*etcd.members[1:])
     shop.serves("n1")
@@ -202,6 +262,7 @@ def test_a_restored_etcd_decides_nothing_until_it_is_accepted(
     etcd.replace(directory / "snapshot", token)
     code, before = shop.standing()
     assert code == 1 and before["answers"] != before["accepted"]
+    wait_suspended(shop.nodes["n1"], "other_server", "accept")
     shop.serves("n1")
     shop.nodes["n2"].kill()
     eventually(lambda: shop.seen_by("n1")["short"] > 0, 30, "the missing copies")
@@ -224,6 +285,7 @@ def test_a_backup_replaces_a_lost_etcd_or_the_whole_cluster(make_etcd, directory
     shop.serves("n1")
 
     etcd.replace()
+    wait_suspended(shop.nodes["n1"], "missing", "arbiter load")
     assert shop.nodes["n3"].launch().wait() != 0 and "etcd has no arbiter" in shop.nodes["n3"].log()
     succeeds("cluster", "arbiter", "load", backup, env=shop.env)
     assert shop.standing()[0] == 1

@@ -1,7 +1,9 @@
 """The console, in headless Chromium against real nodes."""
 
+import contextlib
 import itertools
 import re
+import sqlite3
 
 import pytest
 from playwright.sync_api import expect
@@ -260,6 +262,21 @@ def test_a_cluster_is_charted_and_its_topology_change_is_followed(cluster, open_
 
 
 @pytest.mark.long
+@pytest.mark.long
+@pytest.mark.parametrize("locale, title, works, suspended, remedy", [
+    ("en", "Failover", "works", "suspended", "End the transaction"),
+    ("zh-CN", "故障切换", "可用", "已暂停", "请结束")])
+def test_the_overview_shows_whether_failover_works(
+        cluster, directory, open_tab, locale, title, works, suspended, remedy):
+    tab = open_tab(cluster.nodes["n1"], locale=locale)
+    expect(tile(tab, title)).to_have_text(works)
+    with contextlib.closing(sqlite3.connect(directory / "shared.sqlite.arbiter")) as holder:
+        holder.execute("BEGIN IMMEDIATE")
+        expect(tile(tab, title)).to_have_text(suspended)
+        expect(tab.locator(".notice.bad", has_text=remedy)).to_contain_text("database is locked")
+    expect(tile(tab, title)).to_have_text(works)
+
+
 def test_a_topology_change_is_aborted_and_a_dead_node_is_reported(cluster, open_tab):
     drain_third_node_while_paused(cluster)
     tab = open_tab(cluster.nodes["n1"], "cluster")

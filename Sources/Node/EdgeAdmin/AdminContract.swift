@@ -72,6 +72,7 @@ enum AdminContract {
           /v1/cluster:
             get:
               summary: The nodes of the cluster as this one sees them.
+              parameters: [{name: probe, in: query, schema: {type: boolean}}]
               responses:
                 "200": {$ref: "#/components/responses/done"}
                 "404": {$ref: "#/components/responses/problem"}
@@ -149,6 +150,7 @@ enum AdminContract {
                         members: {type: array, items: {type: array, items: {type: string}}}
                         shardsAtOnce: {type: integer}
                         bytesPerSecond: {type: integer}
+                        ignoreFreeze: {type: boolean}
               responses:
                 "200": {$ref: "#/components/responses/done"}
                 "409": {$ref: "#/components/responses/problem"}

@@ -39,11 +39,14 @@ enum AdminHealth {
                 status: .ok, headers: [.contentType: "text/plain; version=0.0.4"],
                 body: .init(byteBuffer: ByteBuffer(string: text)))
         }
-        guarded.get("v1/cluster") { _, _ in
+        guarded.get("v1/cluster") { request, _ in
             guard let cluster = runner.cluster else {
                 throw AdminProblem(
                     status: .notFound, code: "no-cluster",
                     detail: "this node is not part of a cluster")
+            }
+            if request.uri.queryParameters["probe"] == "true" {
+                await cluster.replicas?.failover.prove(within: .seconds(2))
             }
             return AdminJSON.response(try await cluster.status())
         }
@@ -119,6 +122,9 @@ enum AdminHealth {
                 .init("reads_by_replicas", .integer(Int64(reads.byReplicas))),
                 .init("reads_too_stale", .integer(Int64(reads.stale))),
             ]
+        }
+        if let failover = runner.cluster?.replicas?.failover {
+            fields.append(.init("failover", failover.status))
         }
         if let redis = runner.follower?.status { fields += MetricsText.fields(redis) }
         fields.append(MetricsText.field(await runner.breakers()))

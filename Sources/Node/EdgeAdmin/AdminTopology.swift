@@ -20,6 +20,7 @@ enum AdminTopology {
         var nodes: [String]?
         var shardsAtOnce: Int?
         var bytesPerSecond: Int64?
+        var ignoreFreeze: Bool?
     }
 
     static func addReading(to guarded: RouterGroup<BasicRequestContext>, _ runner: NodeRunner) {
@@ -55,6 +56,7 @@ enum AdminTopology {
             next.version = decision.version
             next.shardsAtOnce = decision.shardsAtOnce ?? ReplicaAgent.usualAtOnce
             next.bytesPerSecond = decision.bytesPerSecond ?? 0
+            next.ignoresFreeze = decision.ignoreFreeze ?? false
             guard (1...1_024).contains(next.shardsAtOnce), next.bytesPerSecond >= 0 else {
                 throw AdminProblem.badRequest(
                     "shardsAtOnce must be 1 to 1024, and bytesPerSecond 0 or more")
@@ -72,7 +74,7 @@ enum AdminTopology {
     }
 
     private static let actions: [(String, @Sendable (inout PlacementTarget) -> Void)] = [
-        ("pause", { $0.isPaused = true }), ("resume", { $0.isPaused = false }),
+        ("pause", { $0.pause() }), ("resume", { $0.isPaused = false }),
         ("abort", { $0.abort() }),
     ]
 

@@ -1,4 +1,5 @@
 import EdgeServer
+import EdgeStores
 import EdgeTypes
 
 /// What the bus and gossip count, as metrics.
@@ -30,6 +31,7 @@ extension MetricsText {
             "downpour_unserved_shards", "gauge",
             "Shards that cannot commit, or that this node cannot reach.", "",
             Double(cluster.unservedShards(reach: numbers.reach)))
+        if let failover = cluster.replicas?.failover { addFailover(failover, &page) }
         let loops = numbers.loops
         page.add(
             "downpour_bus_requests_total", "counter", "Requests between nodes.",
@@ -81,5 +83,19 @@ extension MetricsText {
                 "downpour_gossip_refusals_total", "counter", "Gossip dropped, why.",
                 "reason=\"\(reason)\"", Double(count))
         }
+    }
+
+    private static func addFailover(_ failover: FailoverMonitor, _ page: inout Page) {
+        let current = failover.failure?.reason
+        for reason in ArbiterFailure.Reason.allCases {
+            page.add(
+                "downpour_failover_suspended", "gauge",
+                "1 while the arbiter cannot decide for this node, by reason.",
+                "reason=\"\(reason.rawValue)\"", reason == current ? 1 : 0)
+        }
+        page.add(
+            "downpour_arbiter_probe_age_seconds", "gauge",
+            "Time since this node last wrote a probe or a change to the arbiter.", "",
+            failover.ageSeconds)
     }
 }

@@ -20,14 +20,16 @@ struct ClusterStatus: AsyncParsableCommand {
             is asked for its own, over its admin API; of one that does not answer, --json has no lagMs.
 
             Exit code 0: every member is alive and linked to all others, every shard has its \
-            copies, none waits or may have lost entries, and no clock is wrong; 1: otherwise. An \
-            open breaker does not change it. A single node is no cluster, and gives 1.
+            copies, none waits or may have lost entries, no clock is wrong, and no node finds that \
+            the arbiter cannot decide a failover; 1: otherwise. An open breaker does not change \
+            it. A single node is no cluster, and gives 1.
             """)
 
     @OptionGroup var options: AdminOptions
 
     func run() async throws {
-        let reply = try await options.client.send("GET", "/v1/cluster", timeoutSeconds: 5)
+        let reply = try await options.client.send(
+            "GET", "/v1/cluster?probe=true", timeoutSeconds: 5)
         if reply.string("type") == "urn:downpour:problem:no-cluster" {
             return try await showSingleNode()
         }
@@ -42,7 +44,13 @@ struct ClusterStatus: AsyncParsableCommand {
             members[index]["breakers"] = try JSONSerialization.jsonObject(with: lag.breakers)
             members[index]["clock"] = lag.clock?.object
             members[index]["storeWarning"] = lag.storeWarning
+            members[index]["failover"] = lag.failover?.object
         }
+        var failover: [String: FailoverReading] = [:]
+        for (index, lag) in lags {
+            failover[members[index]["name"] as? String ?? ""] = lag.failover
+        }
+        failover[answer.string("node") ?? ""] = FailoverReading(answer["failover"])
         let clocks = ClockReading.findings(lags.keys.sorted().compactMap { lags[$0]?.clock })
         let hasShortLogs = lags.values.contains { $0.waiting + $0.possiblyLost > 0 }
         if options.json {
@@ -52,7 +60,7 @@ struct ClusterStatus: AsyncParsableCommand {
             try Self.say(document)
         } else {
             show(answer, members)
-            for line in clocks { Console.say(line) }
+            for line in FailoverReading.lines(failover) + clocks { Console.say(line) }
             Self.showBreakers(members)
             if hasShortLogs {
                 for line in try await LossSurvey(options.client).shardLines { Console.say(line) }
@@ -60,7 +68,7 @@ struct ClusterStatus: AsyncParsableCommand {
         }
         let isWhole = answer.integer("short") ?? 0 == 0 && Self.brokenLinks(answer).isEmpty
         if !members.allSatisfy(Self.isWell) || !isWhole || hasShortLogs { throw Exit.failed }
-        if !clocks.isEmpty { throw Exit.failed }
+        if !clocks.isEmpty || failover.values.contains(where: \.isSuspended) { throw Exit.failed }
     }
 
     private func showSingleNode() async throws {
@@ -137,6 +145,7 @@ struct ClusterStatus: AsyncParsableCommand {
         var breakers: Data
         /// Nil if the node's release does not report it.
         var clock: ClockReading?
+        var failover: FailoverReading?
     }
 
     /// By a member's place. Who does not answer soon is missing.
@@ -164,7 +173,8 @@ struct ClusterStatus: AsyncParsableCommand {
                         storeWarning: told.string("storeWarning"),
                         waiting: told.integer("shardsWaiting") ?? 0,
                         possiblyLost: told.integer("shardsPossiblyLost") ?? 0,
-                        breakers: breakers ?? Data("[]".utf8), clock: ClockReading(told["clock"]))
+                        breakers: breakers ?? Data("[]".utf8), clock: ClockReading(told["clock"]),
+                        failover: FailoverReading(told["failover"]))
                     return (index, lag)
                 }
             }

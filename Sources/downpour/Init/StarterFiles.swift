@@ -19,6 +19,8 @@ enum StarterFiles {
             cluster: local
             shards: 64
             replicas: \(min(nodes, 2))
+            # With a managed database, write `arbiter: etcd` and set DOWNPOUR_ETCD_URLS. Otherwise
+            # each switchover of the database suspends failover until an operator accepts it.
             arbiter: store
             regions:
               - name: here

@@ -171,7 +171,8 @@ struct RunningCluster {
             let silent = missing.isEmpty ? "" : "; not there: \(missing.joined(separator: ", "))"
             let frozen =
                 isFrozen && !isPaused
-                ? "; none begins to move while so many nodes are in trouble" : ""
+                ? "; none begins to move while so many nodes are in trouble (see --ignore-freeze)"
+                : ""
             return "\(state): \(settled) of \(count) shards are where they should be"
                 + silent + frozen
         }

@@ -26,6 +26,8 @@ extension TopologyCommand {
         var rate: ByteCount?
         @Option(help: "Seconds to wait for nodes of the file that have not joined yet: 0 to 3600.")
         var joinTimeout = 15
+        @Flag(help: "Move shards even while so many nodes are failing that moves are frozen.")
+        var ignoreFreeze = false
         @Flag(help: "Do not wait for the end.") var noWait = false
         @OptionGroup var options: AdminOptions
 
@@ -63,6 +65,7 @@ extension TopologyCommand {
                 "nodes": topology.regions.flatMap(\.nodes).map(\.name),
             ]
             if let rate { body["bytesPerSecond"] = Int64(clamping: rate.bytes) }
+            if ignoreFreeze { body["ignoreFreeze"] = true }
             let answer = try await options.client.require("POST", "/v1/topology", body)
             let decided = try RunningCluster(options.client, answer)
             if noWait { return tell(decided, options) }

@@ -93,6 +93,24 @@ tests:
           - exp_labels: {severity: critical, job: downpour}
             exp_annotations: {summary: "Some shards are not served."}
 
+  # The reason changes after 30 s, which must not start the minute again.
+  - name: DownpourFailoverSuspended
+    interval: 30s
+    input_series:
+      - series: 'downpour_failover_suspended{job="other",instance="n1",reason="unreachable"}'
+        values: 0x30
+      - series: 'downpour_failover_suspended{job="downpour",instance="n2",reason="unreachable"}'
+        values: 1 0x29
+      - series: 'downpour_failover_suspended{job="downpour",instance="n2",reason="other_server"}'
+        values: 0 1x29
+    alert_rule_test:
+      - {alertname: DownpourFailoverSuspended, eval_time: 45s, exp_alerts: []}
+      - alertname: DownpourFailoverSuspended
+        eval_time: 1m
+        exp_alerts:
+          - exp_labels: {severity: critical, job: downpour}
+            exp_annotations: {summary: "The arbiter cannot decide, so a node that dies is not replaced."}
+
   - name: DownpourRequestsTimeOut
     interval: 30s
     input_series:

@@ -45,6 +45,13 @@ groups:
         annotations:
           summary: "Some shards are not served."
 
+      - alert: DownpourFailoverSuspended
+        expr: max by (job) (downpour_failover_suspended) == 1
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "The arbiter cannot decide, so a node that dies is not replaced."
+
       - alert: DownpourRequestsTimeOut
         expr: sum by (job, instance) (increase(downpour_request_timeouts_total[5m])) > 0
         labels: {severity: warning}

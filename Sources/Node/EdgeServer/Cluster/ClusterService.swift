@@ -152,7 +152,8 @@ public final class ClusterService: Sendable {
             numbers.loops.add(counted)
         }
         (numbers.isRebalancingFrozen, numbers.localHealth) = try await gossip.eventLoop.submit {
-            [gossip] in (gossip.isRebalancingFrozen, gossip.localHealth)
+            [gossip, replicas] in
+            (gossip.isRebalancingFrozen && replicas?.overridesFreeze != true, gossip.localHealth)
         }.get()
         let (verdict, own) = (links.verdict, plan.own)
         numbers.brokenLinks = verdict.broken.compactMap { $0.peer(of: own) }
@@ -229,6 +230,7 @@ public final class ClusterService: Sendable {
             .init("protocol", .integer(Int64(view.spoken))),
             .init("nodes", .array(members)),
             .init("brokenLinks", links.brokenLinks),
+            .init("failover", replicas?.failover.status ?? .null),
         ])
     }
 }

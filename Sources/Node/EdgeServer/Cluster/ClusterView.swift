@@ -145,6 +145,17 @@ package final class ClusterView: GossipOwner {
         known.withLock { $0.states[$0.plan.nodes[number].name] ?? .unknown }
     }
 
+    /// This node's place among the nodes that gossip holds for alive, and their number. O(nodes).
+    var turn: (place: Int, count: Int) {
+        known.withLock { known in
+            let (nodes, own) = (known.plan.nodes, known.plan.own)
+            let others = nodes.indices.filter {
+                $0 != own && known.states[nodes[$0].name] == .alive
+            }
+            return (others.count { $0 < own }, others.count + 1)
+        }
+    }
+
     func isRetired(_ number: Int) -> Bool {
         known.withLock { $0.retired.contains(UInt16(number)) }
     }

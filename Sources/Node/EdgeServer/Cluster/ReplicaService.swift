@@ -20,6 +20,7 @@ package final class ReplicaService: @unchecked Sendable {
     let me: ReplicaID
     let shipping: ShippingTable
     let saved: SavedSnapshots
+    package let failover: FailoverMonitor
     private let loops: [NodeLoop]
     private let loop: NodeLoop
     private let log: Logger
@@ -51,6 +52,9 @@ package final class ReplicaService: @unchecked Sendable {
 
     /// What operators have decided last.
     private var decided: PlacementTarget
+    /// True from a decision that overrides the freeze until its target is reached. A process that
+    /// starts does not take it over, because that target may have been reached long ago.
+    private(set) var overridesFreeze = false
     /// What the loops were told: bytes a second; 0: no limit.
     private var copyRate: Int64 = 0
 
@@ -90,6 +94,7 @@ package final class ReplicaService: @unchecked Sendable {
         self.reconciler = reconciler
         self.view = view
         self.log = log
+        failover = FailoverMonitor(log)
         heldAtStart = HeldAtStart(
             start.held, records: start.records, unreadable: start.lost,
             acceptsLoss: start.acceptsLoss)
@@ -141,13 +146,14 @@ package final class ReplicaService: @unchecked Sendable {
         var outputs: [AgentOutput] = []
         lookAtDisk()
         passGoodbyes()
-        agent.isFrozen = gossip?.isRebalancingFrozen ?? false
+        agent.isFrozen = !overridesFreeze && (gossip?.isRebalancingFrozen ?? false)
         if let sinceNs = foundedNs, nowNs >= sinceNs + Self.foundingNs {
             foundedNs = nil
             followDecided()
         }
         agent.tick(nowNs: nowNs, into: &outputs)
         execute(outputs)
+        probeIfDue()
         turns += 1
         if turns % 4 == 0 {
             tellStored()
@@ -158,6 +164,10 @@ package final class ReplicaService: @unchecked Sendable {
             speak()
             setCopyRate()
             losses.follow(agent, shipping)
+            failover.logChanges()
+            if overridesFreeze {
+                overridesFreeze = !agent.rows.indices.allSatisfy { agent.isSettled(ShardID($0)) }
+            }
         }
     }
 
@@ -277,6 +287,7 @@ package final class ReplicaService: @unchecked Sendable {
             return log.error("the arbiter's target is of another cluster")
         }
         decided = target
+        overridesFreeze = target.ignoresFreeze
         followDecided()
         view.want(target)
         setCopyRate()
@@ -350,6 +361,14 @@ package final class ReplicaService: @unchecked Sendable {
     func hasGivenAll() async throws -> Bool {
         try await loop.eventLoop.submit { [self] in
             agent.heldShards == 0 || !agent.hasHeirs(nowNs: nowNs)
+        }.get()
+    }
+
+    /// The number of shards that this process leads, and of those that it backs up. From any thread.
+    func heldShards() async throws -> (primaries: Int, backups: Int) {
+        try await loop.eventLoop.submit { [self] in
+            let primaries = agent.rows.count { $0?.primary == me }
+            return (primaries, agent.heldShards - primaries)
         }.get()
     }
 
@@ -488,16 +507,33 @@ package final class ReplicaService: @unchecked Sendable {
 
     // MARK: The arbiter
 
+    /// - Parameter take: returns what the reply shows about failover.
     private func ask<Answer: Sendable>(
         _ question: @escaping @Sendable (any Arbiter) -> Answer,
-        _ take: @escaping @Sendable (ReplicaService, Answer) -> Void
+        _ take: @escaping @Sendable (ReplicaService, Answer) -> FailoverProbe.Result
     ) {
+        failover.withProbe { $0.began(nowNs: $1) }
         arbiterThread.submit { [self] state in
             guard case .active = state else { return }
             let answer = question(arbiter)
             loop.eventLoop.execute { [self] in
-                if isRunning { take(self, answer) }
+                let result = isRunning ? take(self, answer) : .other
+                failover.withProbe { $0.ended(result, nowNs: $1) }
             }
+        }
+    }
+
+    private func probeIfDue() {
+        let wallMs = SystemClock.now().wallMs
+        let isDue = failover.withProbe { probe, nowNs in
+            probe.startsProbe(nowNs: nowNs, wallMs: wallMs) { view.turn }
+        }
+        guard isDue else { return }
+        ask { arbiter -> ArbiterFailure? in
+            do throws(StoreError) { try arbiter.probe() } catch { return ArbiterFailure(error) }
+            return nil
+        } _: { _, failure in
+            .probe(failure)
         }
     }
 
@@ -511,6 +547,8 @@ package final class ReplicaService: @unchecked Sendable {
             var outputs: [AgentOutput] = []
             service.agent.answered(changes, outcomes, nowNs: service.nowNs, into: &outputs)
             service.execute(outputs)
+            if outcomes.contains(.applied) { return .changed }
+            return outcomes.contains(.unknown) ? .changeFailed : .other
         }
     }
 
@@ -534,6 +572,7 @@ package final class ReplicaService: @unchecked Sendable {
                     service.speak()
                 }
                 service.agent.inserted()
+                return problem.isEmpty ? .changed : .changeFailed
             }
         }
     }
@@ -541,11 +580,12 @@ package final class ReplicaService: @unchecked Sendable {
     private func read(after revision: UInt64) {
         let version = decided.version
         ask { arbiter in
-            Result { () throws in
+            Result { () throws(StoreError) in
                 try arbiter.poll(after: revision, version: version)
             }
         } _: { service, answer in
             var outputs: [AgentOutput] = []
+            var failure: ArbiterFailure?
             switch answer {
             case .success((let news, let target)):
                 service.heardArbiter("")
@@ -563,11 +603,13 @@ package final class ReplicaService: @unchecked Sendable {
                 service.begin(news.configurations)
             case .failure(let error):
                 service.heardArbiter("\(error)")
-                if case StoreError.otherIdentity = error { service.keepForArbiter() }
+                failure = ArbiterFailure(error)
+                if case .otherIdentity = error { service.keepForArbiter() }
                 service.agent.read(
                     nil, revision: revision, nowNs: service.nowNs, into: &outputs)
             }
             service.execute(outputs)
+            return .read(failure)
         }
     }
 
@@ -579,6 +621,7 @@ package final class ReplicaService: @unchecked Sendable {
         ask { arbiter in
             try? arbiter.raise(rows)
         } _: { _, _ in
+            .other
         }
     }
 
@@ -638,6 +681,7 @@ package final class ReplicaService: @unchecked Sendable {
                 }
             } _: { service, problem in
                 service.heardArbiter(problem)
+                return .other
             }
         }
         guard losses.facts.expectsWaiting(rows, lives, node: me.node) else { return onReady() }

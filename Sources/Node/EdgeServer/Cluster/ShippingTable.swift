@@ -11,7 +11,12 @@ final class ShippingTable: Sendable {
         var committed: UInt64 = 0
         /// How often this process has begun to serve the shard.
         var terms: UInt64 = 0
+        /// The uncommitted entry at which the reconciler stopped last, and since when.
+        var awaited: (sequence: UInt64, sinceNs: UInt64)?
     }
+
+    /// A commit that takes this long is stalled, as when a backup has died and cannot be dropped.
+    static let stallNs: UInt64 = 1_000_000_000
 
     private let rows: Mutex<[Row]>
 
@@ -22,7 +27,8 @@ final class ShippingTable: Sendable {
             let before = $0[Int(shard)]
             $0[Int(shard)] = Row(
                 isServing: isServing, born: born, committed: committed,
-                terms: before.terms + (isServing && !before.isServing ? 1 : 0))
+                terms: before.terms + (isServing && !before.isServing ? 1 : 0),
+                awaited: isServing ? before.awaited : nil)
         }
     }
 
@@ -31,6 +37,20 @@ final class ShippingTable: Sendable {
         rows.withLock { rows in
             rows.indices.filter { rows[$0].isServing }.map { (ShardID($0), rows[$0].committed) }
         }
+    }
+
+    /// `committed`, for finding entries that the store lacks and no journal here has.
+    ///
+    /// It is empty while a commit is stalled. The reconciler cannot read past that entry, so the store
+    /// then lacks later entries of other shards although the journal has them.
+    func expectedInStore(nowNs: UInt64) -> [(shard: ShardID, sequence: UInt64)] {
+        let isStalled = rows.withLock { rows in
+            rows.contains { row in
+                guard row.isServing, let awaited = row.awaited else { return false }
+                return awaited.sequence > row.committed && nowNs >= awaited.sinceNs + Self.stallNs
+            }
+        }
+        return isStalled ? [] : committed
     }
 
     /// The verdicts for one reading of the journal.
@@ -47,6 +67,11 @@ final class ShippingTable: Sendable {
     private func verdict(_ header: EntryHeader, terms: UInt64) -> ShippingVerdict {
         let row = rows.withLock { $0[Int(header.shard)] }
         guard row.isServing, row.terms == terms, header.epoch >= row.born else { return .skip }
-        return header.sequence <= row.committed ? .ship : .wait
+        guard header.sequence > row.committed else { return .ship }
+        if row.awaited?.sequence != header.sequence {
+            let nowNs = SystemClock.monotonicNs()
+            rows.withLock { $0[Int(header.shard)].awaited = (header.sequence, nowNs) }
+        }
+        return .wait
     }
 }

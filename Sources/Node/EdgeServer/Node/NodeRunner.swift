@@ -279,7 +279,8 @@ public final class NodeRunner: Sendable {
                         metadata: ["setting": "\(weakness)"])
                 }
                 return opened
-            }, follow: follow, committed: { shipping?.committed ?? [] },
+            }, follow: follow,
+            committed: { shipping?.expectedInStore(nowNs: SystemClock.monotonicNs()) ?? [] },
             journaled: { LoopLogs(loops: loops).served() },
             witness: {
                 LogWatch(LoopLogs(loops: loops), losses, isReplicated: shipping != nil).witness()
@@ -416,13 +417,35 @@ public final class NodeRunner: Sendable {
         // All may be stopping at once: who hears of it in time gives nothing to those who go, and each
         // keeps what it needs to start without the others.
         service.listen()
-        try? await Task.sleep(for: Self.hearing)
+        await service.failover.prove(within: Self.hearing)
+        if let failure = service.failover.failure {
+            await logShardsLeft(
+                by: service, .error,
+                "failover is suspended: stopping this node leaves its shards without a primary",
+                failure.metadata)
+        }
+        try? await Task.sleep(until: begun + Self.hearing)
         service.setLeaving(own, true)
         while ContinuousClock.now - begun < .milliseconds(ms) {
-            guard (try? await service.hasGivenAll()) == false else { return }
+            guard (try? await service.hasGivenAll()) == false else {
+                return await logShardsLeft(
+                    by: service, .info, "no other node stays to take over this node's shards")
+            }
             try? await Task.sleep(for: .milliseconds(20))
         }
-        log.warning("some shards were not handed over in time")
+        await logShardsLeft(by: service, .warning, "some shards were not handed over in time")
+    }
+
+    /// Logs the message with the numbers of shards that this node still holds, if it holds any.
+    private func logShardsLeft(
+        by service: ReplicaService, _ level: Logger.Level, _ message: Logger.Message,
+        _ facts: Logger.Metadata = [:]
+    ) async {
+        guard let held = try? await service.heldShards(), held != (0, 0) else { return }
+        let counts: Logger.Metadata = [
+            "primaries": "\(held.primaries)", "backups": "\(held.backups)",
+        ]
+        log.log(level: level, message, metadata: facts.merging(counts) { $1 })
     }
 
     /// Closes listeners and connections, saves what is in memory, notes the clean stop.

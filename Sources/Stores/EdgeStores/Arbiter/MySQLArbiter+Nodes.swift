@@ -180,7 +180,7 @@ extension MySQLArbiter.Session {
             held.isPaused = row.integer(1) != 0
             held.shardsAtOnce = Int(row.integer(2))
             held.bytesPerSecond = row.integer(3)
-            held.retired = retired
+            held.storedRetired = retired
             take(held)
         }
     }
@@ -195,7 +195,7 @@ extension MySQLArbiter.Session {
             sink.put(next.bytesPerSecond)
             sink.put(PlacementTarget.text(next.members))
             sink.put(PlacementTarget.text(next.previous))
-            sink.put(PlacementTarget.text(next.retired))
+            sink.put(PlacementTarget.text(next.storedRetired))
         }
     }
 }

@@ -25,7 +25,7 @@ public final class MySQLArbiter: Arbiter, Sendable {
     /// Longest wait for the server's answer, and for another node's call, seconds.
     static let timeoutSeconds = 5
     static let lockWaitSeconds = 3
-    private static let attempts = 3
+    static let attempts = 3
 
     /// What belongs to the connection, and what this process remembers.
     struct Session {
@@ -109,10 +109,12 @@ public final class MySQLArbiter: Arbiter, Sendable {
     }
 
     /// Tries again where another transaction was in the way: nothing was changed.
-    func use<T: Sendable>(_ body: (inout Session) throws -> T) throws(StoreError) -> T {
+    func use<T: Sendable>(
+        attempts: Int = MySQLArbiter.attempts, _ body: (inout Session) throws -> T
+    ) throws(StoreError) -> T {
         do {
             return try session.withLock { session in
-                for _ in 1..<Self.attempts {
+                for _ in 1..<attempts {
                     do { return try body(&session) } catch StoreError.locked {}
                 }
                 return try body(&session)
@@ -195,11 +197,7 @@ extension MySQLArbiter.Session {
             }
             if needsAll, state.hasUnreportedNodes {
                 let awaited = try awaited(state)
-                guard awaited.isEmpty else {
-                    throw StoreError.notForThis(
-                        "the arbiter was accepted and waits for these nodes to report; start them, or accept again with --without: "
-                            + awaited.joined(separator: ", "))
-                }
+                guard awaited.isEmpty else { throw StoreError.arbiterAwaits(awaited) }
             }
             let answer = try body(&state, &self)
             return (state, answer)
@@ -253,22 +251,19 @@ extension MySQLArbiter.Session {
         }
     }
 
-    /// - Throws: where the server may forget what it has committed.
+    /// - Throws: where the server may forget what it has committed, or cannot be identified.
     private static func identify(
         _ facts: ServerFacts, at address: MySQLAddress, _ state: inout ArbiterState
     ) throws {
         let found = facts.variables
         let flush = found["innodb_flush_log_at_trx_commit"] ?? ""
-        guard flush == "1" else {
-            throw StoreError.notForThis(
-                "\(address) has innodb_flush_log_at_trx_commit = \(flush) and could lose "
-                    + "the arbiter's decisions in a crash; set it to 1")
-        }
+        guard flush == "1" else { throw StoreError.arbiterNotDurable(address, flush: flush) }
         state.place = "\(found["hostname"] ?? ""):\(found["port"] ?? "")"
         // MariaDB before 10.5.26 has no name of its own but its place.
         let name = found["server_uid"] ?? found["server_uuid"] ?? state.place
         let files = found["server_uuid"] == nil ? facts.nameOfFiles : ""
         state.current = ServerPin(generation: state.generation, server: name, files: files)
+        guard state.current.identifiesServer else { throw StoreError.arbiterUnidentified(address) }
         if state.pinned?.matches(state.current) ?? (name == state.accepted) {
             state.found = state.accepted
         } else {

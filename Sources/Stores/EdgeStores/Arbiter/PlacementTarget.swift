@@ -14,6 +14,15 @@ public struct PlacementTarget: Hashable, Sendable {
     public var previous: [[UInt16]]
     /// Nodes that the cluster does without from now on: they hold nothing once this is reached.
     public var retired: [UInt16] = []
+    /// Shards move towards this target even while many nodes are failing.
+    public var ignoresFreeze = false
+
+    /// `retired` as arbiters store it, followed by a number that no node has if `ignoresFreeze` is
+    /// set. Earlier releases read that as a node to do without, so the format needs no new version.
+    var storedRetired: [UInt16] {
+        get { retired + (ignoresFreeze ? [.max] : []) }
+        set { (retired, ignoresFreeze) = (newValue.filter { $0 != .max }, newValue.contains(.max)) }
+    }
 
     public init(members: [[UInt16]], previous: [[UInt16]]) {
         self.members = members
@@ -27,6 +36,12 @@ public struct PlacementTarget: Hashable, Sendable {
         let holders = Set(previous.joined())
         retired.removeAll { holders.contains($0) }
         isPaused = false
+        ignoresFreeze = false
+    }
+
+    public mutating func pause() {
+        isPaused = true
+        ignoresFreeze = false
     }
 
     /// `0 1;2 0;…`: shards in order.

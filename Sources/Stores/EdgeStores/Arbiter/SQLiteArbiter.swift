@@ -90,6 +90,17 @@ public final class SQLiteArbiter: Arbiter, @unchecked Sendable {
         }
     }
 
+    public func probe() throws(StoreError) {
+        try run { database in
+            try database.inTransaction(.immediate) {
+                // SQLite would not write a page for an update that changes no byte.
+                _ = try Self.raiseRevision(database)
+                try database.execute(sql: "UPDATE arbiter SET revision = revision - 1")
+                return .commit
+            }
+        }
+    }
+
     /// A file is the arbiter that it always was.
     public func attend(_ own: ClusterNode) throws(StoreError) -> ArbiterCopy? { nil }
 
@@ -112,7 +123,7 @@ public final class SQLiteArbiter: Arbiter, @unchecked Sendable {
             target.isPaused = row[1]
             target.shardsAtOnce = row[2]
             target.bytesPerSecond = row[3]
-            target.retired = retired
+            target.storedRetired = retired
             return target
         }
     }
@@ -140,7 +151,7 @@ public final class SQLiteArbiter: Arbiter, @unchecked Sendable {
             arguments: [
                 next.version + 1, next.isPaused, next.shardsAtOnce, next.bytesPerSecond,
                 PlacementTarget.text(next.members), PlacementTarget.text(next.previous),
-                PlacementTarget.text(next.retired),
+                PlacementTarget.text(next.storedRetired),
             ])
     }
 

@@ -19,8 +19,15 @@ struct ServerPin: Equatable {
     static func revoked(generation: Int64) -> ServerPin { ServerPin(generation: generation) }
 
     func matches(_ found: ServerPin) -> Bool {
-        (!server.isEmpty && server == found.server) || (!files.isEmpty && files == found.files)
+        (hasName && server == found.server) || (!files.isEmpty && files == found.files)
     }
+
+    /// False if nothing would tell this server from a copy.
+    var identifiesServer: Bool { hasName || !files.isEmpty }
+
+    /// Every MariaDB that finds no MAC address calls itself `unknown`. A server that shows neither
+    /// a name nor its host and port gets `:`.
+    private var hasName: Bool { !["", "unknown", ":"].contains(server) }
 
     var text: String { "\(generation)\n\(server)\n\(files)" }
 }

@@ -11,7 +11,7 @@ const PREFIXES = [
   "downpour_grabs_total", "downpour_order_commands_total",
   "downpour_store_lag_", "downpour_connections{", "downpour_room_connections", "downpour_ready",
   "downpour_journal_full", "downpour_breaker_open", "downpour_clock_problem", "downpour_clock_shards_ahead",
-  "downpour_access_list_stale", "downpour_admission_",
+  "downpour_access_list_stale", "downpour_admission_", "downpour_failover_suspended",
   BUCKET, COUNT,
 ].join(",");
 
@@ -103,6 +103,7 @@ export async function sample() {
       isReady: total(samples, "downpour_ready") === 1,
       isFull: total(samples, "downpour_journal_full") > 0,
       hasStaleRevocations: total(samples, "downpour_access_list_stale") > 0,
+      isFailoverSuspended: total(samples, "downpour_failover_suspended") > 0,
       hasWrongClock: total(samples, "downpour_clock_problem") > 0,
       shardsAhead: total(samples, "downpour_clock_shards_ahead"),
       openBreakers: [...samples.values()]

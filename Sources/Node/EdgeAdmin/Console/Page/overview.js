@@ -5,6 +5,7 @@ import { colorOf, lineChart } from "./chart.js";
 import { alive, brokenLinks } from "./cluster.js";
 import { card, h, heading, notice, redraw, rich, select, tiles } from "./dom.js";
 import { deadLetterCount, noStore } from "./events.js";
+import { failoverTile, failoverWarnings } from "./failover.js";
 import * as format from "./format.js";
 import { t, word } from "./language.js";
 import { percentile, points, sample } from "./metrics.js";
@@ -42,7 +43,7 @@ function byOutcome() {
 }
 
 function warnings({ scrape, status, cluster }) {
-  const found = [...brokenLinks(cluster), ...overloadWarnings(points)];
+  const found = [...failoverWarnings(cluster?.failover, points.at(-1).nodes), ...brokenLinks(cluster), ...overloadWarnings(points)];
   const add = (condition, tone, text, view) =>
     condition && found.push(notice(tone, text, view && [" ", h("a", { href: `#/${view}` }, t("Details"))]));
   add(cluster?.unserved, "bad", t("{0} shard{s} cannot be reached.", cluster?.unserved), "cluster");
@@ -104,7 +105,7 @@ export function overview() {
 
   return {
     async load() {
-      const [scrape, status, cluster] = await Promise.all([sample(), get("status"), access.cluster && get("cluster")]);
+      const [scrape, status, cluster] = await Promise.all([sample(), get("status"), access.cluster && get("cluster?probe=true")]);
       data = { scrape, status, cluster };
     },
     draw() {
@@ -116,6 +117,7 @@ export function overview() {
         tiles(
           [t("Nodes alive"), alive(nodes),
             data.cluster ? t("{0} shard{s}", data.cluster.shards) : t("not in a cluster")],
+          failoverTile(data.cluster?.failover),
           [t("Requests"), format.count(sum(ofNodes(last, "requests"))), t("a second")],
           [t("Packets granted"), format.count(last.outcomes.get("granted")), t("a second")],
           [t("Latency, 99%"), format.duration(percentile(last, "", 0.99)), t("of all commands")],

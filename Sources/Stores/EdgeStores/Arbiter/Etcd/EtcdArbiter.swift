@@ -89,6 +89,19 @@ public final class EtcdArbiter: Arbiter, @unchecked Sendable {
         return outcomes ?? changes.map { _ in .unknown }
     }
 
+    /// etcd treats a transaction with a `put` in either branch as a write: it checks the login's
+    /// rights and the quota, and a majority logs it. These conditions exclude each other, so no key
+    /// changes, and etcd's history does not grow.
+    public func probe() throws(StoreError) {
+        try useCurrent { session in
+            try session.checkDecides()
+            _ = try session.send(
+                EtcdTransaction(
+                    conditions: [.written(EtcdKey.head, at: 0), .writtenSince(EtcdKey.head, 1)],
+                    then: [.put(EtcdKey.head, "")]))
+        }
+    }
+
     public func raise(_ configurations: [ShardConfiguration]) throws(StoreError) {
         lock.withLock { session.memory.remember(configurations) }
         try useCurrent { try $0.raise(configurations) }

@@ -10,6 +10,9 @@ final class EtcdConnection {
     /// The connection or its login has ended. The member may be healthy.
     struct Expired: Error {}
 
+    /// etcd's reply to a login while its authentication is off.
+    private struct LoginNotNeeded: Error {}
+
     private struct Problem: Decodable {
         let code: Int
         let message: String
@@ -24,6 +27,8 @@ final class EtcdConnection {
     private var headers: UnsafeMutablePointer<curl_slist>?
     private var received = Data()
     private var wasConnected = false
+    /// True if the account has a login that etcd did not need when this connection was made.
+    private var hasUnusedLogin = false
 
     private static let library = curl_global_init(Int(CURL_GLOBAL_SSL))
     private static let replyBytes = 64 << 20
@@ -54,7 +59,7 @@ final class EtcdConnection {
         curl_slist_free_all(headers)
     }
 
-    /// Does nothing for an account without a user.
+    /// Does nothing for an account without a user, or while etcd requires no login.
     func logIn(as original: ServerAccounts.Account) throws {
         func isDenial(_ error: any Error) -> Bool {
             if case StoreError.denied = error { true } else { false }
@@ -62,8 +67,12 @@ final class EtcdConnection {
         try ServerAccounts.connect(to: .etcd, as: original, isDenial: isDenial) { account in
             guard let user = account.user, let password = account.password else { return }
             let body = try EtcdRecords.json(["name": user, "password": password])
-            let login: Login = try post("auth/authenticate", body)
-            add(header: "Authorization: " + login.token)
+            do {
+                let login: Login = try post("auth/authenticate", body)
+                add(header: "Authorization: " + login.token)
+            } catch is LoginNotNeeded {
+                hasUnusedLogin = true
+            }
         }
     }
 
@@ -108,6 +117,9 @@ final class EtcdConnection {
         if problem.code == unauthenticated || (says("revision") && says("is old")) {
             return Expired()
         }
+        if says("authentication is not enabled") { return LoginNotNeeded() }
+        // Authentication was enabled meanwhile. The next connection logs in.
+        if hasUnusedLogin, says("user name") { return Expired() }
         if problem.code == permissionDenied || says("authentication") || says("user name") {
             return StoreError.denied("\(text); check the login in DOWNPOUR_ETCD_URLS and its role")
         }

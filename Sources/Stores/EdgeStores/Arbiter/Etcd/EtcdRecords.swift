@@ -113,7 +113,7 @@ enum EtcdRecords {
                 version: version, isPaused: target.isPaused, shardsAtOnce: target.shardsAtOnce,
                 bytesPerSecond: target.bytesPerSecond,
                 members: PlacementTarget.text(target.members),
-                previous: PlacementTarget.text(target.previous), retired: target.retired))
+                previous: PlacementTarget.text(target.previous), retired: target.storedRetired))
     }
 
     static func target(_ text: String) throws -> PlacementTarget {
@@ -126,7 +126,7 @@ enum EtcdRecords {
         target.isPaused = record.isPaused
         target.shardsAtOnce = record.shardsAtOnce
         target.bytesPerSecond = record.bytesPerSecond
-        target.retired = record.retired
+        target.storedRetired = record.retired
         return target
     }
 

@@ -44,9 +44,7 @@ extension EtcdSession {
 
     func activeState() throws -> EtcdState {
         guard let state = mirror.state, state.phase == .active else {
-            throw StoreError.notForThis(
-                "etcd has no arbiter under \(address); correct DOWNPOUR_ETCD_URLS, restore etcd's "
-                    + "snapshot, or run: downpour cluster arbiter load BACKUP")
+            throw StoreError.arbiterMissing(address)
         }
         return state
     }
@@ -75,11 +73,7 @@ extension EtcdSession {
         if !isAccepted || !mirror.awaited.isEmpty { try refresh() }
         try check()
         let awaited = mirror.awaited
-        guard awaited.isEmpty else {
-            throw StoreError.notForThis(
-                "the arbiter was accepted and waits for these nodes to report; start them, or "
-                    + "accept again with --without: " + awaited.joined(separator: ", "))
-        }
+        guard awaited.isEmpty else { throw StoreError.arbiterAwaits(awaited) }
     }
 
     /// Suspends decisions for all processes, including those that cannot notice the restore.

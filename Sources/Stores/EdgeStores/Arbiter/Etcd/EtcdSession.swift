@@ -66,7 +66,9 @@ final class EtcdSession {
                 (connection, hasRenewed) = (nil, true)
             } catch let error as StoreError {
                 switch error {
-                case .unreachable, .badURL: problem = error
+                case .unreachable, .badURL:
+                    // A member without a leader says more than one that is down.
+                    if !problem.isEtcdWithoutLeader { problem = error }
                 case .denied:
                     // The next call logs in again, perhaps with a replaced account.
                     connection = nil

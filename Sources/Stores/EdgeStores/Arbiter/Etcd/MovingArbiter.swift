@@ -81,6 +81,8 @@ final class MovingArbiter: Arbiter, @unchecked Sendable {
 
     func identity() throws(StoreError) -> ArbiterIdentity { try use { try $0.identity() } }
 
+    func probe() throws(StoreError) { try use { try $0.probe() } }
+
     func attend(_ own: ClusterNode) throws(StoreError) -> ArbiterCopy? {
         try use { try $0.attend(own) }
     }

@@ -1,0 +1,77 @@
+import EdgeStores
+import EdgeTypes
+import Logging
+import Synchronization
+
+/// A node's `FailoverProbe` for all threads, with its log lines and its part of the admin API.
+package final class FailoverMonitor: Sendable {
+    private struct State {
+        var probe = FailoverProbe()
+        /// The reason that the log gave last.
+        var logged: ArbiterFailure.Reason?
+    }
+
+    private let state = Mutex(State())
+    private let startedNs = SystemClock.monotonicNs()
+    private let log: Logger
+
+    init(_ log: Logger) { self.log = log }
+
+    /// Calls `body` with the current time, which is read under the lock so that it never goes back.
+    func withProbe<Result: Sendable>(_ body: (inout FailoverProbe, UInt64) -> Result) -> Result {
+        state.withLock { body(&$0.probe, SystemClock.monotonicNs()) }
+    }
+
+    /// Why failover does not work; nil if nothing is known against it.
+    package var failure: ArbiterFailure? { withProbe { $0.failure(nowNs: $1) } }
+
+    /// The time since this node last wrote to the arbiter, or since it started.
+    package var ageSeconds: Double { withProbe { Double($1 - ($0.provedNs ?? startedNs)) / 1e9 } }
+
+    /// Has the arbiter probed unless that was just done, and waits for the result up to a limit.
+    package func prove(within limit: Duration) async {
+        withProbe { $0.request(nowNs: $1) }
+        let deadline = ContinuousClock.now + limit
+        while ContinuousClock.now < deadline,
+            withProbe({ $0.needsProbe && $0.failure(nowNs: $1) == nil })
+        {
+            guard (try? await Task.sleep(for: .milliseconds(10))) != nil else { return }
+        }
+    }
+
+    /// Logs when failover stops working, for another reason than before, or works again.
+    func logChanges() {
+        let failure = failure
+        let before = state.withLock { state in
+            defer { state.logged = failure?.reason }
+            return state.logged
+        }
+        guard failure?.reason != before else { return }
+        guard let failure else { return log.info("failover works again") }
+        log.warning(
+            "failover is suspended: the shards of a node that stops would not be served",
+            metadata: failure.metadata)
+    }
+
+    /// The field `failover` of `/v1/cluster` and `/v1/status`.
+    package var status: Value {
+        let (probe, nowNs) = withProbe { ($0, $1) }
+        let failure = probe.failure(nowNs: nowNs)
+        let ageMs = probe.provedNs.map { Int64((nowNs - $0) / 1_000_000) }
+        func text(_ value: String?) -> Value { value.map { .text($0) } ?? .null }
+        return .map([
+            .init(
+                "state", .text(failure != nil ? "suspended" : ageMs == nil ? "unknown" : "works")),
+            .init("probeAgeMs", ageMs.map { .integer($0) } ?? .null),
+            .init("reason", text(failure?.reason.rawValue)),
+            .init("remedy", text(failure?.remedy)),
+            .init("lastError", text(failure?.error ?? probe.lastError)),
+        ])
+    }
+}
+
+extension ArbiterFailure {
+    var metadata: Logger.Metadata {
+        ["reason": "\(reason.rawValue)", "error": "\(error)", "remedy": "\(remedy)"]
+    }
+}
