@@ -52,8 +52,8 @@ public protocol Arbiter: AnyObject, Sendable {
         after revision: UInt64, version: Int64
     ) throws(StoreError) -> (ArbiterNews, PlacementTarget?)
 
-    /// Proves that a change would be decided now: it passes the same checks, and waits for a durable
-    /// write. It changes nothing that a reader sees, and the arbiter does not grow.
+    /// Proves that a change would be decided now: it passes the same checks, and a server makes a
+    /// write durable. It changes nothing that a reader sees, and the arbiter does not grow.
     ///
     /// - Throws: the reason why `compareAndSet` would return `unknown`.
     func probe() throws(StoreError)

@@ -90,13 +90,13 @@ public final class SQLiteArbiter: Arbiter, @unchecked Sendable {
         }
     }
 
+    /// It takes the write lock, writes, and rolls back. A commit would hold the lock until the disk has
+    /// synced, and a node that froze meanwhile would block its own failover.
     public func probe() throws(StoreError) {
         try run { database in
             try database.inTransaction(.immediate) {
-                // SQLite would not write a page for an update that changes no byte.
                 _ = try Self.raiseRevision(database)
-                try database.execute(sql: "UPDATE arbiter SET revision = revision - 1")
-                return .commit
+                return .rollback
             }
         }
     }
