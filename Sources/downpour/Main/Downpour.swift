@@ -1,4 +1,5 @@
 import ArgumentParser
+import COpenSSL
 import EdgeServer
 import Market
 
@@ -42,6 +43,8 @@ struct Downpour: AsyncParsableCommand {
         ])
 
     static func main() async {
+        // A start that fails exits while event loops still run, so OpenSSL must not free itself then.
+        OPENSSL_init_crypto(UInt64(OPENSSL_INIT_NO_ATEXIT), nil)
         let words = Array(CommandLine.arguments.dropFirst())
         if let suggestion = Spelling.suggestion(for: words, under: self) {
             exit(withError: ValidationError(suggestion))
