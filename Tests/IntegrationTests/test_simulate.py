@@ -89,6 +89,53 @@ def test_a_run_that_holds_ends_with_0_and_a_replay_of_another_failure_with_1(tra
     assert result.returncode == 1 and "not what was recorded" in result.stdout
 
 
+@pytest.mark.parametrize("command", ["run", "swarm"])
+def test_a_patched_mutant_is_neither_caught_nor_missed_by_an_ordinary_build(command):
+    result = downpour("simulate", command, "--mutant", "acksBeforeBackups")
+    assert result.returncode == 69 and result.stdout == ""
+    assert "cannot play the mutant acksBeforeBackups" in result.stderr
+
+
+@pytest.mark.parametrize("command", ["replay", "shrink"])
+def test_a_bundle_of_a_patched_mutant_is_not_run_without_its_bug(command, bundle):
+    document = json.loads(bundle.read_text())
+    bundle.write_text(json.dumps(document | {"mutant": "damageCutOff"}))
+    result = downpour("simulate", command, bundle)
+    assert result.returncode == 69 and "cannot play the mutant damageCutOff" in result.stderr
+
+
+def test_lists_of_mutants_leave_patched_ones_out_and_keep_their_seeds(directory):
+    listed = json.loads(downpour("simulate", "mutants", "--json").stdout)["mutants"]
+    playable = {mutant["name"]: mutant["playable"] for mutant in listed}
+    assert playable["oversell"] and not playable["localShrink"]
+    seeds = directory / "seeds.txt"
+    seeds.write_text("localShrink replicas 1 liveness\n")
+    result = downpour("simulate", "mutants", "--check", seeds)
+    assert "are not run" in result.stdout and "localShrink" in result.stdout
+    assert f"0 of {sum(playable.values())} mutants are caught" in result.stdout
+    result = downpour("simulate", "mutants", "--check", seeds, "--only", "localShrink")
+    assert result.returncode == 69
+    result = downpour("simulate", "mutants", "--record", seeds, "--only", "oversell")
+    assert result.returncode == 0, result.stdout + result.stderr
+    found, kept = seeds.read_text().splitlines()
+    assert found.startswith("oversell - ") and kept == "localShrink replicas 1 liveness"
+
+
+def test_the_journal_and_the_cluster_have_no_mutants():
+    sources = Path(ROOT) / "Sources"
+    files = [*sources.glob("Log/**/*.swift"), *sources.glob("Node/EdgeRecovery/**/*.swift")]
+    assert files and not [path for path in files if "mutant" in path.read_text().lower()]
+
+
+def test_an_edit_of_a_mutant_that_no_longer_applies_is_reported(directory):
+    copy = directory / "copy"
+    subprocess.run([Path(ROOT) / "simulator/mutants/patch", copy], check=True)
+    # The copy has the edits already, so some of them find nothing to replace.
+    result = subprocess.run([copy / "simulator/mutants/patch", "--check"],
+                            capture_output=True, text=True)
+    assert result.returncode == 1 and "0 times, not once" in result.stderr
+
+
 LOCAL = Path(ROOT) / "topology" / "examples" / "local-3.yaml"
 
 

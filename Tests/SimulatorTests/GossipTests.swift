@@ -7,11 +7,6 @@ private let second: UInt64 = 1_000_000_000
 
 @Suite("Gossip")
 struct GossipTests {
-    private func configuration(_ mutant: MembershipMutant) -> MembershipConfiguration {
-        var made = MembershipConfiguration.lan
-        made.mutant = mutant
-        return made
-    }
 
     @Test("the same seed gives the same digest, another seed another")
     func deterministic() {
@@ -61,7 +56,7 @@ struct GossipTests {
         var times: [UInt64] = []
         for seed in 1...2 as ClosedRange<UInt64> {
             for crash in GossipMeasures.detection(
-                nodes: 100, crashes: 10, seed: seed, configuration: configuration(mutant))
+                nodes: 100, crashes: 10, seed: seed, mutant: mutant)
             {
                 times.append(crash.allNs ?? .max)
             }
@@ -88,11 +83,11 @@ struct GossipTests {
 
     @Test(
         "nodes that stand still take few healthy ones along: at most 2 % of SWIM's",
-        .enabled(if: isLongRun))
+        .enabled(if: isLongRun && PatchedMutant.areBuiltIn, "Tests/mutants runs it"))
     func pausing() {
         let good = GossipMeasures.pausing(nodes: 100, seconds: 150, seed: 1).report
         let bad = GossipMeasures.pausing(
-            nodes: 100, seconds: 150, seed: 1, configuration: configuration(.lifeguardOff)
+            nodes: 100, seconds: 150, seed: 1, mutant: .lifeguardOff
         ).report
         #expect(bad.falseDeathCount > 1_000)
         #expect(good.falseDeathCount * 50 <= bad.falseDeathCount, "\(good.falseDeaths)")
@@ -127,7 +122,7 @@ struct GossipTests {
         scenario.seals = true
         scenario.replayed = 0.05
         scenario.loss = 0.02
-        scenario.configuration = configuration(mutant)
+        scenario.mutant = mutant
         scenario.faults = [
             (atNs: 20 * second, fault: .leave(node: 5)),
             (atNs: 25 * second, fault: .restart(node: 3)),
@@ -192,7 +187,7 @@ struct GossipTests {
         scenario.nodes = 12
         scenario.durationNs = 180 * second
         scenario.replayed = 0.5
-        scenario.configuration = configuration(mutant)
+        scenario.mutant = mutant
         for node in 0..<10 {
             scenario.faults.append(
                 (atNs: UInt64(20 + 5 * node) * second, fault: .restart(node: node)))
@@ -219,17 +214,17 @@ struct GossipTests {
             return false
         case .refutationIgnored, .incarnationNotRaised, .instantlyDead:
             let world = GossipMeasures.lossy(
-                nodes: 60, seconds: 120, loss: 0.2, seed: 1, configuration: configuration(mutant))
+                nodes: 60, seconds: 120, loss: 0.2, seed: 1, mutant: mutant)
             return world.report.falseDeathCount > 0
         case .deadNeverContacted:
             return GossipMeasures.healing(
                 nodes: 20, below: 10, cutSeconds: 60, seed: 1,
-                configuration: configuration(mutant)) == nil
+                mutant: mutant) == nil
         case .suspicionNeverEnds, .confirmationsIgnored:
             return detection(mutant).worstNs > 8 * second
         case .lifeguardOff:
             let world = GossipMeasures.pausing(
-                nodes: 60, seconds: 120, seed: 1, configuration: configuration(mutant))
+                nodes: 60, seconds: 120, seed: 1, mutant: mutant)
             return world.report.falseDeathCount > 0
         case .oldBootAccepted:
             return delayed(mutant).report.oldBootsTaken > 0
@@ -240,8 +235,8 @@ struct GossipTests {
     }
 
     @Test(
-        "every built-in bug is caught", .enabled(if: isLongRun),
-        arguments: MembershipMutant.allCases)
+        "every bug that this build can play is caught", .enabled(if: isLongRun),
+        arguments: MembershipMutant.allCases.filter { PatchedMutant.obstacle(to: $0) == nil })
     func mutants(mutant: MembershipMutant) {
         #expect(catches(mutant) == (mutant != .none), "\(mutant.summary)")
     }

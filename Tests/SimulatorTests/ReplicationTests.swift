@@ -65,8 +65,9 @@ import Testing
     ]
 
     @Test(
-        "every built-in bug is caught, and only with the bug", .enabled(if: isLongRun),
-        arguments: mutants.indices)
+        "every bug that this build can play is caught, and only with the bug",
+        .enabled(if: isLongRun),
+        arguments: mutants.indices.filter { PatchedMutant.obstacle(to: mutants[$0].0) == nil })
     func caught(index: Int) {
         let (mutant, replicas, seed) = Self.mutants[index]
         #expect(run(seed, replicas: replicas, mutant).failure != nil, "\(mutant)")

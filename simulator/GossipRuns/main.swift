@@ -13,7 +13,8 @@ import Simulator
 //     downpour-gossip digest     [seed]
 //     downpour-gossip all        short versions of all of these
 //
-// Exit code 1 where a figure is not what it must be.
+// Exit code 1 where a figure is not what it must be. `pausing` compares with the mutant
+// `lifeguardOff`, so it needs a build of the copy that simulator/mutants/patch makes.
 
 /// Prints a line at once: runs are long.
 func say(_ line: String) {
@@ -73,16 +74,14 @@ struct Runs {
     mutating func loss(
         nodes: Int, length: UInt64, seeds: Range<UInt64>, mutant: MembershipMutant
     ) {
-        var configuration = MembershipConfiguration.lan
-        configuration.mutant = mutant
+        PatchedMutant.exitUnlessPlayable(mutant)
         var deaths = 0
         var datagrams: UInt64 = 0
         var suspicions: UInt64 = 0
         let started = cpuSeconds()
         for seed in seeds {
             let world = GossipMeasures.lossy(
-                nodes: nodes, seconds: length, loss: 0.1, seed: seed,
-                configuration: configuration)
+                nodes: nodes, seconds: length, loss: 0.1, seed: seed, mutant: mutant)
             let report = world.report
             deaths += report.falseDeathCount
             datagrams += report.datagrams
@@ -105,14 +104,13 @@ struct Runs {
     }
 
     mutating func pausing(nodes: Int, length: UInt64, seeds: Range<UInt64>) {
-        var off = MembershipConfiguration.lan
-        off.mutant = .lifeguardOff
+        PatchedMutant.exitUnlessPlayable(MembershipMutant.lifeguardOff)
         var with = (deaths: 0, declared: 0)
         var without = (deaths: 0, declared: 0)
         for seed in seeds {
             let good = GossipMeasures.pausing(nodes: nodes, seconds: length, seed: seed).report
             let bad = GossipMeasures.pausing(
-                nodes: nodes, seconds: length, seed: seed, configuration: off
+                nodes: nodes, seconds: length, seed: seed, mutant: .lifeguardOff
             ).report
             with = (with.deaths + good.falseDeathCount, with.declared + good.falseDeclarations)
             without =
@@ -203,7 +201,11 @@ case "digest":
 case "all":
     runs.detection(nodes: 500, crashes: 20, seeds: 1..<3)
     runs.loss(nodes: 500, length: 300, seeds: 1..<3, mutant: .none)
-    runs.pausing(nodes: 200, length: 300, seeds: 1..<2)
+    if let obstacle = PatchedMutant.obstacle(to: MembershipMutant.lifeguardOff) {
+        say("pausing is left out: \(obstacle)")
+    } else {
+        runs.pausing(nodes: 200, length: 300, seeds: 1..<2)
+    }
     runs.traffic(length: 30)
     runs.healing(nodes: 200, cut: 600, seeds: 1..<2)
 default:

@@ -11,6 +11,7 @@ let count = arguments.count > 1 ? UInt64(arguments[1]) ?? 1 : 1
 var scenario = ReplicationScenario()
 if arguments.count > 2 { scenario.mutant = ReplicationMutant(rawValue: arguments[2]) ?? .none }
 if arguments.count > 3 { scenario.replicas = Int(arguments[3]) ?? 2 }
+PatchedMutant.exitUnlessPlayable(scenario.mutant)
 var events: UInt64 = 0
 var failures = 0
 var probes: Set<ReplicationProbe> = []

@@ -10,6 +10,7 @@ let arguments = Array(CommandLine.arguments.dropFirst())
 let first = arguments.count > 0 ? UInt64(arguments[0]) ?? 1 : 1
 let count = arguments.count > 1 ? UInt64(arguments[1]) ?? 1 : 1
 let mutant = arguments.count > 2 ? Mutant(rawValue: arguments[2]) ?? .none : .none
+PatchedMutant.exitUnlessPlayable(mutant)
 let traces = arguments.count > 3
 var scenario = Scenario()
 // DOWNPOUR_CLUSTER=3: three nodes that are one cluster.

@@ -1,5 +1,3 @@
-public import EdgeTypes
-
 /// Sizes and delays of the journal.
 public struct JournalConfiguration: Sendable {
     /// Size of a segment, reserved on disk before it is used; 16 KiB ... 1 GiB.
@@ -19,8 +17,6 @@ public struct JournalConfiguration: Sendable {
     public var retryMs: Int64 = 200
     /// Whether shards have replicas on other nodes: their logs may begin anew.
     public var isReplicated = false
-    /// A built-in bug; only simulators set one.
-    public var mutant = Mutant.none
 
     public init() {}
 

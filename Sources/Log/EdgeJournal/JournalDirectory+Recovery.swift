@@ -54,8 +54,7 @@ extension JournalDirectory {
             cursor: .start(of: SegmentName(lane: JournalLane(boot: 0, core: 0), index: 0)),
             tracker: ShardTracker(
                 covered: covered, isReplicated: configuration.isReplicated,
-                dropped: dropped.withLock { $0 }),
-            mutant: configuration.mutant)
+                dropped: dropped.withLock { $0 }))
         var stopped = 0
         var cores = 0
         for (lane, names) in catalog.lanes {
@@ -167,9 +166,7 @@ extension JournalDirectory {
 
     /// Seals in place, in space that is reserved: it works on a full disk too.
     private func close(_ closing: LaneClosing, _ catalog: SegmentCatalog) throws(JournalError) {
-        if configuration.mutant != .recoveredTailNotSynced {
-            for part in closing.unsettled { try settle(part) }
-        }
+        for part in closing.unsettled { try settle(part) }
         if let seal = closing.seal {
             let file = try journal.open(closing.name.fileName, O_RDWR)
             let record = seal.encode(lane: closing.name.lane, offset: Int(closing.offset))

@@ -68,7 +68,7 @@ public final class JournalDirectory: Sendable {
             guard try SegmentCatalog(journal).names.isEmpty else {
                 throw .damaged(JournalDamage(path + "/boot", 0, .missingFile))
             }
-            if configuration.mutant != .directoryNotSynced { try syncParent() }
+            try syncParent()
             try persist(BootRecord())
         }
     }

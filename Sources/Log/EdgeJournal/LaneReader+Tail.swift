@@ -16,12 +16,12 @@ extension LaneReader {
         while at < UInt64(source.size) {
             let window = try source.window(at: Int(at), length: 2 * SegmentSource.blockBytes)
             if let used = LaneReader.lastNonZero(window) { last = at + UInt64(used) + 1 }
-            if mutant != .damageCutOff, proves(window, at: at, source) { throw .damaged(damage) }
+            if proves(window, at: at, source) { throw .damaged(damage) }
             // Windows overlap by the longest record, so that none is cut in two.
             guard window.count == 2 * SegmentSource.blockBytes else { break }
             at += UInt64(window.count - ControlKind.limit)
         }
-        if mutant != .damageCutOff, try laterContent() != nil { throw .damaged(damage) }
+        if try laterContent() != nil { throw .damaged(damage) }
         return last - cursor.offset
     }
 

@@ -62,7 +62,6 @@ public enum LaneStatus: Hashable, Sendable {
 public struct LaneReader: ~Copyable {
     let directory: Directory
     let identity: JournalIdentity
-    let mutant: Mutant
     public private(set) var cursor: JournalCursor
     /// Entries handed over, and entries passed over because they are covered.
     public private(set) var entries: UInt64 = 0
@@ -82,9 +81,8 @@ public struct LaneReader: ~Copyable {
 
     init(
         directory: Directory, identity: JournalIdentity, cursor: JournalCursor,
-        tracker: consuming ShardTracker, mutant: Mutant = .none
+        tracker: consuming ShardTracker
     ) {
-        self.mutant = mutant
         self.directory = directory
         self.identity = identity
         self.cursor = cursor
@@ -134,7 +132,7 @@ public struct LaneReader: ~Copyable {
             case .window, .limit: continue
             case .seal(let seal): if let status = try end(seal, source) { return status }
             case .invalid(let error):
-                let damage = JournalDamage(named(source), cursor.offset, .undecodable(error))
+                let damage = JournalDamage(source.path, cursor.offset, .undecodable(error))
                 // Only what was sealed is ever compressed: it has no tail.
                 guard committed == nil, error.isCorruption, !source.isCompressed else {
                     throw .damaged(damage)
@@ -149,7 +147,7 @@ public struct LaneReader: ~Copyable {
                     suspect = cursor
                 }
             case .broken(let reason):
-                throw .damaged(JournalDamage(named(source), cursor.offset, reason))
+                throw .damaged(JournalDamage(source.path, cursor.offset, reason))
             }
         }
     }
@@ -190,12 +188,6 @@ public struct LaneReader: ~Copyable {
             tracker.covers(seal.ranges)
         else { return nil }
         return seal
-    }
-
-    /// The file that damage is found in.
-    private func named(_ source: SegmentSource) -> String {
-        guard mutant == .damageNamesAnother else { return source.path }
-        return SegmentName(lane: cursor.lane, index: cursor.index + 1).fileName
     }
 
     private mutating func skip(_ seal: SealRecord) throws(JournalError) -> LaneStatus? {

@@ -42,9 +42,6 @@ public struct NodeConfiguration: Sendable {
     public var mutant: Mutant
     /// A faulty wrapper around the pools; only simulators set one.
     package var poolWrapper: (any PoolWrapper)?
-    var replicationMutant: ReplicationMutant {
-        ReplicationMutant(rawValue: mutant.rawValue) ?? .none
-    }
 
     public init(
         shards: Int = 64, cores: Int = 1, core: Int = 0, node: Int = 0, nodes: Int = 1,

@@ -52,9 +52,7 @@ struct Replicas: Sendable {
     init(_ configuration: NodeConfiguration, _ me: ReplicaID, shards ids: [ShardID]) {
         self.me = me
         shards = ids.map {
-            ShardReplica(
-                shard: $0, me: me, hasStore: configuration.hasStore,
-                mutant: configuration.replicationMutant)
+            ShardReplica(shard: $0, me: me, hasStore: configuration.hasStore)
         }
         isWhole = Array(repeating: true, count: ids.count)
         born = Array(repeating: 0, count: ids.count)

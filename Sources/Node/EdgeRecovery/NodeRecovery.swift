@@ -54,7 +54,6 @@ public final class NodeRecovery {
     ///   - orderSalt: see `NodeConfiguration.orderSalt`.
     ///   - compactedRecords: orders and payments that a step of a compaction reads.
     ///   - recentBytes: of entries that each core keeps for replicas which miss a few.
-    ///   - mutant: a built-in bug; only simulators set one.
     ///   - configure: changes each core's configuration before the core is made.
     public init(
         shards: Int, cores count: Int, node: Int = 0, nodes: Int = 1, owners: [UInt16] = [],
@@ -62,7 +61,7 @@ public final class NodeRecovery {
         archiveOrdersAfterMs: Int64 = .max, smallRains: SmallRainSettings? = nil,
         touchedOrders: Int = Limits.touchedOrders, orderSalt: UInt64? = nil,
         compactedRecords: Int = Limits.compactedRecords, recentBytes: Int = 4 << 20,
-        mutant: Mutant = .none, configure: (inout NodeConfiguration) -> Void = { _ in }
+        configure: (inout NodeConfiguration) -> Void = { _ in }
     ) {
         precondition(owners.isEmpty || owners.count == shards)
         self.shards = shards
@@ -72,7 +71,7 @@ public final class NodeRecovery {
         for core in 0..<count {
             var configuration = NodeConfiguration(
                 shards: shards, cores: count, core: core, node: node, nodes: nodes,
-                replica: replica, mutant: mutant)
+                replica: replica)
             configuration.hasStore = hasStore
             configuration.archiveAfterMs = hasStore ? archiveAfterMs : .max
             configuration.archiveOrdersAfterMs = hasStore ? archiveOrdersAfterMs : .max

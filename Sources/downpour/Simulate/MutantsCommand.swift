@@ -10,7 +10,8 @@ struct SimulateMutants: ParsableCommand {
         commandName: "mutants", abstract: "List the built-in bugs, or see that each is caught.",
         discussion: """
             A list of recorded seeds has a line for each mutant: its name, the scenario (- for the \
-            default), the first seed of it that catches the mutant, and the oracle.
+            default), the first seed of it that catches the mutant, and the oracle. Mutants marked with * \
+            are only in the patched build that Tests/mutants makes; other builds leave them out.
             """)
 
     @Option(help: "See that each mutant of this list is caught by its seed, and by no mutant not.")
@@ -18,6 +19,7 @@ struct SimulateMutants: ParsableCommand {
     @Option(help: "Find the first seed that catches each, and write the list.") var record: String?
     @Option(help: "Scenarios, tried in this order; without one, the default.")
     var scenario: [String] = []
+    @Option(help: "Check or record only this mutant; may be repeated.") var only: [String] = []
     @Option(help: "Most seeds for each.", transform: FlagValue.unsigned) var seeds: UInt64 = 2_000
     @Option(help: "Processes.") var jobs = ProcessInfo.processInfo.activeProcessorCount
     @Flag(help: "Print one JSON document.") var json = false
@@ -37,21 +39,51 @@ struct SimulateMutants: ParsableCommand {
                                     .map([
                                         .init("name", .text(mutant.rawValue)),
                                         .init("bug", .text(mutant.summary)),
+                                        .init("playable", .boolean(Self.isPlayable(mutant))),
                                     ])
                                 }))
                     ])))
         }
         for mutant in mutants {
             let name = mutant.rawValue.padding(toLength: 26, withPad: " ", startingAt: 0)
-            Console.say("\(name)\(mutant.summary)")
+            Console.say("\(name)\(mutant.summary)\(Self.isPlayable(mutant) ? "" : " *")")
+        }
+        if !mutants.allSatisfy(Self.isPlayable) {
+            Console.say("* only in the patched build that Tests/mutants makes")
         }
         Console.say("\(mutants.count) mutants")
     }
 
+    private static func isPlayable(_ mutant: Mutant) -> Bool {
+        PatchedMutant.obstacle(to: mutant) == nil
+    }
+
+    /// The mutants to check or record. Says which ones this build leaves out.
+    private func chosen() throws -> Set<Mutant> {
+        guard only.isEmpty else { return Set(try only.map(WorldOptions.mutant)) }
+        let absent = Mutant.allCases.filter { !Self.isPlayable($0) }
+        if !absent.isEmpty {
+            Console.say(
+                "\(absent.count) mutants are not run, because only the patched build that "
+                    + "Tests/mutants makes has them: "
+                    + absent.map(\.rawValue).joined(separator: ", "))
+        }
+        return Set(Mutant.allCases.filter { $0 != .none && Self.isPlayable($0) })
+    }
+
     private func find(_ path: String) throws {
+        let chosen = try chosen()
+        let before = (try? String(contentsOfFile: path, encoding: .utf8)) ?? ""
         var text = ""
         var missed: [String] = []
         for mutant in Mutant.allCases where mutant != .none {
+            guard chosen.contains(mutant) else {
+                for line in before.split(separator: "\n")
+                where line.hasPrefix("\(mutant.rawValue) ") {
+                    text += "\(line)\n"
+                }
+                continue
+            }
             guard let line = try catching(mutant) else {
                 missed.append(mutant.rawValue)
                 Console.say("\(mutant.rawValue): not caught within \(seeds) seeds")
@@ -97,12 +129,14 @@ struct SimulateMutants: ParsableCommand {
             Console.note("\(path) cannot be read")
             throw Exit.badInput
         }
+        let chosen = try chosen()
         var caught = 0
         var clean: Set<Clean> = []
         var missed: [String] = []
         var leftToTests = 0
         for line in text.split(separator: "\n") {
             let words = line.split(separator: " ").map(String.init)
+            if let mutant = words.first.flatMap(Mutant.init), !chosen.contains(mutant) { continue }
             if words.count == 4, words[1] == "unit", Mutant(rawValue: words[0]) != nil {
                 Console.say("\(words[0]) has no known seed; the unit test \(words[3]) catches it")
                 leftToTests += 1
@@ -126,7 +160,7 @@ struct SimulateMutants: ParsableCommand {
                 missed.append(mutant.rawValue)
             }
         }
-        let all = Mutant.allCases.count - 1 - leftToTests
+        let all = chosen.count - leftToTests
         for name in missed {
             Console.say("\(name) is not caught by its recorded seed, or by another oracle")
         }

@@ -36,7 +36,9 @@ struct SimulateRun: ParsableCommand {
             pinned.scenario, seed: seed ?? pinned.seed ?? 1, mutant: try options.checkedMutant())
         bundle.commit = SimulationFiles.commit
         if GuardedRun.isInside { return try work(bundle) }
-        if let bug = pinned.mutant, options.mutant == nil {
+        if let bug = pinned.mutant, let obstacle = PatchedMutant.obstacle(to: bug) {
+            Console.note("the seed runs only without its bug: \(obstacle)")
+        } else if let bug = pinned.mutant, options.mutant == nil {
             let broken = RunBundle(pinned.scenario, seed: bundle.seed, mutant: bug)
             guard WorkerProcess.failure(of: broken) != nil else {
                 Console.say("seed \(bundle.seed) no longer catches \(bug.rawValue): pin another")

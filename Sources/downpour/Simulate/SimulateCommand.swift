@@ -45,7 +45,15 @@ struct WorldOptions: ParsableArguments {
             Console.note("no mutant is called \(mutant); `downpour simulate mutants` lists them")
             throw ExitCode.validationFailure
         }
+        try requirePlayable(known)
         return known
+    }
+
+    /// Ends the command if this build lacks the mutant, which would otherwise seem to survive.
+    static func requirePlayable(_ mutant: Mutant) throws {
+        guard let obstacle = PatchedMutant.obstacle(to: mutant) else { return }
+        Console.note(obstacle)
+        throw ExitCode(PatchedMutant.exitCode)
     }
 
     /// Writes a failure where it can be replayed from.
@@ -82,12 +90,15 @@ enum SimulationFiles {
     }
 
     static func bundle(_ path: String) throws -> RunBundle {
+        let bundle: RunBundle
         do {
-            return try RunBundle.decode(try Data(contentsOf: URL(fileURLWithPath: path)))
+            bundle = try RunBundle.decode(try Data(contentsOf: URL(fileURLWithPath: path)))
         } catch {
             Console.note("\(path): \(error)")
             throw Exit.badInput
         }
+        try WorldOptions.requirePlayable(Mutant(rawValue: bundle.mutant) ?? .none)
+        return bundle
     }
 
     /// The commit that this program's sources are at, where it runs inside of them.

@@ -25,6 +25,7 @@ public final class VirtualDisk: FileSystem, @unchecked Sendable {
     /// Part of what a crash's random numbers are drawn by.
     public let number: UInt64
     public var faults = DiskFaults()
+    var defect: DiskDefect?
     public private(set) var counts = DiskCounts()
     /// The node's clocks.
     public var now: Instant
@@ -44,6 +45,7 @@ public final class VirtualDisk: FileSystem, @unchecked Sendable {
     private struct Opened {
         var node: VirtualNode
         var canWrite: Bool
+        var wasRead = false
     }
 
     /// - Parameter number: of the node, so that disks of one run crash differently.
@@ -106,6 +108,7 @@ public final class VirtualDisk: FileSystem, @unchecked Sendable {
         guard offset >= 0 else { return -Int(EINVAL) }
         let count = file.image.read(into: buffer, at: offset)
         counts.bytesRead += UInt64(count)
+        if defect != nil { opened[descriptor]?.wasRead = true }
         return count
     }
 
@@ -117,7 +120,7 @@ public final class VirtualDisk: FileSystem, @unchecked Sendable {
         guard offset >= 0 else { return -Int(EINVAL) }
         if faults.isReadOnly { return -Int(EROFS) }
         let total = slices.reduce(0) { $0 + $1.iov_len }
-        guard total > 0 else { return 0 }
+        guard total > 0, !ignores(descriptor) else { return total }
         for slice in slices where slice.iov_len > 0 {
             let bytes = UnsafeRawBufferPointer(start: slice.iov_base, count: slice.iov_len)
             writeDigest = Hash64.bytes(bytes, salt: writeDigest ^ UInt64(offset))
@@ -157,6 +160,7 @@ public final class VirtualDisk: FileSystem, @unchecked Sendable {
     public func sync(_ descriptor: Int32) -> Int32 {
         guard begin() else { return -EIO }
         guard let entry = opened[descriptor] else { return -EBADF }
+        if ignores(descriptor) { return 0 }
         counts.syncs += 1
         switch entry.node {
         case .folder(let folder):
@@ -210,6 +214,17 @@ public final class VirtualDisk: FileSystem, @unchecked Sendable {
             case .file(let file) = entry.node
         else { return nil }
         return file
+    }
+
+    /// True if the disk's defect reports success for this descriptor's writes and syncs, and does
+    /// neither.
+    private func ignores(_ descriptor: Int32) -> Bool {
+        guard let defect, let entry = opened[descriptor] else { return false }
+        switch (defect, entry.node) {
+        case (.rootNotSynced, .folder(let folder)): return folder === root
+        case (.rewritesIgnored, .file): return entry.wasRead
+        case (.rootNotSynced, .file), (.rewritesIgnored, .folder): return false
+        }
     }
 
     private func hasRoom(for file: VirtualFile, growingTo size: Int) -> Bool {

@@ -1,5 +1,5 @@
-public import EdgeCluster
-import EdgeTypes
+import EdgeCluster
+public import EdgeTypes
 
 /// What membership is measured by: each is one world, or a few, and its figures.
 public enum GossipMeasures {
@@ -27,13 +27,13 @@ public enum GossipMeasures {
     ///   never heard of it.
     public static func detection(
         nodes: Int, crashes: Int, loss: Double = 0, seed: UInt64,
-        configuration: MembershipConfiguration = .lan
+        mutant: MembershipMutant = .none
     ) -> [CrashReport] {
         precondition(crashes < nodes)
         var scenario = GossipScenario()
         scenario.nodes = nodes
         scenario.loss = loss
-        scenario.configuration = configuration
+        scenario.mutant = mutant
         scenario.durationNs = UInt64(crashes) * 20 * secondNs + 60 * secondNs
         let random = RandomSource(seed: seed)
         var victims = Array(0..<nodes)
@@ -56,13 +56,13 @@ public enum GossipMeasures {
     /// Healthy nodes on a network that loses datagrams.
     public static func lossy(
         nodes: Int, seconds: UInt64, loss: Double, seed: UInt64,
-        configuration: MembershipConfiguration = .lan
+        mutant: MembershipMutant = .none
     ) -> GossipWorld {
         var scenario = GossipScenario()
         scenario.nodes = nodes
         scenario.loss = loss
         scenario.durationNs = seconds * secondNs
-        scenario.configuration = configuration
+        scenario.mutant = mutant
         let world = GossipWorld(scenario, seed: seed)
         world.run()
         return world
@@ -71,14 +71,14 @@ public enum GossipMeasures {
     /// Some nodes stand still, or are cut off from their network, in cycles.
     public static func pausing(
         nodes: Int, seconds: UInt64, share: Double = 0.05, loss: Double = 0.01, seed: UInt64,
-        configuration: MembershipConfiguration = .lan
+        mutant: MembershipMutant = .none
     ) -> GossipWorld {
         var scenario = GossipScenario()
         scenario.nodes = nodes
         scenario.pausing = share
         scenario.loss = loss
         scenario.durationNs = seconds * secondNs
-        scenario.configuration = configuration
+        scenario.mutant = mutant
         let world = GossipWorld(scenario, seed: seed)
         world.run()
         return world
@@ -108,12 +108,12 @@ public enum GossipMeasures {
     /// - Parameter below: how many nodes are on one side.
     public static func healing(
         nodes: Int, below: Int, cutSeconds: UInt64 = 600, loss: Double = 0, seed: UInt64,
-        configuration: MembershipConfiguration = .lan
+        mutant: MembershipMutant = .none
     ) -> UInt64? {
         var scenario = GossipScenario()
         scenario.nodes = nodes
         scenario.loss = loss
-        scenario.configuration = configuration
+        scenario.mutant = mutant
         scenario.durationNs = (20 + cutSeconds + 120) * secondNs
         scenario.faults = [
             (atNs: 20 * secondNs, fault: .cut(below: below)),

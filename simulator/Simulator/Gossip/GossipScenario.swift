@@ -29,6 +29,7 @@ public struct GossipScenario: Sendable {
     public var emptyPlaces = 0
     public var durationNs: UInt64 = 60_000_000_000
     public var configuration = MembershipConfiguration.lan
+    public var mutant = MembershipMutant.none
     /// One way. The tail is heavy: one in 10,000 takes 70 ms, one in a million 1.5 s.
     public var delay = Distribution.pareto(scaleNs: 150_000, shape: 1.5)
     /// The part of datagrams, and of a stream's packets, that is lost.

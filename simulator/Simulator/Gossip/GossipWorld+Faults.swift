@@ -27,7 +27,7 @@ extension GossipWorld {
             httpPort: 7_600, respPort: 7_601, adminPort: 7_603, versions: versions)
         return Membership(
             record, cluster: 0x636e, seed: random.word(.plan, UInt64(node), start),
-            configuration: scenario.configuration)
+            configuration: alteredConfiguration)
     }
 
     static func node(of boot: BootID) -> Int { Int(boot & 0xffff) }

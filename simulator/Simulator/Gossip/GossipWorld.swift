@@ -123,7 +123,10 @@ public final class GossipWorld {
 
     /// Runs until a time, or until the scenario's end.
     public func run(untilNs endNs: UInt64) {
-        let endNs = min(endNs, scenario.durationNs)
+        PatchedMutant.play(scenario.mutant) { runEvents(untilNs: min(endNs, scenario.durationNs)) }
+    }
+
+    private func runEvents(untilNs endNs: UInt64) {
         while let next = queue.nextTimeNs, next <= endNs, let event = queue.pop() {
             nowNs = event.timeNs
             report.events += 1
@@ -244,8 +247,9 @@ public final class GossipWorld {
         case .stream:
             guard !isCut(from: Int(packet.from), to: node) else { return }
             do {
-                let message = try GossipCodec.decode(
+                var message = try GossipCodec.decode(
                     stream: arena.bytes(packet.bytes), updates: &inbox, records: &inboxRecords)
+                alter(&message, for: node)
                 machines[node].receive(
                     message, updates: inbox, records: inboxRecords, on: UInt32(packet.from),
                     from: from, nowNs: localNs(node), into: &effects)
@@ -264,7 +268,7 @@ public final class GossipWorld {
             if scenario.seals {
                 let seal = try GossipSeal.decode(bytes)
                 let isNew = guards[node].accept(seal.sender, seal.counter)
-                let isTaken = isNew || scenario.configuration.mutant == .replayAccepted
+                let isTaken = isNew || scenario.mutant == .replayAccepted
                 // Another process has never seen it: it is new to that one.
                 let isAgain = packet.kind == .replay && packet.hadBy == places[node].starts
                 if isAgain && isTaken { report.replaysTaken += 1 }
@@ -272,8 +276,9 @@ public final class GossipWorld {
                 bytes = UnsafeRawBufferPointer(
                     rebasing: bytes[GossipSeal.ciphertext(of: bytes.count)])
             }
-            let datagram = try GossipCodec.decode(
+            var datagram = try GossipCodec.decode(
                 datagram: bytes, updates: &inbox, records: &inboxRecords)
+            alter(&datagram, for: node)
             machines[node].receive(
                 datagram, updates: inbox, records: inboxRecords, from: from,
                 nowNs: localNs(node), into: &effects)

@@ -63,7 +63,7 @@ extension SimulatedNode {
             replicaID, plan: world.scenario.replicaPlan, nodes: world.scenario.nodes,
             sole: found.records, held: found.logs,
             cleanBoot: cleanBoot.map(UInt64.init), evidence: try evidence(directory, found),
-            nowNs: now.monotonicNs, mutant: world.replicationMutant)
+            nowNs: now.monotonicNs)
         replicas = ReplicaShell(agent: agent, sole: sole)
     }
 

@@ -177,7 +177,7 @@ final class SimulatedNode {
             nodeClock = nil
             disk.processCrash()
             state = .down("\(error)")
-            world.startRefused(self, "\(error)")
+            world.startRefused(self, world.mutant.reported(error))
             return
         }
         state = .running
@@ -223,8 +223,8 @@ final class SimulatedNode {
             // Few, so that orders change while their book is compacted.
             compactedRecords: 1,
             recentBytes: world.scenario.recentBytes,
-            mutant: world.mutant,
             configure: {
+                $0.mutant = world.mutant
                 $0.poolWrapper = FaultyPools(world.mutant)
                 if let defect = world.poolDefect { $0.poolWrapper = DefectivePools(defect: defect) }
                 $0.domains = DomainWorkloads.domains(
@@ -241,7 +241,7 @@ final class SimulatedNode {
         configuration.segmentBytes = segmentBytes
         configuration.zeroFills = false
         configuration.isReplicated = world.scenario.replicas > 1
-        configuration.mutant = world.mutant
+        disk.defect = DiskDefect(world.mutant)
         let directory = try JournalDirectory(
             path: "/node", identity: JournalIdentity(cluster: 0, node: UInt64(index)),
             configuration: configuration, system: disk)

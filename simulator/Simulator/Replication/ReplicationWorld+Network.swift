@@ -44,7 +44,7 @@ extension ReplicationWorld {
     func reset(_ a: Int, _ b: Int) {
         for (from, to) in [(a, b), (b, a)] { connections[pair(from, to)] += 1 }
         for (from, to) in [(a, b), (b, a)] where nodes[from].isUp && nodes[to].isUp {
-            for shard in 0..<scenario.shards {
+            for shard in 0..<scenario.shards where !hidesReset(nodes[from], shard, nodes[to].id) {
                 effects = []
                 nodes[from].shards[shard].replica.connected(nodes[to].id, into: &effects)
                 execute(nodes[from], shard)
@@ -165,9 +165,6 @@ extension ReplicationWorld {
         if goesOn {
             probe(.resumedFromDisk)
             node.shards[shard].log = disk.log
-            if scenario.mutant == .bootIgnored, row.primary == node.id {
-                node.shards[shard].replica.reclaim(into: &effects)
-            }
         } else {
             node.shards[shard].replica.adopt(row, into: &effects)
         }

@@ -6,9 +6,7 @@ extension ReplicationWorld {
     /// A process begins: it reads the arbiter's rows.
     func begin(_ node: ReplicaNode) {
         node.shards = (0..<scenario.shards).map {
-            ReplicaNode.Shard(
-                replica: ShardReplica(
-                    shard: ShardID($0), me: node.id, mutant: scenario.mutant))
+            ReplicaNode.Shard(replica: ShardReplica(shard: ShardID($0), me: node.id))
         }
         node.pairs = Array(repeating: nil, count: scenario.nodes)
         node.starts += 1
@@ -86,7 +84,7 @@ extension ReplicationWorld {
             if known.id == other { return known.pair.lease }
             if known.id.boot > other.boot { return nil }
         }
-        let lease = PairLease(scenario.times, nowNs: clockNs, mutant: scenario.mutant)
+        let lease = PairLease(scenario.times, nowNs: clockNs)
         node.pairs[slot] = (other, ReplicaNode.Pair(lease: lease, sinceNs: clockNs))
         return lease
     }
@@ -129,7 +127,7 @@ extension ReplicationWorld {
         let slot = Int(from.node)
         if let known = node.pairs[slot], known.id.boot > from.boot { return }
         if node.pairs[slot]?.id != from {
-            let lease = PairLease(scenario.times, nowNs: clockNs, mutant: scenario.mutant)
+            let lease = PairLease(scenario.times, nowNs: clockNs)
             var pair = ReplicaNode.Pair(lease: lease)
             pair.sinceNs = clockNs
             node.pairs[slot] = (from, pair)
@@ -181,7 +179,8 @@ extension ReplicationWorld {
         if case .stale = message { probe(.staleHeard) }
         if case .diverged = message { probe(.diverged) }
         let before = node.shards[shard].replica
-        node.shards[shard].replica.receive(message, from: from, into: &effects)
+        node.shards[shard].replica.receive(
+            altered(message, for: before), from: from, into: &effects)
         let after = node.shards[shard].replica
         switch message {
         case .copy(_, let last) where after.last > before.last && after.role == .learner:

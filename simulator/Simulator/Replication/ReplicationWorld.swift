@@ -103,7 +103,9 @@ public final class ReplicationWorld {
         queue.push(timeNs: max(atNs, nowNs), payload: UInt32(slot))
     }
 
-    public func run() {
+    public func run() { PatchedMutant.play(scenario.mutant, runEvents) }
+
+    private func runEvents() {
         while failure == nil, !isOver, let event = queue.pop() {
             nowNs = event.timeNs
             let slot = Int(event.payload)
@@ -163,7 +165,8 @@ public final class ReplicationWorld {
             }
             let node = nodes[Int(to.node)]
             guard node.pairs[Int(from.node)]?.id == from else { return }
-            node.pairs[Int(from.node)]?.pair.lease.answered(number, nowNs: node.clock(nowNs))
+            let answered = alteredBeacon(number, node, from)
+            node.pairs[Int(from.node)]?.pair.lease.answered(answered)
             release(node)
         case .flushed(let node, let boot, let shard, let upTo, let incarnation, let secures):
             guard isAlive(node, boot) else { return }

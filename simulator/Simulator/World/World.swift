@@ -199,7 +199,9 @@ public final class World {
     }
 
     /// Runs until everything has settled, or something does not hold.
-    public func run() {
+    public func run() { PatchedMutant.play(mutant, runEvents) }
+
+    private func runEvents() {
         for node in nodes { node.start() }
         for (index, fault) in plan.faults.enumerated() {
             schedule(fault.startNs, .faultBegins(index))

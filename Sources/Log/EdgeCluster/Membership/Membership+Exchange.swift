@@ -34,7 +34,7 @@ extension Membership {
     /// a cluster that have forgotten each other meet there.
     mutating func exchangeAtRandom(into effects: inout MembershipEffects) {
         exchangeAtNs = nowNs + jittered(configuration.exchangeNs(table.liveCount))
-        if !seeds.isEmpty, configuration.mutant != .deadNeverContacted, random(below: 4) == 0 {
+        if !seeds.isEmpty, random(below: 4) == 0 {
             openExchange(seeds[Int(random(below: seeds.count))], into: &effects)
         } else if !table.live.isEmpty {
             let slot = table.live[Int(random(below: table.live.count))]
@@ -182,9 +182,7 @@ extension Membership {
         var reason: MembershipRejection.Reason?
         if message.cluster != cluster {
             reason = .otherCluster
-        } else if !message.versions.meets(table.records[0].versions),
-            configuration.mutant != .versionsIgnored
-        {
+        } else if !message.versions.meets(table.records[0].versions) {
             reason = .disjointVersions
         }
         guard let reason else { return true }

@@ -46,8 +46,7 @@ extension Membership {
     /// The buddy system: a suspect hears of it from whoever speaks with it.
     private func isToBeTold(_ slot: Int) -> Bool {
         switch table.members[slot].state {
-        case .suspect: configuration.hasLifeguard
-        case .dead: true
+        case .suspect, .dead: true
         case .alive, .left, nil: false
         }
     }

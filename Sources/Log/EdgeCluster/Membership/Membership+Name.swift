@@ -26,7 +26,7 @@ extension Membership {
         let isRetired = update.state == .dead || update.state == .left
         // An own address cannot be another process's too.
         let isGone = isRetired || record.address == table.records[0].address
-        if isGone || (phase == .joining && configuration.mutant == .nameNotChecked) {
+        if isGone {
             if life >= incarnation.life { takeLife(after: life) }
             return
         }

@@ -124,11 +124,9 @@ extension Membership {
         let slot = probe.slot
         guard slot >= 0, table.members[slot].boot == probe.boot else { return }
         counters.indirectProbes += 1
-        if configuration.hasLifeguard {
-            // However late this step is, the answers get their time.
-            let restNs = configuration.probeIntervalNs - configuration.probeTimeoutNs
-            probeAtNs = max(probeAtNs, nowNs + scaled(restNs))
-        }
+        // However late this step is, the answers get their time.
+        let restNs = configuration.probeIntervalNs - configuration.probeTimeoutNs
+        probeAtNs = max(probeAtNs, nowNs + scaled(restNs))
         var request = header(.pingRequest, sequence: probe.sequence)
         request.target = probe.boot
         var asked = 0
@@ -211,7 +209,6 @@ extension Membership {
     private mutating func nack(
         _ sequence: UInt32, to origin: MemberAddress, into effects: inout MembershipEffects
     ) {
-        guard configuration.hasLifeguard else { return }
         counters.nacksSent += 1
         send(header(.nack, sequence: sequence), to: origin, into: &effects)
     }

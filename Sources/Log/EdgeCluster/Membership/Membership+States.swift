@@ -93,7 +93,6 @@ extension Membership {
 
     /// Whether a boot is a later life of a name than the one known.
     private func isLater(_ update: MembershipUpdate, than slot: Int) -> Bool {
-        if configuration.mutant == .oldBootAccepted { return true }
         let known = table.members[slot]
         if update.incarnation.life != known.incarnation.life {
             return update.incarnation.life > known.incarnation.life
@@ -104,7 +103,6 @@ extension Membership {
     private mutating func admits(
         _ record: MemberRecord, into effects: inout MembershipEffects
     ) -> Bool {
-        if configuration.mutant == .versionsIgnored { return true }
         if record.versions.meets(table.records[0].versions) { return true }
         reject(.disjointVersions, record.boot, record.address, record.versions, into: &effects)
         return false
@@ -185,10 +183,6 @@ extension Membership {
             return
         }
         table.setIncarnation(slot, update.incarnation)
-        if configuration.mutant == .instantlyDead {
-            die(slot, update.incarnation, into: &effects)
-            return
-        }
         if member.state == .dead { report(.joined, slot, into: &effects) }
         turn(slot)
         endSuspicion(slot)
@@ -250,7 +244,7 @@ extension Membership {
             table.setState(slot, .dead, nowNs: nowNs)
             report(.died, slot, into: &effects)
             enqueue(slot, withRecord: false)
-            if reconnectAtNs == .max, configuration.mutant != .deadNeverContacted {
+            if reconnectAtNs == .max {
                 reconnectAtNs = nowNs + jittered(configuration.reconnectIntervalNs)
             }
         case .dead:
@@ -273,7 +267,7 @@ extension Membership {
         endSuspicion(slot)
         table.setState(slot, .left, nowNs: nowNs)
         report(.left, slot, into: &effects)
-        if configuration.mutant != .goodbyeForgotten { enqueue(slot, withRecord: false) }
+        enqueue(slot, withRecord: false)
     }
 
     // MARK: This node
@@ -284,7 +278,7 @@ extension Membership {
         // Nobody else raises it; whoever says so is wrong, and is overtaken.
         let isAhead = update.incarnation > incarnation
         if isGood ? !isAhead : update.incarnation < incarnation { return }
-        guard phase == .member, configuration.mutant != .refutationIgnored else { return }
+        guard phase == .member else { return }
         counters.refutations += 1
         worsen(by: 1)
         raiseIncarnation(above: update.incarnation)
@@ -296,7 +290,7 @@ extension Membership {
     /// more, and the process has to start again.
     mutating func raiseIncarnation(above other: Incarnation) {
         let base = max(other, incarnation)
-        guard base.refutations < .max, configuration.mutant != .incarnationNotRaised else { return }
+        guard base.refutations < .max else { return }
         // A life that is not this process's own is never entered by refuting.
         guard base.life == incarnation.life else { return }
         table.setIncarnation(

@@ -9,7 +9,6 @@ import EdgeTypes
 extension Membership {
     /// When a suspicion ends as a death, as things stand.
     private func endNs(_ suspicion: Suspicion) -> UInt64 {
-        if configuration.mutant == .suspicionNeverEnds { return .max / 2 }
         let lengthNs = configuration.suspicionNs(
             confirmed: max(0, Int(suspicion.update.accuserCount) - 1),
             members: table.liveCount)
@@ -23,11 +22,9 @@ extension Membership {
     /// Sets the timer to what comes first: the next question or the end.
     mutating func schedule(_ slot: Int) {
         let suspicion = table.suspicions[Int(table.members[slot].suspicion)]
-        var atNs = endNs(suspicion)
-        if configuration.hasLifeguard {
-            // Without a question there is no end.
-            atNs = suspicion.checks == 0 ? suspicion.nextCheckNs : min(atNs, suspicion.nextCheckNs)
-        }
+        // A suspicion does not end before the suspect has been asked.
+        var atNs = suspicion.nextCheckNs
+        if suspicion.checks > 0 { atNs = min(atNs, endNs(suspicion)) }
         timers.remove(UInt32(slot))
         if timers.isEmpty { timers.start(atMs: Int64(nowNs / 1_000_000)) }
         timers.insert(UInt32(slot), deadlineMs: Int64((atNs + 999_999) / 1_000_000))
@@ -44,14 +41,9 @@ extension Membership {
         precondition(table.members[slot].state == .suspect)
         let number = Int(table.members[slot].suspicion)
         let suspicion = table.suspicions[number]
-        let isAsked = suspicion.checks > 0 || !configuration.hasLifeguard
-        if isAsked && nowNs >= endNs(suspicion) {
+        if suspicion.checks > 0, nowNs >= endNs(suspicion) {
             counters.deathsDeclared += 1
             die(slot, table.members[slot].incarnation, into: &effects)
-            return
-        }
-        if !configuration.hasLifeguard {
-            schedule(slot)
             return
         }
         if !mayCheck() {
@@ -83,9 +75,7 @@ extension Membership {
     /// Some of those that hear of a suspicion probe the suspect next, so that it is confirmed or
     /// refuted within a probe's time, however large the cluster is.
     mutating func volunteer(_ slot: Int) {
-        guard configuration.hasLifeguard, configuration.verifiers > 0, urgent.count < 4 else {
-            return
-        }
+        guard configuration.verifiers > 0, urgent.count < 4 else { return }
         if random(below: table.liveCount) < UInt64(configuration.verifiers) {
             urgent.append(UInt16(slot))
         }

@@ -226,7 +226,7 @@ public struct Membership: ~Copyable {
     /// own deadlines move, and its health is worse.
     mutating func wake(_ monotonicNs: UInt64) {
         let now = max(monotonicNs &- sleptNs, nowNs)
-        if configuration.hasLifeguard, dueNs < now, now - dueNs > configuration.oversleepNs {
+        if dueNs < now, now - dueNs > configuration.oversleepNs {
             let lateNs = now - max(dueNs, nowNs)
             sleptNs &+= lateNs
             counters.oversleeps += 1
@@ -306,7 +306,6 @@ public struct Membership: ~Copyable {
     }
 
     mutating func worsen(by steps: Int) {
-        guard configuration.hasLifeguard else { return }
         localHealth = min(localHealth + steps, configuration.healthLimit)
     }
 

@@ -1,5 +1,3 @@
-public import EdgeTypes
-
 /// The constants of membership. Those given are for one data centre's network; the README beside
 /// this file says where each comes from.
 public struct MembershipConfiguration: Sendable {
@@ -61,17 +59,10 @@ public struct MembershipConfiguration: Sendable {
     public var freezePercent = 20
     public var freezeWindowNs: UInt64 = 32_000_000_000
 
-    /// Only a simulator sets one.
-    public var mutant = MembershipMutant.none
-
     public init() {}
 
     /// One data centre, round trips of a few milliseconds.
     public static let lan = MembershipConfiguration()
-
-    /// Local health, dynamic suspicions, buddies, nacks and checks: all that Lifeguard and this
-    /// code add to SWIM.
-    var hasLifeguard: Bool { mutant != .lifeguardOff }
 
     /// 1,000 · log10(n), from the position and the fraction of the leading bit: at most 26 off.
     static func milliLog10(_ n: Int) -> UInt64 {
@@ -89,8 +80,7 @@ public struct MembershipConfiguration: Sendable {
     /// The shortest suspicion among `n` members.
     func shortestSuspicionNs(_ n: Int) -> UInt64 {
         let factor = max(1_000, Self.milliLog10(n))
-        // SWIM's own constant where nothing makes suspicions longer.
-        let percent = hasLifeguard ? UInt64(suspicionPercent) : 500
+        let percent = UInt64(suspicionPercent)
         return max(suspicionFloorNs, probeIntervalNs * percent / 100 * factor / 1_000)
     }
 
@@ -101,13 +91,12 @@ public struct MembershipConfiguration: Sendable {
     /// confirmations.
     func suspicionNs(confirmed: Int, members n: Int) -> UInt64 {
         let shortest = shortestSuspicionNs(n)
-        if !hasLifeguard { return shortest }
         let possible = min(confirmations, max(0, n - 2), 3)
         // Nobody could confirm: neither as quick as if all had, nor as slow as if none would.
         if possible == 0 { return 2 * shortest }
         // log2(1 + confirmations) in 1/512.
         let logarithms: [UInt64] = [0, 512, 812, 1_024]
-        let counted = mutant == .confirmationsIgnored ? 0 : min(confirmed, possible)
+        let counted = min(confirmed, possible)
         let longest = shortest * UInt64(suspicionSpan)
         return longest - (longest - shortest) * logarithms[counted] / logarithms[possible]
     }

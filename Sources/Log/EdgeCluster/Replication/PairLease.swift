@@ -1,5 +1,3 @@
-public import EdgeTypes
-
 /// How long a pair of processes believes in each other.
 public struct LeaseTimes: Sendable {
     /// Between two beacons.
@@ -25,7 +23,6 @@ public struct LeaseTimes: Sendable {
 /// O(1) each.
 public struct PairLease: Sendable {
     private let times: LeaseTimes
-    private let mutant: ReplicationMutant
     /// When the last beacons were sent, by number modulo the size.
     private var sentNs: [UInt64]
     private var count: UInt64 = 0
@@ -36,10 +33,9 @@ public struct PairLease: Sendable {
     /// Beacons without an answer that are remembered.
     static let remembered: UInt64 = 16
 
-    public init(_ times: LeaseTimes, nowNs: UInt64, mutant: ReplicationMutant = .none) {
+    public init(_ times: LeaseTimes, nowNs: UInt64) {
         precondition(times.leaseNs < times.graceNs && times.graceNs <= times.dropNs)
         self.times = times
-        self.mutant = mutant
         sentNs = Array(repeating: 0, count: Int(Self.remembered))
         heardNs = nowNs
     }
@@ -54,11 +50,10 @@ public struct PairLease: Sendable {
     }
 
     /// The other one answered a beacon.
-    public mutating func answered(_ number: UInt64, nowNs: UInt64) {
+    public mutating func answered(_ number: UInt64) {
         guard number <= count, count - number < Self.remembered else { return }
-        let sent = mutant == .leaseFromAnswer ? nowNs : sentNs[Int(number % Self.remembered)]
-        let length = mutant == .leaseLongerThanGrace ? 4 * times.graceNs : times.leaseNs
-        leaseUntilNs = max(leaseUntilNs, sent + length)
+        let sent = sentNs[Int(number % Self.remembered)]
+        leaseUntilNs = max(leaseUntilNs, sent + times.leaseNs)
     }
 
     /// A beacon of the other one has come.

@@ -73,7 +73,7 @@ extension ReplicaAgent {
         func isEarlier(_ member: ReplicaID) -> Bool {
             member.node == me.node && member.boot < me.boot
         }
-        if let before, before.members.contains(where: isEarlier), mutant != .lateWordsForget,
+        if let before, before.members.contains(where: isEarlier),
             // Or a later one that was to go on alone, with what was on this disk.
             told.members.contains(where: { isEarlier($0) && before.has($0) })
                 || told.members.allSatisfy(isEarlier)
@@ -149,7 +149,7 @@ extension ReplicaAgent {
         let hasWaited = nowNs >= beganNs + Self.substituteNs
         for shard in orphans.indices {
             guard let orphan = orphans[shard], let row = rows[shard] else { continue }
-            let isEnough = hasWaited && (orphan.mine.isComplete || mutant == .reopensUnasked)
+            let isEnough = hasWaited && orphan.mine.isComplete
             var hasAll = true
             var isGreatest = true
             for member in row.members where member.node != me.node && !orphan.isHeir {

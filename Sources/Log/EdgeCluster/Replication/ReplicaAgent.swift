@@ -113,7 +113,6 @@ public struct ReplicaAgent: Sendable {
     /// The arbiter was read once: what the disk holds is resumed or forgotten.
     var hasBegun = false
     let times: LeaseTimes
-    let mutant: ReplicationMutant
     /// By node number.
     var pairs: [Pair?]
     /// By shard: the latest that was read or told.
@@ -161,7 +160,7 @@ public struct ReplicaAgent: Sendable {
     public init(
         _ me: ReplicaID, plan: ReplicaPlan, nodes: Int, sole: [SoleRecord] = [],
         held: [Held?] = [], cleanBoot: UInt64? = nil, evidence: LogEvidence? = nil,
-        times: LeaseTimes = LeaseTimes(), nowNs: UInt64, mutant: ReplicationMutant = .none
+        times: LeaseTimes = LeaseTimes(), nowNs: UInt64
     ) {
         self.evidence = evidence
         self.me = me
@@ -171,7 +170,6 @@ public struct ReplicaAgent: Sendable {
         orphans = Array(repeating: nil, count: plan.shards)
         self.plan = plan
         self.times = times
-        self.mutant = mutant
         pairs = Array(repeating: nil, count: nodes)
         leaving = Array(repeating: false, count: nodes)
         rows = Array(repeating: nil, count: plan.shards)
@@ -346,6 +344,7 @@ public struct ReplicaAgent: Sendable {
 
     /// The disk's logs are of use where this node's process was alone, and of none elsewhere.
     private mutating func begin(_ outputs: inout [AgentOutput]) {
+        precondition(!hasBegun, "the logs on the disk are judged once")
         hasBegun = true
         isDirectoryOld = rows.contains { $0.flatMap { doubt($0) } == .storeAhead }
         for shard in rows.indices {
@@ -424,8 +423,8 @@ public struct ReplicaAgent: Sendable {
         for shard in pair.taken {
             if let row = rows[Int(shard)] { outputs.append(.send(shard, .stale(row), to: other)) }
         }
-        let isWithheld = isTakingOver(pair) || !pair.taken.isEmpty
-        if isWithheld, mutant != .answersWhileTakingOver { return }
+        // A reply would renew the lease of a primary that is being deposed.
+        guard !isTakingOver(pair), pair.taken.isEmpty else { return }
         outputs.append(.beaconAnswer(number: number, to: other))
     }
 
@@ -433,7 +432,7 @@ public struct ReplicaAgent: Sendable {
         _ number: UInt64, from other: ReplicaID, nowNs: UInt64, into outputs: inout [AgentOutput]
     ) {
         guard let place = know(other, nowNs) else { return }
-        pairs[place]?.lease.answered(number, nowNs: nowNs)
+        pairs[place]?.lease.answered(number)
         pairs[place]?.unanswered = 0
         // Who is only asked sends no beacons itself. Of anybody else an answer is not enough: a link
         // that carries answers to this side, and no beacons, would leave a shard without a lease and
@@ -459,8 +458,7 @@ public struct ReplicaAgent: Sendable {
             if known == other { return place }
             if known.boot > other.boot { return nil }
         }
-        pairs[place] = Pair(
-            id: other, lease: PairLease(times, nowNs: nowNs, mutant: mutant), sinceNs: nowNs)
+        pairs[place] = Pair(id: other, lease: PairLease(times, nowNs: nowNs), sinceNs: nowNs)
         partnersAreKnown = false
         return place
     }
@@ -487,7 +485,7 @@ public struct ReplicaAgent: Sendable {
     public mutating func noted(_ shard: ShardID, epoch: UInt32, by other: ReplicaID) {
         let place = Int(other.node)
         guard place < pairs.count, pairs[place]?.id == other, Int(shard) < rows.count,
-            epoch >= rows[Int(shard)]?.epoch ?? 0 || mutant == .anyNoteCounts
+            epoch >= rows[Int(shard)]?.epoch ?? 0
         else { return }
         pairs[place]?.taken.removeAll { $0 == shard }
     }

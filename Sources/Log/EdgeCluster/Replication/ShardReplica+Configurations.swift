@@ -11,10 +11,6 @@ extension ShardReplica {
     ) {
         precondition(next.shard == shard)
         let isNews = next.epoch > (configuration?.epoch ?? 0)
-        if mutant == .readBackBelieved, !isNews, next.epoch == configuration?.epoch {
-            proposal = nil
-            proposalWaits = false
-        }
         guard isNews, !waits(for: next, sender, &effects) else { return }
         take(next, into: &effects)
     }
@@ -45,6 +41,8 @@ extension ShardReplica {
     }
 
     mutating func take(_ next: ShardConfiguration, into effects: inout [ReplicaEffect]) {
+        precondition(next.epoch > configuration?.epoch ?? 0, "epochs only grow")
+        defer { checkInvariants() }
         let before = role
         let wasReopening = isReopening
         let deposed = configuration?.primary
@@ -144,6 +142,7 @@ extension ShardReplica {
 
     mutating func greet(_ index: Int, _ effects: inout [ReplicaEffect]) {
         guard let configuration else { preconditionFailure("a primary has one") }
+        precondition(isPrimary, "only a primary starts a handshake")
         greetings += 1
         followers[index].position = nil
         followers[index].greeting = greetings
@@ -161,7 +160,6 @@ extension ShardReplica {
         guard isPrimary, let index = followers.firstIndex(where: { $0.id == other }) else {
             return
         }
-        if mutant == .gapAccepted, followers[index].position != nil { return }
         // One that may be a member already is not greeted as a learner.
         if proposal?.next.has(other) == true, !followers[index].isMember { return }
         greet(index, &effects)
@@ -172,6 +170,7 @@ extension ShardReplica {
     public mutating func receive(
         _ message: ReplicaMessage, from sender: ReplicaID, into effects: inout [ReplicaEffect]
     ) {
+        defer { checkInvariants() }
         switch message {
         case .begin(let configuration, let last, let asLearner, let greeting):
             if asLearner {
@@ -205,7 +204,7 @@ extension ShardReplica {
         }
         adopt(told, from: sender, into: &effects)
         guard role == .backup, proposal == nil, told.primary == sender else { return }
-        if last > first, mutant != .divergedFollows {
+        if last > first {
             effects.append(.send(.diverged(epoch: told.epoch), to: sender))
             return
         }
@@ -259,6 +258,7 @@ extension ShardReplica {
 
     /// Tells the primary what it holds.
     func answer(_ effects: inout [ReplicaEffect]) {
+        precondition(role == .backup || role == .learner, "only a follower reports its position")
         if role == .learner, !isBased { return }
         guard let leader else { preconditionFailure("nobody has greeted it") }
         effects.append(
@@ -288,8 +288,7 @@ extension ShardReplica {
     public func takes(_ epoch: UInt32, first: UInt64) -> Bool {
         guard role == .backup || role == .learner, proposal == nil else { return false }
         guard let configuration else { return false }
-        return epoch == configuration.epoch && epoch == greetedEpoch
-            && (first <= last + 1 || mutant == .gapAccepted)
+        return epoch == configuration.epoch && epoch == greetedEpoch && first <= last + 1
     }
 
     private mutating func take(
@@ -297,12 +296,6 @@ extension ShardReplica {
         _ effects: inout [ReplicaEffect]
     ) {
         if let configuration, epoch < configuration.epoch {
-            if mutant == .epochCheckOff, leader == sender {
-                let last = first + count - 1
-                effects.append(
-                    .send(.position(epoch: epoch, last: last, greeting: greeting), to: sender))
-                return
-            }
             effects.append(.send(.stale(configuration), to: sender))
             return
         }

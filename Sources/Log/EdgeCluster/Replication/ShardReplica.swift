@@ -49,7 +49,6 @@ public struct ShardReplica: Sendable {
 
     public let shard: ShardID
     public let me: ReplicaID
-    let mutant: ReplicationMutant
     public internal(set) var role = Role.absent
     /// The latest that was read.
     public internal(set) var configuration: ShardConfiguration?
@@ -85,13 +84,10 @@ public struct ShardReplica: Sendable {
     /// What was decided for whoever this primary hands over to, until all is committed.
     var successor: ShardConfiguration?
 
-    public init(
-        shard: ShardID, me: ReplicaID, hasStore: Bool = false, mutant: ReplicationMutant = .none
-    ) {
+    public init(shard: ShardID, me: ReplicaID, hasStore: Bool = false) {
         self.shard = shard
         self.hasStore = hasStore
         self.me = me
-        self.mutant = mutant
     }
 
     // MARK: What it is
@@ -120,14 +116,13 @@ public struct ShardReplica: Sendable {
 
     /// Whether no proposal of its own forbids that.
     private var acknowledges: Bool {
-        guard let proposal, mutant != .proposerAcknowledges else { return true }
+        guard let proposal else { return true }
         return role == .primary && proposal.next.members.count > 1
     }
 
     /// Whether what is acknowledged must be held by a follower: it is a member, or may be one already.
     private func counts(_ follower: Follower) -> Bool {
-        follower.isMember
-            || mutant != .proposerAcknowledges && proposal?.next.has(follower.id) == true
+        follower.isMember || proposal?.next.has(follower.id) == true
     }
 
     /// Members other than itself.
@@ -137,7 +132,7 @@ public struct ShardReplica: Sendable {
     /// make one. The arbiter may have done so, and the new member have gone on, before this process
     /// hears of it.
     public var grantors: [ReplicaID] {
-        guard let proposal, mutant != .proposedGrantNothing else { return others }
+        guard let proposal else { return others }
         return others + proposal.next.members.filter { $0 != me && !others.contains($0) }
     }
 
@@ -216,23 +211,22 @@ public struct ShardReplica: Sendable {
 
     /// Moves what is committed, and what follows from that.
     mutating func advance(into effects: inout [ReplicaEffect]) {
+        checkInvariants()
         guard isPrimary, acknowledges else { return }
         var least = last
         for follower in followers where counts(follower) {
             least = min(least, follower.position ?? committed)
         }
-        if followers.allSatisfy({ !$0.isMember }), mutant != .soleWithoutFlush {
+        if followers.allSatisfy({ !$0.isMember }) {
             least = min(least, flushed)
             if flushed < last { effects.append(.flush) }
         }
-        if mutant == .acksBeforeBackups { least = last }
         committed = max(committed, least)
         switch role {
         case .opening where hasOpened && flushed < openingAt:
             // What the store has must be on the disk of whoever leads.
             effects.append(.flush)
-        case .opening where hasOpened || mutant == .tailNotCommitted:
-            if mutant == .tailNotCommitted { committed = last }
+        case .opening where hasOpened:
             role = .primary
             effects.append(.serve)
         case .handingOver(let to) where committed == last && proposal == nil:
@@ -246,9 +240,7 @@ public struct ShardReplica: Sendable {
     /// Whether all members hold what it began with, and have told so at this epoch: one that has
     /// not may hold more, which the next entries would contradict.
     private var hasOpened: Bool {
-        committed >= openingAt
-            && (mutant == .opensUngreeted
-                || followers.allSatisfy { !$0.isMember || $0.position != nil })
+        committed >= openingAt && followers.allSatisfy { !$0.isMember || $0.position != nil }
     }
 
     // MARK: Proposals
@@ -259,13 +251,13 @@ public struct ShardReplica: Sendable {
         _ effects: inout [ReplicaEffect]
     ) {
         guard let configuration else { preconditionFailure("nothing to change") }
-        precondition(proposal == nil)
+        precondition(proposal == nil, "one proposal is open at a time")
+        precondition(next.has(me), "a replica does not propose its own removal")
         let change = ConfigurationChange(expected: expected ?? configuration, next: next)
+        precondition(next.epoch == change.expected.epoch + 1, "a change raises the epoch by one")
         proposal = change
         let isShrinking = configuration.members.contains { !next.has($0) }
-        if mutant == .shrinksUnflushed {
-            effects.append(.propose(change))
-        } else if next.members.count == 1 {
+        if next.members.count == 1 {
             // A configuration of one goes on from its disk alone.
             proposalWaits = true
             effects.append(.secure(epoch: next.epoch))
@@ -302,6 +294,7 @@ public struct ShardReplica: Sendable {
         _ change: ConfigurationChange, _ outcome: ConfigurationOutcome,
         into effects: inout [ReplicaEffect]
     ) {
+        defer { checkInvariants() }
         switch outcome {
         case .applied: adopt(change.next, into: &effects)
         case .refused(let current):
@@ -319,8 +312,7 @@ public struct ShardReplica: Sendable {
     public mutating func lost(_ member: ReplicaID, into effects: inout [ReplicaEffect]) {
         // One that a proposal names may be a member already, and take over as one.
         followers.removeAll {
-            $0.id == member && !$0.isMember
-                && (proposal?.next.has(member) != true || mutant == .learnerGivenUp)
+            $0.id == member && !$0.isMember && proposal?.next.has(member) != true
         }
         guard isPrimary, proposal == nil, let configuration, member != me,
             configuration.has(member)
@@ -328,7 +320,6 @@ public struct ShardReplica: Sendable {
         // A hand-over that was decided and does not come to an end is taken back.
         let current = successor ?? configuration
         let next = current.next(primary: me, members: current.members.filter { $0 != member })
-        if mutant == .localShrink { return adopt(next, into: &effects) }
         propose(next, instead: current, &effects)
     }
 
@@ -355,6 +346,7 @@ public struct ShardReplica: Sendable {
 
     /// The follower's journal will begin after `last`: the store must come so far before it is admitted.
     mutating func sendCopy(_ index: Int, _ effects: inout [ReplicaEffect]) {
+        precondition(!followers[index].isMember, "a copy would replace a member's log")
         followers[index].base = last
         followers[index].hasCopy = false
         effects.append(.copy(to: followers[index].id))
@@ -364,8 +356,7 @@ public struct ShardReplica: Sendable {
     public mutating func graceIsOver(
         of primary: ReplicaID, into effects: inout [ReplicaEffect]
     ) {
-        guard role == .backup || role == .learner && mutant == .learnerProposes, proposal == nil,
-            let configuration, configuration.primary == primary
+        guard role == .backup, proposal == nil, let configuration, configuration.primary == primary
         else { return }
         takeOver(from: configuration, without: primary, &effects)
     }
@@ -374,8 +365,8 @@ public struct ShardReplica: Sendable {
         from current: ShardConfiguration, without primary: ReplicaID,
         _ effects: inout [ReplicaEffect]
     ) {
-        var left = current.members.filter { $0 != primary }
-        if role == .learner { left.append(me) }
+        precondition(role == .backup, "only a backup takes over")
+        let left = current.members.filter { $0 != primary }
         propose(current.next(primary: me, members: left), instead: current, &effects)
     }
 
@@ -414,12 +405,11 @@ public struct ShardReplica: Sendable {
         precondition(role == .absent && self.configuration == nil)
         let sole = ReplicaID(node: me.node, boot: boot)
         let isSole = configuration.members == [sole] && configuration.epoch == epoch
-        guard isSole || mutant == .anyoneRestarts || mutant == .bootIgnored else { return false }
+        guard isSole else { return false }
         self.configuration = configuration
         role = .backup
         self.last = last
         flushed = last
-        if mutant == .bootIgnored { return true }
         propose(
             configuration.next(
                 primary: me, members: [me], isSealed: configuration.isSealed), &effects)
@@ -463,16 +453,6 @@ public struct ShardReplica: Sendable {
         propose(configuration.next(primary: me, members: [me], isSealed: isSealed), &effects)
     }
 
-    /// The built-in bug `bootIgnored`: a restarted process takes up where its last life was.
-    public mutating func reclaim(into effects: inout [ReplicaEffect]) {
-        precondition(mutant == .bootIgnored)
-        role = .primary
-        committed = last
-        guard let told = configuration else { return }
-        followers = told.members.filter { $0 != me }.map { Follower(id: $0, isMember: true) }
-        for index in followers.indices { greet(index, &effects) }
-    }
-
     /// A node is to become a member: it is sent a copy and what follows.
     public mutating func invite(_ learner: ReplicaID, into effects: inout [ReplicaEffect]) {
         guard isPrimary, let configuration, learner != me, !configuration.has(learner),
@@ -500,12 +480,9 @@ public struct ShardReplica: Sendable {
         guard role == .primary, proposal == nil, let configuration else { return }
         let ready = followers.first { follower in
             guard !follower.isMember, let position = follower.position else { return false }
-            guard !hasStore || follower.hasCopy else {
-                return false
-            }
-            guard !hasStore || follower.base ?? 0 <= stored || mutant == .learnersBelowStore
-            else { return false }
-            return position >= committed || mutant == .learnerTooEarly
+            guard !hasStore || follower.hasCopy else { return false }
+            guard !hasStore || follower.base ?? 0 <= stored else { return false }
+            return position >= committed
         }
         guard let ready else { return }
         propose(
