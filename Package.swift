@@ -41,7 +41,10 @@ let exampleFiles = [
 // The folder of Sources that holds each module's own folder. Imports point down this list.
 let modulesByFolder: KeyValuePairs<String, [String]> = [
     "Market": ["downpour-market"],
-    "Node": ["EdgeAdmin", "EdgeServer", "EdgeWebSocket", "EdgeRecovery", "EdgeCore", "Admission"],
+    "Node": [
+        "EdgeAdmin", "EdgeServer", "EdgeWebSocket", "EdgeReplica", "EdgeRecovery", "EdgeCore",
+        "Admission",
+    ],
     "Stores": ["EdgeStores", "EdgeReconciler"],
     "Domains": ["Pools", "Rooms", "Inboxes", "Wallets", "Locks", "Timers", "RateLimits"],
     "Domains/Pools": ["EdgeLedger"],
@@ -148,6 +151,18 @@ var targets: [Target] = [
             "EdgeReconciler", "EdgeLedger", "EdgeMemory", "EdgeTypes", "Wallets",
         ],
         swiftSettings: strict),
+    .target(
+        name: "EdgeReplica",
+        dependencies: [
+            "EdgeRecovery", "EdgeCore", "Pools", "EdgeMachine", "EdgeJournal", "EdgeWire",
+            "EdgeCluster", "EdgeReconciler", "EdgeLedger", "EdgeMemory", "EdgeTypes",
+        ], swiftSettings: strict),
+    .testTarget(
+        name: "EdgeReplicaTests",
+        dependencies: [
+            "EdgeReplica", "EdgeRecovery", "Pools", "EdgeMachine", "EdgeReconciler", "EdgeLedger",
+            "EdgeCluster", "EdgeTypes",
+        ], swiftSettings: strict),
     .testTarget(
         name: "EdgeRecoveryTests",
         dependencies: ["EdgeRecovery", "EdgeReconciler", "EdgeLedger", "EdgeCluster", "EdgeTypes"],
@@ -160,7 +175,7 @@ var targets: [Target] = [
             "EdgeRecovery", "EdgeCore", "EdgeReconciler", "EdgeJournal", "EdgeLedger", "EdgeWire",
             "Pools", "EdgeCluster", "EdgeMemory", "EdgeTypes", "Rooms", "ViewerProtocol",
             "EdgeMachine", "Locks", "Timers", "RateLimits", "Inboxes", "RoomTypes", "Wallets",
-            "JSON",
+            "JSON", "EdgeReplica",
         ],
         path: "simulator/Simulator", exclude: ["Domains/Rooms/README.md"], swiftSettings: strict),
     .executableTarget(
@@ -339,7 +354,7 @@ if !coreOnly {
                 "EdgeLedger", "EdgeWire", "Pools", "EdgeCluster", "EdgeMemory", "EdgeTypes",
                 "Rooms", "EdgeMachine", "ViewerProtocol", "WordFilter", "EdgeWebSocket", "COpenSSL",
                 "Quantities", "Timers", "RoomTypes", "Wallets", "CSendRing", "JSON", "Locks",
-                "Admission",
+                "Admission", "EdgeReplica",
                 .product(name: "NIOConcurrencyHelpers", package: "swift-nio"),
                 .product(name: "NIOCore", package: "swift-nio"),
                 .product(name: "NIOPosix", package: "swift-nio"),
@@ -471,7 +486,7 @@ if !coreOnly {
             dependencies: [
                 "EdgeServer", "EdgeStores", "EdgeWire", "EdgeCluster", "EdgeJournal", "EdgeMemory",
                 "EdgeTypes",
-                "EdgeMachine", "Pools", "Rooms", "COpenSSL", "CAllocationCounter",
+                "EdgeMachine", "Pools", "Rooms", "COpenSSL", "CAllocationCounter", "EdgeReplica",
                 .product(name: "Logging", package: "swift-log"),
                 .product(name: "NIOCore", package: "swift-nio"),
                 .product(name: "NIOEmbedded", package: "swift-nio"),

@@ -39,7 +39,7 @@ select_domain() {
             domain_files=(released_data)
             ;;
         cluster)
-            domain_units=(EdgeClusterTests TopologyFileTests)
+            domain_units=(EdgeClusterTests EdgeReplicaTests TopologyFileTests)
             domain_files=(
                 'cluster*' 'clocks*' replicas 'region*' arbiter 'topology*' 'upgrade*' namespaces
             )

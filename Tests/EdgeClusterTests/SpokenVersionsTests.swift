@@ -3,15 +3,17 @@ import Testing
 
 @Suite("What the nodes of a cluster speak")
 struct SpokenVersionsTests {
-    @Test("the newest that all have said to know, and the oldest while one was not heard")
+    @Test("the newest that all have said to know, and unknown while one was not heard")
     func common() {
         var versions = SpokenVersions(own: 1, newest: ProtocolVersion.newest, nodes: 3)
-        #expect(versions.agree() == ProtocolVersion.oldest)
+        #expect(versions.agree() == nil)
         #expect(versions.version(of: 0) == nil)
         versions.hear(0, newest: ProtocolVersion.newest)
         versions.hear(2, newest: ProtocolVersion.oldest)
         #expect(versions.agree() == ProtocolVersion.oldest)
-        #expect(versions.agree(without: [2]) == ProtocolVersion.newest)
+        versions.retire([2], isMember: [true, true, false])
+        #expect(versions.agree() == ProtocolVersion.newest)
+        versions.retire([], isMember: [])
         versions.hear(2, newest: ProtocolVersion.newest)
         #expect(versions.agree() == ProtocolVersion.newest)
         // One that knows more than this executable does not make it write what it does not know.
@@ -30,7 +32,9 @@ struct SpokenVersionsTests {
         #expect(versions.agree() == ProtocolVersion.newest, "it has said nothing")
         versions.hear(1, newest: ProtocolVersion.archive)
         #expect(versions.agree() == ProtocolVersion.archive)
-        #expect(versions.agree(without: [1]) == ProtocolVersion.newest)
+        versions.retire([1], isMember: [true, false])
+        #expect(versions.agree() == ProtocolVersion.newest)
+        versions.retire([], isMember: [])
         versions.hear(1, newest: ProtocolVersion.newest)
         #expect(versions.agree() == ProtocolVersion.newest)
         versions.hear(7, newest: ProtocolVersion.oldest)
@@ -40,7 +44,7 @@ struct SpokenVersionsTests {
     @Test("whoever founds a cluster does not wait for nodes that have never been there")
     func founds() {
         var versions = SpokenVersions(own: 0, newest: ProtocolVersion.newest, nodes: 3)
-        #expect(versions.agree() == ProtocolVersion.oldest)
+        #expect(versions.agree() == nil)
         versions.found()
         #expect(versions.agree() == ProtocolVersion.newest)
         versions.hear(2, newest: ProtocolVersion.archive)
@@ -49,6 +53,27 @@ struct SpokenVersionsTests {
         var careful = SpokenVersions(own: 0, newest: ProtocolVersion.archive, nodes: 3)
         careful.found()
         #expect(careful.agree() == ProtocolVersion.archive)
+    }
+
+    @Test(
+        "a node without data learns the protocol from a peer or the arbiter while another is down")
+    func learned() {
+        let newest = ProtocolVersion.newest
+        var versions = SpokenVersions(own: 0, newest: newest, nodes: 3)
+        versions.hear(1, newest: newest)
+        #expect(versions.agree() == nil)
+        var told = versions
+        told.hear(1, newest: newest, agreed: newest - 2)
+        #expect(told.agree() == newest - 2)
+        told.hear(1, newest: newest, agreed: newest)
+        #expect(told.agree() == newest - 2, "a peer's word replaces no knowledge")
+        versions.adopt(recorded: newest - 1)
+        #expect(versions.agree() == newest - 1)
+        versions.adopt(recorded: newest - 3)
+        #expect(versions.agree() == newest - 1, "the arbiter's record may be old")
+        versions.adopt(recorded: newest)
+        versions.hear(2, newest: newest - 4)
+        #expect(versions.agree() == newest - 4)
     }
 
     @Test("who is silent counts as speaking what all have spoken before, until it says otherwise")

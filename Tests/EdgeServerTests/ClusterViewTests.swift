@@ -19,16 +19,15 @@ struct ClusterViewTests {
             name: "c", nodes: nodes,
             replicas: ReplicaPlan(replicas: 2, candidates: [[0, 1], [1, 2], [2, 0]]), own: 0)
         let view = ClusterView(plan, newest: ProtocolVersion.newest, Logger(label: "test"))
-        let all = [true, true, true]
         func isLinked(_ node: Int) -> Bool { node != 2 }
         #expect(!view.servesAnyShard(isLinked: isLinked))
         // Node 2 has died, and the arbiter has changed nothing.
-        view.hold([[0, 1], [1], []], isMember: all, memberCounts: [2, 2, 2])
+        view.hold([[0, 1], [1], []], memberCounts: [2, 2, 2])
         #expect(view.unservedShards(isLinked: isLinked) == 2)
         #expect(view.servesAnyShard(isLinked: isLinked))
-        view.hold([[0], [], []], isMember: all, memberCounts: [2, 2, 2])
+        view.hold([[0], [], []], memberCounts: [2, 2, 2])
         #expect(!view.servesAnyShard(isLinked: isLinked))
-        view.hold([[0, 1], [1], [0]], isMember: all, memberCounts: [2, 1, 1])
+        view.hold([[0, 1], [1], [0]], memberCounts: [2, 1, 1])
         #expect(view.unservedShards(isLinked: isLinked) == 0)
     }
 
@@ -47,23 +46,21 @@ struct ClusterViewTests {
         #expect(view.spoken == ProtocolVersion.oldest)
         view.hear(1, ProtocolRange(oldest: ProtocolVersion.oldest, newest: newest))
         view.hear(2, ProtocolRange(oldest: ProtocolVersion.oldest, newest: ProtocolVersion.oldest))
-        view.hold([[0, 1], [1, 2]], isMember: [true, true, true], memberCounts: [2, 2])
+        func retire(_ nodes: [UInt16], isMember: [Bool]) {
+            view.withVersions { $0.retire(nodes, isMember: isMember) }
+        }
         #expect(view.spoken == ProtocolVersion.oldest)
         // Asked to go, and it still has a copy, heard or not.
-        var target = PlacementTarget(members: [[0, 1], [1, 0]], previous: [[0, 1], [1, 2]])
-        target.retired = [2]
-        view.want(target)
+        retire([2], isMember: [true, true, true])
         #expect(view.spoken == ProtocolVersion.oldest)
-        view.hold([[0, 1], [1]], isMember: [true, true, true], memberCounts: [2, 2])
-        #expect(view.spoken == ProtocolVersion.oldest)
-        view.hold([[0, 1], [1, 0]], isMember: [true, true, false], memberCounts: [2, 2])
+        retire([2], isMember: [true, true, false])
         #expect(view.spoken == newest)
         // Nobody serves a shard whose holder is not there.
+        view.hold([[0, 1], [1, 0]], memberCounts: [2, 2])
         #expect(view.owner(of: 0)?.name == "n0")
         #expect(view.owner(of: 1) == nil)
         // One that is not to go counts, whether it holds something or not.
-        target.retired = []
-        view.want(target)
+        retire([], isMember: [true, true, false])
         #expect(view.spoken == ProtocolVersion.oldest)
     }
 }

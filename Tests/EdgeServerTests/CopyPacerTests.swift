@@ -1,3 +1,4 @@
+import EdgeReplica
 import NIOCore
 import NIOEmbedded
 import Testing

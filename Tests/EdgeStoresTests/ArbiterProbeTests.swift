@@ -35,6 +35,24 @@ import Testing
         }
     }
 
+    @Test(
+        "facts reach every reader, and a reply stops a roll call", arguments: ArbiterKind.allCases)
+    func facts(_ kind: ArbiterKind) throws {
+        try kind.with { place in
+            let (writer, reader) = (try place.open(), try place.open())
+            try join(writer)
+            let first = try reader.poll(after: 0, version: 1).0
+            #expect(first.facts == ClusterFacts())
+            _ = try writer.record(.agree(17))
+            _ = try writer.record(.call([0, 1], id: 5))
+            _ = try reader.record(.reply(0))
+            #expect(try writer.record(.forget([0: 8, 1: 9], call: 5)).forgotten.isEmpty)
+            let facts = try writer.record(.forget([1: .max], call: 5))
+            #expect(facts.agreedProtocol == 17 && facts.forgotten == [1: .max])
+            #expect(try reader.poll(after: first.revision, version: 1).0.facts == facts)
+        }
+    }
+
     @Test("a probe goes through etcd's log, and adds nothing to its history")
     func history() throws {
         let server = try EtcdServer()

@@ -35,6 +35,25 @@ struct WrongDiskTests {
     }
 
     @Test(
+        "the shards of forgotten nodes are rebuilt from the store", arguments: [1, 2] as [UInt64])
+    func forgotten(seed: UInt64) {
+        var scenario = Scenario()
+        (scenario.nodes, scenario.isCluster, scenario.replicas) = (4, true, 2)
+        (scenario.mostCores, scenario.shards, scenario.users) = (2, 8, 20)
+        scenario.poolsPerNode = 1
+        scenario.hasCheckpoints = seed == 2
+        (scenario.crowdEndNs, scenario.faultsEndNs) = (8_000_000_000, 8_000_000_000)
+        let fault = Fault(
+            kind: .regionLost, startNs: 6_000_000_000, endNs: 7_000_000_000, node: 0, magnitude: 1,
+            id: 1)
+        let world = World(scenario, seed: seed, plan: FaultPlan([fault]))
+        world.run()
+        #expect(world.failure == nil)
+        #expect(world.probes.contains(.shardInherited))
+        #expect(world.probes.contains(.logRestored) || world.probes.contains(.checkpointRestored))
+    }
+
+    @Test(
         "a single node that has lost its disk waits, and is rebuilt once the loss is accepted",
         arguments: [false, true])
     func singleNode(cutsStoreLog: Bool) {

@@ -72,6 +72,8 @@ public enum ProtocolVersion {
     public static let liveShop: UInt16 = 19
     /// Draws, groups and the shields of rooms.
     public static let draws: UInt16 = 20
+    /// Nodes keep `ClusterFacts` in the arbiter, and rebuild the shards of forgotten nodes.
+    public static let facts: UInt16 = 20
     public static let newest: UInt16 = 20
 }
 
@@ -90,53 +92,5 @@ public struct ProtocolRange: BitwiseCopyable, Hashable, Sendable {
     @inlinable
     public func meets(_ other: ProtocolRange) -> Bool {
         oldest <= other.newest && other.oldest <= newest
-    }
-}
-
-/// What the nodes of a cluster speak, as one of them has heard.
-public struct SpokenVersions: Sendable {
-    /// By node's number: the newest that it has said to know; 0: nothing was heard.
-    private var newest: [UInt16]
-    private let own: Int
-    /// What all nodes spoke when all were last heard: whoever has said nothing is taken to do so still.
-    private var agreed: UInt16
-
-    /// - Parameters:
-    ///   - own: this node's number, and the newest version that it speaks.
-    ///   - remembered: what `agree` gave to an earlier process; 0: nothing is known.
-    public init(own: Int, newest: UInt16, nodes: Int, remembered: UInt16 = 0) {
-        self.newest = Array(repeating: 0, count: nodes)
-        self.newest[own] = newest
-        self.own = own
-        agreed = max(remembered, ProtocolVersion.oldest)
-    }
-
-    /// There are so many nodes now: numbers are never given up.
-    public mutating func grow(nodes: Int) {
-        while newest.count < nodes { newest.append(0) }
-    }
-
-    /// This node has made the cluster's first configurations. No earlier release has been there, so whoever
-    /// has said nothing is taken to speak what this one does.
-    public mutating func found() { agreed = newest[own] }
-
-    public mutating func hear(_ node: Int, newest version: UInt16) {
-        if newest.indices.contains(node) { newest[node] = version }
-    }
-
-    /// What a node has said; nil: nothing yet.
-    public func version(of node: Int) -> UInt16? {
-        newest.indices.contains(node) && newest[node] > 0 ? newest[node] : nil
-    }
-
-    /// The newest version that all nodes speak, but for those that the cluster is to do without.
-    /// O(nodes).
-    public mutating func agree(without retired: [UInt16] = []) -> UInt16 {
-        var common = ProtocolVersion.newest
-        for (node, version) in newest.enumerated() where !retired.contains(UInt16(node)) {
-            common = min(common, version == 0 ? agreed : version)
-        }
-        agreed = common
-        return common
     }
 }

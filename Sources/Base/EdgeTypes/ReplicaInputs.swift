@@ -13,6 +13,10 @@ public enum ReplicaInput: Sendable {
     case resume(ShardConfiguration, boot: UInt64, epoch: UInt32, born: UInt32, isWhole: Bool)
     /// All members have restarted, and nobody's disk holds more than this one's, which ends at `last`.
     case reopen(ShardConfiguration, last: UInt64, isSealed: Bool, born: UInt32)
+    /// All members were forgotten: the core drops whatever it has, to rebuild it from the store.
+    case abandon(ShardID)
+    /// The log has all the store's entries, up to `last`, and this process is to continue it.
+    case openRebuilt(ShardConfiguration, last: UInt64)
     /// What this core holds of a shard from before its start is of no use: others have it.
     case forget(ShardID)
     /// The shard's log is known to lack entries: it must not be served.

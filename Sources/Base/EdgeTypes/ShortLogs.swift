@@ -11,6 +11,8 @@ public enum ShortLogReason: String, Sendable, Codable {
     case primaryLost
     /// A journal file ends inside the space that was reserved for it.
     case journalCut
+    /// An operator has declared all members gone.
+    case nodesForgotten
 }
 
 /// The identity of a data directory: the processes (`ReplicaID.boot`) that have run on it.

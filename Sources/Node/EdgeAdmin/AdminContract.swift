@@ -109,6 +109,7 @@ enum AdminContract {
         \(AdminBackup.contract)
         \(AdminClock.contract)
         \(AdminRepair.contract)
+        \(AdminForget.contract)
         \(AdminUserData.contract)
           /v1/users/{id}/claims:
             get:

@@ -20,6 +20,7 @@ final class AdminDeadline: Sendable {
     /// Routes that take as long as their data needs.
     private static let longRoutes = [
         "/v1/audit", "/v1/backup", "/v1/journal", "/v1/losses/repair", "/v1/user-data",
+        "/v1/nodes/forget",
     ]
 
     private init(_ timeout: RequestTimeout) {

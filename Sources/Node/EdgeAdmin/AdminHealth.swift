@@ -46,7 +46,7 @@ enum AdminHealth {
                     detail: "this node is not part of a cluster")
             }
             if request.uri.queryParameters["probe"] == "true" {
-                await cluster.replicas?.failover.prove(within: .seconds(2))
+                await cluster.replicas?.proveFailover(within: .seconds(2))
             }
             return AdminJSON.response(try await cluster.status())
         }

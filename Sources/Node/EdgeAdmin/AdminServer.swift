@@ -52,6 +52,7 @@ package final class AdminServer: AdminListener {
         AdminBackup.add(to: secret, runner)
         AdminUserData.add(to: secret, runner)
         AdminRepair.add(to: secret, runner)
+        AdminForget.add(to: secret, runner)
         return router
     }
 

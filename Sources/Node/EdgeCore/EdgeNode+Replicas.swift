@@ -54,6 +54,8 @@ extension EdgeNode {
                 replicas?.shards[local].wasSentNothing == true
             else { return }
             discard(local, into: &effects)
+        case .abandon(let shard): abandon(shard, now: now, into: &effects)
+        case .openRebuilt(let told, let last): openRebuilt(told, last, now: now, into: &effects)
         case .fence(let shard): fence(shard, into: &effects)
         case .restored(let shard, let entries): restore(shard, entries, into: &effects)
         case .lostEntries(let shard): lostEntries(shard, now: now, into: &effects)

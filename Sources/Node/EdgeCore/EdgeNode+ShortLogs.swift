@@ -61,6 +61,29 @@ extension EdgeNode {
         effects.asksForDurability = true
     }
 
+    /// Empties a shard of which this process is no member, so that it takes the store's entries.
+    mutating func abandon(_ shard: ShardID, now: Instant, into effects: inout EffectBuffer) {
+        guard let local = log.local(shard) else { return }
+        run(local, now: now, into: &effects) { $0.abandon(into: &$1) }
+        guard log.shards[local].sequence == 0, !log.shards[local].isServing else { return }
+        log.shards[local].epoch = 0
+    }
+
+    /// The journal may still hold an earlier log of the shard, so the rebuilt one is saved like a
+    /// copy: it begins with a snapshot, at an epoch that no entry on this disk has.
+    mutating func openRebuilt(
+        _ told: ShardConfiguration, _ last: UInt64, now: Instant, into effects: inout EffectBuffer
+    ) {
+        guard let local = log.local(told.shard), log.shards[local].sequence == last,
+            let replica = replicas?.shards[local], replica.mayOpenRebuilt(told)
+        else { return }
+        log.shards[local].epoch = told.epoch + 1
+        replicas?.born[local] = told.epoch + 1
+        replicas?.isWhole[local] = false
+        effects.replicas.append(.learned(told.shard, incarnation: replica.incarnation))
+        run(local, now: now, into: &effects) { $0.openRebuilt(told, last: last, into: &$1) }
+    }
+
     /// An operator has accepted that the shard's log lacks entries: all its pools are quarantined
     /// when it is served next. Without replicas, a fenced shard is served at once.
     mutating func lostEntries(_ shard: ShardID, now: Instant, into effects: inout EffectBuffer) {

@@ -233,7 +233,11 @@ struct ClusterStatus: AsyncParsableCommand {
             Console.say("sidelined until their links have worked for a while: \(names(sidelined))")
         }
         let newest = members.compactMap { ($0["protocol"] as? NSNumber)?.intValue }.max()
-        if let spoken = answer.integer("protocol"), let newest, newest > spoken {
+        if answer.integer("protocolKnown") == 0 {
+            Console.say(
+                "this node does not know the cluster's protocol yet: start the other nodes, or "
+                    + "upgrade one that has data")
+        } else if let spoken = answer.integer("protocol"), let newest, newest > spoken {
             Console.say(
                 "all nodes together speak protocol \(spoken): what \(newest) adds is not used before "
                     + "every node speaks it")
@@ -259,5 +263,6 @@ struct ClusterStatus: AsyncParsableCommand {
                     + (away.isEmpty ? "" : " (\(names(away)))")
                     + " or cannot commit: their requests get TRYAGAIN")
         }
+        if let stranded = StrandedShards(answer) { Console.say(stranded.advice) }
     }
 }

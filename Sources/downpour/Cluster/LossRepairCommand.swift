@@ -16,8 +16,8 @@ struct LossRepairCommand: AsyncParsableCommand {
             """)
 
     /// A plan reads every posting.
-    private static let timeoutSeconds = 3_600.0
-    private static let path = "/v1/losses/repair"
+    static let timeoutSeconds = 3_600.0
+    static let path = "/v1/losses/repair"
 
     @Option(
         help: ArgumentHelp(
@@ -44,9 +44,7 @@ struct LossRepairCommand: AsyncParsableCommand {
     }
 
     private func isConfirmed() -> Bool {
-        guard !options.json, isatty(0) == 1, Console.isTerminal else { return false }
-        Console.note("Type yes to journal these corrections.")
-        return readLine()?.trimmingCharacters(in: .whitespaces).lowercased() == "yes"
+        !options.json && Console.confirms("Type yes to journal these corrections.")
     }
 
     private func journal(_ id: String, isShown: Bool) async throws {
@@ -67,7 +65,7 @@ struct LossRepairCommand: AsyncParsableCommand {
     }
 
     /// The plan for people; empty if it has nothing to journal.
-    private static func lines(_ plan: AdminClient.Answer) -> [String] {
+    static func lines(_ plan: AdminClient.Answer) -> [String] {
         let corrections = plan["corrections"] as? [[String: Any]] ?? []
         let shards = (plan["shards"] as? [Any] ?? []).count
         guard !corrections.isEmpty || shards > 0 else { return [] }

@@ -29,12 +29,14 @@ struct LossSurvey {
     private(set) var nodes: [Node] = []
     /// The nodes that did not reply.
     private(set) var silent: [String] = []
+    private let stranded: StrandedShards?
 
     /// Asks the given node, and every other member that it knows.
     init(_ client: AdminClient) async throws {
         let own = Node(try await client.require("GET", "/v1/losses"), client, mayBeChanged: true)
         nodes = [own]
         let cluster = try await client.send("GET", "/v1/cluster", timeoutSeconds: 5)
+        stranded = StrandedShards(cluster)
         let isSecure = client.base.hasPrefix("https:")
         for member in cluster["nodes"] as? [[String: Any]] ?? [] {
             guard let name = member["name"] as? String, name != own.name else { continue }
@@ -57,14 +59,15 @@ struct LossSurvey {
             ]
         }
         let data = try JSONSerialization.data(
-            withJSONObject: ["nodes": list, "silent": silent] as [String: Any],
+            withJSONObject: ["nodes": list, "silent": silent, "stranded": stranded?.count ?? 0]
+                as [String: Any],
             options: [.sortedKeys, .withoutEscapingSlashes])
         return String(decoding: data, as: UTF8.self)
     }
 
     /// The report for people; empty if there is nothing to report.
     var lines: [String] {
-        var lines = shardLines
+        var lines = shardLines + (stranded.map { [$0.advice] } ?? [])
         if !silent.isEmpty { lines.append("no reply from \(silent.joined(separator: ", "))") }
         return lines
     }

@@ -49,6 +49,10 @@ struct Downpour: AsyncParsableCommand {
         if let suggestion = Spelling.suggestion(for: words, under: self) {
             exit(withError: ValidationError(suggestion))
         }
+        // `node` would take --admin, which is also one of its own options, from its subcommand.
+        if words.starts(with: ["node", "forget"]) {
+            return await NodeForgetCommand.main(Array(words.dropFirst(2)))
+        }
         await main(words)
     }
 }

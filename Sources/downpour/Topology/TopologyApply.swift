@@ -14,7 +14,8 @@ extension TopologyCommand {
                 shard, and go on when this command is killed; progress is shown until it is done.
                 With --expect, a plan that is not the one that `topology plan --admin` has shown is
                 refused. While moves are paused, the nodes note where the shards are to go, and move none.
-                Exit code 0: done; 1: refused, paused, or replaced meanwhile.
+                Exit code 0: done; 1: refused, paused, replaced meanwhile, or a node to remove is down
+                with the only copies of shards.
                 """)
 
         @Argument(help: "The topology file to reach.") var file: String
@@ -68,6 +69,7 @@ extension TopologyCommand {
             if ignoreFreeze { body["ignoreFreeze"] = true }
             let answer = try await options.client.require("POST", "/v1/topology", body)
             let decided = try RunningCluster(options.client, answer)
+            try await requireMovable(Set(topology.regions.flatMap(\.nodes).map(\.name)))
             if noWait { return tell(decided, options) }
             try await follow(decided)
         }
@@ -88,6 +90,15 @@ extension TopologyCommand {
                 }
                 try await Task.sleep(for: .milliseconds(100))
             }
+        }
+
+        /// A shard moves only while a node that holds it runs.
+        private func requireMovable(_ staying: Set<String>) async throws {
+            let cluster = try await options.client.require("GET", "/v1/cluster")
+            guard let stranded = StrandedShards(cluster), !staying.isSuperset(of: stranded.nodes)
+            else { return }
+            Console.note("downpour topology: the plan is stored, but \(stranded.advice)")
+            throw Exit.failed
         }
 
         /// Shows progress until all shards are where they should be.

@@ -117,6 +117,8 @@ public enum FaultKind: String, Sendable, CaseIterable, Codable {
     /// A node fails as the last member of some shards, and the share `magnitude` of each journal file
     /// that it was writing is cut off.
     case journalCut
+    /// The node's region is lost with its disks, and an operator forgets its nodes.
+    case regionLost
     // Stores.
     case storeDown
     /// The store takes `magnitude` times as long.
@@ -182,7 +184,7 @@ extension FaultKind {
     var isNamed: Bool {
         self == .storeRestored || self == .diskStuck || takesAll || self == .leave
             || self == .leaveAll || self == .arbiterStalled || self == .arbiterRestored
-            || isWrongDisk
+            || isWrongDisk || self == .regionLost
     }
 
     /// Whether a node restarts on an empty, an older or a cut disk.

@@ -18,12 +18,12 @@ extension ReplicationWorld {
     }
 
     /// True if a primary is not told of a new connection, and so does not resend what was lost.
-    func hidesReset(_ node: ReplicaNode, _ shard: Int, _ follower: ReplicaID) -> Bool {
+    func hidesReset(_ node: ModelNode, _ shard: Int, _ follower: ReplicaID) -> Bool {
         scenario.mutant == .gapAccepted && node.shards[shard].replica.streaming.contains(follower)
     }
 
     /// The number of the heartbeat that a peer's reply is taken to acknowledge.
-    func alteredBeacon(_ number: UInt64, _ node: ReplicaNode, _ peer: ReplicaID) -> UInt64 {
+    func alteredBeacon(_ number: UInt64, _ node: ModelNode, _ peer: ReplicaID) -> UInt64 {
         guard scenario.mutant == .leaseFromAnswer else { return number }
         // A heartbeat that leaves only now, so that the lease counts from the reply.
         let clockNs = node.clock(nowNs)

@@ -34,6 +34,9 @@ final class SimulatedCore {
     var forwardsInFlight = 0
     /// So much waits to be written that no connection is read.
     var isHeldBack = false
+    var heldBackNs: UInt64 = 0
+    /// Since when a sync has been awaited and none has ended.
+    var awaitsDiskNs: UInt64?
     var stalls = StallWatch()
     /// A stalled disk ends the wait of clients: their requests are rejected.
     var holdsClients: Bool { isHeldBack && !stalls.isDiskStalled }
@@ -98,6 +101,12 @@ final class SimulatedCore {
     }
 
     var isOverBacklog: Bool { pending.count + writer.backlogBytes > Self.mostBacklogBytes }
+
+    /// For how long the disk has accepted nothing. A full disk counts only once it is exhausted.
+    func diskStallNs(nowNs: UInt64) -> UInt64 {
+        guard writer.space == .free || writer.space == .exhausted else { return 0 }
+        return nowNs - min(awaitsDiskNs ?? nowNs, isHeldBack ? heldBackNs : nowNs)
+    }
 
     /// Whether all that was submitted is durable.
     var isDurable: Bool { committed == submitted }

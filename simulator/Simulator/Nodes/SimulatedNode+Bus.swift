@@ -1,6 +1,7 @@
 import EdgeCore
 import EdgeJournal
 import EdgeMemory
+import EdgeReplica
 import EdgeTypes
 import EdgeWire
 import Pools
@@ -179,8 +180,10 @@ extension SimulatedNode {
     // MARK: Links
 
     func linked(_ peer: Int) {
-        linkedReplica(peer)
-        versions.hear(peer, newest: world.nodes[peer].newestVersion)
+        let other = world.nodes[peer]
+        replicas?.cores[0].core.linkUp(to: other.replicaID)
+        let agreed = other.newestVersion >= ProtocolVersion.facts ? other.versions.agree() : nil
+        versions.hear(peer, newest: other.newestVersion, agreed: agreed)
         speak()
         for core in cores.indices {
             cores[core].batch.linked.append(UInt16(peer))
@@ -195,10 +198,7 @@ extension SimulatedNode {
 
     /// Cores write what all nodes of the cluster know, from their next step on.
     func speak() {
-        let spoken = versions.agree()
-        disk.now = now
-        // Where the disk refuses, it is tried again with the next link.
-        if replicas != nil { try? directory?.remember(spoken: spoken) }
+        let spoken = versions.agree() ?? ProtocolVersion.oldest
         for core in cores.indices where cores[core].spoken != spoken {
             cores[core].spoken = spoken
             cores[core].batch.spoken = spoken
@@ -207,6 +207,7 @@ extension SimulatedNode {
 
     /// Whoever waits for the peer's answer hears that nobody knows.
     func linkLost(_ peer: Int) {
+        for host in replicas?.cores ?? [] { host.core.linkDown(host.id(ofLinkTo: peer)) }
         _ = owed.takeAll { $0.peer == peer }
         for request in asked.takeAll(where: { $0.peer == peer }) {
             let reply = Reply(ticket: request.ticket, shape: .error, error: .unknown)

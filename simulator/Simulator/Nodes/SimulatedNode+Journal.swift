@@ -18,7 +18,7 @@ extension SimulatedNode {
         if shell.writer.committedPosition > shell.committed {
             shell.gate.committed = shell.writer.committedPosition
             world.committed(self, core, upTo: shell.committed)
-            securedReplicas(core)
+            laneAdvanced(core)
             release(core)
         }
         shell.written = shell.submitted
@@ -40,8 +40,11 @@ extension SimulatedNode {
         shell.gate.committed =
             world.mutant == .fsyncSkipped ? shell.written : shell.writer.committedPosition
         world.committed(self, core, upTo: shell.committed)
-        securedReplicas(core)
+        laneAdvanced(core)
         release(core)
+        if shell.writer.backlogBytes == 0 {
+            shell.awaitsDiskNs = shell.gate.awaitsSync ? world.nowNs : nil
+        }
         if shell.writer.backlogBytes > 0 {
             // No room: what waits, waits; tried again.
             world.probe(.diskExhausted)

@@ -1,5 +1,6 @@
 import EdgeCluster
 import EdgeMemory
+import EdgeReplica
 
 /// A node that goes tells the others, and they take its shards over before it stops.
 extension SimulatedNode {
@@ -12,8 +13,8 @@ extension SimulatedNode {
         guard replicas != nil else { return stopCleanly() }
         isLeaving = true
         spread()
-        replicas?.agent.listen()
-        stop = .listening(untilNs: world.nowNs + Self.hearingNs)
+        replicas?.node.leave()
+        stop = .giving(untilNs: world.nowNs + ReplicaNode.leavingNs)
         scheduleStop()
     }
 
@@ -33,7 +34,7 @@ extension SimulatedNode {
 
     /// What is true by now.
     func hear(of other: Int) {
-        replicas?.agent.setLeaving(other, world.nodes[other].isLeaving)
+        replicas?.node.setLeaving(other, world.nodes[other].isLeaving)
     }
 
     /// It has started: nobody takes it for one that goes any more, and it hears who does.

@@ -103,26 +103,8 @@ extension SimulatedNode {
         losses?.quarantining = opening.accepted
     }
 
-    /// Adds this process to the directory's identity, and collects what the agent checks logs against.
-    func evidence(_ directory: JournalDirectory, _ held: HeldAtStart) throws -> LogEvidence? {
-        guard let shell = losses, !world.withholdsEvidence else { return nil }
-        let lives = try directory.lives(lastBoot: 0)
-        try directory.addLife(UInt64(boot), to: lives)
-        return shell.keeper.state.evidence(shell.facts, lives, held)
-    }
-
-    // MARK: What the agent wants
-
-    func report(_ row: ShardConfiguration, _ reason: ShortLogReason, isAccepted: Bool) {
-        guard let shell = losses else { return }
-        shell.keeper.update { $0.mayHaveLost(row, reason, isAccepted: isAccepted, shell.facts) }
-        shell.keeper.save()
-    }
-
-    func opened(_ row: ShardConfiguration, last: UInt64? = nil) {
-        guard let shell = losses else { return }
-        shell.keeper.update { $0.opened(row, last: last, shell.facts) }
-        shell.keeper.save()
+    /// The node is about to continue a shard of which it is no member.
+    func opens(_ row: ShardConfiguration) {
         if !row.members.contains(where: { $0.node == UInt64(index) }) {
             world.probe(.formerCopyWon)
         }
@@ -130,17 +112,11 @@ extension SimulatedNode {
         world.shortLogs.opens(world, self, row, at: end)
     }
 
-    func mayCopy(_ shard: ShardID) -> Bool {
-        losses.map { $0.keeper.state.mayCopy(shard, $0.facts) } ?? false
-    }
-
     /// Runs before each turn of the agent, and without replicas before each step of maintenance.
     func tickLosses() {
         guard let shell = losses else { return }
         continueRestores()
-        if let agent = replicas?.agent {
-            _ = shell.keeper.update { $0.follow(agent, shell.facts) { committedShards } }
-        } else if !shell.quarantining.isEmpty,
+        if replicas == nil, !shell.quarantining.isEmpty,
             cores.allSatisfy({ $0.batch.replicas.isEmpty && $0.isDurable })
         {
             shell.keeper.update { $0.quarantined(shell.quarantining) }
@@ -148,16 +124,6 @@ extension SimulatedNode {
         }
         shell.keeper.save()
         watchWaitingShards()
-    }
-
-    private var committedShards: [(shard: ShardID, sequence: UInt64)] {
-        (0..<ShardID(world.scenario.shards)).compactMap { shard in
-            let core = core(of: shard)
-            guard core.node.isServing(shard), let replica = core.node.replica(of: shard) else {
-                return nil
-            }
-            return (shard, replica.committed)
-        }
     }
 
     /// Gives each log its next batch, once its core has taken the last one.
@@ -178,9 +144,7 @@ extension SimulatedNode {
                 tell(.restored(shard, entries), shard)
                 losses?.restores.append((shard, progress))
             } else {
-                let nowNs = now.monotonicNs
-                let log = ReplicaAgent.Held(logEpoch: end.epoch, last: end.sequence)
-                replicas?.agent.restored(shard, to: log, nowNs: nowNs)
+                replicas?.didRestore(to: end)
                 world.shortLogs.restored(world, self, to: end)
             }
         }

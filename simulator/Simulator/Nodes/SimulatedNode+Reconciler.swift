@@ -1,6 +1,8 @@
 import EdgeCore
 import EdgeJournal
+import EdgeLedger
 import EdgeReconciler
+import EdgeReplica
 import EdgeTypes
 
 /// What goes from the journal to the store.
@@ -13,10 +15,12 @@ extension SimulatedNode {
         reconciler = ReconcilerCycle(
             configuration: configuration,
             openSources: { [unowned self] in
-                try directory.lanes().map { lane in
+                let terms = replicas?.shipping.terms ?? []
+                return try directory.lanes().map { lane in
                     let verdict: (EntryHeader) -> ShippingVerdict = { [unowned self] in
-                        if world.scenario.replicas > 1 { return shipping($0) }
-                        return isFenced($0.shard) ? .skip : .ship
+                        let nowNs = now.monotonicNs
+                        return replicas?.shipping.verdict($0, terms: terms) { nowNs }
+                            ?? (isFenced($0.shard) ? .skip : .ship)
                     }
                     guard lane.boot == number, Int(lane.core) < writers.count else {
                         return JournalSource(directory: directory, lane: lane, verdict: verdict)
@@ -63,5 +67,13 @@ extension SimulatedNode {
         tellStored()
         for oracle in world.oracles { oracle.reconciled(world, self) }
         return turn
+    }
+
+    /// Tells the cores how far the store has come. With replicas, the `ReplicaNode` does.
+    private func tellStored() {
+        guard replicas == nil, world.scenario.isArchiving else { return }
+        for shard in status.watermarks.shards where !isFenced(shard) {
+            tell(.stored(shard, status.watermarks[shard].sequence), shard)
+        }
     }
 }

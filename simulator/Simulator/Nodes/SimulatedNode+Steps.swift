@@ -185,7 +185,7 @@ extension SimulatedNode {
         shell.gate.didSubmit(
             upTo: shell.submitted + UInt64(shell.effects.journal.count),
             syncs: CommitGate.needsSync(shell.effects), isWatched: shell.effects.asksForDurability)
-        if replicas != nil { serveReplicas(core) }
+        if replicas != nil { noteServed(core) }
         world.submitted(self, core, shell.effects.journal.bytes)
         shell.pending.append(shell.effects.journal.bytes)
         shell.effects.journal.removeAll()
@@ -216,13 +216,15 @@ extension SimulatedNode {
         setDeadline(core, next)
         if shell.isOverBacklog, !shell.isHeldBack {
             shell.isHeldBack = true
+            shell.heldBackNs = world.nowNs
             world.probe(.heldBack)
         }
         if isReplicated { release(core) } else { releaseSignals(core) }
         if shell.wantsDurable {
             shell.wantsDurable = false
-            if shell.isDurable { securedReplicas(core) } else { shell.gate.didDemandSync() }
+            if shell.isDurable { laneAdvanced(core) } else { shell.gate.didDemandSync() }
         }
+        if shell.gate.awaitsSync, shell.awaitsDiskNs == nil { shell.awaitsDiskNs = world.nowNs }
         if shell.gate.awaitsSync, shell.writer.backlogBytes == 0 {
             startSync(core)
         } else if !shell.isDurable, !shell.isFlushScheduled {

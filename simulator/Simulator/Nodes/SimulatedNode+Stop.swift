@@ -1,12 +1,11 @@
 import EdgeCluster
 import EdgeJournal
+import EdgeReplica
 import EdgeTypes
 
 /// How far a clean stop has come.
 enum CleanStop {
     case none
-    /// Others hear that it goes, and it hears who else does; all is served.
-    case listening(untilNs: UInt64)
     /// Its shards are taken over, for so long at most; all is served.
     case giving(untilNs: UInt64)
     /// No new connections; those that are open get their answers, for so long.
@@ -20,8 +19,6 @@ enum CleanStop {
 /// SIGTERM: a stop in good order, in the server's order.
 extension SimulatedNode {
     static let graceNs: UInt64 = 1_000_000_000
-    static let hearingNs: UInt64 = 1_000_000_000
-    static let givingNs: UInt64 = 4_000_000_000
 
     /// Loops do nothing any more but wait for the journal.
     var isHalted: Bool {
@@ -31,7 +28,7 @@ extension SimulatedNode {
 
     var acceptsConnections: Bool {
         switch stop {
-        case .none, .listening, .giving: true
+        case .none, .giving: true
         case .answering, .saving, .flushing: false
         }
     }
@@ -53,13 +50,8 @@ extension SimulatedNode {
         guard isRunning else { return }
         switch stop {
         case .none: return
-        case .listening(let untilNs):
-            guard world.nowNs >= untilNs else { break }
-            replicas?.agent.setLeaving(index, true)
-            stop = .giving(untilNs: world.nowNs + Self.givingNs)
         case .giving(let untilNs):
-            guard let agent = replicas?.agent else { return }
-            let hasGivenAll = agent.heldShards == 0 || !agent.hasHeirs(nowNs: now.monotonicNs)
+            guard let hasGivenAll = replicas?.node.hasGivenAll else { return }
             if hasGivenAll { world.probe(.gaveAll) }
             if hasGivenAll || world.nowNs >= untilNs { stopCleanly() }
         case .answering(let untilNs):

@@ -88,9 +88,11 @@ final class SimulatedNode {
     var backlog: [Happening] = []
     /// When the last pause ended.
     private(set) var resumedNs: UInt64 = 0
+    /// When the process started.
+    private(set) var startedNs: UInt64 = 0
     var maintenance = Maintenance()
     /// Of a world with replicas.
-    var replicas: ReplicaShell?
+    var replicas: SimulatedReplicaHost?
     /// Nil while no process runs.
     var losses: LossShell?
     /// About the directory on `disk`.
@@ -160,6 +162,7 @@ final class SimulatedNode {
         if let count = nextCoreCount.take() { coreCount = count }
         disk.now = now
         boot += 1
+        startedNs = world.nowNs
         // A node that founds shards takes its cluster for a new one, so no upgrade begins before that.
         if boot > 1, !world.arbiter.rows.contains(nil) { isUpgraded = true }
         isReconcileScheduled = false
@@ -187,7 +190,7 @@ final class SimulatedNode {
         world.trueTime?.decides(world, self)
         for core in cores.indices { execute(core) }
         if replicas != nil {
-            scheduleAgent()
+            tickReplicas()
             hearOfAll()
         }
         let others = world.scenario.isCluster ? world.scenario.nodes : 1
@@ -282,7 +285,7 @@ final class SimulatedNode {
         openReconciler(directory, number)
         openFollower()
         if world.scenario.replicas > 1 {
-            try beginAgent(
+            try startReplicas(
                 directory, lost: recovery.lost, held: held, cleanBoot: cleanBoot)
         }
         return openShards(wasClean: report.wasClean)

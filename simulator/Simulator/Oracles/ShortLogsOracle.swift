@@ -130,7 +130,8 @@ final class ShortLogsOracle: Oracle {
     ) {
         let shard = Int(row.shard)
         shards[shard].openings[node.index] = end
-        if isKnownShort(row, on: node), shards[shard].acceptedEpoch < row.epoch {
+        let isForgotten = row.members.allSatisfy(world.arbiter.facts.isForgotten)
+        if isKnownShort(row, on: node), !isForgotten, shards[shard].acceptedEpoch < row.epoch {
             return fail(world, node, row.shard, "is opened from a short log without an acceptance")
         }
         guard let mark = node.losses?.facts.marks?[row.shard], mark.sequence > 0 else { return }

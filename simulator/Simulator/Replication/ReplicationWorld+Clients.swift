@@ -44,7 +44,7 @@ extension ReplicationWorld {
         schedule(nowNs + 1_000_000_000, .timeout(id, attempt: number))
     }
 
-    func request(_ id: Int, _ attempt: Int, _ node: ReplicaNode) {
+    func request(_ id: Int, _ attempt: Int, _ node: ModelNode) {
         let operation = operations[id]
         let shard = operation.shard
         guard node.shards[shard].replica.takesRequests else {
@@ -68,13 +68,13 @@ extension ReplicationWorld {
         }
         // Whatever it has read must be committed first, its own entry included.
         node.shards[shard].waiting.append(
-            ReplicaNode.Waiting(
+            ModelNode.Waiting(
                 operation: id, attempt: attempt, needs: node.shards[shard].replica.last,
                 result: result, wrote: wrote))
         execute(node, shard)
     }
 
-    private func feed(_ node: ReplicaNode, _ shard: Int, _ number: UInt64, _ sequence: UInt64) {
+    private func feed(_ node: ModelNode, _ shard: Int, _ number: UInt64, _ sequence: UInt64) {
         let replica = node.shards[shard].replica
         guard let epoch = replica.configuration?.epoch else { return }
         for follower in replica.streaming {
@@ -84,18 +84,18 @@ extension ReplicationWorld {
         }
     }
 
-    func release(_ node: ReplicaNode) {
+    func release(_ node: ModelNode) {
         for shard in 0..<scenario.shards { release(node, shard) }
     }
 
     /// Lets answers go: what they have read is committed, and this is still the primary.
-    func release(_ node: ReplicaNode, _ shard: Int) {
+    func release(_ node: ModelNode, _ shard: Int) {
         guard !node.shards[shard].waiting.isEmpty else { return }
         let replica = node.shards[shard].replica
         guard replica.mayAnswer else { return }
         let holdsLeases = holdsLeases(node, replica)
         if !holdsLeases { probe(.leaseMissing) }
-        var rest: [ReplicaNode.Waiting] = []
+        var rest: [ModelNode.Waiting] = []
         for waiting in node.shards[shard].waiting {
             let isRead = operations[waiting.operation].number == 0
             let ignores = isRead && scenario.mutant == .readsUncommitted
@@ -114,7 +114,7 @@ extension ReplicationWorld {
     }
 
     /// The moment in which an answer leaves is when it counts.
-    private func answered(_ node: ReplicaNode, _ waiting: ReplicaNode.Waiting) {
+    private func answered(_ node: ModelNode, _ waiting: ModelNode.Waiting) {
         let operation = operations[waiting.operation]
         let shard = operation.shard
         if operation.number == 0 {

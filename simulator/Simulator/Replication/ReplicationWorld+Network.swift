@@ -12,7 +12,7 @@ extension ReplicationWorld {
 
     /// In order; a message that cannot pass breaks the connection.
     func send(
-        _ message: ReplicaMessage, _ entries: [UInt64], _ node: ReplicaNode, _ to: ReplicaID
+        _ message: ReplicaMessage, _ entries: [UInt64], _ node: ModelNode, _ to: ReplicaID
     ) {
         let from = node.index
         let place = pair(from, Int(to.node))
@@ -58,13 +58,13 @@ extension ReplicationWorld {
         500_000 + below(3_000_000) + (happens(0.05) ? below(2_000_000_000) : 0)
     }
 
-    func ask(_ node: ReplicaNode, _ change: ConfigurationChange) {
+    func ask(_ node: ModelNode, _ change: ConfigurationChange) {
         note("node \(node.index) proposes \(describe(change.next))")
         inFlight[Int(change.next.shard)].append(change.next)
         schedule(nowNs + arbiterDelayNs(), .arbiterAsked(node.id, change))
     }
 
-    func askRow(_ node: ReplicaNode, _ shard: ShardID) {
+    func askRow(_ node: ModelNode, _ shard: ShardID) {
         schedule(nowNs + arbiterDelayNs(), .arbiterRead(node.id, shard))
     }
 
@@ -123,7 +123,7 @@ extension ReplicationWorld {
     }
 
     func heard(
-        _ node: ReplicaNode, _ change: ConfigurationChange?, _ outcome: ConfigurationOutcome,
+        _ node: ModelNode, _ change: ConfigurationChange?, _ outcome: ConfigurationOutcome,
         _ row: ShardConfiguration
     ) {
         let shard = Int(row.shard)
@@ -140,7 +140,7 @@ extension ReplicationWorld {
         execute(node, shard)
     }
 
-    private func decided(_ node: ReplicaNode, _ change: ConfigurationChange) {
+    private func decided(_ node: ModelNode, _ change: ConfigurationChange) {
         let before = change.expected.primary
         let after = change.next
         if after.members.count == 1 { probe(.wentOnAlone) }
@@ -150,7 +150,7 @@ extension ReplicationWorld {
     }
 
     /// A process that has just begun learns who holds the shard.
-    private func resume(_ node: ReplicaNode, _ shard: Int, _ row: ShardConfiguration) {
+    private func resume(_ node: ModelNode, _ shard: Int, _ row: ShardConfiguration) {
         let disk = node.disk[shard]
         let wasMember = row.members.contains { Int($0.node) == node.index }
         if wasMember, disk.soleEpoch > row.epoch, scenario.mutant != .lateWordsForget {

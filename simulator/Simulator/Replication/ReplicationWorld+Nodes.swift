@@ -4,9 +4,9 @@ import EdgeTypes
 /// What processes do: replicas, beacons, disks.
 extension ReplicationWorld {
     /// A process begins: it reads the arbiter's rows.
-    func begin(_ node: ReplicaNode) {
+    func begin(_ node: ModelNode) {
         node.shards = (0..<scenario.shards).map {
-            ReplicaNode.Shard(replica: ShardReplica(shard: ShardID($0), me: node.id))
+            ModelNode.Shard(replica: ShardReplica(shard: ShardID($0), me: node.id))
         }
         node.pairs = Array(repeating: nil, count: scenario.nodes)
         node.starts += 1
@@ -24,7 +24,7 @@ extension ReplicationWorld {
     }
 
     /// Every 50 ms: beacons, and what silence means.
-    func tick(_ node: ReplicaNode) {
+    func tick(_ node: ModelNode) {
         schedule(nowNs + 50_000_000, .tick(node: node.index, boot: node.boot))
         let clockNs = node.clock(nowNs)
         if (nowNs / 50_000_000) % 4 == UInt64(node.index) % 4 {
@@ -41,7 +41,7 @@ extension ReplicationWorld {
         release(node)
     }
 
-    private func watch(_ node: ReplicaNode, _ shard: Int, _ clockNs: UInt64) {
+    private func watch(_ node: ModelNode, _ shard: Int, _ clockNs: UInt64) {
         effects = []
         let replica = node.shards[shard].replica
         if replica.isPrimary, replica.proposal != nil {
@@ -78,20 +78,20 @@ extension ReplicationWorld {
     }
 
     /// A replica of which nothing was heard since this process began: from then on.
-    private func pair(_ node: ReplicaNode, _ other: ReplicaID, _ clockNs: UInt64) -> PairLease? {
+    private func pair(_ node: ModelNode, _ other: ReplicaID, _ clockNs: UInt64) -> PairLease? {
         let slot = Int(other.node)
         if let known = node.pairs[slot] {
             if known.id == other { return known.pair.lease }
             if known.id.boot > other.boot { return nil }
         }
         let lease = PairLease(scenario.times, nowNs: clockNs)
-        node.pairs[slot] = (other, ReplicaNode.Pair(lease: lease, sinceNs: clockNs))
+        node.pairs[slot] = (other, ModelNode.Pair(lease: lease, sinceNs: clockNs))
         return lease
     }
 
     /// A later life of the same node was heard: the earlier one is over, but its grace is waited
     /// for from when that was heard.
-    private func isGraceOver(_ node: ReplicaNode, _ other: ReplicaID, _ clockNs: UInt64) -> Bool {
+    private func isGraceOver(_ node: ModelNode, _ other: ReplicaID, _ clockNs: UInt64) -> Bool {
         guard let lease = pair(node, other, clockNs) else {
             guard let later = node.pairs[Int(other.node)] else { return false }
             return clockNs >= later.pair.sinceNs + scenario.times.graceNs
@@ -99,12 +99,12 @@ extension ReplicationWorld {
         return lease.isGraceOver(nowNs: clockNs)
     }
 
-    private func isLost(_ node: ReplicaNode, _ other: ReplicaID, _ clockNs: UInt64) -> Bool {
+    private func isLost(_ node: ModelNode, _ other: ReplicaID, _ clockNs: UInt64) -> Bool {
         guard let lease = pair(node, other, clockNs) else { return true }
         return lease.isLost(nowNs: clockNs)
     }
 
-    private func invite(_ node: ReplicaNode, _ shard: Int, _ clockNs: UInt64) {
+    private func invite(_ node: ModelNode, _ shard: Int, _ clockNs: UInt64) {
         let replica = node.shards[shard].replica
         guard replica.role == .primary, replica.proposal == nil,
             replica.others.count + 1 + replica.learners < scenario.replicas
@@ -122,13 +122,13 @@ extension ReplicationWorld {
 
     // MARK: Beacons
 
-    func beacon(_ from: ReplicaID, _ node: ReplicaNode, _ number: UInt64) {
+    func beacon(_ from: ReplicaID, _ node: ModelNode, _ number: UInt64) {
         let clockNs = node.clock(nowNs)
         let slot = Int(from.node)
         if let known = node.pairs[slot], known.id.boot > from.boot { return }
         if node.pairs[slot]?.id != from {
             let lease = PairLease(scenario.times, nowNs: clockNs)
-            var pair = ReplicaNode.Pair(lease: lease)
+            var pair = ModelNode.Pair(lease: lease)
             pair.sinceNs = clockNs
             node.pairs[slot] = (from, pair)
         }
@@ -148,7 +148,7 @@ extension ReplicationWorld {
     }
 
     /// Whether the leases that its answers need hold.
-    func holdsLeases(_ node: ReplicaNode, _ replica: ShardReplica) -> Bool {
+    func holdsLeases(_ node: ModelNode, _ replica: ShardReplica) -> Bool {
         if scenario.mutant == .readsWithoutLease { return true }
         let clockNs = node.clock(nowNs)
         return replica.grantors.allSatisfy { other in
@@ -160,7 +160,7 @@ extension ReplicationWorld {
     // MARK: Effects
 
     func receive(
-        _ message: ReplicaMessage, _ entries: [UInt64], _ from: ReplicaID, _ node: ReplicaNode
+        _ message: ReplicaMessage, _ entries: [UInt64], _ from: ReplicaID, _ node: ModelNode
     ) {
         let shard: Int
         switch message {
@@ -194,7 +194,7 @@ extension ReplicationWorld {
     }
 
     private func take(
-        _ node: ReplicaNode, _ shard: Int, _ first: UInt64, _ entries: [UInt64], _ count: UInt64
+        _ node: ModelNode, _ shard: Int, _ first: UInt64, _ entries: [UInt64], _ count: UInt64
     ) {
         precondition(entries.count == Int(count))
         let held = UInt64(node.shards[shard].log.count)
@@ -205,7 +205,7 @@ extension ReplicationWorld {
     }
 
     /// Does what a replica's effects say.
-    func execute(_ node: ReplicaNode, _ shard: Int) {
+    func execute(_ node: ModelNode, _ shard: Int) {
         var index = 0
         while index < effects.count {
             let effect = effects[index]
@@ -242,7 +242,7 @@ extension ReplicationWorld {
         release(node, shard)
     }
 
-    private func stream(_ node: ReplicaNode, _ shard: Int, _ to: ReplicaID, _ after: UInt64) {
+    private func stream(_ node: ModelNode, _ shard: Int, _ to: ReplicaID, _ after: UInt64) {
         let log = node.shards[shard].log
         guard Int(after) < log.count, let epoch = node.shards[shard].replica.configuration?.epoch
         else { return }
@@ -252,7 +252,7 @@ extension ReplicationWorld {
             [UInt64(shard)] + entries, node, to)
     }
 
-    private func noteCommits(_ node: ReplicaNode, _ shard: Int) {
+    private func noteCommits(_ node: ModelNode, _ shard: Int) {
         let replica = node.shards[shard].replica
         guard replica.role == .primary || replica.role == .opening, replica.committed > 0,
             let epoch = replica.configuration?.epoch
@@ -265,7 +265,7 @@ extension ReplicationWorld {
 
     // MARK: Disk
 
-    private func flush(_ node: ReplicaNode, _ shard: Int, secures: UInt32?) {
+    private func flush(_ node: ModelNode, _ shard: Int, secures: UInt32?) {
         if secures == nil {
             if node.shards[shard].isFlushing { return }
             node.shards[shard].isFlushing = true
@@ -279,7 +279,7 @@ extension ReplicationWorld {
     }
 
     func flushed(
-        _ node: ReplicaNode, _ shard: Int, _ upTo: UInt64, _ incarnation: UInt32,
+        _ node: ModelNode, _ shard: Int, _ upTo: UInt64, _ incarnation: UInt32,
         _ secures: UInt32?
     ) {
         effects = []

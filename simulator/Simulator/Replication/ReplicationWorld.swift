@@ -22,7 +22,7 @@ public final class ReplicationWorld {
     private var happenings: [ReplicationHappening?] = []
     private var free: [Int32] = []
 
-    var nodes: [ReplicaNode] = []
+    var nodes: [ModelNode] = []
     /// The arbiter's rows.
     var rows: [ShardConfiguration] = []
     /// Proposals that are on their way there, by shard.
@@ -63,7 +63,7 @@ public final class ReplicationWorld {
         committers = Array(repeating: [:], count: scenario.shards)
         for index in 0..<scenario.nodes {
             nodes.append(
-                ReplicaNode(
+                ModelNode(
                     index: index, shards: scenario.shards, nodes: scenario.nodes,
                     skewPpm: Double(below(2_000)) - 1_000, offsetNs: below(1 << 40)))
         }

@@ -1,4 +1,5 @@
 import EdgeCluster
+import EdgeReplica
 import EdgeTypes
 
 /// The arbiter of a simulated cluster: one consistent table. What real engines do is modelled by
@@ -8,9 +9,11 @@ struct ArbiterModel {
     /// By shard: when its row last changed.
     private var revisions: [UInt64]
     private(set) var revision: UInt64 = 0
-    /// Who should hold each shard, once an operator has decided.
-    var target: PlacementDecision?
-    var isDown = false
+    private(set) var target: PlacementTarget
+    private(set) var facts = ClusterFacts()
+    /// Since when it has refused everything.
+    var downSinceNs: UInt64?
+    var isDown: Bool { downSinceNs != nil }
     var losesAnswers = false
     var stalledUntilNs: UInt64 = 0
     /// Until then another server answers in its place, which no operator has accepted.
@@ -19,10 +22,21 @@ struct ArbiterModel {
     private var awaited: Set<Int> = []
     private var copies: [UInt64: (rows: [ShardConfiguration?], revision: UInt64)] = [:]
 
-    init(shards: Int) {
-        rows = Array(repeating: nil, count: shards)
-        revisions = Array(repeating: 0, count: shards)
+    /// - Parameter members: by shard, the nodes that should hold it.
+    init(members: [[UInt16]]) {
+        rows = Array(repeating: nil, count: members.count)
+        revisions = Array(repeating: 0, count: members.count)
+        target = PlacementTarget(members: members, previous: members)
+        target.version = 1
     }
+
+    mutating func decide(_ next: PlacementTarget) {
+        let version = target.version + 1
+        target = next
+        target.version = version
+    }
+
+    mutating func record(_ change: ClusterFacts.Change) { facts.apply(change) }
 
     /// Whether it is of no use for questions now.
     func isSilent(_ nowNs: UInt64) -> Bool { isDown || nowNs < foreignUntilNs }
@@ -89,26 +103,11 @@ struct ArbiterModel {
     }
 }
 
-/// What nodes ask the arbiter, on its way there and back.
-enum ArbiterQuestion {
-    case insert([ShardConfiguration])
-    case compareAndSet([ConfigurationChange])
-    /// The same; whoever asked does not wait for the answer any more.
-    case lateChanges([ConfigurationChange])
-    case read(after: UInt64)
-}
-
-enum ArbiterReply {
-    case inserted(isDone: Bool)
-    case decided([ConfigurationChange], [ConfigurationOutcome])
-    case read([ShardConfiguration]?, revision: UInt64, PlacementDecision?)
-}
-
 extension World {
     /// After this a change that stands still at the arbiter counts as unknown.
     private static let arbiterPatienceNs: UInt64 = 1_000_000_000
 
-    func ask(_ question: ArbiterQuestion, _ node: SimulatedNode) {
+    func ask(_ question: ArbiterQuery, _ node: SimulatedNode) {
         schedule(
             nowNs + arbiterDelayNs(), .arbiterAsked(node: node.index, boot: node.boot, question))
     }
@@ -130,7 +129,7 @@ extension World {
         note("another arbiter, which lacks the last changes")
     }
 
-    private func decide(_ changes: [ConfigurationChange]) -> [ConfigurationOutcome] {
+    func decide(_ changes: [ConfigurationChange]) -> [ConfigurationOutcome] {
         let outcomes = arbiter.compareAndSet(changes, mutant: replicationMutant)
         for (change, outcome) in zip(changes, outcomes) {
             note("arbiter: \(change.next): \(outcome)")
@@ -140,30 +139,26 @@ extension World {
     }
 
     /// A question is at the arbiter: what it does stands, even if whoever asked is gone by then.
-    func arbitrate(_ node: Int, _ boot: Int, _ question: ArbiterQuestion) {
+    func arbitrate(_ node: Int, _ boot: Int, _ question: ArbiterQuery) {
         let reply: ArbiterReply
         let isLost =
             arbiter.losesAnswers && random.happens(0.6, .storeDelay, 1 << 53, arbiterQuestions)
         if !arbiter.isSilent(nowNs), nodes[node].boot == boot {
             arbiter.hear(node, nodes[node].replicas?.agent.rows ?? [])
         }
+        let outage = ArbiterFailure(.unreachable, error: "the arbiter is down")
+        let problem = arbiter.isClosed(nowNs) ? outage : nil
         switch question {
         case .insert(let configurations):
-            let isClosed = arbiter.isClosed(nowNs)
-            if !isClosed { arbiter.insert(configurations) }
-            reply = .inserted(isDone: !isClosed)
+            if problem == nil { arbiter.insert(configurations) }
+            reply = .inserted(isLost ? ArbiterFailure(.noReply, error: "no reply") : problem)
         case .compareAndSet(let changes) where nowNs < arbiter.stalledUntilNs:
             probe(.arbiterStalled)
-            schedule(
-                arbiter.stalledUntilNs + arbiterDelayNs(),
-                .arbiterAsked(node: node, boot: boot, .lateChanges(changes)))
+            schedule(arbiter.stalledUntilNs + arbiterDelayNs(), .arbiterResumes(changes))
             schedule(
                 nowNs + Self.arbiterPatienceNs,
                 .arbiterAnswers(
                     node: node, boot: boot, .decided(changes, changes.map { _ in .unknown })))
-            return
-        case .lateChanges(let changes):
-            _ = decide(changes)
             return
         case .compareAndSet(let changes):
             if arbiter.isClosed(nowNs) {
@@ -173,13 +168,33 @@ extension World {
                 if isLost { probe(.arbiterAnswerLost) }
                 reply = .decided(changes, isLost ? changes.map { _ in .unknown } : outcomes)
             }
-        case .read(let revision):
-            reply =
-                arbiter.isSilent(nowNs)
-                ? .read(nil, revision: revision, nil)
-                : .read(
-                    arbiter.read(after: revision), revision: arbiter.revision, arbiter.target)
+        case .poll where arbiter.isSilent(nowNs): reply = .pollFailed(outage)
+        case .poll(let revision, let version):
+            let news = ArbiterNews(
+                configurations: arbiter.read(after: revision), facts: arbiter.facts,
+                revision: arbiter.revision)
+            reply = .polled(news, arbiter.target.version > version ? arbiter.target : nil)
+        case .record(let change):
+            if !arbiter.isSilent(nowNs) { arbiter.record(change) }
+            reply = .recorded(change, arbiter.isSilent(nowNs) || isLost ? nil : arbiter.facts)
+        case .probe: reply = .probed(problem)
+        // `hear` has taken the node's rows already.
+        case .raise: reply = .raised
+        case .register: reply = .registered(nil)
         }
         schedule(nowNs + arbiterDelayNs(), .arbiterAnswers(node: node, boot: boot, reply))
+    }
+
+    func setArbiterDown(_ isDown: Bool) {
+        arbiter.downSinceNs = isDown ? arbiter.downSinceNs ?? nowNs : nil
+    }
+
+    /// A node that has run for some seconds beside an arbiter that is down must say so.
+    func checkFailoverStatus(of node: SimulatedNode) {
+        guard let downNs = arbiter.downSinceNs, let replica = node.replicas?.node,
+            nowNs >= max(downNs, node.startedNs, node.resumedNs) + 5_000_000_000,
+            replica.probe.failure(nowNs: node.now.monotonicNs) == nil
+        else { return }
+        fail("failover", "node \(node.index) does not report that the arbiter is down")
     }
 }

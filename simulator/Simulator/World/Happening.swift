@@ -1,5 +1,6 @@
 import EdgeCore
 import EdgeMemory
+import EdgeReplica
 import EdgeTypes
 
 /// What an event of the fault simulator stands for.
@@ -37,9 +38,11 @@ enum Happening {
     case leaves(node: Int, boot: Int)
     /// Gossip tells a node whether another one is about to go.
     case hears(node: Int, boot: Int, of: Int)
-    /// A node's agent looks after its shards' replicas.
-    case agent(node: Int, boot: Int)
-    case arbiterAsked(node: Int, boot: Int, ArbiterQuestion)
+    /// A timer of a node's replication, or the end of a write or a decoding that it waits for.
+    case replicas(node: Int, boot: Int, () -> Void)
+    case arbiterAsked(node: Int, boot: Int, ArbiterQuery)
+    /// Changes that have stood still at the arbiter are made, although no node waits for them.
+    case arbiterResumes([ConfigurationChange])
     case arbiterAnswers(node: Int, boot: Int, ArbiterReply)
     /// A question about what has left memory has come to the store.
     case storeAsked(node: Int, boot: Int, number: UInt64)
@@ -108,7 +111,8 @@ enum Happening {
             return bytes.withUnsafeBytes {
                 Hash64.bytes($0, salt: pack(23, from, to.node, to.core))
             }
-        case .agent(let node, let boot): return pack(24, node, boot)
+        case .replicas(let node, let boot, _): return pack(24, node, boot)
+        case .arbiterResumes(let changes): return pack(58, changes.count)
         case .arbiterAsked(let node, let boot, _): return pack(25, node, boot)
         case .arbiterAnswers(let node, let boot, _): return pack(26, node, boot)
         case .decideMove: return pack(27, 0)
@@ -155,7 +159,8 @@ enum Happening {
         case .stopping(let node, _): "stop of \(node)"
         case .leaves(let node, _): "\(node) is to leave"
         case .hears(let node, _, let other): "\(node) hears of \(other)"
-        case .agent(let node, _): "agent of \(node)"
+        case .replicas(let node, _, _): "replication of \(node)"
+        case .arbiterResumes(let changes): "the arbiter decides late: \(changes)"
         case .arbiterAsked(let node, _, let question): "\(node) asks the arbiter: \(question)"
         case .arbiterAnswers(let node, _, let reply): "the arbiter answers \(node): \(reply)"
         case .storeAsked(let node, _, let number): "\(node) asks its store, question \(number)"

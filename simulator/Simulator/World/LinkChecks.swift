@@ -1,5 +1,6 @@
 import EdgeCluster
 import EdgeMemory
+import EdgeReplica
 import EdgeTypes
 import EdgeWire
 
@@ -133,7 +134,7 @@ final class LinkChecks {
         let verdict = process.health.verdict
         processes[me] = process
         if verdict != before { world.note("node \(me): \(verdict)") }
-        if !withholdsVerdicts { node.replicas?.agent.links = verdict }
+        if !withholdsVerdicts { node.replicas?.node.heed(verdict) }
         let probe = Self.encode(.probe(padding: LinkHealth.probeBytes))
         for peer in world.nodes.indices where peer != me {
             if process.health.isStuck(peer, heardNs: process.heardNs[peer], nowNs: nowNs) {

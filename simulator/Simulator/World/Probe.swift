@@ -51,6 +51,9 @@ public enum Probe: String, Sendable, CaseIterable {
     case zoneLost
     case tookOver
     case securedAlone
+    case diskGivenUp
+    case shardInherited
+    case forgottenDiskRejected
     case reopened
     case arbiterAnswerLost
     case arbiterStalled
@@ -148,6 +151,10 @@ public enum Probe: String, Sendable, CaseIterable {
             }
             if probe == .storeLogCut || probe == .checkpointRestored, !scenario.hasCheckpoints {
                 return false
+            }
+            if probe == .diskGivenUp { return scenario.replicas > 1 && scenario.allows(.diskStuck) }
+            if probe == .shardInherited || probe == .forgottenDiskRejected {
+                return scenario.allows(.regionLost)
             }
             if probe == .journalCut { return scenario.allows(.journalCut) }
             if probe == .walletWaited {

@@ -98,6 +98,7 @@ public struct Scenario: Sendable, Hashable, Codable {
         if kind.isBetweenNodes || kind == .blackout, !isCluster { return false }
         if kind.isOfArbiter || kind == .shardPowerLoss, replicas == 1 { return false }
         if kind.isWrongDisk, replicas == 1 { return false }
+        if kind == .regionLost, replicas == 1 || nodes < 3 || topology != nil { return false }
         if kind.isOfRedis, !hasRedis { return false }
         if kind.isWrongClock, clocks == nil { return false }
         // These steps are never corrected, so the run could not be judged by the true time.
@@ -109,20 +110,31 @@ public struct Scenario: Sendable, Hashable, Codable {
         return isAllowed && !without.contains(kind)
     }
 
-    /// Who should hold each shard of a cluster with replicas.
-    var replicaPlan: ReplicaPlan {
-        if let topology { return topology.plan(topology.members) }
-        return ReplicaPlan(
-            replicas: replicas,
-            candidates: (0..<shards).map { shard in
-                // A shard stays in its region.
-                let first = firstNode(of: shard)
-                let peers = (0..<nodes).filter { $0 % max(1, regions) == first % max(1, regions) }
-                // From the node whose turn it is, one way round or the other.
-                let step = shard / nodes % 2 == 0 ? 1 : peers.count - 1
-                let place = peers.firstIndex(of: first) ?? 0
-                return peers.indices.map { UInt16(peers[(place + $0 * step) % peers.count]) }
-            })
+    /// By shard of a cluster with replicas: the nodes that should hold it, the primary first.
+    var members: [[UInt16]] {
+        if let topology { return topology.members }
+        return (0..<shards).map { shard in
+            // A shard stays in its region.
+            let first = firstNode(of: shard)
+            let peers = (0..<nodes).filter { $0 % max(1, regions) == first % max(1, regions) }
+            // From the node whose turn it is, one way round or the other.
+            let step = shard / nodes % 2 == 0 ? 1 : peers.count - 1
+            let place = peers.firstIndex(of: first) ?? 0
+            return peers.indices.prefix(replicas).map {
+                UInt16(peers[(place + $0 * step) % peers.count])
+            }
+        }
+    }
+
+    /// The nodes as the arbiter has them. Without a topology, each is a zone of its own.
+    var clusterNodes: [ClusterNode] {
+        (0..<nodes).map { node in
+            ClusterNode(
+                name: "n\(node)",
+                region: topology?.nodes[node].region ?? "r\(node % max(1, regions))",
+                zone: topology?.nodes[node].zone ?? "z\(node)", host: "", http: 0, resp: 0, bus: 0,
+                admin: 0)
+        }
     }
 
     /// Where the nodes are, as their cores are told.

@@ -50,12 +50,6 @@ public struct ScenarioTopology: Sendable, Hashable, Codable {
         self.move = move
     }
 
-    /// Who should hold each shard, and who stands in: as a running node makes it of a target.
-    func plan(_ members: [[UInt16]]) -> ReplicaPlan {
-        ReplicaPlan(
-            members: members, places: nodes.map { (region: $0.region, zone: $0.zone) })
-    }
-
     /// How far two nodes are from each other.
     func link(_ a: Int, _ b: Int) -> LinkClass {
         if nodes[a].region != nodes[b].region { return .crossRegion }

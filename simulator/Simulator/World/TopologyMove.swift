@@ -1,13 +1,6 @@
 import EdgeCluster
 public import EdgeTypes
 
-/// Who should hold each shard, as the arbiter keeps it.
-struct PlacementDecision {
-    var version: Int
-    var plan: ReplicaPlan
-    var atOnce: Int
-}
-
 /// How a move to another topology went.
 public struct MoveReport: Sendable, Hashable {
     /// Shards that had to change hands or copies, and those that are where they should be.
@@ -90,15 +83,16 @@ extension World {
     public var moveReport: MoveReport? { move?.report }
 
     /// Copies of each shard that there should be.
-    var wantedReplicas: Int { arbiter.target?.plan.replicas ?? scenario.replicas }
+    var wantedReplicas: Int { arbiter.target.members.first?.count ?? scenario.replicas }
 
     /// An operator applies the other file: the arbiter holds it from now on. While it refuses, the
     /// operator tries again.
     func decideMove() {
-        guard let topology = scenario.topology, let wanted = topology.move else { return }
+        guard let wanted = scenario.topology?.move else { return }
         guard !arbiter.isClosed(nowNs) else { return schedule(nowNs + 250_000_000, .decideMove) }
-        arbiter.target = PlacementDecision(
-            version: 1, plan: topology.plan(wanted.members), atOnce: wanted.atOnce)
+        var target = PlacementTarget(members: wanted.members, previous: arbiter.target.members)
+        target.shardsAtOnce = wanted.atOnce
+        arbiter.decide(target)
         move?.decided(at: nowNs)
         note("the shards have another target")
     }

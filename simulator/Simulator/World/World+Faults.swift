@@ -44,6 +44,7 @@ extension World {
             compromise(node, "its disk was exchanged")
         case .wrongDisk, .wrongDiskOfLastMember, .wrongDiskAfterBlackout, .journalCut:
             beginWrongDisk(index)
+        case .regionLost: loseRegion(fault)
         case .misdirectedWrite:
             histories[node.index].misdirects()
             shortLogs.isDiskSuspect = true
@@ -59,7 +60,7 @@ extension World {
         case .clockDrift: drift(node)
         case .wrongClock, .wrongClockAccepted, .wrongClockAtStart, .wallClockDrift, .suspension:
             beginWrongClock(fault)
-        case .arbiterDown: arbiter.isDown = true
+        case .arbiterDown: setArbiterDown(true)
         case .arbiterAnswerLost: arbiter.losesAnswers = true
         case .arbiterStalled:
             arbiter.stalledUntilNs = max(arbiter.stalledUntilNs, fault.endNs)
@@ -117,9 +118,9 @@ extension World {
             }
         case .clockForward, .clockBack, .brokenConnections, .configRollback, .retryStorm,
             .busBroken, .redisFlushed, .redisKeyDeleted, .arbiterStalled, .wrongDisk,
-            .wrongDiskOfLastMember, .wrongDiskAfterBlackout, .journalCut:
+            .wrongDiskOfLastMember, .wrongDiskAfterBlackout, .journalCut, .regionLost:
             break
-        case .arbiterDown: arbiter.isDown = isActive(.arbiterDown)
+        case .arbiterDown: setArbiterDown(isActive(.arbiterDown))
         case .arbiterAnswerLost: arbiter.losesAnswers = isActive(.arbiterAnswerLost)
         case .arbiterRestored: restoreArbiter(fault)
         case .busCut: bus.mend(node.index)

@@ -25,7 +25,7 @@ extension World {
             // After such a loss a client may wait for good, for a pool or a timer that is gone.
             let isBusy = rooms?.isFinished == false || domains?.isFinished == false
             if isBusy, !shortLogs.hasLostMore { return }
-            guard wrongDisks.isEmpty else { return }
+            guard wrongDisks.isEmpty, lostNodes.isEmpty else { return }
             enter(.answers)
         case .answers:
             guard clients.isIdle, misplaced == nil else { return }

@@ -1,4 +1,5 @@
 import EdgeMemory
+import EdgeReplica
 public import EdgeTypes
 
 /// A simulated world in which faults are looked for: nodes, clients, operators and stores under
@@ -51,6 +52,8 @@ public final class World {
     /// To another topology, in mid-run.
     var move: TopologyMove?
     /// Counts what it is asked.
+    /// The nodes that a `regionLost` has taken, until they start again.
+    var lostNodes: [Int] = []
     var arbiterQuestions: UInt64 = 0
     var replicationMutant: ReplicationMutant {
         ReplicationMutant(rawValue: mutant.rawValue) ?? .none
@@ -142,7 +145,7 @@ public final class World {
         self.plan = plan
         network = Network(scenario, random)
         bus = Bus(scenario, random)
-        arbiter = ArbiterModel(shards: scenario.replicas > 1 ? scenario.shards : 0)
+        arbiter = ArbiterModel(members: scenario.replicas > 1 ? scenario.members : [])
         active = Array(repeating: false, count: plan.faults.count)
         struck = active
         let shortLogs = ShortLogsOracle(shards: scenario.shards)
@@ -312,9 +315,11 @@ public final class World {
             alive(node, boot)?.resume()
             alive(node, boot)?.leave()
         case .hears(let node, let boot, let other): alive(node, boot)?.hear(of: other)
-        case .agent(let node, let boot): alive(node, boot)?.tickAgent()
+        case .replicas(let node, let boot, let action): alive(node, boot)?.perform(action)
+        case .arbiterResumes(let changes): _ = decide(changes)
         case .arbiterAsked(let node, let boot, let question): arbitrate(node, boot, question)
-        case .arbiterAnswers(let node, let boot, let reply): alive(node, boot)?.hear(reply)
+        case .arbiterAnswers(let node, let boot, let reply):
+            alive(node, boot)?.perform { [unowned self] in nodes[node].replicas?.receive(reply) }
         case .storeAsked(let node, let boot, let number):
             alive(node, boot)?.findInStore(number)
         case .faultBegins(let index): begin(index)

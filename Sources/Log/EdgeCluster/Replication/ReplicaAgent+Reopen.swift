@@ -17,8 +17,11 @@ extension ReplicaAgent {
         var stage = Stage.unchecked
         /// An operator has accepted the loss.
         var isAccepted = false
-        /// This node is no member: the only member has lost its disk and told it to take over.
+        /// This node is no member. The only member has lost its disk and told it to take over, or
+        /// all members were forgotten.
         var isHeir = false
+        /// The log has only the store's entries.
+        var isRebuilt = false
         /// The former copies of nodes that are no members.
         var offers: [Claim] = []
     }
@@ -47,7 +50,8 @@ extension ReplicaAgent {
 
     /// This node's part in a configuration that it was a member of; nil: it was not.
     func orphan(_ row: ShardConfiguration, holding: Held?) -> Orphan? {
-        guard let member = row.members.first(where: { $0.node == me.node }), member.boot < me.boot
+        guard let member = row.members.first(where: { $0.node == me.node }), member.boot < me.boot,
+            !isForgotten(member)
         else { return nil }
         let held = holding ?? Held(logEpoch: 0, last: 0)
         let doubt = doubt(row)
@@ -120,7 +124,7 @@ extension ReplicaAgent {
     public mutating func learned(_ shard: ShardID) {
         guard Int(shard) < rows.count else { return }
         replaced.insert(shard)
-        if let row = rows[Int(shard)], orphans[Int(shard)] != nil {
+        if let row = rows[Int(shard)], orphans[Int(shard)]?.isRebuilt == false {
             orphans[Int(shard)] = orphan(row, holding: nil)
         }
     }
@@ -153,6 +157,14 @@ extension ReplicaAgent {
             var hasAll = true
             var isGreatest = true
             for member in row.members where member.node != me.node && !orphan.isHeir {
+                if isForgotten(member) {
+                    orphans[shard]?.others.removeAll { $0.node == member.node }
+                    orphans[shard]?.others.append(
+                        Claim(
+                            node: member.node, boot: member.boot, isComplete: false, logEpoch: 0,
+                            last: 0))
+                    continue
+                }
                 let life = alive(Int(member.node), nowNs)
                 guard let life, life.boot > member.boot else {
                     // Not there yet; or a member still, who goes on by itself.
@@ -181,6 +193,10 @@ extension ReplicaAgent {
                 continue
             }
             guard clear(row, nowNs, &outputs) else { continue }
+            if orphan.isRebuilt {
+                outputs.append(.openRebuilt(row, last: orphan.mine.last))
+                continue
+            }
             outputs.append(
                 .reopen(
                     row, last: orphan.mine.last, isSealed: row.isSealed || !orphan.mine.isComplete))

@@ -35,6 +35,10 @@ public struct LogEvidence: Sendable {
 extension ReplicaAgent {
     /// How far the log with the best claim has come on its way to serving.
     enum Stage: Sendable, Equatable {
+        /// Of an inherited shard: the store is being asked where its log ends.
+        case askingStore
+        /// Of an inherited shard: the core is dropping what it has.
+        case discarding
         case unchecked
         case waiting(ShortLogReason)
         /// The shell is replaying the store's entries.
@@ -58,7 +62,8 @@ extension ReplicaAgent {
     /// Why this disk does not hold all that the row's member on this node held; nil if it may.
     func doubt(_ row: ShardConfiguration) -> ShortLogReason? {
         guard let evidence,
-            let member = row.members.first(where: { $0.node == me.node && $0.boot < me.boot })
+            let member = row.members.first(where: { $0.node == me.node && $0.boot < me.boot }),
+            !isForgotten(member)
         else { return nil }
         guard evidence.lives.contains(member.boot) else { return .otherDirectory }
         if let reason = evidence.short[row.shard] { return reason }
@@ -109,7 +114,7 @@ extension ReplicaAgent {
         switch orphans[shard]?.stage {
         case .unchecked, .waiting: check(row, evidence, nowNs, &outputs)
         case .seeking(let sinceNs): seek(row, sinceNs, nowNs, &outputs)
-        case .restoring, .cleared, nil: break
+        case .askingStore, .discarding, .restoring, .cleared, nil: break
         }
         guard let orphan = orphans[shard], orphan.stage == .cleared else { return false }
         if orphan.isAccepted { outputs.append(.quarantine(row.shard)) }
@@ -172,7 +177,8 @@ extension ReplicaAgent {
     private func stageAfterStore(
         _ row: ShardConfiguration, _ orphan: Orphan, _ nowNs: UInt64
     ) -> Stage {
-        let seeks = orphan.isAccepted && !orphan.isHeir && row.members.count == 1 && seeksCopies
+        let isAlone = !orphan.isHeir && row.members.count == 1
+        let seeks = orphan.isAccepted && seeksCopies && (isAlone || orphan.doubt == .nodesForgotten)
         return seeks ? .seeking(sinceNs: nowNs) : .cleared
     }
 
@@ -207,7 +213,8 @@ extension ReplicaAgent {
     ) {
         guard let orphan = orphans[Int(row.shard)] else { return }
         let silent = pairs.indices.filter { node in
-            node != Int(me.node) && !orphan.offers.contains { $0.node == UInt64(node) }
+            node != Int(me.node) && !isGone(node)
+                && !orphan.offers.contains { $0.node == UInt64(node) }
         }
         if !silent.isEmpty, nowNs < sinceNs + Self.substituteNs {
             for other in silent.compactMap({ alive($0, nowNs) }) {
@@ -258,14 +265,16 @@ extension ReplicaAgent {
         }
     }
 
-    private func formerCopy(_ shard: ShardID) -> Held? {
+    func formerCopy(_ shard: ShardID) -> Held? {
         formerCopies.contains(shard) ? heldAtStart(shard) : nil
     }
 
-    /// Whether `other` is a later process of the node that is the shard's only member.
+    /// Whether `other` is a later process of the shard's only member, or may have inherited it.
     private func isSoleSuccessor(_ other: ReplicaID, _ shard: ShardID, _ epoch: UInt32) -> Bool {
         guard hasBegun, Int(shard) < rows.count, let row = rows[Int(shard)] else { return false }
-        return row.epoch == epoch && row.members.count == 1 && row.primary.node == other.node
+        guard row.epoch == epoch else { return false }
+        if row.members.allSatisfy(isForgotten) { return !isForgotten(other) }
+        return row.members.count == 1 && row.primary.node == other.node
             && row.primary.boot < other.boot
     }
 }

@@ -16,6 +16,11 @@ public enum AgentOutput: Hashable, Sendable {
     case resume(ShardConfiguration, SoleRecord, isWhole: Bool)
     /// After a start of all members: nobody's disk holds more than this one's.
     case reopen(ShardConfiguration, last: UInt64, isSealed: Bool)
+    /// The shell is to read the store's watermarks, and call `storeEnds` for each of these shards.
+    case readStore([ShardID])
+    /// For the core that has the shard: `ReplicaInput.abandon` and `openRebuilt`.
+    case abandon(ShardID)
+    case openRebuilt(ShardConfiguration, last: UInt64)
     /// After a start: what is here of the shard is of no use.
     case forget(ShardID)
     /// After a start: the shard continues although acknowledged entries may be missing. The shell
@@ -99,7 +104,9 @@ public struct ReplicaAgent: Sendable {
     /// Shards whose log on the disk was replaced by a copy since the start.
     var replaced: Set<ShardID> = []
     /// What the logs on the disk are checked against; nil: they are believed.
-    let evidence: LogEvidence?
+    var evidence: LogEvidence?
+    /// See `ClusterFacts.forgotten`.
+    public var forgotten: [UInt16: UInt64] = [:]
     /// Shards that this node is no member of, and whose copy from before the start it keeps.
     var formerCopies: Set<ShardID> = []
     /// The store is ahead of a log that this disk should hold in full, so the others may be short too.
@@ -512,6 +519,7 @@ public struct ReplicaAgent: Sendable {
         if nowNs >= nextReminderNs {
             nextReminderNs = nowNs + Self.reminderNs
             outputs.append(.remind)
+            inherit(nowNs, &outputs)
             reopen(nowNs, &outputs)
         }
         ask(nowNs, &outputs)

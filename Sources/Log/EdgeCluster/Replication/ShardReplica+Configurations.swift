@@ -63,6 +63,7 @@ extension ShardReplica {
             follow(before, &effects)
         } else if wasReopening {
             // The agent says what becomes of what the core holds.
+            if !isBased { return forget(&effects) }
             role = .absent
             last = 0
             committed = 0

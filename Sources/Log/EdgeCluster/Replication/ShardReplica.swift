@@ -445,6 +445,33 @@ public struct ShardReplica: Sendable {
                 || configuration.members.contains(where: { $0.node == me.node && $0.boot < me.boot }
                 )
         else { return }
+        takeAlone(configuration, last: last, isSealed: isSealed, &effects)
+    }
+
+    /// False once the replica has begun something else, or knows a later configuration.
+    public func mayOpenRebuilt(_ told: ShardConfiguration) -> Bool {
+        role == .absent && !told.has(me) && told.epoch >= configuration?.epoch ?? 0
+    }
+
+    /// All members were forgotten, and the core has rebuilt the log from the store. Like a copy, it
+    /// is on the disk only once `based` is called.
+    public mutating func openRebuilt(
+        _ told: ShardConfiguration, last: UInt64, into effects: inout [ReplicaEffect]
+    ) {
+        precondition(mayOpenRebuilt(told))
+        isBased = false
+        takeAlone(told, last: last, isSealed: true, &effects)
+    }
+
+    /// Drops what a process that is no member has learned or recovered.
+    public mutating func abandon(into effects: inout [ReplicaEffect]) {
+        if configuration?.has(me) != true { forget(&effects) }
+    }
+
+    private mutating func takeAlone(
+        _ configuration: ShardConfiguration, last: UInt64, isSealed: Bool,
+        _ effects: inout [ReplicaEffect]
+    ) {
         self.configuration = configuration
         role = .backup
         leader = nil

@@ -42,6 +42,8 @@ package struct LogFacts: Sendable {
     package var ends: [EntryHeader]
     /// Nil if there is no store, or it did not reply.
     package var marks: WatermarkTable?
+    /// Watermarks that were read after the start, for shards that this node inherits.
+    package var laterMarks: [ShardID: Watermark] = [:]
     /// Nil unless a journal file was cut off; then the names of the pools on each own shard.
     var poolsAtCut: [ShardID: [String]]?
     /// The shards whose logs this start has given up.
@@ -52,7 +54,7 @@ package struct LogFacts: Sendable {
 
     package var isCut: Bool { poolsAtCut != nil }
 
-    func stored(_ shard: ShardID) -> Watermark { marks?[shard] ?? .origin }
+    func stored(_ shard: ShardID) -> Watermark { laterMarks[shard] ?? marks?[shard] ?? .origin }
 
     func describe(_ shard: ShardID, _ reason: ShortLogReason, isAccepted: Bool = false)
         -> ShortShard

@@ -45,6 +45,7 @@ package struct ShortShard: Codable, Hashable, Sendable {
         case .filesMissing: "files of the data directory are missing or damaged"
         case .storeAhead: "the store has entries that the journal lacks"
         case .primaryLost: "all replicas stopped, and the primary's journal did not come back"
+        case .nodesForgotten: "all its nodes were forgotten"
         case .journalCut: "a journal file was cut off"
         }
     }

@@ -417,6 +417,7 @@ public final class BusConnection: ChannelInboundHandler, RemovableChannelHandler
         var buffer = ByteBuffer()
         var hello = node.hello
         hello.purpose = purpose
+        hello.agreed = node.agreedProtocol
         hello.bytes.withUnsafeBytes { Self.seal($0, with: sealing, into: &buffer) }
         context.writeAndFlush(wrapOutboundOut(buffer), promise: nil)
     }

@@ -13,6 +13,8 @@ public struct BusHello: Hashable, Sendable {
     public var owners: UInt64
     /// What the connection is for, as whoever dialed says.
     public var purpose = BusPurpose.work
+    /// The protocol that all nodes speak; nil if the sender does not know, or is of an earlier release.
+    public var agreed: UInt16?
 
     /// - Precondition: name and cluster are not empty, and the boot is not 0.
     public init(
@@ -63,6 +65,7 @@ public struct BusHello: Hashable, Sendable {
         bytes += cluster.bytes
         put(owners)
         put(purpose.rawValue)
+        if let agreed { put(agreed) }
         return bytes
     }
 
@@ -93,6 +96,8 @@ public struct BusHello: Hashable, Sendable {
             return nil
         }
         self.purpose = purpose
+        let told: UInt16 = offset + 3 <= bytes.count ? integer(offset + 1) : 0
+        agreed = told >= ProtocolVersion.oldest ? told : nil
         self.name = name
         self.cluster = cluster
     }

@@ -58,6 +58,13 @@ public final class BusNode: Sendable {
     public let limits: BusConnectionLimits
     private let ring: Mutex<ClusterKeys>
     private let counted = Mutex(BusCounters())
+    private let agreed = Mutex<UInt16?>(nil)
+
+    /// What handshakes say as `BusHello.agreed` from now on.
+    var agreedProtocol: UInt16? {
+        get { agreed.withLock { $0 } }
+        set { agreed.withLock { $0 = newValue } }
+    }
     private let beginning = Atomic<Int>(0)
 
     public init(

@@ -1,6 +1,7 @@
 import EdgeCluster
 import EdgeJournal
 import EdgeMemory
+import EdgeReplica
 public import EdgeTypes
 import Logging
 import NIOCore
@@ -54,6 +55,7 @@ public final class ClusterService: Sendable {
             name: Text64(own.name), boot: boot, cluster: Text64(plan.name),
             shards: UInt32(shards), versions: view.ownVersions, owners: plan.ownersKey)
         let node = BusNode(hello, keys: keys)
+        node.agreedProtocol = view.agreedProtocol
         let links = LinkMonitor(view, loops: loops.count, log)
         let buses = loops.map { LoopBus($0, plan, node, view, links, log) }
         // Before anybody can connect: what comes must find its way back.
@@ -153,7 +155,10 @@ public final class ClusterService: Sendable {
         }
         (numbers.isRebalancingFrozen, numbers.localHealth) = try await gossip.eventLoop.submit {
             [gossip, replicas] in
-            (gossip.isRebalancingFrozen && replicas?.overridesFreeze != true, gossip.localHealth)
+            (
+                gossip.isRebalancingFrozen && replicas?.node.overridesFreeze != true,
+                gossip.localHealth
+            )
         }.get()
         let (verdict, own) = (links.verdict, plan.own)
         numbers.brokenLinks = verdict.broken.compactMap { $0.peer(of: own) }
@@ -184,6 +189,19 @@ public final class ClusterService: Sendable {
         }.get()
     }
 
+    /// The shards all of whose members are on nodes that are down, and those nodes.
+    private func stranded(_ rows: [ShardConfiguration?]) -> Value {
+        let isDown = plan.nodes.indices.map { ![.alive, .suspect].contains(view.state($0)) }
+        let holders = rows.compactMap { $0?.members.map { Int($0.node) } }.filter { nodes in
+            nodes.allSatisfy { isDown.indices.contains($0) && isDown[$0] }
+        }
+        let names = Set(holders.joined()).map(view.name).sorted()
+        return .map([
+            .init("shards", .integer(Int64(holders.count))),
+            .init("nodes", .array(names.map { .text($0) })),
+        ])
+    }
+
     /// The cluster as this node sees it.
     public func status() async throws -> Value {
         let reach = try await numbers().reach
@@ -191,7 +209,8 @@ public final class ClusterService: Sendable {
         var shards = Array(repeating: 0, count: Limits.nodes)
         var copies = shards
         let held = view.copies
-        let epochs = try await replicas?.epochs()
+        let rows = try await replicas?.withNode { $0.agent.rows }
+        let epochs = rows?.map { $0?.epoch ?? 0 }
         // Of the shards that a node serves, the newest: a recent one was taken over or moved.
         var newest: [UInt32?] = Array(repeating: nil, count: Limits.nodes)
         for (shard, holders) in held.enumerated() {
@@ -227,7 +246,9 @@ public final class ClusterService: Sendable {
             .init("replicas", .integer(Int64(wanted))),
             .init("short", .integer(Int64(short))),
             .init("unserved", .integer(Int64(unserved))),
+            .init("stranded", stranded(rows ?? [])),
             .init("protocol", .integer(Int64(view.spoken))),
+            .init("protocolKnown", .boolean(view.agreedProtocol != nil)),
             .init("nodes", .array(members)),
             .init("brokenLinks", links.brokenLinks),
             .init("failover", replicas?.failover.status ?? .null),

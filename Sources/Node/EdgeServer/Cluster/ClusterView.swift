@@ -1,4 +1,5 @@
 import EdgeCluster
+import EdgeReplica
 import EdgeStores
 import EdgeTypes
 import Glibc
@@ -25,8 +26,6 @@ package final class ClusterView: GossipOwner {
         /// is silent or has restarted.
         var committers: [[Int]] = []
         var versions: SpokenVersions
-        /// By node: whether it holds something, or should; empty: not known yet.
-        var isMember: [Bool] = []
     }
 
     private let log: Logger
@@ -80,12 +79,10 @@ package final class ClusterView: GossipOwner {
     ///
     /// - Parameters:
     ///   - copies: by shard, who holds it and is heard.
-    ///   - isMember: by node, whether a shard's configuration names it, heard or not.
     ///   - memberCounts: by shard, how many members its configuration has, heard or not.
-    func hold(_ copies: [[Int]], isMember: [Bool], memberCounts: [Int]) {
+    func hold(_ copies: [[Int]], memberCounts: [Int]) {
         known.withLock { known in
             known.committers = zip(copies, memberCounts).map { $0.count == $1 ? $0 : [] }
-            known.isMember = isMember
             let isGone = known.plan.nodes.map { node in
                 known.states[node.name] == .dead || known.states[node.name] == .left
             }
@@ -122,23 +119,19 @@ package final class ClusterView: GossipOwner {
         }
     }
 
-    /// The newest protocol that all nodes of the cluster speak. One that the cluster is to do without
-    /// counts until it has given away all it holds.
-    var spoken: UInt16 {
-        known.withLock { known in
-            known.versions.agree(
-                without: known.retired.filter { number in
-                    known.isMember.indices.contains(Int(number)) && !known.isMember[Int(number)]
-                })
-        }
+    func withVersions<Result: Sendable>(_ body: (inout SpokenVersions) -> Result) -> Result {
+        known.withLock { body(&$0.versions) }
     }
 
-    /// This node has made the cluster's first configurations.
-    func found() { known.withLock { $0.versions.found() } }
+    /// The newest protocol that all nodes speak; nil while that is unknown.
+    package var agreedProtocol: UInt16? { withVersions { $0.agree() } }
 
-    /// A node says what it speaks.
-    func hear(_ number: Int, _ versions: ProtocolRange) {
-        known.withLock { $0.versions.hear(number, newest: versions.newest) }
+    /// The protocol that this node may write. Any node can read the oldest.
+    var spoken: UInt16 { agreedProtocol ?? ProtocolVersion.oldest }
+
+    /// Takes what a peer's handshake says.
+    func hear(_ number: Int, _ versions: ProtocolRange, agreed: UInt16? = nil) {
+        withVersions { $0.hear(number, newest: versions.newest, agreed: agreed) }
     }
 
     package func state(_ number: Int) -> State {
@@ -196,12 +189,15 @@ package final class ClusterView: GossipOwner {
 
     // MARK: What the arbiter tells
 
-    /// Nodes have come, or have other addresses.
+    /// Nodes have come or have other addresses, or names may carry more regions.
     ///
     /// - Returns: all nodes, where that is news.
-    func learn(_ nodes: [UInt16: ClusterNode]) -> ClusterPlan? {
+    func learn(_ nodes: [UInt16: ClusterNode], homes: Set<HomeRegion> = []) -> ClusterPlan? {
         known.withLock { known in
-            let before = known.plan.nodes
+            let before = known.plan
+            known.plan.homes += homes.subtracting(before.homes).sorted {
+                $0.description < $1.description
+            }
             for number in nodes.keys.sorted() {
                 guard let node = nodes[number], Int(number) <= known.plan.nodes.count else {
                     continue
@@ -216,7 +212,7 @@ package final class ClusterView: GossipOwner {
                     known.plan.nodes[Int(number)] = node
                 }
             }
-            return known.plan.nodes == before ? nil : known.plan
+            return known.plan == before ? nil : known.plan
         }
     }
 
@@ -256,8 +252,8 @@ package final class ClusterView: GossipOwner {
 
     private func tellAgent(_ kind: MemberEvent.Kind, of number: Int) {
         switch kind {
-        case .left: replicas.withLock { $0 }?.setLeaving(number, true)
-        case .joined: replicas.withLock { $0 }?.setLeaving(number, false)
+        case .left: replicas.withLock { $0 }?.onLoop { $0.setLeaving(number, true) }
+        case .joined: replicas.withLock { $0 }?.onLoop { $0.setLeaving(number, false) }
         case .updated, .trusted, .suspected, .died, .forgotten: break
         }
     }

@@ -1,38 +1,30 @@
 import EdgeJournal
+import EdgeReplica
 import EdgeTypes
 import Logging
 import NIOCore
 import NIOPosix
 
-/// What the disk is to say of a shard.
-struct DiskRecord: Sendable {
-    var record: SoleRecord
-    /// Later ones are greater, of one shard.
-    var order: UInt64
-}
-
 /// The thread that writes small files which an event loop must not wait for: one after the other.
 final class DiskThread: @unchecked Sendable {
-    // SAFETY: `sole` is touched by the pool's one thread only, and before that has begun.
+    // SAFETY: `records` is touched by the pool's one thread only, and before that has begun.
     let directory: JournalDirectory
-    private var sole: SoleRecords
-    /// By shard: when what the disk says of it was wanted.
-    private var orders: [ShardID: UInt64] = [:]
+    private var records: DiskRecords
     private let log: Logger
     private let pool = NIOThreadPool(numberOfThreads: 1)
 
     init(_ directory: JournalDirectory, _ sole: SoleRecords, _ log: Logger) {
         self.directory = directory
-        self.sole = sole
+        records = DiskRecords(sole)
         self.log = log
         pool.start()
     }
 
     /// A process begins: before the thread has anything to do.
-    func begin(boot: UInt64) throws { try sole.begin(boot: boot) }
+    func begin(boot: UInt64) throws { try records.sole.begin(boot: boot) }
 
     /// The records on the disk were replaced, before `begin`.
-    func replace(_ sole: SoleRecords) { self.sole = sole }
+    func replace(_ sole: SoleRecords) { records = DiskRecords(sole) }
 
     /// Writes something after all that was asked for before, and only logs a failure.
     func attempt(_ body: @escaping @Sendable () throws -> Void) {
@@ -44,29 +36,23 @@ final class DiskThread: @unchecked Sendable {
         }
     }
 
-    /// Makes records durable, before something else where there is such. One that was wanted before
-    /// what is held is of no use any more: it was refused, and comes late.
+    /// Persists records, and then runs `body`.
     ///
-    /// - Parameter done: whether it was done; called on the event loop.
-    func note(
-        _ records: [DiskRecord], on eventLoop: any EventLoop,
-        before body: @escaping @Sendable () throws -> Void = {},
+    /// - Parameter done: gets true if both have succeeded; called on this thread.
+    func persist(
+        _ news: [DiskRecord], then body: @escaping @Sendable () throws -> Void = {},
         _ done: @escaping @Sendable (Bool) -> Void
     ) {
         pool.submit { [self] state in
             guard case .active = state else { return }
-            var isDone = true
             do {
-                let news = records.filter { $0.order >= orders[$0.record.shard] ?? 0 }
-                try sole.note(news.map(\.record))
-                for one in news { orders[one.record.shard] = one.order }
+                try records.persist(news)
                 try body()
+                done(true)
             } catch {
-                isDone = false
                 log.warning("cannot write to the data directory", metadata: ["error": "\(error)"])
+                done(false)
             }
-            let result = isDone
-            eventLoop.execute { done(result) }
         }
     }
 
@@ -91,7 +77,7 @@ final class DiskThread: @unchecked Sendable {
     func stop(isClean: Bool) async throws {
         let noted = pool.runIfActive(eventLoop: MultiThreadedEventLoopGroup.singleton.any()) {
             [self] in
-            if isClean { try sole.noteCleanStop() }
+            if isClean { try records.sole.noteCleanStop() }
         }
         try await noted.get()
         try await pool.shutdownGracefully()

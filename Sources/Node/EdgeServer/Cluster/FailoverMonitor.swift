@@ -1,9 +1,9 @@
-import EdgeStores
+import EdgeReplica
 import EdgeTypes
 import Logging
 import Synchronization
 
-/// A node's `FailoverProbe` for all threads, with its log lines and its part of the admin API.
+/// A copy of the node's `FailoverProbe` for all threads, with its log lines and its part of the admin API.
 package final class FailoverMonitor: Sendable {
     private struct State {
         var probe = FailoverProbe()
@@ -18,9 +18,11 @@ package final class FailoverMonitor: Sendable {
     init(_ log: Logger) { self.log = log }
 
     /// Calls `body` with the current time, which is read under the lock so that it never goes back.
-    func withProbe<Result: Sendable>(_ body: (inout FailoverProbe, UInt64) -> Result) -> Result {
-        state.withLock { body(&$0.probe, SystemClock.monotonicNs()) }
+    private func withProbe<Result: Sendable>(_ body: (FailoverProbe, UInt64) -> Result) -> Result {
+        state.withLock { body($0.probe, SystemClock.monotonicNs()) }
     }
+
+    func publish(_ probe: FailoverProbe) { state.withLock { $0.probe = probe } }
 
     /// Why failover does not work; nil if nothing is known against it.
     package var failure: ArbiterFailure? { withProbe { $0.failure(nowNs: $1) } }
@@ -28,9 +30,8 @@ package final class FailoverMonitor: Sendable {
     /// The time since this node last wrote to the arbiter, or since it started.
     package var ageSeconds: Double { withProbe { Double($1 - ($0.provedNs ?? startedNs)) / 1e9 } }
 
-    /// Has the arbiter probed unless that was just done, and waits for the result up to a limit.
-    package func prove(within limit: Duration) async {
-        withProbe { $0.request(nowNs: $1) }
+    /// Waits for the result of a probe that is due, up to a limit.
+    func awaitProof(within limit: Duration) async {
         let deadline = ContinuousClock.now + limit
         while ContinuousClock.now < deadline,
             withProbe({ $0.needsProbe && $0.failure(nowNs: $1) == nil })

@@ -1,4 +1,5 @@
 import EdgeCluster
+import EdgeReplica
 import EdgeTypes
 import EdgeWire
 import NIOCore
@@ -79,7 +80,7 @@ extension LoopBus {
         }
         let verdict = monitor.verdict
         let service = view.replicas.withLock { $0 }
-        service?.heed(verdict)
+        service?.node.heed(verdict)
         var isReady = true
         if !verdict.broken.isEmpty {
             let primaries = service?.primaries ?? plan.owners.map { Int($0) }

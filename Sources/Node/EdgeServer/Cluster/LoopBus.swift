@@ -195,14 +195,15 @@ final class LoopBus: BusOwner, @unchecked Sendable {
     private func hear(_ connection: BusConnection) {
         guard let hello = connection.peer, let number = plan.number(of: hello.name) else { return }
         connection.peerNumber = number
-        let before = view.spoken
-        view.hear(number, hello.versions)
-        guard view.spoken != before else { return }
+        let before = view.agreedProtocol
+        view.hear(number, hello.versions, agreed: hello.agreed)
+        guard view.agreedProtocol != before else { return }
         for peer in loop.peers { peer.eventLoop.execute { peer.bus?.speak() } }
     }
 
     /// Has the core write what all nodes speak. On the loop.
     func speak() {
+        node.agreedProtocol = view.agreedProtocol
         let told = view.spoken
         guard told != spoken else { return }
         log.info("cluster protocol in use", metadata: ["protocol": "\(told)"])

@@ -1,4 +1,5 @@
 import EdgeMemory
+import EdgeReplica
 import EdgeTypes
 public import NIOCore
 

@@ -1,6 +1,7 @@
 import EdgeCore
 import EdgeMachine
 import EdgeMemory
+import EdgeReplica
 import EdgeTypes
 import EdgeWire
 public import NIOCore
@@ -319,7 +320,7 @@ public class ServerLoop: @unchecked Sendable {
             if case .serves(let shard, _, _, isNew: true, _) = output { rooms.tookOver(shard) }
         }
         if lost != 0 { failHeld(lost) }
-        bus?.replicas?.execute(effects.replicas)
+        bus?.replicas?.core.execute(effects.replicas)
     }
 
     /// The core hears how far the journal holds what replicas wait for: at every commit, since with
@@ -550,7 +551,7 @@ public class ServerLoop: @unchecked Sendable {
         postMail()
         bus?.flush()
         tellDisk()
-        bus?.replicas?.diskHolds(committed)
+        bus?.replicas?.core.diskHolds()
         if let journal, isHeldBack, !journal.isOverBacklog {
             heldBackNs.store(0, ordering: .relaxed)
             for connection in table { connection?.endHold() }

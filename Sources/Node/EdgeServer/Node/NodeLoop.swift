@@ -2,6 +2,7 @@ public import EdgeCore
 import EdgeJournal
 import EdgeMachine
 import EdgeMemory
+import EdgeReplica
 import EdgeTypes
 public import NIOCore
 

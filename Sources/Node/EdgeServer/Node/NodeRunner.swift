@@ -6,6 +6,7 @@ import EdgeMachine
 import EdgeMemory
 import EdgeReconciler
 import EdgeRecovery
+import EdgeReplica
 public import EdgeStores
 public import EdgeTypes
 import Foundation
@@ -407,27 +408,23 @@ public final class NodeRunner: Sendable {
         }
     }
 
-    /// For other nodes to hear that this one stops, and for this one to hear that others do.
-    private static let hearing = Duration.seconds(1)
+    /// For other nodes to hear that this one stops.
+    private static let hearing = Duration.nanoseconds(ReplicaNode.hearingNs)
     /// For shards to be handed over, at most.
-    private static let giveMs: Int64 = 5_000
+    private static let giveMs = Int64(ReplicaNode.leavingNs / 1_000_000)
 
     private func giveShards(untilMs ms: Int64, since begun: ContinuousClock.Instant) async {
-        guard let service = cluster?.replicas, let own = options.cluster?.own else { return }
-        // All may be stopping at once: who hears of it in time gives nothing to those who go, and each
-        // keeps what it needs to start without the others.
-        service.listen()
-        await service.failover.prove(within: Self.hearing)
+        guard let service = cluster?.replicas else { return }
+        service.onLoop { $0.leave() }
+        await service.proveFailover(within: Self.hearing)
         if let failure = service.failover.failure {
             await logShardsLeft(
                 by: service, .error,
                 "failover is suspended: stopping this node leaves its shards without a primary",
                 failure.metadata)
         }
-        try? await Task.sleep(until: begun + Self.hearing)
-        service.setLeaving(own, true)
         while ContinuousClock.now - begun < .milliseconds(ms) {
-            guard (try? await service.hasGivenAll()) == false else {
+            guard (try? await service.withNode { $0.hasGivenAll }) == false else {
                 return await logShardsLeft(
                     by: service, .info, "no other node stays to take over this node's shards")
             }
@@ -441,7 +438,11 @@ public final class NodeRunner: Sendable {
         by service: ReplicaService, _ level: Logger.Level, _ message: Logger.Message,
         _ facts: Logger.Metadata = [:]
     ) async {
-        guard let held = try? await service.heldShards(), held != (0, 0) else { return }
+        let held = try? await service.withNode { node -> (primaries: Int, backups: Int) in
+            let primaries = node.agent.rows.count { $0?.primary == node.me }
+            return (primaries, node.agent.heldShards - primaries)
+        }
+        guard let held, held != (0, 0) else { return }
         let counts: Logger.Metadata = [
             "primaries": "\(held.primaries)", "backups": "\(held.backups)",
         ]
@@ -546,14 +547,10 @@ public final class NodeRunner: Sendable {
                 // One whose log was dropped meanwhile is of no use.
                 guard try await loop.holds(copy).get() else { continue }
                 let standing = copy.snapshot.header
-                let header = SnapshotHeader(
-                    shard: shard, epoch: standing.epoch, sequence: standing.sequence,
-                    lane: writers[core].lane, position: copy.position)
-                let directory = directory
+                let (directory, lane) = (directory, writers[core].lane)
                 let committed = writers[core].committedPosition
                 let save: @Sendable () throws -> Void = {
-                    try directory.snapshots.save(
-                        header, committed: committed, content: copy.snapshot.content.bytes)
+                    try directory.save(copy, lane: lane, committed: committed)
                 }
                 if let disk = replicas?.disk {
                     try await disk.perform(save)
@@ -602,7 +599,7 @@ public final class NodeRunner: Sendable {
             try? await loop.eventLoop.submit {
                 loop.tellDisk()
                 loop.forceStep()
-                loop.bus?.replicas?.publishAll()
+                loop.bus?.replicas?.core.publishAll()
             }.get()
         }
     }

@@ -4,6 +4,7 @@ import EdgeJournal
 import EdgeMemory
 import EdgeReconciler
 import EdgeRecovery
+import EdgeReplica
 import EdgeStores
 import EdgeTypes
 import Logging
@@ -49,10 +50,15 @@ struct ReplicaParts: Sendable {
         cluster.own = number
         // Later than any before, and no other node's. A new disk knows of none, and an earlier one
         // may have been numbered by a clock that was ahead, so the arbiter's rows count too.
-        let members = (try? asked.read(after: 0).configurations.flatMap(\.members)) ?? []
+        let news = try? asked.read(after: 0)
+        guard news?.facts?.fences(lives, of: UInt64(number)) != true else {
+            throw ClusterError(description: ReplicaEvent.Reason.forgotten.text)
+        }
+        let members = news?.configurations.flatMap(\.members) ?? []
+        let forgotten = news?.facts?.forgotten[UInt16(number)] ?? 0
         let lastLife = members.filter { $0.node == UInt64(number) }.map(\.boot).max() ?? 0
         let wallMs = UInt64(clamping: SystemClock.now().wallMs)
-        let lifeMs = max(wallMs, (max(lastLife, sole.boot) >> 16) + 1)
+        let lifeMs = max(wallMs, (max(lastLife, sole.boot, forgotten) >> 16) + 1)
         let life = (lifeMs << 16) | UInt64.random(in: 0..<1 << 16)
         self.cluster = cluster
         self.store = store
@@ -60,7 +66,7 @@ struct ReplicaParts: Sendable {
         shipping = ShippingTable(shards: plan.shards)
         start = ReplicaStart(
             me: ReplicaID(node: UInt64(number), boot: life), target: target,
-            nodes: cluster.nodes.count, records: sole.records, held: [], lost: [:],
+            records: sole.records, held: [], lost: [:],
             acceptsLoss: options.acceptsLoss, lives: lives,
             cleanBoot: sole.cleanBoot == sole.boot && sole.boot > 0 ? sole.boot : nil)
     }
@@ -178,7 +184,6 @@ struct ReplicaStart: Sendable {
     var me: ReplicaID
     /// What operators have decided last.
     var target: PlacementTarget
-    var nodes: Int
     /// Of the processes before.
     var records: [SoleRecord]
     /// What the disk holds of each shard.

@@ -1,92 +1,66 @@
+import EdgeReplica
 import EdgeTypes
 import Logging
 import NIOCore
 import Pools
 import Synchronization
 
-/// Keeps the `AccessList`s of a node's event loops current, and saves them. It runs on the first loop.
+/// Runs the node's `AccessMonitor` on the first loop: it keeps the loops' `AccessList`s current, and
+/// saves them.
 final class AccessPoller {
-    private static let warningMs: Int64 = 30_000
-    /// The pause between requests while tokens wait for the first list.
-    private static let eagerPollMs: Int64 = 20
-    /// After this many pauses, a request without a reply stops holding back the next one.
-    private static let timeoutPolls: Int64 = 5
-
     private let loop: ServerLoop
     private let file: AccessFile
-    private let newestProtocol: UInt16
-    private var follower = AccessFollower()
-    private var askedMs: Int64?
-    private var heardMs: Int64
-    private var hasWarned = false
+    private var monitor: AccessMonitor
+    private var published: AccessStanding
 
-    init(_ loop: ServerLoop, file: AccessFile, newestProtocol: UInt16) {
+    init(_ loop: ServerLoop, _ monitor: AccessMonitor, file: AccessFile) {
         self.loop = loop
+        self.monitor = monitor
         self.file = file
-        self.newestProtocol = newestProtocol
-        heardMs = loop.shared.nowMs
-        loop.shared.accessReadMs.store(heardMs, ordering: .relaxed)
-    }
-
-    /// True if the cluster is too old to have a list. The oldest protocol proves nothing: a new
-    /// data directory speaks it until it has heard of every node.
-    private var isBeforeUpgrade: Bool {
-        if newestProtocol < ProtocolVersion.liveShop { return true }
-        return loop.spoken > ProtocolVersion.oldest && loop.spoken < ProtocolVersion.liveShop
-            && loop.access.isEmpty
+        published = monitor.standing
     }
 
     /// Polls until the loop halts.
     func run() {
-        let nowMs = loop.shared.nowMs
-        let isEager = loop.accessStanding != .current && !hasWarned
-        let pauseMs = isEager ? Self.eagerPollMs : AccessFollower.pollMs
-        if isBeforeUpgrade {
-            heardMs = nowMs
-            loop.shared.accessReadMs.store(nowMs, ordering: .relaxed)
-            if loop.accessStanding != .current { publish(nil, isComplete: true) }
-        } else if loop.spoken >= ProtocolVersion.liveShop {
-            if askedMs.map({ nowMs - $0 >= Self.timeoutPolls * pauseMs }) ?? true { ask() }
+        let turn = monitor.tick(
+            nowMs: loop.shared.nowMs, spoken: loop.spoken, isListEmpty: loop.access.isEmpty)
+        publish(nil)
+        if let query = turn.query { ask(query) }
+        if turn.warns, loop.needsAccessList {
+            let effect = monitor.standing == .missing ? "accepts no token" : "goes by its last copy"
+            loop.shared.settings.log?.warning(
+                "cannot read revocations and bans from shard 0, so this node \(effect)")
         }
-        if !hasWarned, nowMs - heardMs >= Self.warningMs { warn() }
         file.saveIfDue(loop)
-        loop.after(.milliseconds(pauseMs)) { self.run() }
+        loop.after(.milliseconds(turn.pauseMs)) { self.run() }
     }
 
-    private func warn() {
-        hasWarned = true
-        guard loop.needsAccessList else { return }
-        let effect = loop.accessStanding == .missing ? "accepts no token" : "goes by its last copy"
-        loop.shared.settings.log?.warning(
-            "cannot read revocations and bans from shard 0, so this node \(effect)")
-    }
-
-    private func ask() {
-        askedMs = loop.shared.nowMs
-        loop.run(AccessCommand.changes.declared, follower.arguments) {
-            [self, asked = follower] answer in
-            guard asked == follower else { return }
-            askedMs = nil
-            guard let update = follower.take(answer) else { return }
-            (heardMs, hasWarned) = (loop.shared.nowMs, false)
-            if !update.isEmpty { publish(update, isComplete: follower.isLoaded) }
-            if follower.hasAllChanges {
-                loop.shared.accessReadMs.store(heardMs, ordering: .relaxed)
+    private func ask(_ query: AccessFollower) {
+        loop.run(AccessCommand.changes.declared, query.arguments) { [self] answer in
+            guard let update = monitor.take(answer, to: query, nowMs: loop.shared.nowMs) else {
+                return
             }
-            guard follower.isBehind else { return }
+            publish(update.isEmpty ? nil : update)
+            guard monitor.isBehind else { return }
             // The pause lets the loop read its sockets between two pages.
-            loop.after(.microseconds(200)) { [self] in if askedMs == nil { ask() } }
+            loop.after(.microseconds(200)) { [self] in
+                if let next = monitor.nextQuery(nowMs: loop.shared.nowMs) { ask(next) }
+            }
         }
     }
 
-    private func publish(_ update: AccessUpdate?, isComplete: Bool) {
+    private func publish(_ update: AccessUpdate?) {
+        loop.shared.accessReadMs.store(monitor.readMs, ordering: .relaxed)
+        let standing = monitor.standing
+        guard update != nil || standing != published else { return }
+        published = standing
         for peer in loop.peers {
             peer.eventLoop.execute {
-                if isComplete { peer.accessStanding = .current }
+                peer.accessStanding = standing
                 if let update { peer.apply(update) }
             }
         }
-        if isComplete { loop.shared.accessStanding.withLock { $0 = .current } }
+        loop.shared.accessStanding.withLock { $0 = standing }
     }
 }
 
@@ -94,18 +68,19 @@ extension NodeRunner {
     /// Starts to follow revocations and bans, and gives a list that is needed two seconds to come.
     func followAccess() async throws {
         let saved = AccessFile.read(in: options.dataDirectory, log: log)
-        let isNeeded = shared.settings.tokens != nil || saved?.isEmpty == false
-        let standing: AccessStanding = !isNeeded ? .current : saved == nil ? .missing : .saved
-        shared.accessStanding.withLock { $0 = standing }
+        let monitor = AccessMonitor(
+            saved: saved, verifiesTokens: shared.settings.tokens != nil,
+            newestProtocol: options.newestProtocol, nowMs: shared.nowMs)
+        shared.accessStanding.withLock { $0 = monitor.standing }
         for loop in loops {
             try await loop.eventLoop.submit {
                 if let saved { loop.access = saved }
-                loop.accessStanding = standing
+                loop.accessStanding = monitor.standing
             }.get()
         }
-        let (loop, newest) = (loops[0], options.newestProtocol)
+        let loop = loops[0]
         try await loop.eventLoop.submit { [directory] in
-            AccessPoller(loop, file: AccessFile(directory), newestProtocol: newest).run()
+            AccessPoller(loop, monitor, file: AccessFile(directory)).run()
         }.get()
         for _ in 0..<100 {
             if try await loop.eventLoop.submit({ loop.accessStanding == .current }).get() { return }

@@ -1,5 +1,6 @@
 import EdgeCluster
 import EdgeCore
+import EdgeLedger
 import EdgeRecovery
 import EdgeStores
 import EdgeTypes
@@ -9,12 +10,13 @@ import NIOCore
 import NIOPosix
 import Synchronization
 
-/// Does what a node's agent wants done about short logs: reports, and restores from the store.
+/// The file and the store's thread for short logs on a node with replicas.
 final class ReplicaLosses: Sendable {
     let book: LossBook
     let facts: LogFacts
     private let loops: [NodeLoop]
     private let disk: DiskThread
+    private let store: StoreURL
     private let restorer: LogRestorer
     private let thread = NIOThreadPool(numberOfThreads: 1)
     private let isEnding = Atomic(false)
@@ -28,7 +30,7 @@ final class ReplicaLosses: Sendable {
         self.facts = facts
         self.loops = loops
         self.log = log
-        disk = parts.disk
+        (disk, store) = (parts.disk, parts.store)
         restorer = LogRestorer(parts.store, loops, parts.disk.directory, book, log)
         thread.start()
     }
@@ -38,20 +40,7 @@ final class ReplicaLosses: Sendable {
         try await thread.shutdownGracefully()
     }
 
-    /// What the agent checks the disk's logs against.
-    func evidence(_ lives: DirectoryLives, _ held: HeldAtStart) -> LogEvidence {
-        book.update { $0.evidence(facts, lives, held) }
-    }
-
-    /// Reports a possible loss. The disk's thread writes the report before the record that lets the
-    /// shard serve.
-    func report(_ row: ShardConfiguration, _ reason: ShortLogReason, isAccepted: Bool) {
-        book.update { $0.mayHaveLost(row, reason, isAccepted: isAccepted, facts) }
-        save()
-        notePools(on: row.shard)
-    }
-
-    private func notePools(on shard: ShardID) {
+    func notePools(on shard: ShardID) {
         let loop = loops[Int(shard) % loops.count]
         loop.eventLoop.execute { [book] in
             let pools = loop.core.poolNames(on: shard)
@@ -77,22 +66,23 @@ final class ReplicaLosses: Sendable {
         }
     }
 
-    /// A shard is opened from this disk.
-    func opened(_ row: ShardConfiguration, last: UInt64? = nil) {
-        book.update { $0.opened(row, last: last, facts) }
-        save()
+    /// - Parameter done: gets nil if the store has failed.
+    func readMarks(_ done: @escaping @Sendable (WatermarkTable?) -> Void) {
+        thread.submit { [self] state in
+            guard case .active = state, !isEnding.load(ordering: .relaxed) else { return }
+            do {
+                done(try StoreMarks.read(store))
+            } catch {
+                log.warning(
+                    "the shards of forgotten nodes wait for the store",
+                    metadata: ["error": "\(error)"])
+                Thread.sleep(forTimeInterval: 2)
+                done(nil)
+            }
+        }
     }
 
-    func mayCopy(_ shard: ShardID) -> Bool { book.update { $0.mayCopy(shard, facts) } }
-
-    /// Brings the book up to date with the agent, and saves it.
-    func follow(_ agent: ReplicaAgent, _ shipping: ShippingTable) {
-        let quarantined = book.update { $0.follow(agent, facts) { shipping.committed } }
-        for shard in quarantined { notePools(on: shard) }
-        save()
-    }
-
-    private func save() {
+    func save() {
         if book.needsSaving { disk.attempt { [book] in try book.save() } }
     }
 }

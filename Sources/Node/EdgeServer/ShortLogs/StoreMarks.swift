@@ -29,7 +29,7 @@ final class StoreMarks: Sendable {
         return marks.withLock { $0 }
     }
 
-    private static func read(_ store: StoreURL) throws -> WatermarkTable {
+    static func read(_ store: StoreURL) throws -> WatermarkTable {
         if case .sqlite(let path) = store, !FileManager.default.fileExists(atPath: path) {
             return WatermarkTable()
         }

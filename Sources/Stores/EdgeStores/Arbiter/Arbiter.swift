@@ -63,6 +63,11 @@ public protocol Arbiter: AnyObject, Sendable {
     /// - Returns: whether it is held now, one version later; not where another one came first.
     func decide(_ next: PlacementTarget) throws(StoreError) -> Bool
 
+    /// Changes the cluster's facts, atomically.
+    ///
+    /// - Returns: the facts afterwards.
+    func record(_ change: ClusterFacts.Change) throws(StoreError) -> ClusterFacts
+
     /// Tells it what somebody knows: of each shard the configuration of the greater epoch stays.
     ///
     /// An engine that was accepted anew may have lost what nodes have read of the one before; they
@@ -115,20 +120,4 @@ public struct ArbiterIdentity: Hashable, Sendable {
     public var text: String
 
     public init(text: String) { self.text = text }
-}
-
-/// What an arbiter has decided lately.
-public struct ArbiterNews: Hashable, Sendable {
-    public var configurations: [ShardConfiguration]
-    /// Nodes that came, or moved to another address, by number.
-    public var nodes: [UInt16: ClusterNode]
-    public var revision: UInt64
-
-    public init(
-        configurations: [ShardConfiguration], nodes: [UInt16: ClusterNode] = [:], revision: UInt64
-    ) {
-        self.configurations = configurations
-        self.nodes = nodes
-        self.revision = revision
-    }
 }

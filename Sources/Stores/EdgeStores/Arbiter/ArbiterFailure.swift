@@ -1,33 +1,7 @@
 public import EdgeReconciler
+public import EdgeTypes
 
-/// Why an arbiter cannot decide, and what an operator does about it.
-public struct ArbiterFailure: Hashable, Sendable {
-    /// The raw values appear in the admin API and as a label of a metric.
-    public enum Reason: String, CaseIterable, Sendable {
-        case unreachable
-        case noReply = "no_reply"
-        case noQuorum = "no_quorum"
-        case readOnly = "read_only"
-        case full
-        case locked
-        case denied
-        case otherServer = "other_server"
-        case unidentified
-        case notDurable = "not_durable"
-        case awaitsReports = "awaits_reports"
-        case missing
-        case other
-    }
-
-    public let reason: Reason
-    /// The error as the arbiter gave it.
-    public let error: String
-
-    public init(_ reason: Reason, error: String) {
-        self.reason = reason
-        self.error = error
-    }
-
+extension ArbiterFailure {
     public init(_ error: StoreError) {
         let shown = error.isArbiterMoved ? StoreError.arbiterMoved : error
         self.init(Self.reason(of: shown), error: shown.description)
@@ -47,33 +21,6 @@ public struct ArbiterFailure: Hashable, Sendable {
         case .corrupt, .cannotOpen, .io, .newerSchema, .olderSchema, .foreign, .refused, .history,
             .badRow, .badURL, .behind, .engine:
             .other
-        }
-    }
-
-    public var remedy: String {
-        let isEtcd = error.hasPrefix("etcd ")
-        return switch reason {
-        case .unreachable where isEtcd, .noQuorum:
-            "start a majority of etcd's members, and check the network to them and between them"
-        case .unreachable: "start the database, and check the network to it"
-        case .noReply: "check the load, locks and disk of the arbiter's server, and the network"
-        case .readOnly:
-            "make the database writable, or point DOWNPOUR_STORE_URL at the writable server"
-        case .full where isEtcd:
-            "run etcdctl compact, defrag and alarm disarm, and set --auto-compaction-retention"
-        case .full: "free or add space on the database's disk"
-        case .locked: "end the transaction or the process that holds the arbiter's lock"
-        case .denied: "correct the account or its rights, and send SIGHUP if a URL's file changed"
-        case .otherServer:
-            "make sure that the previous server will not return, then run: "
-                + "downpour cluster arbiter accept"
-        case .unidentified: "give the database server a network interface, or use `arbiter: etcd`"
-        case .notDurable: "set innodb_flush_log_at_trx_commit = 1, or use `arbiter: etcd`"
-        case .awaitsReports:
-            "start the nodes that have not reported, or run: "
-                + "downpour cluster arbiter accept --without NAME"
-        case .missing: "restore etcd's snapshot, or run: downpour cluster arbiter load BACKUP"
-        case .other: "repair what the error names; `downpour cluster arbiter status` may say more"
         }
     }
 }

@@ -4,6 +4,14 @@ import EdgeTypes
 /// Configurations as arbiters' tables hold them: replicas as an operator reads them, node and boot
 /// in hexadecimal.
 enum ArbiterText {
+    /// - Parameter text: empty if no node has recorded a fact.
+    static func facts(_ text: String) throws(StoreError) -> ClusterFacts {
+        guard let facts = ClusterFacts(text: text) else {
+            throw .badRow("the cluster's facts: \(text.prefix(200))")
+        }
+        return facts
+    }
+
     static func text(_ replica: ReplicaID) -> String {
         String(replica.node, radix: 16) + "." + String(replica.boot, radix: 16)
     }

@@ -31,10 +31,11 @@ extension MySQLArbiter.Session {
         summary = state.pinned == state.current ? found : nil
         rows.sort { $0.shard < $1.shard }
         remember(rows)
-        return (
-            ArbiterNews(configurations: rows, nodes: nodes, revision: UInt64(state.revision)),
-            target
-        )
+        let news = ArbiterNews(
+            configurations: rows, nodes: nodes,
+            facts: state.revision == revision ? nil : try ArbiterText.facts(state.facts),
+            revision: UInt64(state.revision))
+        return (news, target)
     }
 
     /// A change that is given the configurations of some shards.

@@ -1,5 +1,5 @@
 public import EdgeReconciler
-import EdgeTypes
+public import EdgeTypes
 
 /// The read that every node makes each second. While nothing changes, it is one statement.
 extension MySQLArbiter {

@@ -86,8 +86,29 @@ public final class SQLiteArbiter: Arbiter, @unchecked Sendable {
             return ArbiterNews(
                 configurations: try rows.map(Self.configuration),
                 nodes: try Self.nodes(after: Int64(bitPattern: revision), database),
+                facts: UInt64(latest) == revision ? nil : try Self.facts(database),
                 revision: UInt64(latest))
         }
+    }
+
+    public func record(_ change: ClusterFacts.Change) throws(StoreError) -> ClusterFacts {
+        try run { database in
+            var facts = ClusterFacts()
+            try database.inTransaction(.immediate) {
+                let held = try Self.facts(database)
+                facts = held
+                facts.apply(change)
+                guard facts != held else { return .rollback }
+                _ = try Self.raiseRevision(database)
+                try database.execute(sql: "UPDATE arbiter SET facts = ?", arguments: [facts.text])
+                return .commit
+            }
+            return facts
+        }
+    }
+
+    private static func facts(_ database: Database) throws -> ClusterFacts {
+        try ArbiterText.facts(try String.fetchOne(database, sql: "SELECT facts FROM arbiter") ?? "")
     }
 
     /// It takes the write lock, writes, and rolls back. A commit would hold the lock until the disk has
@@ -256,5 +277,8 @@ public final class SQLiteArbiter: Arbiter, @unchecked Sendable {
                 ) STRICT;
                 ALTER TABLE targets ADD COLUMN retired TEXT NOT NULL DEFAULT '';
                 """),
+        SchemaMigration(
+            number: 4, name: "facts", isAdditive: true,
+            sql: "ALTER TABLE arbiter ADD COLUMN facts TEXT NOT NULL DEFAULT '';"),
     ]
 }

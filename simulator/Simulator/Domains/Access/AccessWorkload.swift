@@ -1,12 +1,14 @@
 import EdgeCore
 import EdgeMachine
+import EdgeReplica
 import EdgeTypes
 import Pools
 
-/// Operators who revoke, ban and unban, and on each node a follower of the list.
+/// Operators who revoke, ban and unban, and on each node the server's `AccessMonitor`.
 ///
-/// Its oracle: a copy that has caught up holds all that was acknowledged before it asked, and a node
-/// whose copy has a ban lets that user win nothing. `PrizeClients` covers tiers and eligibility.
+/// Its oracle: a copy that has caught up holds all that was acknowledged before it asked, a node
+/// lets tokens spend only once its copy has caught up, and a node whose copy has a ban lets that user
+/// win nothing. `PrizeClients` covers tiers and eligibility.
 final class AccessWorkload: DomainWorkload {
     static let name = "access"
 
@@ -25,8 +27,9 @@ final class AccessWorkload: DomainWorkload {
     }
 
     private struct Copy {
-        var boot = -1
-        var follower = AccessFollower()
+        var boot: Int
+        var monitor: AccessMonitor
+        var wasComplete = false
         /// How many promises it was last checked against.
         var checked = 0
     }
@@ -83,31 +86,53 @@ final class AccessWorkload: DomainWorkload {
         driver.after(ms: UInt64(AccessFollower.pollMs)) { [unowned self] in poll() }
         for node in driver.world.nodes
         where node.isRunning && node.acceptsConnections && !node.cores[0].isHeldBack {
+            let nowMs = Self.monotonicMs(node)
             if copies[node.index]?.boot != node.boot {
-                copies[node.index] = Copy(boot: node.boot)
-                node.cores[0].access = AccessList()
+                let monitor = AccessMonitor(
+                    saved: nil, verifiesTokens: true, newestProtocol: node.newestVersion,
+                    nowMs: nowMs)
+                copies[node.index] = Copy(boot: node.boot, monitor: monitor)
+                for core in node.cores { core.access = AccessList() }
             }
-            ask(node)
+            let turn = copies[node.index]?.monitor.tick(
+                nowMs: nowMs, spoken: node.cores[0].node.spoken,
+                isListEmpty: node.cores[0].access?.isEmpty ?? true)
+            if let query = turn?.query { ask(query, node) }
+            checkSpending(node, nowMs: nowMs)
         }
     }
 
-    private func ask(_ node: SimulatedNode) {
+    private static func monotonicMs(_ node: SimulatedNode) -> Int64 {
+        Int64(node.now.monotonicNs / 1_000_000)
+    }
+
+    private func checkSpending(_ node: SimulatedNode, nowMs: Int64) {
+        guard let copy = copies[node.index], !copy.wasComplete, !driver.world.scenario.isUpgraded
+        else { return }
+        let standing = copy.monitor.standing.aged(ms: nowMs - copy.monitor.readMs)
+        guard standing.allowsSpending(isRegional: true, isEmpty: true, isStrict: { false }) else {
+            return
+        }
+        driver.world.fail(Self.name, "node \(node.index) lets tokens spend before it has the list")
+    }
+
+    private func ask(_ query: AccessFollower, _ node: SimulatedNode) {
         let command = AccessCommand.changes.declared
-        guard let asked = copies[node.index],
-            let given = try? CommandArguments(command.spec, named: asked.follower.arguments),
+        guard let given = try? CommandArguments(command.spec, named: query.arguments),
             let (request, payload) = try? command.request(given, .unassigned)
         else { preconditionFailure("a follower wrote an invalid request") }
-        let due = promises.count
+        let (due, boot) = (promises.count, node.boot)
         driver.ask(request, .command(payload), at: node, core: 0) {
             [unowned self, unowned node] answer in
-            guard var copy = copies[node.index], node.boot == asked.boot,
-                copy.follower == asked.follower,
-                let update = copy.follower.take(answer)
+            guard node.boot == boot, !node.isDown,
+                let update = copies[node.index]?.monitor.take(
+                    answer, to: query, nowMs: Self.monotonicMs(node)),
+                var copy = copies[node.index]
             else { return }
-            node.cores[0].access?.apply(update)
-            if !copy.follower.isBehind {
+            for core in node.cores { core.access?.apply(update) }
+            if !copy.monitor.isBehind {
                 check(node, upTo: due, firstNew: copy.checked)
-                copy.checked = max(copy.checked, due)
+                (copy.checked, copy.wasComplete) = (max(copy.checked, due), true)
             }
             copies[node.index] = copy
         }

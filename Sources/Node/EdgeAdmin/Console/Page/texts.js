@@ -440,6 +440,7 @@ export const NAMES = {
   "events.ack": ["Acknowledge events", "确认事件"],
   "events.drop": ["Delete group", "删除消费组"],
   "topology.apply": ["Change topology", "变更拓扑"],
+  "nodes.forget": ["Forget nodes", "永久移除节点"],
   "topology.pause": ["Pause moves", "暂停迁移"],
   "topology.resume": ["Resume moves", "继续迁移"],
   "topology.abort": ["Abort the change", "撤销本次变更"],

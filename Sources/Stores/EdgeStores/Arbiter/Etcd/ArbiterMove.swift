@@ -75,6 +75,7 @@ public struct ArbiterMove: Sendable {
             var content = EtcdContent()
             content.keys[EtcdKey.cluster] = cluster
             content.keys[EtcdKey.target] = try EtcdRecords.text(target, version: target.version)
+            content.keys[EtcdKey.facts] = news.facts?.text
             for (number, node) in news.nodes {
                 content.keys[EtcdKey.node(Int(number))] = try EtcdRecords.text(node)
             }

@@ -194,6 +194,18 @@ public final class EtcdArbiter: Arbiter, @unchecked Sendable {
         }
     }
 
+    public func record(_ change: ClusterFacts.Change) throws(StoreError) -> ClusterFacts {
+        try useCurrent { session in
+            let held = try session.mirror.facts()
+            var facts = held
+            facts.apply(change)
+            guard facts != held else { return facts }
+            try session.commit(
+                [.put(EtcdKey.facts, facts.text)], if: [session.mirror.unchanged(EtcdKey.facts)])
+            return facts
+        }
+    }
+
     // MARK: Operators
 
     public func accept(without absent: [String]) throws(StoreError) -> ArbiterAcceptance {

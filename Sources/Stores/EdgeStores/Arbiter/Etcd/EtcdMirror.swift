@@ -22,6 +22,10 @@ struct EtcdMirror {
         target.flatMap { $0.version > version ? $0 : nil }
     }
 
+    func facts() throws -> ClusterFacts {
+        try ArbiterText.facts(entries[EtcdKey.facts]?.value ?? "")
+    }
+
     private func hasReported(_ name: String) -> Bool {
         Int64(entries[EtcdKey.report(name)]?.value ?? "0") == state?.generation
     }
@@ -46,6 +50,7 @@ struct EtcdMirror {
     func news(after revision: Int64) throws -> ArbiterNews {
         var news = ArbiterNews(configurations: [], revision: UInt64(clamping: head))
         guard revision < head else { return news }
+        news.facts = try facts()
         for (key, entry) in entries where entry.revision > revision {
             if let shard = EtcdKey.shard(in: key) {
                 news.configurations.append(try EtcdRecords.configuration(shard, entry.value))

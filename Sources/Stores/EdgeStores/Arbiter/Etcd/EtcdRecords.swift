@@ -11,6 +11,8 @@ enum EtcdKey {
     /// The cluster's name and number of shards.
     static let cluster = "cluster"
     static let target = "target"
+    /// The `ClusterFacts`.
+    static let facts = "facts"
 
     static func shard(_ shard: ShardID) -> String { "shard/\(shard)" }
     static func node(_ number: Int) -> String { "node/\(number)" }
@@ -29,7 +31,8 @@ enum EtcdKey {
 
     /// True for the keys that hold decisions, which moves and backups copy.
     static func isContent(_ key: String) -> Bool {
-        key == cluster || key == target || shard(in: key) != nil || node(in: key) != nil
+        key == cluster || key == target || key == facts || shard(in: key) != nil
+            || node(in: key) != nil
     }
 }
 

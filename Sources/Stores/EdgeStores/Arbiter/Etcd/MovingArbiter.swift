@@ -99,6 +99,10 @@ final class MovingArbiter: Arbiter, @unchecked Sendable {
         try use { try $0.decide(next) }
     }
 
+    func record(_ change: ClusterFacts.Change) throws(StoreError) -> ClusterFacts {
+        try use { try $0.record(change) }
+    }
+
     func raise(_ configurations: [ShardConfiguration]) throws(StoreError) {
         try use { try $0.raise(configurations) }
     }

@@ -1,7 +1,7 @@
 import EdgeTypes
 import Testing
 
-@testable import EdgeServer
+@testable import EdgeReplica
 
 @Suite("Entries that wait for a copy")
 struct IncomingCopyTests {

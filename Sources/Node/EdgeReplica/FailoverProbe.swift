@@ -1,11 +1,11 @@
-import EdgeStores
+import EdgeTypes
 
 /// Decides when a node probes the arbiter, and whether failover works as far as it knows. No I/O.
 ///
 /// The running nodes take turns, so the arbiter gets one probe in each interval whatever the size of
 /// the cluster, and every node's own connection is tried. A node also probes when it starts, when an
 /// operator asks, and after a failure until a probe succeeds. Times are the monotonic clock's.
-struct FailoverProbe {
+package struct FailoverProbe: Sendable {
     /// How a call to the arbiter ended.
     enum Result {
         /// A read, and its failure if any.
@@ -26,11 +26,11 @@ struct FailoverProbe {
     static let silenceNs: UInt64 = 8_000_000_000
 
     /// When this node last wrote to the arbiter.
-    private(set) var provedNs: UInt64?
+    package private(set) var provedNs: UInt64?
     /// It stays after the failure has ended.
-    private(set) var lastError: String?
+    package private(set) var lastError: String?
     /// True until a probe that is needed outside this node's turn has ended.
-    private(set) var needsProbe = true
+    package private(set) var needsProbe = true
     private var isProbing = false
     private var probedNs: UInt64?
     private var readFailure: ArbiterFailure?
@@ -41,8 +41,10 @@ struct FailoverProbe {
     private var waitingSinceNs: UInt64 = 0
     private var lastSlot: UInt64?
 
+    package init() {}
+
     /// Why failover does not work; nil if nothing is known against it.
-    func failure(nowNs: UInt64) -> ArbiterFailure? {
+    package func failure(nowNs: UInt64) -> ArbiterFailure? {
         if let known = readFailure ?? probeFailure { return known }
         guard calls > 0, nowNs >= waitingSinceNs + Self.silenceNs else { return nil }
         let seconds = Self.silenceNs / 1_000_000_000

@@ -3,7 +3,7 @@ import EdgeTypes
 
 /// A node of the replication model: its replicas with logs of plain numbers in the place of
 /// entries, its beacons, and what its disk would still hold.
-final class ReplicaNode {
+final class ModelNode {
     /// One shard: the protocol's state, and the log that it speaks of.
     struct Shard {
         var replica: ShardReplica

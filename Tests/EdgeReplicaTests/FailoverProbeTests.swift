@@ -1,7 +1,7 @@
-import EdgeStores
+import EdgeTypes
 import Testing
 
-@testable import EdgeServer
+@testable import EdgeReplica
 
 @Suite struct FailoverProbeTests {
     /// A node with a clock, which stands at Unix time 0 at first.

@@ -1,0 +1,96 @@
+/// What every node of a cluster must know, whichever nodes are running. The arbiter keeps it.
+public struct ClusterFacts: Hashable, Sendable {
+    /// The protocol that all nodes speak; nil if no node has recorded it.
+    public var agreedProtocol: UInt16?
+    /// The regions that names may carry.
+    public var homes: Set<HomeRegion> = []
+    /// By node number: the processes up to this `ReplicaID.boot` are gone for good, with their data.
+    public var forgotten: [UInt16: UInt64] = [:]
+    /// By node number: the id of an operator's roll call that the node has not replied to.
+    public var called: [UInt16: UInt64] = [:]
+
+    /// The arbiter applies a change atomically. Each may be repeated.
+    public enum Change: Hashable, Sendable {
+        case agree(UInt16)
+        /// Adds what a node knows, for example after the arbiter was restored from a copy.
+        case add(homes: Set<HomeRegion>, forgotten: [UInt16: UInt64])
+        /// Asks nodes to show that they are running.
+        case call([UInt16], id: UInt64)
+        case reply(UInt16)
+        /// Has no effect if any of the nodes has replied to the roll call.
+        case forget([UInt16: UInt64], call: UInt64)
+    }
+
+    public init() {}
+
+    public mutating func apply(_ change: Change) {
+        switch change {
+        case .agree(let version): agreedProtocol = version
+        case .add(let names, let lives):
+            homes.formUnion(names)
+            forgotten.merge(lives, uniquingKeysWith: max)
+        case .call(let nodes, let id): for node in nodes { called[node] = id }
+        case .reply(let node): called[node] = nil
+        case .forget(let lives, let id):
+            guard lives.keys.allSatisfy({ called[$0] == id }) else { return }
+            forgotten.merge(lives, uniquingKeysWith: max)
+            for node in lives.keys { called[node] = nil }
+        }
+    }
+
+    /// True if the process was declared gone.
+    public func isForgotten(_ process: ReplicaID) -> Bool {
+        UInt16(exactly: process.node).flatMap { forgotten[$0] }.map { process.boot <= $0 } ?? false
+    }
+
+    /// True if a data directory of the node was in use before the node was forgotten.
+    public func fences(_ lives: DirectoryLives, of node: UInt64) -> Bool {
+        let first = lives.trustedUpTo > 0 ? lives.trustedUpTo : lives.boots.first
+        return first.map { isForgotten(ReplicaID(node: node, boot: $0)) } ?? false
+    }
+}
+
+/// The stored form: `protocol=20;homes=east west;forgotten=3:81 4:95;called=`.
+extension ClusterFacts {
+    public var text: String {
+        func pairs(_ values: [UInt16: UInt64]) -> String {
+            values.sorted { $0.key < $1.key }.map { "\($0.key):\($0.value)" }.joined(separator: " ")
+        }
+        let names = homes.map(\.description).sorted().joined(separator: " ")
+        return "protocol=\(agreedProtocol.map { String($0) } ?? "");homes=\(names);"
+            + "forgotten=\(pairs(forgotten));called=\(pairs(called))"
+    }
+
+    /// Nil if the text is damaged. Keys of later releases are skipped.
+    public init?(text: String) {
+        self.init()
+        for field in text.split(separator: ";") {
+            guard let equals = field.firstIndex(of: "=") else { return nil }
+            let key = field[..<equals]
+            for word in field[field.index(after: equals)...].split(separator: " ") {
+                guard take(word, of: key) else { return nil }
+            }
+        }
+    }
+
+    private mutating func take(_ word: Substring, of key: Substring) -> Bool {
+        switch key {
+        case "protocol":
+            guard let version = UInt16(word), version >= ProtocolVersion.oldest else {
+                return false
+            }
+            agreedProtocol = version
+        case "homes":
+            guard let home = HomeRegion(word.utf8) else { return false }
+            homes.insert(home)
+        case "forgotten", "called":
+            let parts = word.split(separator: ":")
+            guard parts.count == 2, let node = UInt16(parts[0]), let value = UInt64(parts[1]) else {
+                return false
+            }
+            if key == "called" { called[node] = value } else { forgotten[node] = value }
+        default: break
+        }
+        return true
+    }
+}

@@ -1,0 +1,110 @@
+public import EdgeTypes
+
+/// What follows from declaring some nodes gone for good.
+///
+/// The other nodes keep their shards. A missing copy goes to the node with the fewest copies, in the
+/// shard's region and in another zone if possible. If a region has no node left, all its shards go
+/// to the region with the most nodes, so that a regional name stays in one place.
+public struct ForgetPlan: Sendable {
+    /// The shards that have no member on another node, in ascending order.
+    public let lostShards: [ShardID]
+    /// The argument of `ClusterFacts.Change.forget`.
+    public let lastBoots: [UInt16: UInt64]
+    /// The decision that replaces the target that the plan was made for.
+    public let target: PlacementTarget
+
+    /// Nil if no running node would be left.
+    ///
+    /// - Parameters:
+    ///   - nodes: all nodes, by number.
+    ///   - latestBoot: no process that has run so far has a greater number, unless a row names it.
+    /// - Complexity: O(shards · nodes).
+    public init?(
+        forgetting gone: Set<UInt16>, nodes: [ClusterNode], running: Set<UInt16>,
+        rows: [ShardConfiguration], target current: PlacementTarget, latestBoot: UInt64
+    ) {
+        precondition(gone.allSatisfy { Int($0) < nodes.count })
+        let staying = running.subtracting(gone).subtracting(current.retired)
+        // A node that holds nothing by plan is new or being emptied, and is taken only in need.
+        let working = staying.intersection(current.members.joined())
+        var filler = Filler(nodes: nodes, takers: (working.isEmpty ? staying : working).sorted())
+        guard !filler.takers.isEmpty else { return nil }
+
+        var boots = Dictionary(uniqueKeysWithValues: gone.map { ($0, latestBoot) })
+        var holders = Array(repeating: [UInt16](), count: current.members.count)
+        for row in rows {
+            for member in row.members {
+                let node = UInt16(member.node)
+                boots[node] = boots[node].map { max($0, member.boot) }
+                if !gone.contains(node) { holders[Int(row.shard)].append(node) }
+            }
+        }
+        lastBoots = boots
+        lostShards = rows.map(\.shard).filter { holders[Int($0)].isEmpty }.sorted()
+
+        var next = current
+        next.members = filler.fill(current.members, without: gone, holders: holders)
+        // An abort must not bring the nodes back.
+        next.previous = next.members
+        next.retired = Set(current.retired).union(gone).sorted()
+        (next.isPaused, next.ignoresFreeze) = (false, true)
+        precondition(gone.isDisjoint(with: next.members.joined()))
+        target = next
+    }
+
+    private struct Filler {
+        let nodes: [ClusterNode]
+        let takers: [UInt16]
+        var copies: [UInt16: Int] = [:]
+        var leads: [UInt16: Int] = [:]
+
+        /// - Parameter holders: by shard, the other nodes that have a copy now.
+        mutating func fill(
+            _ planned: [[UInt16]], without gone: Set<UInt16>, holders: [[UInt16]]
+        ) -> [[UInt16]] {
+            let kept = planned.map { $0.filter { !gone.contains($0) } }
+            let count = kept.reduce(planned[0].count) { min($0, Set($1).union(takers).count) }
+            for members in kept {
+                for node in members { copies[node, default: 0] += 1 }
+                if let first = members.first { leads[first, default: 0] += 1 }
+            }
+            let largest = largestRegion
+            return planned.indices.map { shard in
+                var members = Array(kept[shard].prefix(count))
+                var region = self.region(members.first ?? planned[shard][0])
+                if !takers.contains(where: { self.region($0) == region }) { region = largest }
+                while members.count < count {
+                    members.append(pick(beside: members, in: region, holders: holders[shard]))
+                }
+                return members
+            }
+        }
+
+        private func region(_ node: UInt16) -> String { nodes[Int(node)].region }
+
+        private var largestRegion: String {
+            let sizes = Dictionary(grouping: takers, by: region).mapValues(\.count)
+            return takers.map(region).max { (sizes[$0] ?? 0, $1) < (sizes[$1] ?? 0, $0) } ?? ""
+        }
+
+        private mutating func pick(
+            beside members: [UInt16], in wanted: String, holders: [UInt16]
+        ) -> UInt16 {
+            let zones = members.map { nodes[Int($0)].zone }
+            func cost(_ node: UInt16) -> (Int, Int, Int, Int, Int) {
+                (
+                    region(node) == wanted ? 0 : 1, zones.contains(nodes[Int(node)].zone) ? 1 : 0,
+                    holders.contains(node) ? 0 : 1, members.isEmpty ? leads[node] ?? 0 : 0,
+                    copies[node] ?? 0
+                )
+            }
+            let free = takers.filter { !members.contains($0) }
+            guard let best = free.min(by: { cost($0) < cost($1) }) else {
+                preconditionFailure("more copies than nodes")
+            }
+            copies[best, default: 0] += 1
+            if members.isEmpty { leads[best, default: 0] += 1 }
+            return best
+        }
+    }
+}

@@ -1,0 +1,86 @@
+import EdgeMachine
+import EdgeTypes
+import Pools
+
+/// Decides when a node reads the revocations and bans, and how far it can trust its copy. No I/O.
+///
+/// Times are in milliseconds of the monotonic clock.
+package struct AccessMonitor: Sendable {
+    /// What the node does after a `tick`.
+    package struct Turn {
+        /// Send `follower.arguments` as `AccessCommand.changes`, and pass the reply to `take`.
+        package var query: AccessFollower?
+        /// The list has not been read for a long time. It comes once for each outage.
+        package var warns = false
+        package var pauseMs: Int64
+    }
+
+    private static let warningMs: Int64 = 30_000
+    /// The pause between queries while tokens wait for the first list.
+    private static let eagerPollMs: Int64 = 20
+    /// After this many pauses, a query without a reply stops holding back the next one.
+    private static let timeoutPolls: Int64 = 5
+
+    /// It does not age; see `AccessStanding.aged`.
+    package private(set) var standing: AccessStanding
+    /// When the copy was last known to have all changes.
+    package private(set) var readMs: Int64
+    private let newestProtocol: UInt16
+    private var follower = AccessFollower()
+    private var askedMs: Int64?
+    private var heardMs: Int64
+    private var hasWarned = false
+
+    /// - Parameters:
+    ///   - saved: the copy from the disk, if there is one.
+    ///   - verifiesTokens: false for a node without a key, which has no tokens to revoke.
+    package init(saved: AccessList?, verifiesTokens: Bool, newestProtocol: UInt16, nowMs: Int64) {
+        let isNeeded = verifiesTokens || saved?.isEmpty == false
+        standing = !isNeeded ? .current : saved == nil ? .missing : .saved
+        self.newestProtocol = newestProtocol
+        (readMs, heardMs) = (nowMs, nowMs)
+    }
+
+    /// - Parameter spoken: the core's protocol. The oldest one proves nothing, because a core speaks
+    ///   it while the cluster's is unknown.
+    package mutating func tick(nowMs: Int64, spoken: UInt16, isListEmpty: Bool) -> Turn {
+        let isEager = standing != .current && !hasWarned
+        var turn = Turn(pauseMs: isEager ? Self.eagerPollMs : AccessFollower.pollMs)
+        let first = ProtocolVersion.liveShop
+        let isOlder = spoken > ProtocolVersion.oldest && spoken < first && isListEmpty
+        if newestProtocol < first || isOlder {
+            // The cluster is too old to have a list.
+            (heardMs, readMs, standing) = (nowMs, nowMs, .current)
+        } else if spoken >= first {
+            if askedMs.map({ nowMs - $0 >= Self.timeoutPolls * turn.pauseMs }) ?? true {
+                askedMs = nil
+                turn.query = nextQuery(nowMs: nowMs)
+            }
+        }
+        if !hasWarned, nowMs - heardMs >= Self.warningMs { (hasWarned, turn.warns) = (true, true) }
+        return turn
+    }
+
+    /// True after a reply that has left changes to fetch: call `nextQuery` without waiting for a tick.
+    package var isBehind: Bool { follower.isBehind }
+
+    /// Nil while a query is under way.
+    package mutating func nextQuery(nowMs: Int64) -> AccessFollower? {
+        guard askedMs == nil else { return nil }
+        askedMs = nowMs
+        return follower
+    }
+
+    /// - Returns: what every core's list must apply; nil for an error or an outdated reply.
+    package mutating func take(
+        _ answer: CoreAnswer, to query: AccessFollower, nowMs: Int64
+    ) -> AccessUpdate? {
+        guard query == follower else { return nil }
+        askedMs = nil
+        guard let update = follower.take(answer) else { return nil }
+        (heardMs, hasWarned) = (nowMs, false)
+        if follower.isLoaded { standing = .current }
+        if follower.hasAllChanges { readMs = nowMs }
+        return update
+    }
+}

@@ -1,0 +1,249 @@
+import EdgeCluster
+import EdgeRecovery
+import EdgeTypes
+
+/// What a node keeps between its calls of the arbiter.
+struct ArbiterSession {
+    /// False until the agent has had the arbiter's first reply.
+    var hasBegun = false
+    var isSilent = false
+    /// When the agent may poll again, after a reply that was kept from it.
+    var pollAgainNs: UInt64?
+    var hasReportedWait = false
+    var readyNs: UInt64?
+    /// The facts as the arbiter gave them last; nil before its first reply.
+    var recorded: ClusterFacts?
+    /// The homes and forgotten nodes that this process has ever known of.
+    var known = ClusterFacts()
+    /// The protocol that this process has recorded last.
+    var recordedProtocol: UInt16?
+    var isRecording = false
+    var recordAgainNs: UInt64 = 0
+}
+
+/// The node's calls of the arbiter.
+extension ReplicaNode {
+    private static let protocolPollNs: UInt64 = 250_000_000
+    private static let recordPauseNs: UInt64 = 1_000_000_000
+    /// By then the agent has said which shards wait, and that keeps the node from being ready.
+    private static let waitingShardsNs: UInt64 = 500_000_000
+
+    func ask(_ query: ArbiterQuery) {
+        guard isRunning else { return }
+        probe.began(nowNs: nowNs)
+        host.ask(query)
+    }
+
+    /// An operator wants a recent proof that failover works.
+    package func requestProof() { probe.request(nowNs: nowNs) }
+
+    func probeIfDue() {
+        let now = host.machineTime
+        let isDue = probe.startsProbe(nowNs: now.monotonicNs, wallMs: now.wallMs) { [host] in
+            host.turn
+        }
+        if isDue { ask(.probe) }
+    }
+
+    func tickArbiter() {
+        if let dueNs = arbiter.pollAgainNs, spoken != nil || nowNs >= dueNs {
+            arbiter.pollAgainNs = nil
+            run { $0.read(nil, revision: 0, nowNs: $1, into: &$2) }
+        }
+        if let dueNs = arbiter.readyNs, nowNs >= dueNs {
+            arbiter.readyNs = nil
+            if !departure.isStopping { host.report(.ready) }
+        }
+    }
+
+    package func receive(_ reply: ArbiterReply) {
+        let result = isRunning ? take(reply) : .other
+        probe.ended(result, nowNs: nowNs)
+    }
+
+    /// - Returns: what the reply shows about failover.
+    private func take(_ reply: ArbiterReply) -> FailoverProbe.Result {
+        switch reply {
+        case .probed(let failure): return .probe(failure)
+        case .decided(let changes, let outcomes): return decided(changes, outcomes)
+        case .inserted(let failure): return inserted(failure)
+        case .polled(let news, let target):
+            note(nil)
+            polled(news, target)
+            return .read(nil)
+        case .pollFailed(let failure):
+            note(failure)
+            if failure.reason == .otherServer { raiseRows() }
+            run { $0.read(nil, revision: 0, nowNs: $1, into: &$2) }
+            return .read(failure)
+        case .recorded(let change, let facts):
+            arbiter.isRecording = false
+            guard let facts else {
+                arbiter.recordAgainNs = nowNs + Self.recordPauseNs
+                return .other
+            }
+            if case .agree(let version) = change { arbiter.recordedProtocol = version }
+            take(facts)
+            recordFacts()
+            return .other
+        case .registered(let failure):
+            note(failure)
+            return .other
+        case .raised: return .other
+        }
+    }
+
+    private func note(_ failure: ArbiterFailure?) {
+        guard arbiter.isSilent != (failure != nil) else { return }
+        arbiter.isSilent.toggle()
+        host.report(.arbiterSilent(failure?.error))
+    }
+
+    // MARK: Configurations
+
+    private func decided(
+        _ changes: [ConfigurationChange], _ outcomes: [ConfigurationOutcome]
+    ) -> FailoverProbe.Result {
+        precondition(changes.count == outcomes.count)
+        for (change, outcome) in zip(changes, outcomes)
+        where outcome == .applied && agent.rows[Int(change.next.shard)] != change.next {
+            host.report(.replicasChanged(change.next))
+        }
+        run { $0.answered(changes, outcomes, nowNs: $1, into: &$2) }
+        if outcomes.contains(.applied) { return .changed }
+        return outcomes.contains(.unknown) ? .changeFailed : .other
+    }
+
+    /// The disk must show that this process is a new shard's only member before the arbiter does.
+    func insert(_ rows: [ShardConfiguration]) {
+        precondition(rows.allSatisfy { $0.epoch == 1 && $0.members == [me] })
+        let records = rows.map {
+            DiskRecord(SoleRecord(shard: $0.shard, epoch: 1, boot: me.boot, born: 0), order: 0)
+        }
+        host.persist(records) { [weak self] isPersisted in
+            if isPersisted { self?.ask(.insert(rows)) } else { self?.agent.inserted() }
+        }
+    }
+
+    private func inserted(_ failure: ArbiterFailure?) -> FailoverProbe.Result {
+        note(failure)
+        agent.inserted()
+        guard failure == nil else { return .changeFailed }
+        found()
+        return .changed
+    }
+
+    private func found() {
+        host.withVersions { $0.found() }
+        foundedNs = nowNs
+        followTarget()
+        agreeOnProtocol()
+        recordFacts()
+    }
+
+    private func polled(_ news: ArbiterNews, _ target: PlacementTarget?) {
+        // The rest may name new nodes.
+        learn(news.nodes)
+        if let facts = news.facts { take(facts) }
+        guard isRunning else { return }
+        if let target { follow(target) }
+        let rows = news.configurations
+        // The reply to the insert was lost.
+        if spoken == nil, rows.contains(where: { $0.epoch == 1 && $0.primary == me }) { found() }
+        if !arbiter.hasBegun {
+            agreeOnProtocol()
+            // An arbiter without rows belongs to a new cluster, whose founders decide its protocol.
+            guard spoken != nil || rows.isEmpty else { return awaitProtocol() }
+            do { try begin(rows) } catch { return end(error) }
+        }
+        let isBehind = rows.contains { row in
+            Int(row.shard) < agent.rows.count && agent.rows[Int(row.shard)]?.epoch ?? 0 > row.epoch
+        }
+        if isBehind { raiseRows() }
+        run { $0.read(rows, revision: news.revision, nowNs: $1, into: &$2) }
+        recordFacts()
+    }
+
+    /// The agent gets no configuration, so it opens no shard and the cores route nothing.
+    private func awaitProtocol() {
+        precondition(arbiter.pollAgainNs == nil, "the agent polls once at a time")
+        arbiter.pollAgainNs = nowNs + Self.protocolPollNs
+        guard !arbiter.hasReportedWait else { return }
+        arbiter.hasReportedWait = true
+        host.report(.awaitsProtocol)
+    }
+
+    private func begin(_ rows: [ShardConfiguration]) throws(ReplicaEvent.Reason) {
+        arbiter.hasBegun = true
+        for (shard, error) in try start.held.check(rows, me: me, arbiter.known) {
+            host.report(.opensWithoutLog(shard, error: error))
+        }
+        if start.mustRegister { ask(.register) }
+        if logs.expectsWaiting(rows, start.lives, node: me.node) {
+            arbiter.readyNs = nowNs + Self.waitingShardsNs
+        } else {
+            host.report(.ready)
+        }
+    }
+
+    /// Another server may have replaced the arbiter's, and lack rows that this node has heard of.
+    /// The arbiter keeps them until an operator accepts that server.
+    private func raiseRows() { ask(.raise(agent.rows.compactMap(\.self))) }
+
+    private func learn(_ changed: [UInt16: ClusterNode]) {
+        guard !changed.isEmpty, let all = host.learn(nodes: changed, homes: []) else { return }
+        precondition(all.count >= nodes.count, "a node keeps its number for good")
+        nodes = all
+        agent.grow(nodes: all.count)
+        followTarget()
+        host.tellAll(.nodes(all.count))
+    }
+
+    // MARK: The cluster's facts
+
+    private func take(_ facts: ClusterFacts) {
+        let before = arbiter.recorded
+        guard facts != before else { return }
+        arbiter.recorded = facts
+        if facts.isForgotten(me) || facts.fences(start.lives, of: me.node) {
+            return end(.forgotten)
+        }
+        if !facts.homes.isSubset(of: arbiter.known.homes) {
+            _ = host.learn(nodes: [:], homes: facts.homes)
+        }
+        arbiter.known.apply(.add(homes: facts.homes, forgotten: facts.forgotten))
+        agent.forgotten = arbiter.known.forgotten
+        if let version = facts.agreedProtocol, version != before?.agreedProtocol {
+            host.withVersions { $0.adopt(recorded: version) }
+            agreeOnProtocol()
+        }
+    }
+
+    /// Tells the arbiter one thing that it lacks.
+    func recordFacts() {
+        guard isRunning, !arbiter.isRecording, !arbiter.isSilent, nowNs >= arbiter.recordAgainNs,
+            let recorded = arbiter.recorded, let change = missingFact(recorded)
+        else { return }
+        arbiter.isRecording = true
+        ask(.record(change))
+    }
+
+    private func missingFact(_ recorded: ClusterFacts) -> ClusterFacts.Change? {
+        if recorded.called[UInt16(me.node)] != nil { return .reply(UInt16(me.node)) }
+        if let spoken, shouldRecord(spoken, over: recorded.agreedProtocol) { return .agree(spoken) }
+        let addition = ClusterFacts.Change.add(
+            homes: arbiter.known.homes, forgotten: arbiter.known.forgotten)
+        var added = recorded
+        added.apply(addition)
+        return added == recorded ? nil : addition
+    }
+
+    /// A node replaces the record only on its own evidence: it has heard an older node, or all nodes.
+    /// It does so once for each protocol, so two nodes that disagree do not take turns.
+    private func shouldRecord(_ spoken: UInt16, over recorded: UInt16?) -> Bool {
+        // Earlier releases have stored the oldest protocol for an unknown one.
+        guard let recorded else { return spoken > ProtocolVersion.oldest }
+        guard spoken != recorded, spoken != arbiter.recordedProtocol else { return false }
+        return spoken < recorded || host.withVersions { $0.hasHeardAll }
+    }
+}

@@ -1,0 +1,227 @@
+import EdgeCluster
+import EdgeJournal
+import EdgeLedger
+import EdgeReconciler
+import EdgeRecovery
+import EdgeTypes
+
+/// One node's part in replication: it runs the `ReplicaAgent`, and decides everything that the agent
+/// leaves to the node. Each core's part is a `CoreReplicas`.
+///
+/// It performs no I/O. The server and the simulator run it with their own `ReplicaHost`, from one
+/// thread, and call `tick` every `tickNs`.
+package final class ReplicaNode {
+    /// What a process knows when it has recovered.
+    package struct Start: Sendable {
+        package var me: ReplicaID
+        package var target: PlacementTarget
+        /// By number.
+        package var nodes: [ClusterNode]
+        /// Those of this node's topology file.
+        package var homes: Set<HomeRegion>
+        package var held: HeldAtStart
+        package var lives: DirectoryLives
+        package var logs: LogFacts
+        /// The previous process, if it stopped cleanly.
+        package var cleanBoot: UInt64?
+        /// True if the arbiter's server was not accepted yet, and so has not registered this node.
+        package var mustRegister = false
+
+        package init(
+            me: ReplicaID, target: PlacementTarget, nodes: [ClusterNode], homes: Set<HomeRegion>,
+            held: HeldAtStart, lives: DirectoryLives, logs: LogFacts, cleanBoot: UInt64?
+        ) {
+            self.me = me
+            self.target = target
+            self.nodes = nodes
+            self.homes = homes
+            self.held = held
+            self.lives = lives
+            self.logs = logs
+            self.cleanBoot = cleanBoot
+        }
+    }
+
+    package static let tickNs: UInt64 = 50_000_000
+    /// A disk that accepts nothing for this long is given up, and the other nodes take over. The
+    /// first bytes that it accepts end that, so a disk that is merely slow is kept.
+    package static let stallNs: UInt64 = 3_000_000_000
+    /// New shards have nothing to copy, so many get their backups with one change at the arbiter.
+    private static let foundingAtOnce = 128
+    private static let foundingNs: UInt64 = 5_000_000_000
+
+    package let me: ReplicaID
+    package internal(set) var agent: ReplicaAgent
+    package internal(set) var probe = FailoverProbe()
+    /// What operators have decided last.
+    package private(set) var target: PlacementTarget
+    /// True from a decision that overrides the freeze until its target is reached. A process that
+    /// starts does not take it over, because that target may have been reached long ago.
+    package private(set) var overridesFreeze = false
+    /// The cluster's protocol; nil while it is unknown.
+    package private(set) var spoken: UInt16?
+
+    unowned let host: any ReplicaHost
+    let losses: any LossKeeper
+    let start: Start
+    /// `start.logs`, with what the store has of shards that are rebuilt here.
+    var logs: LogFacts
+    var nodes: [ClusterNode]
+    var arbiter = ArbiterSession()
+    var departure = Departure()
+    /// When this process last created shards; nil once they no longer count as empty.
+    var foundedNs: UInt64?
+    var isReadingMarks = false
+    private(set) var isRunning = true
+    private(set) var isStalled = false
+    private var ticks = 0
+    /// The store's watermarks as the cores were told them.
+    private var toldStored = ShardSequences()
+    private var isStoreIncomplete = false
+    /// Bytes a second, as the cores were told; 0 for no limit.
+    private var copyRate: Int64 = 0
+
+    /// - Parameter evidence: what the agent checks the disk's logs against; nil to believe them.
+    package init(
+        _ start: Start, evidence: LogEvidence?, losses: any LossKeeper, host: any ReplicaHost
+    ) {
+        precondition(Int(start.me.node) < start.nodes.count)
+        precondition(start.held.logs.count == start.target.members.count)
+        self.start = start
+        self.losses = losses
+        self.host = host
+        (me, target, nodes, logs) = (start.me, start.target, start.nodes, start.logs)
+        arbiter.known.homes = start.homes
+        agent = ReplicaAgent(
+            me, plan: Self.plan(target, nodes), nodes: nodes.count, sole: start.held.records,
+            held: start.held.logs, cleanBoot: start.cleanBoot, evidence: evidence,
+            nowNs: host.machineTime.monotonicNs)
+        followTarget()
+    }
+
+    private static func plan(_ target: PlacementTarget, _ nodes: [ClusterNode]) -> ReplicaPlan {
+        ReplicaPlan(
+            members: target.members, places: nodes.map { (region: $0.region, zone: $0.zone) })
+    }
+
+    var nowNs: UInt64 { host.machineTime.monotonicNs }
+
+    /// From now on the node sends no heartbeats, acknowledges none, and asks the arbiter nothing.
+    package func stop() { isRunning = false }
+
+    func end(_ reason: ReplicaEvent.Reason) {
+        stop()
+        host.report(.mustEnd(reason))
+    }
+
+    // MARK: Time
+
+    package func tick() {
+        guard isRunning else { return }
+        watchDisk()
+        followDepartures()
+        if spoken == nil { agreeOnProtocol() }
+        agent.isFrozen = !overridesFreeze && host.isRebalancingFrozen
+        if let sinceNs = foundedNs, nowNs >= sinceNs + Self.foundingNs {
+            foundedNs = nil
+            followTarget()
+        }
+        tickArbiter()
+        run { agent, nowNs, outputs in agent.tick(nowNs: nowNs, into: &outputs) }
+        probeIfDue()
+        ticks += 1
+        if ticks % 4 == 0 { survey() }
+    }
+
+    /// The work that takes O(shards), and is not urgent.
+    private func survey() {
+        tellStored()
+        let isMember = agent.members
+        host.withVersions { $0.retire(target.retired, isMember: isMember) }
+        agreeOnProtocol()
+        // The disk may have failed the last time.
+        if ticks % 400 == 0, let spoken { host.remember(spoken: spoken) }
+        recordFacts()
+        setCopyRate()
+        let quarantined = losses.update { $0.follow(agent, logs) { host.committedShards } }
+        for shard in quarantined { host.describeLoss(on: shard) }
+        host.saveLosses()
+        if overridesFreeze {
+            overridesFreeze = !agent.rows.indices.allSatisfy { agent.isSettled(ShardID($0)) }
+        }
+        host.report(.surveyed)
+    }
+
+    func agreeOnProtocol() {
+        guard let agreed = host.withVersions({ $0.agree() }), agreed != spoken else { return }
+        spoken = agreed
+        agent.seeksCopies = agreed >= ProtocolVersion.formerCopies
+        agent.reportsDiscards = agreed >= ProtocolVersion.progress
+        host.remember(spoken: agreed)
+        host.speak()
+    }
+
+    private func watchDisk() {
+        let isStalledNow = host.diskStallNs >= Self.stallNs
+        if isStalledNow, ticks % 20 == 0 { host.failHeldReplies() }
+        guard isStalledNow != isStalled else { return }
+        isStalled = isStalledNow
+        host.report(.diskStalled(isStalled))
+    }
+
+    // MARK: The store
+
+    /// A primary admits a learner only once the store has everything in its snapshot.
+    private func tellStored() {
+        guard let status = host.storeStatus else { return }
+        if status.incompleteShards.isEmpty == isStoreIncomplete {
+            isStoreIncomplete.toggle()
+            host.report(.storeIncomplete(isStoreIncomplete))
+        }
+        let marks = status.watermarks
+        // A watermark falls when the store is restored.
+        let changed = marks.shards.filter { marks[$0].sequence != toldStored[$0] }
+        guard !changed.isEmpty else { return }
+        let fenced = losses.update { $0.fenced }
+        // No other node may be admitted with a copy of a short log.
+        for shard in changed where !fenced.contains(shard) {
+            toldStored[shard] = marks[shard].sequence
+            host.tell(.stored(shard, marks[shard].sequence), shard)
+        }
+    }
+
+    /// A core has begun to serve a shard. Its entries were skipped so far, and the core has not kept
+    /// the store's watermark.
+    func beganToServe(_ shard: ShardID) {
+        host.restartShipping()
+        toldStored[shard] = 0
+    }
+
+    // MARK: Placement
+
+    /// Takes a target that the arbiter holds. An earlier one than the last is ignored.
+    package func follow(_ next: PlacementTarget) {
+        guard next.version > target.version else { return }
+        guard next.members.count == agent.plan.shards else { return host.report(.foreignTarget) }
+        target = next
+        overridesFreeze = next.ignoresFreeze
+        followTarget()
+        setCopyRate()
+        host.report(.targetChanged(next))
+    }
+
+    func followTarget() {
+        let isFounding = foundedNs != nil && target.version == 1
+        agent.follow(
+            Self.plan(target, nodes), isPaused: target.isPaused,
+            atOnce: isFounding ? Self.foundingAtOnce : target.shardsAtOnce)
+    }
+
+    /// An operator's rate limits planned moves. Lost copies are replaced as fast as possible.
+    private func setCopyRate() {
+        let rate = target.bytesPerSecond > 0 && agent.isRepairing ? 0 : target.bytesPerSecond
+        guard rate != copyRate else { return }
+        copyRate = rate
+        host.setCopyRate(bytesPerSecond: rate)
+    }
+}

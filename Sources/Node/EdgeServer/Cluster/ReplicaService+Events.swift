@@ -1,0 +1,100 @@
+import EdgeCluster
+import EdgeReplica
+import EdgeTypes
+import Glibc
+import Logging
+
+/// The log lines and the status that follow from the `ReplicaNode`'s events.
+extension ReplicaService {
+    package func report(_ event: ReplicaEvent) {
+        switch event {
+        case .ready: onReady()
+        case .mustEnd(let reason):
+            log.critical("\(reason.text)", metadata: reason.metadata)
+            exit(1)
+        case .awaitsProtocol:
+            log.info(
+                "this node leads no shard until the arbiter or its peers tell it the cluster's protocol"
+            )
+        case .diskStalled(true):
+            log.error("journal stalled for 3 s; this node's shards will fail over")
+        case .diskStalled(false): log.info("the journal is being written again")
+        case .arbiterSilent(let error?):
+            log.warning("the arbiter does not answer", metadata: ["error": "\(error)"])
+        case .arbiterSilent(nil): log.info("the arbiter answers again")
+        case .storeIncomplete(true):
+            log.error(
+                "the store was restored to before this node had some shards: `downpour store feed` brings it what is missing"
+            )
+        case .storeIncomplete(false): log.info("the store has what it lacked")
+        case .targetChanged(let target):
+            view.want(target)
+            log.info(
+                "shards have another target",
+                metadata: ["version": "\(target.version)", "paused": "\(target.isPaused)"])
+        case .foreignTarget: log.error("the arbiter's target is of another cluster")
+        case .replicasChanged(let row): logReplicas(row)
+        case .reopens(let row, let isSealed):
+            log.warning(
+                "all replicas of a shard restarted; it continues from this node's log",
+                metadata: ["shard": "\(row.shard)", "sealed": "\(isSealed)"])
+        case .rebuilds(let row):
+            log.warning(
+                "all replicas of a shard were forgotten; it continues from the store",
+                metadata: ["shard": "\(row.shard)"])
+        case .opens: break
+        case .opensWithoutLog(let shard, let error):
+            log.error(
+                "a shard is opened without what it held",
+                metadata: ["shard": "\(shard)", "error": "\(error)"])
+        case .surveyed: publishShards()
+        }
+    }
+
+    private func publishShards() {
+        let (agent, nowNs) = (node.agent, machineTime.monotonicNs)
+        view.hold(
+            agent.rows.indices.map { agent.holders(ShardID($0), nowNs: nowNs) },
+            memberCounts: agent.rows.map { $0?.members.count ?? 0 })
+        failover.logChanges()
+    }
+
+    private func logReplicas(_ row: ShardConfiguration) {
+        let names = ([row.primary] + row.members.filter { $0 != row.primary }).map {
+            view.name(Int($0.node))
+        }
+        log.info(
+            "shard replicas changed",
+            metadata: [
+                "shard": "\(row.shard)", "epoch": "\(row.epoch)",
+                "nodes": "\(names.joined(separator: " "))",
+            ])
+    }
+}
+
+extension ReplicaEvent.Reason {
+    var text: String {
+        switch self {
+        case .laterStart:
+            "the arbiter knows a later start of this node; check this machine's clock, and that no other process uses its name"
+        case .forgotten:
+            "this node was forgotten with `downpour node forget`, so its data directory serves nothing; move the directory aside, and start the node with an empty one"
+        case .onlyCopyUnreadable:
+            "the only copy of a shard cannot be read: bring its files back, or start once with --accept-loss"
+        case .arbiterLacksShard:
+            "the arbiter knows nothing of a shard that this disk holds: it was lost or replaced"
+        case .arbiterOlder:
+            "the arbiter is older than this disk: it has lost configurations of a shard"
+        }
+    }
+
+    fileprivate var metadata: Logger.Metadata {
+        switch self {
+        case .laterStart, .forgotten: [:]
+        case .onlyCopyUnreadable(let shard, let error): ["shard": "\(shard)", "error": "\(error)"]
+        case .arbiterLacksShard(let shard): ["shard": "\(shard)"]
+        case .arbiterOlder(let shard, let epoch, let diskEpoch):
+            ["shard": "\(shard)", "epoch": "\(epoch)", "disk": "\(diskEpoch)"]
+        }
+    }
+}

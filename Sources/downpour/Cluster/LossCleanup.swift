@@ -1,0 +1,151 @@
+import ArgumentParser
+import Foundation
+import Pools
+
+/// The steps after shards have lost entries: wait until they serve, repair the books, and resolve
+/// the quarantined pools. Each may be repeated.
+struct LossCleanup {
+    enum Units: String, ExpressibleByArgument, CaseIterable { case `return`, release, keep }
+
+    private let options: AdminOptions
+    private let asks: Bool
+    private let timeoutSeconds: Int
+
+    /// - Parameter asks: false if the operator has agreed to every step.
+    init(_ options: AdminOptions, asks: Bool, timeoutSeconds: Int) {
+        (self.options, self.asks, self.timeoutSeconds) = (options, asks, timeoutSeconds)
+    }
+
+    func say(_ line: String) { if options.json { Console.note(line) } else { Console.say(line) } }
+
+    private func agrees(_ question: String) -> Bool {
+        !asks || (!options.json && Console.confirms(question))
+    }
+
+    /// Repeats a request while it gets 503 or `isDone` is false.
+    private func persist(
+        _ what: String, until isDone: (AdminClient.Answer) -> Bool = { _ in true },
+        _ request: () async throws -> AdminClient.Answer
+    ) async throws -> AdminClient.Answer {
+        let deadline = ContinuousClock.now + .seconds(timeoutSeconds)
+        while true {
+            let reply = try await request()
+            if ![503, 504].contains(reply.status), reply.status >= 300 || isDone(reply) {
+                return reply
+            }
+            guard ContinuousClock.now < deadline else {
+                let detail = reply.string("detail").map { " (\($0))" } ?? ""
+                Console.note(
+                    "downpour: still waiting for \(what)\(detail); see `downpour cluster status`, "
+                        + "and run this command again")
+                throw Exit.tryLater
+            }
+            try await Task.sleep(for: .milliseconds(250))
+        }
+    }
+
+    func awaitShards() async throws {
+        say("waiting until every shard serves")
+        let reply = try await persist("shards", until: { $0.integer("unserved") == 0 }) {
+            try await options.client.send("GET", "/v1/cluster")
+        }
+        say("all \(try options.client.checked(reply).integer("shards") ?? 0) shards serve")
+    }
+
+    /// - Returns: the number of corrections that were journaled.
+    func repairBooks() async throws -> Int {
+        let (path, seconds) = (LossRepairCommand.path, LossRepairCommand.timeoutSeconds)
+        while true {
+            let plan = try options.client.checked(
+                try await persist("the store") {
+                    try await options.client.send("GET", path, timeoutSeconds: seconds)
+                })
+            let lines = LossRepairCommand.lines(plan)
+            guard !lines.isEmpty else {
+                say("the books add up")
+                return 0
+            }
+            for line in lines { say(line) }
+            guard agrees("Type yes to journal these corrections.") else {
+                Console.note("debits wait until you run this with --yes, or `downpour loss repair`")
+                throw Exit.failed
+            }
+            let reply = try await persist("the repair") {
+                try await options.client.send(
+                    "POST", path, ["plan": plan.string("plan") ?? ""], timeoutSeconds: seconds)
+            }
+            if reply.status == 409 { continue }
+            let count = (try options.client.checked(reply)["corrections"] as? [Any] ?? []).count
+            say("journaled \(count) corrections; the books add up, and debits go on")
+            return count
+        }
+    }
+
+    /// - Returns: for each pool with quarantined units, its `id`, `family`, `units` and `resolution`.
+    func resolvePools(_ units: Units) async throws -> [[String: Any]] {
+        var found: [(id: String, isRain: Bool, units: Int64, isClosed: Bool)] = []
+        for isRain in [true, false] {
+            for id in try await names(isRain ? .rainList : .stockList) {
+                let call = try PoolCall(isRain ? .rainInfo : .stockInfo, ["id": id], options)
+                let info = try await persist("pool \(id)") { try await call.send() }
+                guard info.status != 404,
+                    let count = try options.client.checked(info).integer("quarantined"), count > 0
+                else { continue }
+                found.append((id, isRain, count, info.string("state") == "closed"))
+                say("\(isRain ? "rain" : "SKU") \(id) has \(count) quarantined units")
+            }
+        }
+        guard !found.isEmpty else {
+            say("no pool has quarantined units")
+            return []
+        }
+        let resolves = units != .keep && agrees("Type yes to \(units.rawValue) these units.")
+        var results: [[String: Any]] = []
+        for pool in found {
+            // A closed pool grants nothing, so its units can only be returned.
+            let choice = !resolves ? Units.keep : pool.isClosed ? .return : units
+            if resolves { try await resolve(pool.id, isRain: pool.isRain, choice) }
+            results.append([
+                "id": pool.id, "family": pool.isRain ? "rain" : "stock", "units": pool.units,
+                "resolution": choice.rawValue,
+            ])
+        }
+        say(
+            resolves
+                ? "resolved \(found.count) pools (\(units.rawValue))"
+                : "the units stay quarantined; see `downpour pool resolve`")
+        return results
+    }
+
+    private func resolve(_ id: String, isRain: Bool, _ choice: Units) async throws {
+        let request = "resolve-\(UUID().uuidString.lowercased())"
+        let call = try PoolCall(
+            isRain ? .rainResolve : .stockResolve,
+            ["id": id, "request": request, "resolution": choice.rawValue], options)
+        _ = try options.client.checked(try await persist("pool \(id)") { try await call.send() })
+    }
+
+    private func names(_ command: PoolCommand) async throws -> [String] {
+        let call = try PoolCall(command, [:], options)
+        var (cursor, names) = ("0", [String]())
+        repeat {
+            let page = ["count=1000", "cursor=\(AdminClient.escaped(cursor))"]
+            let reply = try await persist("the list of pools") { try await call.send(adding: page) }
+            guard let pair = try options.client.checked(reply).body as? [Any], pair.count == 2,
+                let next = pair[0] as? String
+            else { throw Exit.unreachable }
+            names += pair[1] as? [String] ?? []
+            cursor = next
+        } while cursor != "0"
+        return names
+    }
+}
+
+extension Console {
+    /// Asks at a terminal. Without one, the answer is no.
+    static func confirms(_ question: String) -> Bool {
+        guard isatty(0) == 1, isTerminal else { return false }
+        note(question)
+        return readLine()?.trimmingCharacters(in: .whitespaces).lowercased() == "yes"
+    }
+}

@@ -1,0 +1,38 @@
+import EdgeMachine
+import EdgeReplica
+import EdgeTypes
+import Pools
+import Testing
+
+@Suite struct AccessMonitorTests {
+    private let newest = ProtocolVersion.newest
+
+    private func monitor() -> AccessMonitor {
+        AccessMonitor(saved: nil, verifiesTokens: true, newestProtocol: newest, nowMs: 0)
+    }
+
+    @Test("an unknown protocol does not pass for a cluster without a list")
+    func unknownProtocol() {
+        var monitor = monitor()
+        #expect(
+            monitor.tick(nowMs: 1, spoken: ProtocolVersion.oldest, isListEmpty: true).query == nil)
+        #expect(monitor.standing == .missing)
+        _ = monitor.tick(nowMs: 2, spoken: ProtocolVersion.liveShop - 1, isListEmpty: true)
+        #expect(monitor.standing == .current)
+    }
+
+    @Test("a query without a reply is repeated, and a long silence is reported once")
+    func silence() throws {
+        var monitor = monitor()
+        func tick(_ nowMs: Int64) -> AccessMonitor.Turn {
+            monitor.tick(nowMs: nowMs, spoken: newest, isListEmpty: true)
+        }
+        #expect(tick(0).query != nil)
+        #expect(tick(20).query == nil)
+        let query = try #require(tick(100).query)
+        #expect(tick(30_000).warns)
+        #expect(!tick(30_200).warns)
+        #expect(monitor.take(.body(.null), to: query, nowMs: 31_000) != nil)
+        #expect(monitor.standing == .current && monitor.readMs == 31_000)
+    }
+}

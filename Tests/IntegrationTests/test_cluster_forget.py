@@ -1,0 +1,160 @@
+"""Nodes that are down or gone: the cluster's facts outlast them, and `node forget` gives them up."""
+
+import json
+import shutil
+import signal
+import time
+
+import pytest
+
+import wallets
+from cluster import Cluster, free_ports
+from coordination import store_rows
+from failover import status
+from node import downpour, eventually
+from servers import MariaDB
+
+USERS = [f"user:{number}" for number in range(40)]
+WEST = ["n4", "n5", "n6"]
+
+
+def admin(node, *words):
+    return downpour(*words, "--admin", node.ready["admin"], timeout=180)
+
+
+def two_regions(directory, make_node, store=None):
+    cluster = Cluster(directory, make_node, cores=1, replicas=2, shards=16, spare=WEST, store=store,
+                      regions={"n4": "west"}, env={"DOWNPOUR_SEGMENT_BYTES": "1048576"})
+    cluster.names += WEST
+    cluster.file = cluster.file_of(cluster.names)
+    cluster.nodes = {name: cluster.make(name, cores=1 + number % 2)
+                     for number, name in enumerate(cluster.names)}
+    return cluster.start()
+
+
+def pairs(reply):
+    return dict(zip(reply[::2], reply[1::2], strict=True)) if isinstance(reply, list) else reply
+
+
+def lose_the_west(cluster, await_store):
+    node = cluster.nodes["n1"]
+    wallets.fund(node, 500, *USERS)
+    assert wallets.retried(node, [["RAIN.CREATE", "rain", "AMOUNT", 100_000, "COUNT", 1000, "SLICES", 8]]) == ["OK"]
+    grabs = [["RAIN.GRAB", "rain", user] for user in range(1, 101)]
+    wins = [reply[1:3] for reply in wallets.retried(node, grabs)]
+    await_store(node)
+    for name in WEST:
+        cluster.nodes[name].kill()
+
+    east = cluster.file_of(["n1", "n2", "n3"])
+    eventually(lambda: "node forget n4 n5 n6" in status(node).stdout, 60, "the advice")
+    assert "node forget n4 n5 n6" in admin(node, "loss", "show").stdout
+    applied = admin(node, "topology", "apply", east)
+    assert applied.returncode == 1 and "node forget" in applied.stderr, applied.stderr
+
+    shown = admin(node, "node", "forget", "west")
+    assert shown.returncode == 1 and "8 shards lose their last copy" in shown.stdout, shown.stdout
+    assert "pools: rain" in shown.stdout and "nothing was changed" in shown.stderr
+    assert cluster.seen_by("n1")["unserved"] == 8
+
+    began = time.monotonic()
+    done = admin(node, "node", "forget", "west", "--yes", "--json")
+    print(f"node forget took {time.monotonic() - began:.1f} s")
+    assert done.returncode == 0, done.stderr
+    [pool] = json.loads(done.stdout)["pools"]
+    assert (pool["id"], pool["resolution"]) == ("rain", "return")
+    again = wallets.retried(node, grabs)
+    assert [reply[0] for reply in again] == ["repeat"] * 100
+    assert [reply[1:3] for reply in again] == wins
+    assert pairs(wallets.retried(node, [["RAIN.INFO", "rain"]])[0])["quarantined"] == 0
+    wallets.retried(node, [["WALLET.TRANSFER", user, "merchant:m", 200, "pay"] for user in USERS])
+    wallets.await_balances(node, dict.fromkeys(USERS, 300) | {"merchant:m": 8000})
+
+    cluster.names = ["n1", "n2", "n3"]
+    cluster.wait_settled()
+    assert admin(node, "node", "forget", "west", "--yes").returncode == 0
+    for name in cluster.names:
+        assert admin(cluster.nodes[name], "loss", "dismiss").returncode == 0
+    eventually(lambda: status(node).returncode == 0, 60, "a healthy cluster")
+    eventually(lambda: admin(node, "audit").returncode == 0, 60, "a clean audit")
+    return grabs
+
+
+def test_a_lost_region_is_rebuilt_and_its_old_disks_serve_nothing(directory, make_node):
+    cluster = two_regions(directory, make_node)
+    counts = "SELECT (SELECT count(*) FROM v1_claims), count(*) FROM v1_wallets WHERE balance > 0"
+    grabs = lose_the_west(cluster, lambda node: eventually(
+        lambda: store_rows(node, counts) == [(100, len(USERS))], 30, "the stored rows"))
+
+    # What was rebuilt outlasts a crash of all nodes.
+    for name in cluster.names:
+        cluster.nodes[name].kill()
+    for name in cluster.names:
+        cluster.nodes[name].launch()
+    for name in cluster.names:
+        cluster.nodes[name].start_launched()
+    node, old = cluster.nodes["n1"], cluster.nodes["n4"]
+    assert {reply[0] for reply in wallets.retried(node, grabs)} == {"repeat"}
+
+    old.launch()
+    assert old.wait() != 0 and "was forgotten" in old.log()
+    shutil.rmtree(old.data)
+    old.start()
+    assert admin(node, "topology", "apply", cluster.file_of(cluster.names)).returncode == 0
+    assert old.alive()
+
+
+@pytest.mark.long
+def test_a_lost_region_is_rebuilt_from_mariadb(directory, make_node):
+    maria = MariaDB(directory / "maria", *free_ports(1), 1).start()
+    try:
+        lose_the_west(two_regions(directory, make_node, maria.url), lambda _: eventually(
+            lambda: int(maria.sql("SELECT count(*) FROM downpour.v1_claims")[0][0]) == 100))
+    finally:
+        maria.kill()
+
+
+def test_a_running_node_is_not_forgotten_and_a_frozen_one_ends(directory, make_node):
+    cluster = Cluster(directory, make_node, cores=1, replicas=2, shards=8).start()
+    node, other = cluster.nodes["n1"], cluster.nodes["n3"]
+    for names, code, text in [("n3", 409, "other nodes hear n3"), ("here", 409, "n1 is running"),
+                              ("n9", 400, "no node or region"), ("", 400, "at least one")]:
+        reply = node.request("POST", "/v1/nodes/forget", body=json.dumps({"names": names}),
+                             listener="admin")
+        assert reply.status == code and text in reply.json()["detail"]
+
+    # With another key no peer hears it, as in a region that is cut off. The arbiter still does.
+    assert other.stop() == 0
+    cut_off = cluster.make("n3", cores=1, key="ab" * 32)
+    cut_off.launch()
+    eventually(lambda: "refuse this one" in cut_off.log(), 30, "the cut-off node's start")
+    done = admin(node, "node", "forget", "n3", "--yes")
+    assert done.returncode == 1 and "the arbiter hears n3" in done.stderr, done.stderr
+
+    cut_off.signal(signal.SIGSTOP)
+    done = admin(node, "node", "forget", "n3", "--yes")
+    assert done.returncode == 0 and "every shard has a copy" in done.stdout, done.stderr
+    cut_off.signal(signal.SIGCONT)
+    assert cut_off.wait() == 1 and "was forgotten" in cut_off.log()
+
+
+def test_an_empty_node_learns_the_protocol_and_the_bans_while_another_is_down(directory, make_node):
+    cluster = Cluster(directory, make_node, cores=1, replicas=3, shards=8).start()
+    first, empty, dead = cluster.nodes.values()
+    protocol = cluster.seen_by("n1")["protocol"]
+    wallets.fund(first, 500, *USERS)
+    wallets.retried(first, [["USER.BAN", 7], ["RAIN.CREATE", "rain", "AMOUNT", 1000, "COUNT", 10]])
+    dead.kill()
+    empty.kill()
+    shutil.rmtree(empty.data)
+    empty.start()
+
+    def holds(what):
+        return any(one["name"] == "n2" and one[what] == 8 for one in cluster.seen_by("n2")["nodes"])
+    eventually(lambda: holds("copies"), 60, "copies on the empty node")
+    assert first.stop() == 0
+    eventually(lambda: holds("shards"), 60, "shards on the empty node")
+    seen = cluster.seen_by("n2")
+    assert (seen["protocol"], seen["protocolKnown"]) == (protocol, 1)
+    wallets.retried(empty, [["WALLET.TRANSFER", user, "merchant:m", 200, "pay"] for user in USERS])
+    assert wallets.retried(empty, [["RAIN.GRAB", "rain", 7]])[0][0] == "denied"

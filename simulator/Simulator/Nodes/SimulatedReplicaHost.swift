@@ -1,0 +1,193 @@
+import EdgeCluster
+import EdgeCore
+import EdgeJournal
+import EdgeLedger
+import EdgeReconciler
+import EdgeRecovery
+import EdgeReplica
+import EdgeTypes
+
+/// Gives one process's `ReplicaNode` the simulated clock, bus, arbiter, disk and store.
+final class SimulatedReplicaHost: ReplicaHost {
+    private unowned let owner: SimulatedNode
+    private let start: ReplicaNode.Start
+    private let evidence: LogEvidence?
+    private let keeper: SimulatedLosses
+    private(set) lazy var node = ReplicaNode(start, evidence: evidence, losses: keeper, host: self)
+    private(set) var cores: [SimulatedCoreHost] = []
+    var shipping: ShippingRules
+    private var records: DiskRecords
+    /// What the disk's thread has to do, in order.
+    private var writes: [() -> Void] = []
+    /// The same for the arbiter's thread.
+    private var queries: [ArbiterQuery] = []
+    /// By shard: what to call when the store has given all its entries.
+    private var restored: [ShardID: (ReplicaAgent.Held) -> Void] = [:]
+
+    init(
+        _ owner: SimulatedNode, _ start: ReplicaNode.Start, evidence: LogEvidence?,
+        keeper: SimulatedLosses, sole: SoleRecords
+    ) {
+        self.owner = owner
+        self.start = start
+        self.evidence = evidence
+        self.keeper = keeper
+        records = DiskRecords(sole)
+        shipping = ShippingRules(shards: start.target.members.count)
+        cores = owner.cores.indices.map { SimulatedCoreHost(owner, self, core: $0) }
+    }
+
+    private var world: World { owner.world }
+    var agent: ReplicaAgent { node.agent }
+    var sole: SoleRecords { records.sole }
+
+    var machineTime: Instant { owner.now }
+
+    // MARK: Cores
+
+    func tell(_ input: ReplicaInput, _ shard: ShardID) {
+        for input in world.mutant.altered(input, on: owner) { owner.tell(input, shard) }
+    }
+
+    func tellAll(_ input: ReplicaInput) {
+        if world.mutant == .ownersForgotten, case .configuration(let row) = input {
+            return owner.tell(input, row.shard)
+        }
+        for core in owner.cores.indices { owner.tell(input, core: core) }
+    }
+
+    func setCopyRate(bytesPerSecond: Int64) {
+        for host in cores { host.core.setCopyRate(bytesPerSecond: bytesPerSecond) }
+    }
+
+    func failHeldReplies() {
+        owner.after(ns: 0) { [unowned owner] in
+            for core in owner.cores.indices { owner.failHeldReplies(core) }
+        }
+    }
+
+    func speak() { owner.speak() }
+
+    // MARK: Peers
+
+    func send(_ message: ReplicaMessage, _ shard: ShardID, to peer: ReplicaID) {
+        cores[0].send(message, shard, to: peer)
+    }
+
+    func sendHeartbeat(_ number: UInt64, isReply: Bool, to peer: ReplicaID) {
+        let message = isReply ? BusMessage.beaconAnswer(number: number) : .beacon(number: number)
+        guard let checks = world.linkChecks else { return cores[0].send(message, to: peer) }
+        guard world.nodes[Int(peer.node)].replicaID == peer else { return }
+        checks.send(message, from: owner, to: Int(peer.node))
+    }
+
+    /// Gossip is simulated apart, by `GossipWorld`.
+    var isRebalancingFrozen: Bool { false }
+
+    var turn: (place: Int, count: Int) {
+        let running = world.nodes.filter { !$0.isDown }
+        return (running.count { $0.index < owner.index }, running.count)
+    }
+
+    func withVersions<Result: Sendable>(_ body: (inout SpokenVersions) -> Result) -> Result {
+        body(&owner.versions)
+    }
+
+    /// A simulated cluster has the same nodes and regions from its start.
+    func learn(nodes: [UInt16: ClusterNode], homes: Set<HomeRegion>) -> [ClusterNode]? { nil }
+
+    // MARK: The arbiter
+
+    func ask(_ query: ArbiterQuery) {
+        queries.append(query)
+        if queries.count == 1 { world.ask(query, owner) }
+    }
+
+    func receive(_ reply: ArbiterReply) {
+        queries.removeFirst()
+        if let next = queries.first { world.ask(next, owner) }
+        node.receive(reply)
+    }
+
+    // MARK: The disk
+
+    var diskStallNs: UInt64 { owner.cores.map { $0.diskStallNs(nowNs: world.nowNs) }.max() ?? 0 }
+
+    func persist(_ records: [DiskRecord], _ done: @escaping (Bool) -> Void) {
+        write({ [unowned self] in try self.records.persist(records) }, done)
+    }
+
+    func remember(spoken: UInt16) {
+        guard owner.directory?.spoken != spoken else { return }
+        write({ [unowned owner] in try owner.directory?.remember(spoken: spoken) }, { _ in })
+    }
+
+    /// Runs a write after the earlier ones, each of which takes as long as a sync.
+    func write(_ body: @escaping () throws -> Void, _ done: @escaping (Bool) -> Void) {
+        writes.append { [unowned owner] in
+            owner.disk.now = owner.now
+            do { try body() } catch {
+                owner.world.probe(.maintenanceFailed)
+                return done(false)
+            }
+            done(true)
+        }
+        if writes.count == 1 { scheduleWrite() }
+    }
+
+    private func scheduleWrite() {
+        owner.after(ns: world.syncNs(owner)) { [self] in
+            let write = writes.removeFirst()
+            if !writes.isEmpty { scheduleWrite() }
+            write()
+        }
+    }
+
+    func saveLosses() { keeper.save() }
+
+    func describeLoss(on shard: ShardID) {
+        let pools = owner.cores[Int(shard) % cores.count].node.poolNames(on: shard)
+        keeper.update { $0.describe(shard, pools: pools, endMs: nil) }
+    }
+
+    // MARK: The store
+
+    var storeStatus: ReconcilerStatus? { owner.status }
+
+    var committedShards: [(shard: ShardID, sequence: UInt64)] { shipping.committed }
+
+    func restartShipping() { owner.reconciler?.restart() }
+
+    func readStoreMarks(_ done: @escaping (WatermarkTable?) -> Void) {
+        owner.after(ns: world.storeQuestionNs(owner)) { [unowned owner] in
+            done(try? owner.store.watermarks())
+        }
+    }
+
+    func restore(_ shard: ShardID, _ done: @escaping (ReplicaAgent.Held) -> Void) {
+        restored[shard] = done
+        owner.losses?.restores.removeAll { $0.shard == shard }
+        owner.losses?.restores.append((shard, nil))
+    }
+
+    func didRestore(to end: EntryHeader) {
+        restored.removeValue(forKey: end.shard)?(.init(logEpoch: end.epoch, last: end.sequence))
+    }
+
+    func report(_ event: ReplicaEvent) {
+        switch event {
+        case .mustEnd(let reason): owner.after(ns: 0) { [unowned owner] in owner.end(for: reason) }
+        case .opens(let row): owner.opens(row)
+        case .reopens(_, isSealed: true): world.probe(.reopened)
+        case .rebuilds: world.probe(.shardInherited)
+        case .diskStalled(let isStalled):
+            world.note("node \(owner.index): the disk is \(isStalled ? "stalled" : "back")")
+            world.probe(.diskGivenUp)
+        case .foreignTarget: world.fail("arbiter", "node \(owner.index) rejects the target")
+        case .ready, .awaitsProtocol, .arbiterSilent, .storeIncomplete, .targetChanged,
+            .replicasChanged, .reopens,
+            .opensWithoutLog, .surveyed:
+            break
+        }
+    }
+}

@@ -1,0 +1,73 @@
+import EdgeCluster
+import EdgeTypes
+
+/// The fault `regionLost`: nodes are lost with their disks, and an operator runs `node forget`.
+///
+/// The fault takes a region, or two nodes of a cluster without regions. It lasts until their shards
+/// are rebuilt. The nodes then start again, some with their old data, and get their shards back.
+extension World {
+    private static let lookNs: UInt64 = 250_000_000
+
+    func loseRegion(_ fault: Fault) {
+        guard lostNodes.isEmpty else { return }
+        let regions = scenario.regions
+        lostNodes = nodes.indices.filter { node in
+            regions > 1
+                ? node % regions == fault.node % regions
+                : node == fault.node || node == (fault.node + 1) % nodes.count
+        }
+        precondition(lostNodes.count < nodes.count)
+        shortLogs.isDiskSuspect = true
+        for node in lostNodes {
+            stop(nodes[node]) { $0.losePower((fault.id << 16) | UInt64(node)) }
+        }
+        let delayNs = random.below(6_000_000_000, .faultTimes, fault.id, 20)
+        repeatUntilDone(afterNs: delayNs) { [unowned self] in forgetLostNodes(fault) }
+    }
+
+    private func repeatUntilDone(afterNs: UInt64, _ step: @escaping () -> Bool) {
+        schedule(
+            nowNs + afterNs,
+            .sweep { [unowned self] in
+                if !step() { repeatUntilDone(afterNs: Self.lookNs, step) }
+            })
+    }
+
+    private func forgetLostNodes(_ fault: Fault) -> Bool {
+        let gone = lostNodes.map { UInt16($0) }
+        let latestBoot = lostNodes.map { nodes[$0].boot }.max() ?? 0
+        let before = arbiter.target
+        guard !arbiter.isClosed(nowNs),
+            let plan = ForgetPlan(
+                forgetting: Set(gone), nodes: scenario.clusterNodes,
+                running: Set(nodes.filter(\.isRunning).map { UInt16($0.index) }),
+                rows: arbiter.rows.compactMap(\.self), target: before,
+                latestBoot: UInt64(latestBoot))
+        else { return false }
+        note("an operator forgets nodes \(gone); shards \(plan.lostShards) have no other copy")
+        arbiter.record(.call(gone, id: fault.id))
+        arbiter.record(.forget(plan.lastBoots, call: fault.id))
+        arbiter.decide(plan.target)
+        for node in lostNodes { nodes[node].boot = latestBoot }
+        repeatUntilDone(afterNs: Self.lookNs) { [unowned self] in bringBack(fault, to: before) }
+        return true
+    }
+
+    private func bringBack(_ fault: Fault, to target: PlacementTarget) -> Bool {
+        let members = arbiter.rows.flatMap { $0?.members ?? [] }
+        guard !arbiter.isClosed(nowNs), !members.contains(where: arbiter.facts.isForgotten) else {
+            return false
+        }
+        for index in lostNodes {
+            if random.happens(0.5, .faultTargets, fault.id, 32 + UInt64(index)) {
+                let empty = VirtualDisk(number: (fault.id << 8) | UInt64(index))
+                _ = nodes[index].exchangeDisk(for: Volume(disk: empty))
+            }
+            start(nodes[index])
+        }
+        arbiter.decide(target)
+        lostNodes = []
+        progressed(1)
+        return true
+    }
+}
