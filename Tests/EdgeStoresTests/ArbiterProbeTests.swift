@@ -44,11 +44,15 @@ import Testing
             let first = try reader.poll(after: 0, version: 1).0
             #expect(first.facts == ClusterFacts())
             _ = try writer.record(.agree(17))
+            // More than one row holds on MySQL.
+            let homes = Set((0..<100).compactMap { HomeRegion("region-\($0)".utf8) })
+            _ = try writer.record(.add(homes: homes, forgotten: [:]))
             _ = try writer.record(.call([0, 1], id: 5))
             _ = try reader.record(.reply(0))
             #expect(try writer.record(.forget([0: 8, 1: 9], call: 5)).forgotten.isEmpty)
             let facts = try writer.record(.forget([1: .max], call: 5))
             #expect(facts.agreedProtocol == 17 && facts.forgotten == [1: .max])
+            #expect(facts.homes == homes)
             #expect(try reader.poll(after: first.revision, version: 1).0.facts == facts)
         }
     }

@@ -16,8 +16,9 @@ extension MySQLArbiter.Session {
         var nodes: [UInt16: ClusterNode] = [:]
         var target: PlacementTarget?
         var found: ArbiterSummary?
+        var facts = ""
         let state = try ask {
-            (rows, nodes, target) = ([], [:], nil)
+            (rows, nodes, target, facts) = ([], [:], nil, "")
             // Without ORDER BY, which would make the server scan the primary key.
             try engine.queueRead(
                 "SELECT \(Self.columns) FROM arbiter_configurations WHERE revision > ?",
@@ -25,6 +26,7 @@ extension MySQLArbiter.Session {
             ) { rows.append(try Self.configuration($0)) }
             try Self.queueNodes(after: revision, engine) { nodes[$0] = $1 }
             try Self.queueTarget(after: version, engine) { target = $0 }
+            try Self.queueFacts(engine) { facts += $0 }
             try engine.queueRead(ArbiterSummary.query, []) { found = ArbiterSummary($0) }
         }
         found?.connection = engine.connections
@@ -33,7 +35,7 @@ extension MySQLArbiter.Session {
         remember(rows)
         let news = ArbiterNews(
             configurations: rows, nodes: nodes,
-            facts: state.revision == revision ? nil : try ArbiterText.facts(state.facts),
+            facts: state.revision == revision ? nil : try ArbiterText.facts(facts),
             revision: UInt64(state.revision))
         return (news, target)
     }

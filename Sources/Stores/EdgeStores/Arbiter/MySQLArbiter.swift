@@ -99,10 +99,6 @@ public final class MySQLArbiter: Arbiter, Sendable {
         }
     }
 
-    public func record(_ change: ClusterFacts.Change) throws(StoreError) -> ClusterFacts {
-        try use { session in try session.record(change) }
-    }
-
     public func raise(_ configurations: [ShardConfiguration]) throws(StoreError) {
         try use { session in
             session.remember(configurations)
@@ -151,8 +147,6 @@ struct ArbiterState {
     var place = ""
     /// True if some node has not reported since the last acceptance. It may be a retired one.
     var hasUnreportedNodes = false
-    /// The text of the `ClusterFacts`.
-    var facts = ""
 }
 
 extension MySQLArbiter.Session {
@@ -225,8 +219,8 @@ extension MySQLArbiter.Session {
     private func queueState(_ lock: String) throws -> () throws -> ArbiterState {
         var state: ArbiterState?
         try engine.queueRead(
-            "SELECT identity, accepted, revision, generation, pin, facts FROM arbiter_state "
-                + "WHERE id = 1" + lock,
+            "SELECT identity, accepted, revision, generation, pin FROM arbiter_state WHERE id = 1"
+                + lock,
             []
         ) { row in
             var held = ArbiterState()
@@ -234,7 +228,6 @@ extension MySQLArbiter.Session {
             held.accepted = row.text(1)
             held.revision = row.integer(2)
             held.generation = row.integer(3)
-            if !row.isNull(5) { held.facts = row.text(5) }
             if !row.isNull(4), let pin = ServerPin(text: row.text(4)),
                 pin.generation == held.generation
             {
@@ -317,19 +310,6 @@ extension MySQLArbiter.Session {
                 INSERT INTO arbiter_state (id, identity, accepted, place, revision, generation)
                 VALUES (1, ?, ?, ?, 0, 0) ON DUPLICATE KEY UPDATE id = id
                 """, [.text(drawn), .text(state.found), .text(state.place)])
-        }
-    }
-
-    mutating func record(_ change: ClusterFacts.Change) throws -> ClusterFacts {
-        try self.change(needsAll: false) { state, session in
-            let held = try ArbiterText.facts(state.facts)
-            var facts = held
-            facts.apply(change)
-            guard facts != held else { return facts }
-            _ = try session.nextRevision(&state)
-            try session.engine.queue(
-                "UPDATE arbiter_state SET facts = ? WHERE id = 1", [.text(facts.text)])
-            return facts
         }
     }
 

@@ -12,14 +12,6 @@ enum MySQLArbiterTables {
                         table: "arbiter_state", name: "pin",
                         definition: "TEXT CHARACTER SET utf8mb4 NULL")
                 ]),
-            // See `ClusterFacts`. Null until a node has recorded one.
-            MySQLMigration(
-                number: 3, name: "facts", isAdditive: true,
-                columns: [
-                    .init(
-                        table: "arbiter_state", name: "facts",
-                        definition: "MEDIUMTEXT CHARACTER SET utf8mb4 NULL")
-                ]),
         ])
 
     static let configurations = SQLTable(

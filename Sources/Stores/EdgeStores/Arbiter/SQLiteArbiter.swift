@@ -100,15 +100,24 @@ public final class SQLiteArbiter: Arbiter, @unchecked Sendable {
                 facts.apply(change)
                 guard facts != held else { return .rollback }
                 _ = try Self.raiseRevision(database)
-                try database.execute(sql: "UPDATE arbiter SET facts = ?", arguments: [facts.text])
+                try database.execute(
+                    sql: """
+                        DELETE FROM arbiter WHERE \(Self.isFactsRow);
+                        INSERT INTO arbiter SELECT 'facts ' || ?, revision FROM arbiter
+                        """, arguments: [facts.text])
                 return .commit
             }
             return facts
         }
     }
 
+    /// The facts are a second row of `arbiter`, of which earlier releases read only the first. With a
+    /// new column they could not back the arbiter up.
+    private static let isFactsRow = "identity LIKE 'facts %'"
+
     private static func facts(_ database: Database) throws -> ClusterFacts {
-        try ArbiterText.facts(try String.fetchOne(database, sql: "SELECT facts FROM arbiter") ?? "")
+        let query = "SELECT substr(identity, 7) FROM arbiter WHERE \(isFactsRow)"
+        return try ArbiterText.facts(try String.fetchOne(database, sql: query) ?? "")
     }
 
     /// It takes the write lock, writes, and rolls back. A commit would hold the lock until the disk has
@@ -277,8 +286,5 @@ public final class SQLiteArbiter: Arbiter, @unchecked Sendable {
                 ) STRICT;
                 ALTER TABLE targets ADD COLUMN retired TEXT NOT NULL DEFAULT '';
                 """),
-        SchemaMigration(
-            number: 4, name: "facts", isAdditive: true,
-            sql: "ALTER TABLE arbiter ADD COLUMN facts TEXT NOT NULL DEFAULT '';"),
     ]
 }

@@ -54,7 +54,7 @@ struct StoreArbiterFence {
     /// The value for `EtcdKey.cluster`; nil if no node has registered.
     func cluster() throws -> String? {
         var text: String?
-        let table = engine == .mysql ? "arbiter_cluster" : "cluster"
+        let table = engine == .mysql ? "arbiter_cluster WHERE id = 1" : "cluster"
         try connection.query("SELECT name, shards FROM \(table)") {
             text = EtcdRecords.text(cluster: $0.text(0), shards: Int($0.integer(1)))
         }
