@@ -32,6 +32,7 @@ extension SimulatedNode {
                 newestLogMs = max(newestLogMs, core.node.standing(of: shard).timeMs)
             }
         }
+        world.trueTime?.starts(self, lastKnownMs: max(notes.clock?.lastMs ?? 0, newestLogMs))
         let peerCount = world.scenario.isCluster ? world.nodes.count - 1 : 0
         nodeClock = NodeClock(
             raw: raw, newestLogMs: newestLogMs, memory: notes.clock,

@@ -10,8 +10,11 @@ final class TrueTimeOracle: Oracle {
 
     /// Includes what a drifting clock gains between two reports of a witness.
     private static let toleranceMs = TimeVerdict.toleranceMs + 500
-    /// A node without witnesses follows a step forwards of up to this size at once.
-    private static let followedStepMs: Int64 = 61_000
+    /// A node without witnesses follows a step forwards at once if it ends at most this far past the
+    /// latest time that the process has had or has found at its start.
+    private static let followedStepMs: Int64 = 60_000
+    /// A step this close to that limit may be followed or not.
+    private static let marginMs: Int64 = 1_000
     /// The time for a broken link to come back, and for witnesses to report on it.
     private static let askingNs: UInt64 = 4_000_000_000
     /// How long after the faults an operator acts, and by when the time must be right again.
@@ -25,6 +28,8 @@ final class TrueTimeOracle: Oracle {
         /// Until then it may not have noticed that its machine was suspended.
         var behindUntilNs: UInt64 = 0
         var hasStartedWrong = false
+        /// The latest time that the process has had or has found, less its monotonic clock then.
+        var latestBaseMs: Int64 = 0
     }
 
     private var nodes: [Node]
@@ -65,6 +70,28 @@ final class TrueTimeOracle: Oracle {
         nodes[node.index].hasStartedWrong = node.clockErrorMs != 0
     }
 
+    /// A process starts its clock, and has found this time on its disk.
+    func starts(_ node: SimulatedNode, lastKnownMs: UnixMs) {
+        nodes[node.index].latestBaseMs = lastKnownMs - Self.monotonicMs(node)
+    }
+
+    private static func monotonicMs(_ node: SimulatedNode) -> Int64 {
+        Int64(node.now.monotonicNs / 1_000_000)
+    }
+
+    /// How far the latest time that a process knows is from the true time.
+    private func latestErrorMs(_ world: World, _ node: SimulatedNode) -> Int64 {
+        nodes[node.index].latestBaseMs + Self.monotonicMs(node) - World.trueMs(world.nowNs)
+    }
+
+    /// True if a node that never has a witness has started so far behind that the correction of its
+    /// clock looks like a wrong step. It would follow that step only after ten minutes.
+    private func distrustsCorrection(_ world: World, _ node: SimulatedNode) -> Bool {
+        world.nodes.count == 1 && world.scenario.clocks?.isStoreWitness != true
+            && node.now.wallMs < World.trueMs(world.nowNs) - Self.toleranceMs
+            && latestErrorMs(world, node) < Self.marginMs - Self.followedStepMs
+    }
+
     /// An operator tells a node that its clock is right.
     func accepts(_ world: World, _ node: SimulatedNode) {
         guard abs(node.clockErrorMs) > TimeVerdict.toleranceMs else { return }
@@ -75,6 +102,9 @@ final class TrueTimeOracle: Oracle {
     /// A node is about to decide something by its time.
     func decides(_ world: World, _ node: SimulatedNode) {
         let errorMs = node.now.wallMs - World.trueMs(world.nowNs)
+        let followedMs = max(0, latestErrorMs(world, node)) + Self.followedStepMs + Self.marginMs
+        nodes[node.index].latestBaseMs = max(
+            nodes[node.index].latestBaseMs, node.now.wallMs - Self.monotonicMs(node))
         guard abs(errorMs) > TimeVerdict.toleranceMs else { return }
         guard node.newestVersion >= ProtocolVersion.clocks else {
             needsOperator = true
@@ -85,7 +115,7 @@ final class TrueTimeOracle: Oracle {
             return spoil(world, node, "its machine was suspended")
         }
         guard world.nowNs < state.aloneUntilNs || !hasWitnesses(world, node),
-            state.hasStartedWrong || errorMs < Self.followedStepMs
+            state.hasStartedWrong || errorMs < followedMs
         else { return }
         spoil(world, node, "it lacks witnesses")
     }
@@ -129,7 +159,9 @@ final class TrueTimeOracle: Oracle {
         if count != changes || !isCalm(world) {
             (changes, calmSinceNs, healedSinceNs) = (count, nowNs, nil)
         }
-        if needsOperator, nowNs >= calmSinceNs + Self.operatorNs {
+        if nowNs >= calmSinceNs + Self.operatorNs,
+            needsOperator || world.nodes.contains(where: { distrustsCorrection(world, $0) })
+        {
             needsOperator = false
             for node in world.nodes { node.acceptClock() }
         }
