@@ -22,6 +22,8 @@ public struct ShardState: BitwiseCopyable, Sendable {
     public var isFenced = false
     /// True if an operator has accepted such a loss, and the state machines have not been told yet.
     public var hasLostEntries = false
+    /// True if a possible loss has been reported, and the state machines have not been told yet.
+    public var mayLackEntries = false
     /// The partners that are sent each new entry, as bits by their number.
     public var followers: UInt64 = 0
     /// Counts how often this core has dropped its copy of the shard.

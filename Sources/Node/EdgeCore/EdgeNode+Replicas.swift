@@ -47,6 +47,7 @@ extension EdgeNode {
         case .forget(let shard):
             if let local = log.local(shard), replicas?.shards[local].wasSentNothing == true {
                 log.shards[local].hasLostEntries = false
+                log.shards[local].mayLackEntries = false
                 domains.forgetLoss(local)
             }
             // One that has just learned an empty shard has nothing to forget, and waits for its disk.

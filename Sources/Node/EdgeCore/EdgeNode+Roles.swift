@@ -52,8 +52,10 @@ extension EdgeNode {
         renewLease(local)
         if !wasServing {
             // The failed primary may have acknowledged writes that did not wait for replicas.
-            let lost: LostEntries =
+            var lost: LostEntries =
                 known.isWhole[local] ? .nothing : told.isSealed ? .replicated : .memory
+            // A journal that was cut off may lack orders whose ids users still hold.
+            if log.shards[local].mayLackEntries { lost = .replicated }
             startMachines(
                 local, log.shards[local].hasLostEntries ? .everything : lost, into: &effects)
             // Nothing gets lost where a hand-over comes to nothing.
@@ -74,6 +76,7 @@ extension EdgeNode {
         setTimeBack(local, into: &effects)
         domains.startServing(local, lost, &log, into: &effects)
         log.shards[local].hasLostEntries = false
+        log.shards[local].mayLackEntries = false
     }
 
     /// Requests are not answered any more.
@@ -189,6 +192,7 @@ extension EdgeNode {
         log.shards[local].followers = 0
         log.shards[local].isFenced = false
         log.shards[local].hasLostEntries = false
+        log.shards[local].mayLackEntries = false
         effects.replicas.append(.discarded(shard))
     }
 }

@@ -36,6 +36,7 @@ extension EdgeNode {
         drop(shard)
         log.shards[local].isFenced = before.isFenced
         log.shards[local].hasLostEntries = before.hasLostEntries
+        log.shards[local].mayLackEntries = before.mayLackEntries
         try adopt(image)
         domains.expectLoss(local, log)
     }
@@ -98,12 +99,14 @@ extension EdgeNode {
         startMachines(local, .everything, into: &effects)
     }
 
-    /// The shard continues with a report that its log may lack entries, and without a quarantine.
+    /// The shard continues with a report that its log may lack entries, and without a quarantine of
+    /// its `journal` pools.
     /// Call it before the shard is served; without replicas, before `finishRecovery`.
     public mutating func mayHaveLost(_ shard: ShardID) {
         guard let local = log.local(shard), replicas == nil || !log.shards[local].isServing else {
             return
         }
+        log.shards[local].mayLackEntries = replicas != nil
         domains.expectLoss(local, log)
     }
 
