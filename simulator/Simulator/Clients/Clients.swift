@@ -88,7 +88,10 @@ final class Clients {
         return Hash64.mix(Hash64.keyed(who, salt: UInt64(operation.pool)), ordinal)
     }
 
-    func bytes(of operation: Int) -> [UInt8] { encoded[operation] }
+    func bytes(of operation: Int) -> [UInt8] {
+        world.distortedWords(of: operations[operation]).map { RESPCommandText.encode($0) }
+            ?? encoded[operation]
+    }
 
     func nextAnswer(_ operation: Int) -> UInt64 {
         answerCounts[operation] += 1
@@ -129,6 +132,10 @@ final class Clients {
     /// - Parameter isUnknown: it may have been applied for all that is known.
     private func again(_ id: Int, _ attempt: Int, isUnknown: Bool) {
         guard !operations[id].isDone, operations[id].attempts == attempt else { return }
+        if world.givesUp(on: operations[id].pool, waitingSince: operations[id].startedNs) {
+            operations[id].isAbandoned = true
+            return openCount -= 1
+        }
         self.isUnknown[id] = isUnknown
         let doubled: UInt64 = 50_000_000 << UInt64(min(attempt, 8))
         let longest = min(doubled, Self.longestBackoffNs)
@@ -145,11 +152,14 @@ final class Clients {
 
     func hear(_ id: Int, _ attempt: Int, _ bytes: [UInt8]) {
         guard !world.histories[operations[id].node].isGone else { return }
-        guard let answer = RESPAnswer.parse(bytes) else {
+        guard let parsed = RESPAnswer.parse(bytes) else {
             return world.fail("protocol", "an answer that is none: \(bytes)")
         }
-        for oracle in world.oracles {
-            oracle.answered(world, operations[id], answer, sentNs: sent(id, attempt))
+        let answer = world.distorted(parsed, to: operations[id])
+        if world.canJudge(answer, to: operations[id]) {
+            for oracle in world.oracles {
+                oracle.answered(world, operations[id], answer, sentNs: sent(id, attempt))
+            }
         }
         guard world.failure == nil else { return }
         world.move?.answered(answer.errorCode)

@@ -180,7 +180,8 @@ extension Script {
     func informed(_ operation: Operation, _ answer: RESPAnswer, _ clients: Clients) {
         seen(operation, answer, clients)
         guard world.phase == .closing, answer.errorCode == nil,
-            answer["state"]?.text != "closed"
+            answer["state"]?.text != "closed",
+            !world.givesUp(on: operation.pool, waitingSince: world.phaseSinceNs)
         else { return }
         clients.later(
             command(.info, world.pools[operation.pool], ["INFO"]), at: world.nowNs + 500_000_000)

@@ -99,7 +99,7 @@ final class DomainDriver {
         world.received.insert(call.name)
         calls[number].watcher?.delivered()
         localShow?.delivered(call, number: number, node: node.index)
-        switch call.work {
+        switch world.distorted(call).work {
         case .request(let request, let payload):
             submit(request, payload, number, copy: copy, at: node, core: core)
         case .procedure(let make):

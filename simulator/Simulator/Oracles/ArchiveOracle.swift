@@ -54,6 +54,7 @@ final class ArchiveOracle: Oracle {
         _ world: World, _ node: Int, _ header: EntryHeader, _ pool: PoolKey, _ recordedAt: UInt64
     ) {
         world.probe(.archived)
+        if world.lost.has(.agreement(pool)) { return }
         let live = world.histories[node].live
         guard let definition = live.definitions[pool], let first = live.slice(pool, 0) else {
             return world.fail(name, "pool \(pool.rawValue) retires, and is in no entry")

@@ -10,7 +10,7 @@ final class BooksOracle: Oracle {
 
     private struct Heard {
         var ns: UInt64
-        var fen: Fen
+        var win: Win
     }
 
     /// By pool: the packets that users were told of, each once.
@@ -26,9 +26,9 @@ final class BooksOracle: Oracle {
         }
         if let win = Win(operation, answer) {
             if packets[operation.pool].insert(win.packet).inserted {
-                heard[operation.pool].append(Heard(ns: world.nowNs, fen: win.fen))
+                heard[operation.pool].append(Heard(ns: world.nowNs, win: win))
             }
-        } else if operation.kind == .info, answer["state"] != nil {
+        } else if operation.kind == .info, answer["state"] != nil, !world.isBroken(operation.pool) {
             check(world, operation, answer, sentNs)
         }
     }
@@ -158,8 +158,10 @@ final class BooksOracle: Oracle {
     ) {
         let plan = world.pools[operation.pool]
         if world.mayHaveLost(plan) { return }
-        let before = heard[operation.pool].filter { $0.ns <= sentNs }
-        let fen = before.reduce(Fen(0)) { $0 + $1.fen }
+        let before = heard[operation.pool].filter {
+            $0.ns <= sentNs && !world.lost.has($0.win, of: plan.key)
+        }
+        let fen = before.reduce(Fen(0)) { $0 + $1.win.fen }
         if answer["granted"]?.integer ?? 0 < Int64(before.count)
             || answer["granted_fen"]?.integer ?? 0 < fen
         {

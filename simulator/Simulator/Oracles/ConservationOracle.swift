@@ -9,6 +9,7 @@ final class ConservationOracle: Oracle {
     func answered(
         _ world: World, _ operation: Operation, _ answer: RESPAnswer, sentNs: UInt64
     ) {
+        if world.isBroken(operation.pool) { return }
         if [.create, .warm, .refill].contains(operation.kind), answer.text == "OK" {
             checkLeased(world, operation, sentNs)
         }
@@ -65,15 +66,29 @@ final class ConservationOracle: Oracle {
     }
 
     func reconciled(_ world: World, _ node: SimulatedNode) {
-        guard !world.histories[node.index].isGone else { return }
+        // The store's findings are not listed by pool, so `ended` judges the pools that are not broken.
+        guard !world.histories[node.index].isGone, !world.lost.hasDisagreement else { return }
         if let first = node.store.fold.report.findings.first {
             world.fail(name, "node \(node.index), store: \(first)")
         }
     }
 
+    private func intactPools(_ world: World, _ history: NodeHistory) -> LedgerFold {
+        guard world.lost.hasDisagreement else { return history.fold }
+        var fold = LedgerFold()
+        for (header, entry) in history.entries {
+            guard let pool = entry.pool(in: history.live), !world.lost.has(.agreement(pool)) else {
+                continue
+            }
+            // `SingleHistoryOracle` reports an entry that cannot be folded.
+            try? fold.apply(header, entry)
+        }
+        return fold
+    }
+
     func ended(_ world: World) {
         for node in world.nodes where !world.histories[node.index].isGone {
-            let report = world.histories[node.index].fold.checkEnd()
+            let report = intactPools(world, world.histories[node.index]).checkEnd()
             if let first = report.findings.first {
                 return world.fail(name, "node \(node.index): \(first)")
             }

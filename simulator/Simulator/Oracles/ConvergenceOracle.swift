@@ -12,7 +12,7 @@ final class ConvergenceOracle: Oracle {
     private static let longestMistakeNs: UInt64 = 15_000_000_000
 
     func reconciled(_ world: World, _ node: SimulatedNode) {
-        guard !world.histories[node.index].isGone else { return }
+        guard !world.histories[node.index].isGone, !world.lost.has(.storedEntry) else { return }
         if let fault = node.store.fault {
             return world.fail(name, "node \(node.index): the store met \(fault)")
         }
@@ -56,6 +56,7 @@ final class ConvergenceOracle: Oracle {
     }
 
     func ended(_ world: World) {
+        if world.lost.has(.storedEntry) { return }
         for node in world.nodes
         where !world.histories[node.index].isGone && !world.histories[node.index].isShippingStopped
         {

@@ -28,6 +28,8 @@ final class DoorsOracle: Oracle {
     private func look(
         _ world: World, _ node: Int, _ user: UserID, _ pool: PoolKey, _ slice: UInt32
     ) {
+        // Filters of winners may stem from a sell-out that the loss has undone.
+        if world.lost.has(.pool(pool)) { return }
         let places = world.scenario.isCluster ? Array(world.nodes.indices) : [node]
         for place in places where world.nodes[place].isRunning {
             let door = world.nodes[place]

@@ -13,7 +13,7 @@ final class DurabilityOracle: Oracle {
         var user: UserID
     }
 
-    private var packets: [Key: Set<Int64>] = [:]
+    private var wins: [Key: Set<Win>] = [:]
     private var keys: [Key] = []
 
     func answered(
@@ -21,8 +21,8 @@ final class DurabilityOracle: Oracle {
     ) {
         guard let win = Win(operation, answer) else { return }
         let key = Key(pool: operation.pool, user: operation.user)
-        if packets[key] == nil { keys.append(key) }
-        packets[key, default: []].insert(win.packet)
+        if wins[key] == nil { keys.append(key) }
+        wins[key, default: []].insert(win)
     }
 
     /// What a memory slice grants may be lost; that it was given it may not: it would be given out
@@ -77,7 +77,8 @@ final class DurabilityOracle: Oracle {
             if history.isGone || mayBeLost { continue }
             let user = UserSpelling.name(of: key.user, world.scenario).storedNumber
             let found = history.fold.user(user, of: plan.key)?.packets ?? 0
-            let told = Int64(packets[key]?.count ?? 0)
+            let kept = (wins[key] ?? []).filter { !world.lost.has($0, of: plan.key) }
+            let told = Int64(Set(kept.map(\.packet)).count)
             if found < told {
                 return world.fail(
                     name,

@@ -32,11 +32,14 @@ final class OperatorLog: Oracle {
         var createdNs = UInt64.max
         /// Alterations with a relative time, whose value is known once they take effect.
         var relatives: [Operation] = []
+        /// True if a loss may have undone a change on some shards.
+        var isBroken = false
     }
 
     private var pools: [Pool] = []
 
     private func prepare(_ world: World) {
+        for index in pools.indices { pools[index].isBroken = world.isBroken(index) }
         guard pools.isEmpty else { return }
         pools = world.pools.map { plan in
             let control = PoolControl(version: 1, terms: plan.terms(world.scenario))
@@ -124,6 +127,7 @@ final class OperatorLog: Oracle {
     /// The values of a term that some slice can have gone by at some moment after `ns`, up to now:
     /// all that were asked for, but those that another one had replaced everywhere by then.
     func values(_ term: Term, _ pool: Int, since ns: UInt64) -> [Int64] {
+        if pools[pool].isBroken { return allValues(term, pool) }
         let changes = pools[pool].changes[term.place]
         return changes.filter { change in
             !changes.contains { $0.askedNs > change.heardNs && $0.heardNs <= ns }

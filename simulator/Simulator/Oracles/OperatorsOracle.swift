@@ -20,6 +20,7 @@ final class OperatorsOracle: Oracle {
     func answered(
         _ world: World, _ operation: Operation, _ answer: RESPAnswer, sentNs: UInt64
     ) {
+        if world.isBroken(operation.pool) { return }
         var plan = world.pools[operation.pool]
         switch operation.kind {
         case .alter where operation.reusesRequest, .withdraw where operation.reusesRequest:

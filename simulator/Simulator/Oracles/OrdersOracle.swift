@@ -109,6 +109,7 @@ final class OrdersOracle: Oracle {
             user: operation.user, quantity: operation.quantity)
         let history = world.histories[operation.node]
         guard let made = history.order(id) else {
+            if world.lost.has(.reservation(order: id)) { return }
             return fail(world, operation, "order \(id) is in no entry")
         }
         if made.user != operation.user || made.quantity != operation.quantity
@@ -129,13 +130,12 @@ final class OrdersOracle: Oracle {
         if order.isBought, sentNs > order.boughtNs, !mayHaveLost(world, operation, order.boughtNs) {
             fail(world, operation, "a paid order was cancelled")
         }
-        let plan = world.pools[index]
         guard let known = world.histories[operation.node].order(operation.order),
             known.state == .expired, informed.contains(operation.id),
             world.nodes.indices.allSatisfy({
                 world.histories[$0].resumedNs($0) < operation.startedNs
             }),
-            !world.mayHaveLost(plan, order: operation.order, askedNs: sentNs)
+            !mayHaveLost(world, operation, sentNs)
         else { return }
         // In a sale that is closed nothing is sold late.
         if world.histories[operation.node].live.slices[known.key]?.isSealed == false {
@@ -154,8 +154,9 @@ final class OrdersOracle: Oracle {
 
     /// Whether what an order was told at a time may be gone by now.
     private func mayHaveLost(_ world: World, _ operation: Operation, _ toldNs: UInt64) -> Bool {
-        world.mayHaveLost(
-            world.pools[operation.pool], order: operation.order, askedNs: toldNs)
+        world.lost.has(.order(operation.order))
+            || world.mayHaveLost(
+                world.pools[operation.pool], order: operation.order, askedNs: toldNs)
     }
 
     private func paid(_ world: World, _ operation: Operation, _ answer: RESPAnswer) {
@@ -167,7 +168,8 @@ final class OrdersOracle: Oracle {
             // Whoever was too busy to look says so.
             let isGone =
                 answer.errorCode == "NOORDER"
-                && world.mayHaveLost(plan, order: operation.order)
+                && (world.mayHaveLost(plan, order: operation.order)
+                    || world.lost.has(.reservation(order: operation.order)))
             if answer.errorCode != "MISMATCH", answer.errorCode != "TRYAGAIN", !isGone {
                 fail(world, operation, "a payment of \(operation.fen) fen: \(answer)")
             }
@@ -190,7 +192,15 @@ final class OrdersOracle: Oracle {
 
     private func checkSold(_ world: World, _ operation: Operation) {
         let index = operation.pool
-        if pools[index].sold > pools[index].funded, !isSoldAgain(world, operation) {
+        guard pools[index].sold > pools[index].funded, !isSoldAgain(world, operation),
+            !world.lost.has(.allotment(world.pools[index].key))
+        else { return }
+        let lostUnits = pools[index].orders.reduce(Int64(0)) { sum, item in
+            sum
+                + (item.value.isBought && world.lost.has(.order(item.key))
+                    ? item.value.quantity : 0)
+        }
+        if pools[index].sold - lostUnits > pools[index].funded {
             fail(world, operation, "\(pools[index].sold) sold of \(pools[index].funded)")
         }
     }

@@ -32,9 +32,10 @@ final class PaymentsOracle: Oracle {
 
     private var told: [Key: Told] = [:]
     private var toldKeys: [Key] = []
-    private var known: Set<Key> = []
-    private var refunds: [OrderKey: Refund] = [:]
-    private var refundedOrders: [OrderKey] = []
+    /// The acknowledged refunds of each order, by request id. Only their sums are taken.
+    private var refunds: [OrderKey: [Text64: Refund]] = [:]
+    /// Each with its pool, and the time at which its first acknowledged refund was sent.
+    private var refundedOrders: [(key: OrderKey, pool: Int, askedNs: UInt64)] = []
 
     func answered(
         _ world: World, _ operation: Operation, _ answer: RESPAnswer, sentNs: UInt64
@@ -46,15 +47,16 @@ final class PaymentsOracle: Oracle {
             if told[key] == nil { toldKeys.append(key) }
             told[key] = Told(
                 isBought: outcome != "refund", pool: operation.pool, askedNs: sentNs)
-            check(world, operation, outcome)
+            let item = LossLedger.Item.payment(Text64(operation.request), order: operation.order)
+            if !world.lost.has(item, since: sentNs) { check(world, operation, outcome) }
         } else if operation.kind == .refund, outcome == "refunded" || outcome == "repeat" {
             // A settlement leaves the order as it is; `OrderChangesOracle` judges it.
             let bought = world.histories[operation.node].order(operation.order)?.payment
             if let payment = operation.payment, Text64(payment) != bought { return }
-            guard known.insert(key).inserted else { return }
-            if refunds[order] == nil { refundedOrders.append(order) }
-            refunds[order, default: Refund()].fen += operation.fen
-            refunds[order, default: Refund()].units += operation.quantity
+            if refunds[order] == nil { refundedOrders.append((order, operation.pool, sentNs)) }
+            guard refunds[order]?[Text64(operation.request)] == nil else { return }
+            refunds[order, default: [:]][Text64(operation.request)] = Refund(
+                fen: operation.fen, units: operation.quantity)
         }
     }
 
@@ -81,9 +83,16 @@ final class PaymentsOracle: Oracle {
             let history = world.histories[key.order.node]
             guard let told = told[key], !history.isShippingStopped else { continue }
             let plan = world.pools[told.pool]
-            if world.mayHaveLost(plan, order: key.order.order, askedNs: told.askedNs) { continue }
             let rows = world.nodes[key.order.node].store.payments.filter {
                 $0.order.text == key.order.order && $0.payment.description == key.request
+            }
+            let item = LossLedger.Item.payment(Text64(key.request), order: key.order.order)
+            // A lost payment may be missing, or have ended otherwise. It never counts twice.
+            if rows.count <= 1,
+                world.mayHaveLost(plan, order: key.order.order, askedNs: told.askedNs)
+                    || world.lost.has(item, since: told.askedNs)
+            {
+                continue
             }
             guard rows.count == 1, rows[0].bought == told.isBought else {
                 return world.fail(
@@ -93,19 +102,39 @@ final class PaymentsOracle: Oracle {
                         + ", the store has \(rows.map { $0.bought ? "goods" : "refund" })")
             }
         }
-        // A refund may have been lost with a disk.
-        if world.shortLogs.hasLostEntries { return }
-        for order in refundedOrders where !world.histories[order.node].isGone {
-            checkRefunds(world, order)
+        for (order, pool, askedNs) in refundedOrders
+        where !world.histories[order.node].isGone && !world.lost.has(.orderID(order.order)) {
+            let mayLack = world.mayHaveLost(world.pools[pool], order: order.order, askedNs: askedNs)
+            checkRefunds(world, order, mayLack: mayLack)
         }
     }
 
     /// What was given back of an order is what was asked for, each request once.
-    private func checkRefunds(_ world: World, _ key: OrderKey) {
+    ///
+    /// - Parameter mayLack: true if the SKU's durability allows a blackout to have taken a refund.
+    private func checkRefunds(_ world: World, _ key: OrderKey, mayLack: Bool) {
         let history = world.histories[key.node]
-        let asked = refunds[key] ?? Refund()
+        // A lost refund counts once if it was made again, and otherwise not at all.
+        func isLost(_ request: Text64) -> Bool {
+            world.lost.has(.refund(request, order: key.order))
+        }
+        var expected = (refunds[key] ?? [:]).filter { !isLost($0.key) }
+        let entries = world.lost.has(.order(key.order)) ? history.entries.map(\.entry) : []
+        for case .orderRefunded(let refund) in entries
+        where refund.order.text == key.order && refund.settles == nil && isLost(refund.request) {
+            expected[refund.request] = Refund(fen: refund.amountFen, units: Int64(refund.restock))
+        }
+        let asked = expected.values.reduce(Refund()) {
+            Refund(fen: $0.fen + $1.fen, units: $0.units + $1.units)
+        }
         guard let id = OrderID(text: key.order), let record = history.fold.order(id) else {
-            return world.fail(name, "order \(key.order) was refunded and is in no entry")
+            if mayLack { return }
+            return world.fail(
+                name, "order \(key.order) was refunded and is in no entry",
+                unlessLost: .reservation(order: key.order))
+        }
+        if mayLack, record.refundedFen <= asked.fen, Int64(record.restocked) <= asked.units {
+            return
         }
         if record.refundedFen != asked.fen || Int64(record.restocked) != asked.units {
             world.fail(

@@ -15,6 +15,8 @@ final class ReadsOracle: Oracle {
         var heardNs: UInt64
         /// Packet, or order.
         var id: String
+        /// The entry that made it.
+        var item: LossLedger.Item
     }
 
     private var told: [Key: [Told]] = [:]
@@ -26,12 +28,15 @@ final class ReadsOracle: Oracle {
         switch operation.kind {
         case .grab:
             guard let win = Win(operation, answer) else { return }
-            note(key, Told(askedNs: sentNs, heardNs: world.nowNs, id: "\(win.packet)"))
+            let pool = world.pools[operation.pool].key
+            let item = LossLedger.Item.claim(pool, packet: win.packet, timeMs: win.timeMs)
+            note(key, Told(askedNs: sentNs, heardNs: world.nowNs, id: "\(win.packet)", item: item))
         case .reserve:
             let outcome = answer.items.first?.text
             guard outcome == "reserved" || outcome == "repeat", let order = answer.items[1].text
             else { return }
-            note(key, Told(askedNs: sentNs, heardNs: world.nowNs, id: order))
+            let item = LossLedger.Item.reservation(order: order)
+            note(key, Told(askedNs: sentNs, heardNs: world.nowNs, id: order, item: item))
         case .claims: check(world, operation, answer, sentNs)
         case .orders: check(world, operation, answer, sentNs)
         case .pay, .cancel, .refund, .create, .createOther, .warm, .info, .pause, .resume,
@@ -42,7 +47,7 @@ final class ReadsOracle: Oracle {
 
     private func note(_ key: Key, _ item: Told) {
         var items = told[key] ?? []
-        if let known = items.firstIndex(where: { $0.id == item.id }) {
+        if let known = items.firstIndex(where: { $0.item == item.item }) {
             // It was still there.
             items[known].askedNs = max(items[known].askedNs, item.askedNs)
         } else {
@@ -63,6 +68,7 @@ final class ReadsOracle: Oracle {
         if Set(rows).count != rows.count { return fail("a row stands twice") }
         for item in told[Key(pool: operation.pool, user: operation.user)] ?? []
         where item.heardNs <= sentNs && !rows.contains(item.id) {
+            if world.lost.has(item.item) { continue }
             let order = plan.isStock ? item.id : nil
             if world.mayHaveLost(plan, order: order, askedNs: item.askedNs) { continue }
             return fail("\(item.id) is missing")

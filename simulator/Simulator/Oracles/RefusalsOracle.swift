@@ -34,7 +34,8 @@ final class RefusalsOracle: Oracle {
         {
             return fail("answered to a region that the pool does not have")
         }
-        guard operation.kind == .grab || operation.kind == .reserve else { return }
+        guard operation.kind == .grab || operation.kind == .reserve, !world.isBroken(operation.pool)
+        else { return }
         if let why = untruth(world, operation, answer, sentNs) { fail("\(answer): \(why)") }
     }
 
@@ -59,6 +60,8 @@ final class RefusalsOracle: Oracle {
         let quantity = plan.isStock ? operation.quantity : 1
         switch outcome {
         case "soldout":
+            // Other nodes go on rejecting after a sell-out that the loss has undone.
+            if world.lost.has(.pool(key)) { return nil }
             // What comes back to a SKU's slice is nobody's until all doors are open again.
             let sinceNs = plan.isStock ? sentNs - min(sentNs, Self.doorsNs) : sentNs
             let since = history.slice(key, number, since: sinceNs)
@@ -137,8 +140,11 @@ final class RefusalsOracle: Oracle {
             }
             return hasFullDisk(world, operation.node, sentNs)
         // All that could tell of it may be gone.
-        case "NOORDER": return world.mayHaveLost(plan, order: operation.order)
-        case "NORAIN", "NOSTOCK": return sentNs <= operators.createdNs(operation.pool)
+        case "NOORDER":
+            return world.mayHaveLost(plan, order: operation.order)
+                || world.lost.has(.reservation(order: operation.order))
+        case "NORAIN", "NOSTOCK":
+            return sentNs <= operators.createdNs(operation.pool) || world.isBroken(operation.pool)
         case "MISMATCH":
             // `OrderChangesOracle` judges these.
             if world.scenario.followsOrders, [.refund, .extend].contains(operation.kind) {
@@ -156,7 +162,8 @@ final class RefusalsOracle: Oracle {
             case .refund, .createOther: return true
             case .grab, .claims, .reserve, .orders:
                 return plan.isForeign(operation.actor, world.random)
-            case .resolve: return isResolvedInVain(world, operation, sentNs)
+            case .resolve:
+                return world.isBroken(operation.pool) || isResolvedInVain(world, operation, sentNs)
             case .pay, .cancel, .create, .warm, .info, .close, .extend, .orderInfo: return false
             }
         default: return false

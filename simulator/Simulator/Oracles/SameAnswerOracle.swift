@@ -91,7 +91,7 @@ final class SameAnswerOracle: Oracle {
     }
 
     /// Whether an operator put the user's slice back in play since a claim was granted, or between
-    /// two of them: what was lost then may be granted anew.
+    /// two of them, or the claim went with a disk: what was lost then may be granted anew.
     private func isReleased(
         _ world: World, _ operation: Operation, _ before: Win, _ win: Win?
     ) -> Bool {
@@ -104,6 +104,7 @@ final class SameAnswerOracle: Oracle {
             return history.areApart(
                 plan.key, (operation.user, slice, before), (operation.user, slice, win))
         }
+        if world.lost.has(before, of: plan.key) { return true }
         return history.allGrants(plan.key, operation.user).contains {
             Win($0) == before && history.isReleased(plan.key, slice, $0.ns...world.nowNs)
         }
@@ -133,7 +134,11 @@ final class SameAnswerOracle: Oracle {
         else { return false }
         let history = world.histories[operation.node]
         // What a crash took along from a memory slice may have been the last.
-        let isLossy = world.mayHaveLost(plan)
+        let isLossy =
+            world.mayHaveLost(plan)
+            || history.allGrants(plan.key, operation.user).contains {
+                world.lost.has(Win($0), of: plan.key)
+            }
         let grants =
             isLossy
             ? history.allGrants(plan.key, operation.user)
@@ -142,11 +147,12 @@ final class SameAnswerOracle: Oracle {
         return grants[last...].contains { Win($0) == win }
     }
 
-    /// Whether an order that users were told of may be gone, as its SKU's durability says.
+    /// Whether an order that users were told of may be gone, as its SKU's durability says or with a disk.
     private func isGone(
         _ world: World, _ operation: Operation, _ order: String?, _ askedNs: UInt64
     ) -> Bool {
         world.mayHaveLost(world.pools[operation.pool], order: order, askedNs: askedNs)
+            || world.lost.has(.reservation(order: order ?? ""))
     }
 
     private func reserve(
@@ -196,7 +202,10 @@ final class SameAnswerOracle: Oracle {
         guard let outcome = answer.items.first?.text else { return }
         let key = Key(pool: operation.pool, user: 0, request: operation.order + operation.request)
         let told = outcome == "refund" ? "refund" : "bought"
-        if let before = payments[key], !isGone(world, operation, operation.order, before.askedNs) {
+        let item = LossLedger.Item.payment(Text64(operation.request), order: operation.order)
+        if let before = payments[key], !isGone(world, operation, operation.order, before.askedNs),
+            !world.lost.has(item, since: min(before.askedNs, sentNs))
+        {
             if before.value != told {
                 fail(world, operation, "was \(before.value), is \(outcome)")
             } else if sentNs >= before.heardNs, outcome == "paid" || outcome == "late" {
@@ -211,6 +220,12 @@ final class SameAnswerOracle: Oracle {
         guard operation.retryOf != nil, let outcome = answer.items.first?.text else { return }
         let first = operation.retryOf.map { world.clients.operations[$0].startedNs } ?? 0
         if outcome == "repeat" || isGone(world, operation, operation.order, first) { return }
+        // The first attempt was rejected because the payment was lost, which has been made again since.
+        let wasRejected =
+            operation.retryOf.flatMap { world.clients.operations[$0].answer?.errorCode } != nil
+        if wasRejected, world.lost.has(.order(operation.order)) { return }
+        // `PaymentsOracle` checks that it is in the history only once.
+        if world.lost.has(.refund(Text64(operation.request), order: operation.order)) { return }
         fail(world, operation, "a refund was made twice: \(outcome)")
     }
 }

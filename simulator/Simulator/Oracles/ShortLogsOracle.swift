@@ -51,17 +51,6 @@ final class ShortLogsOracle: Oracle {
     private var storedPackets: Set<Packet> = []
     /// True once a disk has been exchanged or damaged.
     var isDiskSuspect = false
-    /// True once acknowledged entries are gone.
-    private(set) var hasLostEntries = false
-    /// The ids of the orders' payments among them. It is never iterated.
-    private(set) var lostPayments: Set<Text64> = []
-    /// True once such entries are gone without a report.
-    private(set) var hasUnnoticedLoss = false
-    /// True once more is gone than a quarantine makes up for: entries that other shards have acted on,
-    /// or entries of a shard that was served again without a quarantine of all its pools.
-    private(set) var hasLostMore = false
-    /// True once a shard has forgotten giving packets away, or was served behind the store.
-    private var hasLostTransfers = false
 
     init(shards: Int) { self.shards = Array(repeating: Shard(), count: shards) }
 
@@ -192,42 +181,10 @@ final class ShortLogsOracle: Oracle {
         }
         // A former copy may also end in entries that the later primaries never had.
         guard isLoss || (kept < frames.count && state.isReported) else { return }
-        world.note("shard \(shard) loses \(gone.map(\.entry)), and gains \(frames.count - kept)")
-        world.probe(.entriesLost)
-        hasLostEntries = true
-        for case .orderPaid(let paid) in gone.map(\.entry) { lostPayments.insert(paid.payment) }
-        if !state.isReported { hasUnnoticedLoss = true }
-        let isInStore = gone.contains { $0.header.sequence <= history.stored(shard) }
-        if !state.isQuarantined || isInStore || kept < frames.count
-            || gone.contains(where: { !Self.isLocal($0.entry) })
-        {
-            hasLostMore = true
-            world.probe(.lostBeyondQuarantine)
-        }
-        if isInStore || gone.contains(where: { Self.givesAway($0.entry) }) {
-            hasLostTransfers = true
-        }
-        history.replace(
-            shard, after: kept == 0 ? 0 : frames[kept - 1].header.sequence,
-            with: frames[kept...].map(\.bytes))
-    }
-
-    /// Whether an entry concerns its own slice alone.
-    private static func isLocal(_ entry: Entry) -> Bool {
-        switch entry {
-        case .claim, .orderReserved, .orderPaid, .orderCancelled, .orderExpired, .orderWithdrawn,
-            .orderExtended,
-            .orderRefunded, .paymentRefused:
-            true
-        default: false
-        }
-    }
-
-    private static func givesAway(_ entry: Entry) -> Bool {
-        switch entry {
-        case .poolLeased, .sliceReturned, .poolMoved, .branch: true
-        default: false
-        }
+        world.lose(
+            gone, gaining: Array(frames[kept...]), of: shard,
+            after: kept == 0 ? 0 : frames[kept - 1].header.sequence, isReported: state.isReported)
+        if !state.isQuarantined || world.lost.hasDisagreement { world.probe(.lostBeyondQuarantine) }
     }
 
     /// A step has appended entries to a core's lane.
@@ -278,7 +235,7 @@ final class ShortLogsOracle: Oracle {
                     !storedPackets.insert(Packet(pool: claim.pool, number: claim.packet)).inserted
                 else { continue }
                 world.probe(.storedPacketGrantedAgain)
-                if hasLostTransfers { continue }
+                if world.lost.has(.allotment(claim.pool)) { continue }
                 return fail(world, node, header.shard, "has granted packet \(claim.packet) again")
             }
             shards[place].checked = entries.count

@@ -103,6 +103,8 @@ final class StrandedOracle: Oracle {
             answer.items.first?.text == "soldout"
         else { return }
         let plan = world.pools[operation.pool]
+        // A sell-out stands even if the grants that led to it are lost.
+        if world.lost.has(.pool(plan.key)) { return }
         // What a crash took along of a `memory` pool was granted, and nobody knows to whom.
         if plan.durability == .memory, world.hasCrashed(plan) { return }
         let history = world.histories[operation.node]

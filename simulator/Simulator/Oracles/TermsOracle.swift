@@ -47,7 +47,7 @@ final class TermsOracle: Oracle {
         {
             world.probe(.closedByItself)
         }
-        guard answer.text == "OK" else { return }
+        guard answer.text == "OK", !world.isBroken(operation.pool) else { return }
         switch operation.kind {
         case .close:
             pools[operation.pool].closedNs = min(pools[operation.pool].closedNs, world.nowNs)
@@ -164,6 +164,8 @@ final class TermsOracle: Oracle {
         let history = world.histories[node]
         guard let pool = history.number(of: key) else { return }
         let given = history.home(key, since: 0).map(\.control)
+        // A home that has lost entries reuses versions, so a slice closes under a version of its own.
+        if world.isBroken(pool), control.closing, given.contains(where: \.closing) { return }
         if !given.contains(control) {
             fail(world, pool, "slice \(slice) takes \(control), given were \(given)")
         }
@@ -175,7 +177,7 @@ final class TermsOracle: Oracle {
     ) {
         let history = world.histories[node]
         guard let pool = history.number(of: key) else { return }
-        if !history.isDecided(key, slice) {
+        if !history.isDecided(key, slice), !world.isBroken(pool) {
             fail(world, pool, "slice \(slice) is resolved, and nobody decided it since its loss")
         }
         guard let state = history.live.slice(key, slice) else { return }
@@ -200,10 +202,12 @@ final class TermsOracle: Oracle {
         }
         let control = slice.control
         let terms = control.terms
-        if control.closing || pools[pool].closedNs < world.nowNs {
+        // The acknowledged change may be lost, but a slice still keeps the terms that it has.
+        let told = world.isBroken(pool) ? Pool() : pools[pool]
+        if control.closing || told.closedNs < world.nowNs {
             return fail("after it was closed")
         }
-        if control.paused || pools[pool].pausedNs < world.nowNs {
+        if control.paused || told.pausedNs < world.nowNs {
             return fail("while it was paused")
         }
         if header.timeMs < terms.opensMs { return fail("before it opens") }

@@ -79,7 +79,7 @@ final class WinnersOracle: Oracle {
         let own = Owner(user: operation.user, slice: slice, win: win)
         if let owner = pools[operation.pool].owner[win.packet] {
             if owner.user == operation.user { return }
-            guard areApart(history, plan, owner, own) else {
+            guard areApart(history, plan, owner, own) || world.lost.has(.allotment(plan.key)) else {
                 return fail("packet \(win.packet) is user \(owner.user)'s")
             }
             world.probe(.grantedAgain)

@@ -48,6 +48,7 @@ final class WithdrawalsOracle: Oracle {
         let plan = world.pools[operation.pool]
         let history = world.histories[operation.node]
         guard operation.kind == .withdraw, !operation.reusesRequest,
+            !world.isBroken(operation.pool),
             let home = history.live.homes[plan.key]
         else { return }
         func fail(_ text: String) {

@@ -324,11 +324,8 @@ public final class StoreModel: LedgerStore {
                 if let event = output.flatMap({ EventRow($0, other.header) }) {
                     domainEvents.append(event)
                 }
-            case .orderPaid(let paid):
-                payments.append(Payment(order: paid.order, payment: paid.payment, bought: true))
-            case .paymentRefused(let refused):
-                payments.append(
-                    Payment(order: refused.order, payment: refused.payment, bought: false))
+            case .orderPaid, .paymentRefused:
+                if let payment = Payment(other.entry) { payments.append(payment) }
             case .orderReserved(let reserved):
                 if keepsClaims { requests[reserved.order] = reserved.requestHash }
             case .orderRefunded(let refund):
@@ -412,5 +409,17 @@ public final class StoreModel: LedgerStore {
     /// Where a shard is in the oldest backup that may be restored yet: journals are kept from there.
     func oldestBackup(of shard: ShardID) -> Watermark? {
         backups.map { $0.marks[shard] }.min { $0.sequence < $1.sequence }
+    }
+}
+
+extension StoreModel.Payment {
+    /// Nil if the entry is not a payment.
+    init?(_ entry: Entry) {
+        switch entry {
+        case .orderPaid(let paid): self.init(order: paid.order, payment: paid.payment, bought: true)
+        case .paymentRefused(let refused):
+            self.init(order: refused.order, payment: refused.payment, bought: false)
+        default: return nil
+        }
     }
 }

@@ -43,7 +43,7 @@ final class Demand {
         }
         waves = []
         guard count <= Self.mostWaves else { return true }
-        for plan in world.pools where isOpen(plan) {
+        for plan in world.pools where isOpen(plan) && !world.lost.has(.pool(plan.key)) {
             if let (slices, left) = oracle.left(plan, world) {
                 let failed = failures[plan.index] ?? 0
                 guard failed < 3 else {

@@ -103,7 +103,6 @@ extension NodeHistory {
 
     /// A disk was lost: the shard's history continues after `last` with other frames, or with none.
     func replace(_ shard: ShardID, after last: UInt64, with frames: [[UInt8]]) {
-        rewoundNs[Int(shard)] = nowNs
         leads[Int(shard)].tail = []
         forgetCommitted(shard, after: last)
         for frame in frames {

@@ -119,6 +119,17 @@ final class NodeHistory {
         }
     }
 
+    /// With replicas: all committed entries, in the order of their commits. O(entries).
+    var entries: [(header: EntryHeader, entry: Entry)] {
+        taken.compactMap { bytes in
+            bytes.withUnsafeBytes { bytes in
+                guard let frame = try? JournalFrame.parse(bytes), let entry = try? frame.entry()
+                else { return nil }
+                return (frame.header, entry)
+            }
+        }
+    }
+
     func sequence(_ shard: ShardID) -> UInt64 { shards[Int(shard)].last }
 
     // MARK: The journal
@@ -176,7 +187,9 @@ final class NodeHistory {
     }
 
     func wrote(_ node: Int, _ header: EntryHeader, _ entry: Entry) {
-        for oracle in world.oracles { oracle.wrote(world, node, header, entry) }
+        if entry.pool(in: live).map({ world.lost.has(.creation($0)) }) != true {
+            for oracle in world.oracles { oracle.wrote(world, node, header, entry) }
+        }
         live.apply(header, entry, ns: world.nowNs)
         timesMs[Int(header.shard)].set(header.timeMs, at: world.nowNs)
         if let key = live.touched.home { markHome(key) }
@@ -361,7 +374,7 @@ final class NodeHistory {
     }
 
     /// Whether two grants of a pool may exclude each other: the slice of the one that came first
-    /// was put back in play before the other came.
+    /// was put back in play before the other came, or one of them was lost with a disk.
     func areApart(
         _ pool: PoolKey, _ one: (user: UserID, slice: UInt32, win: Win),
         _ other: (user: UserID, slice: UInt32, win: Win)
@@ -369,6 +382,7 @@ final class NodeHistory {
         func times(_ user: UserID, _ win: Win) -> [UInt64] {
             allGrants(pool, user).filter { Win($0) == win }.map(\.ns)
         }
+        if world.lost.has(one.win, of: pool) || world.lost.has(other.win, of: pool) { return true }
         return times(one.user, one.win).contains { first in
             times(other.user, other.win).contains { second in
                 isReleased(
@@ -413,7 +427,8 @@ final class NodeHistory {
         let rains = world.scenario.archiveAfterNs > 0 ? rainSlices : []
         let stock = world.scenario.archiveOrdersAfterNs > 0 ? stockSlices : []
         return (rains + stock).first { key, slice in
-            slice.isArchived
+            if world.lost.has(.agreement(key.pool)) { return false }
+            return slice.isArchived
                 ? !slice.isDropped && mustRetire(key.pool)
                 : slice.isSealed && slice.totals.quarantined == 0
         }.map { key, _ in

@@ -7,10 +7,6 @@ extension World {
     /// Looks whether the run may go on to its next phase; at the end, asks every oracle.
     func advance() {
         schedule(nowNs + 250_000_000, .progress)
-        if waitsForBrokenPool, domains?.books?.close() ?? true {
-            probe(.poolBroken)
-            return enter(.over)
-        }
         if nowNs > scenario.faultsEndNs, nowNs > scenario.crowdEndNs,
             nowNs - max(lastProgressNs, phaseSinceNs, scenario.faultsEndNs) > scenario.patienceNs
         {
@@ -22,9 +18,9 @@ extension World {
         switch phase {
         case .crowd:
             guard nowNs > scenario.crowdEndNs, nowNs > scenario.faultsEndNs else { return }
-            // After such a loss a client may wait for good, for a pool or a timer that is gone.
-            let isBusy = rooms?.isFinished == false || domains?.isFinished == false
-            if isBusy, !shortLogs.hasLostMore { return }
+            // A viewer may wait for good for a room's event that is lost.
+            if rooms?.isFinished == false, !hasLostRooms { return }
+            if domains?.isFinished == false { return }
             guard wrongDisks.isEmpty, lostNodes.isEmpty else { return }
             enter(.answers)
         case .answers:

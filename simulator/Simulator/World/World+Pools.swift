@@ -36,12 +36,12 @@ extension World {
     }
 
     /// Whether what was acknowledged of a pool may be gone: its durability does not promise more.
+    /// What has gone with a disk is in `lost` instead.
     ///
     /// - Parameters:
     ///   - order: of a SKU, what was acknowledged is about this one.
     ///   - askedNs: when that was asked for.
     func mayHaveLost(_ plan: PoolPlan, order: String? = nil, askedNs: UInt64 = 0) -> Bool {
-        if shortLogs.hasLostEntries { return true }
         switch plan.durability {
         case .memory: return hasCrashed(plan)
         case .journal: return false

@@ -79,28 +79,6 @@ extension World {
         }
     }
 
-    /// The oracles whose guarantees do not depend on the shards of a pool agreeing with each other.
-    private static let everHolding: Set = [
-        "short logs", "single history", "bounds", "protocol", "restart", "liveness",
-        RepairOracle.name,
-    ]
-
-    /// Whether an oracle's guarantee has gone with entries that were lost on a wrong disk.
-    func isExcused(_ oracle: String) -> Bool {
-        shortLogs.hasLostMore && !Self.everHolding.contains(oracle)
-    }
-
-    /// Whether the run waits in vain for a pool whose shards disagree since a loss, while every shard is
-    /// served and in the store.
-    var waitsForBrokenPool: Bool {
-        guard shortLogs.hasLostMore, phase != .crowd, nowNs - phaseSinceNs > scenario.patienceNs
-        else { return false }
-        return isWhole
-            && (0..<ShardID(scenario.shards)).allSatisfy {
-                histories[0].stored($0) == histories[0].sequence($0)
-            }
-    }
-
     /// Kills a node or cuts its power, until the fault's restart.
     private func halt(_ node: SimulatedNode, _ index: Int) {
         let id = plan.faults[index].id

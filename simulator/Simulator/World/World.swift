@@ -68,6 +68,9 @@ public final class World {
     var wrongDisks: [Int: WrongDisk] = [:]
     /// One of `oracles`.
     let shortLogs: ShortLogsOracle
+    var lost = LossLedger()
+    /// A bug that begins with the first loss. Set it before `run`.
+    public var lossDefect: LossDefect?
     /// One of `oracles`, if the scenario has wrong clocks.
     let trueTime: TrueTimeOracle?
     /// A bug in the way that nodes keep time. Set it before `run`.

@@ -139,7 +139,7 @@ final class AccessWorkload: DomainWorkload {
     }
 
     private func check(_ node: SimulatedNode, upTo due: Int, firstNew: Int) {
-        guard !driver.world.shortLogs.hasLostEntries else { return }
+        guard !driver.world.lost.has(.records(Domain.access.id)) else { return }
         for (index, promise) in promises.prefix(due).enumerated() {
             guard let user = UserName(promise.user) else { preconditionFailure(UserName.rule) }
             // A revocation is pulled back with a wrong clock.

@@ -1,3 +1,4 @@
+import EdgeMemory
 import EdgeTypes
 
 /// Users with and without the right tag and room, who empty a rain with tiers and try a sale.
@@ -77,7 +78,7 @@ final class PrizeClients {
         call.profile = profile
         driver.send(call, watcher: nil) { [unowned self] result in
             driver.after(ms: 20 + driver.below(400)) { [unowned self] in
-                guard !driver.world.shortLogs.hasLostEntries else { return isFinished = true }
+                guard !hasLostEntries else { return isFinished = true }
                 guard let reply = result?.value else {
                     return take(words, profile, isEligible, then: then)
                 }
@@ -87,7 +88,12 @@ final class PrizeClients {
         }
     }
 
+    private var hasLostEntries: Bool {
+        driver.world.lost.has(.pool(.of(.rain, Text64(Self.rain))))
+            || driver.world.lost.has(.pool(.of(.stock, Text64(Self.sale))))
+    }
+
     private func fail(_ text: String) {
-        if !driver.world.shortLogs.hasLostEntries { driver.world.fail(AccessWorkload.name, text) }
+        if !hasLostEntries { driver.world.fail(AccessWorkload.name, text) }
     }
 }

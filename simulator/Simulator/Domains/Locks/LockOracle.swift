@@ -21,6 +21,13 @@ struct LockOracle {
     private var holders: [String: Hold] = [:]
     private var greatestTokens: [String: Int64] = [:]
     private var tokenOwners: [String: [Int64: String]] = [:]
+    /// When a record of the lock was last lost with a disk; nil if none was. An owner who asked
+    /// before that may have lost the lock. Tokens grow all the same.
+    var lostNs: (_ lock: String) -> UInt64? = { _ in nil }
+
+    private func stands(_ hold: Hold, nowNs: UInt64) -> Bool {
+        nowNs < hold.untilNs && lostNs(hold.lock).map { $0 < hold.askedNs } ?? true
+    }
 
     func request(_ lock: String, owner: String, nowNs: UInt64) -> Hold {
         Hold(lock: lock, owner: owner, askedNs: nowNs, earlierToken: greatestTokens[lock] ?? 0)
@@ -38,7 +45,7 @@ struct LockOracle {
             return "\(hold.owner) and \(other) both got token \(hold.token) of \(hold.lock)"
         }
         greatestTokens[hold.lock] = max(hold.token, greatestTokens[hold.lock] ?? 0)
-        if let other = holders[hold.lock], other.token < hold.token, nowNs < other.untilNs {
+        if let other = holders[hold.lock], other.token < hold.token, stands(other, nowNs: nowNs) {
             return "\(hold.owner) got \(hold.lock) while \(other.owner) held it"
         }
         return renewed(hold, nowNs: nowNs)
@@ -46,7 +53,7 @@ struct LockOracle {
 
     mutating func renewed(_ hold: Hold, nowNs: UInt64) -> String? {
         // A reply that comes after its ttl promises nothing.
-        guard nowNs < hold.untilNs else { return nil }
+        guard stands(hold, nowNs: nowNs) else { return nil }
         if let greatest = greatestTokens[hold.lock], greatest > hold.token {
             return "\(hold.owner) holds \(hold.lock) with token \(hold.token), after \(greatest)"
         }
@@ -59,6 +66,6 @@ struct LockOracle {
     }
 
     func lost(_ hold: Hold, nowNs: UInt64) -> String? {
-        nowNs < hold.untilNs ? "\(hold.owner) lost \(hold.lock) before its ttl was over" : nil
+        stands(hold, nowNs: nowNs) ? "\(hold.owner) lost \(hold.lock) before its ttl was over" : nil
     }
 }

@@ -18,6 +18,9 @@ final class LockWorkload: DomainWorkload {
 
     init(_ driver: DomainDriver) {
         self.driver = driver
+        oracle.lostNs = { [unowned driver] in
+            driver.world.lost.lastNs(of: Domain.locks.id, naming: $0)
+        }
         for _ in 0..<Self.clients {
             driver.after(ms: driver.below(500)) { [unowned self] in begin() }
         }
@@ -107,7 +110,9 @@ final class LockWorkload: DomainWorkload {
     private func expectBroken(_ lock: String, token: Int64, _ round: Int) {
         driver.insist(["lock.renew", lock, "first", "\(token)", "3600000"]) {
             [unowned self] reply in
-            if reply[0] != .text("lost") { check("\(lock) was broken, and its owner renews it") }
+            if reply[0] != .text("lost"), oracle.lostNs(lock) == nil {
+                check("\(lock) was broken, and its owner renews it")
+            }
             // A late copy of the first owner's request may have taken it anew.
             driver.insist(["lock.acquire", lock, "second", "1000"]) { [unowned self] reply in
                 if let next = reply[1].number, next <= token {

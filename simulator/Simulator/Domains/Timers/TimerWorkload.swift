@@ -11,6 +11,7 @@ final class TimerWorkload: DomainWorkload {
     private static let cron = "2-28/2 0 0 1 1 ? 2026"
     private static let lastFiringMs = World.startMs + 28_000
     private static let count = 12
+    private static let domain = Domain.timers(zones: OnlyUTC()).id
     private static let cancelCount = 4
 
     static func faulty(_ domain: Domain) -> Domain {
@@ -79,11 +80,19 @@ final class TimerWorkload: DomainWorkload {
     /// True if a node has served by a wrong time that it could not recognise.
     private var wasTimeWrong: Bool { driver.world.trueTime?.isTimeRight(since: 0) == false }
 
+    /// True if a record of the timer was lost with a disk.
+    private func isDamaged(_ name: String) -> Bool {
+        driver.world.lost.lastNs(of: Self.domain, naming: name) != nil
+    }
+
     private func watch(_ watched: Watched) {
         driver.insist(["timer.info", watched.name]) { [unowned self] info in
             guard info["data"] != .null else {
                 // A wrong clock that an operator has accepted ends a finished timer's retention.
-                guard wasTimeWrong, driver.world.scenario.mayForgetRequests else {
+                guard
+                    isDamaged(watched.name)
+                        || (wasTimeWrong && driver.world.scenario.mayForgetRequests)
+                else {
                     return driver.world.fail(Self.name, "\(watched.name) was set, and is gone")
                 }
                 finished.append(watched)
@@ -128,7 +137,8 @@ final class TimerWorkload: DomainWorkload {
 
     func ended() {
         let events = driver.world.nodes[0].store.domainEvents
-        for name in cancelled where events.contains(where: { $0.subject.description == name }) {
+        for name in cancelled
+        where !isDamaged(name) && events.contains(where: { $0.subject.description == name }) {
             driver.world.fail(Self.name, "\(name) was cancelled in time, and has fired")
         }
         for timer in finished {
@@ -140,7 +150,7 @@ final class TimerWorkload: DomainWorkload {
     }
 
     private func problem(_ timer: Watched, _ events: [EventRow]) -> String? {
-        if let fired = timer.fired, Int64(events.count) != fired {
+        if let fired = timer.fired, Int64(events.count) != fired, !isDamaged(timer.name) {
             return "has fired \(fired) times, and has \(events.count) events"
         }
         let times = events.map { Int64($0.data.drop { !$0.isNumber }.prefix { $0.isNumber }) ?? 0 }
@@ -150,7 +160,7 @@ final class TimerWorkload: DomainWorkload {
         guard zip(ordered, ordered.dropFirst()).allSatisfy({ $0 < $1 }),
             zip(times, events).allSatisfy({ $0 <= $1.timeMs })
         else { return "has fired twice, out of order or early: \(times)" }
-        if timer.skips { return nil }
+        if timer.skips || isDamaged(timer.name) { return nil }
         guard timer.isCron else { return times == [timer.firstMs] ? nil : "has fired at \(times)" }
         // A firing may be missing only if it was due before an earlier one fired, after an outage.
         for dueMs in stride(from: timer.firstMs, through: Self.lastFiringMs, by: 2_000)

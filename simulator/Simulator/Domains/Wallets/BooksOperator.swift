@@ -18,7 +18,6 @@ final class BooksOperator {
     /// By shard: the process that has reported it, until the operator lets its debits go on.
     private var reporters: [ShardID: (node: Int, boot: Int)] = [:]
     private var hasClosed = false
-    private(set) var hasSeenLoss = false
 
     init(_ driver: DomainDriver) { self.driver = driver }
 
@@ -32,7 +31,6 @@ final class BooksOperator {
             reporters[report.shard] = (node.index, node.boot)
         }
         reports.append(report)
-        hasSeenLoss = true
         if reports.count == 1 { later(ms: 200 + driver.below(2_000)) { [unowned self] in begin() } }
     }
 

@@ -5,7 +5,7 @@ import Wallets
 
 /// After a repair the books add up, and a transfer of which any log has a trace has taken effect once.
 ///
-/// It holds after any loss, also where `WalletOracle` does not. Only the claim about single transfers
+/// It holds after any loss, also for the sums that `WalletOracle` then leaves out. Only the claim about single transfers
 /// needs a loss that was noticed. Each check returns what does not hold, or nil.
 struct RepairOracle {
     static let name = "repairs"
@@ -19,8 +19,8 @@ struct RepairOracle {
         // Charges and rains that were under way at the loss can end badly after its repair.
         let late: [Correction.Reason] = [.overdrawn, .heldAmount]
         let unexpected = plan.corrections.first {
-            !world.shortLogs.hasLostEntries
-                || (isLast && !world.shortLogs.hasUnnoticedLoss && !late.contains($0.reason))
+            !world.hasLostMoney
+                || (isLast && !world.lost.isUnnoticed && !late.contains($0.reason))
         }
         return unexpected.map { "a plan corrects \($0.wallet) (\($0.reason.name)) without a cause" }
     }
@@ -40,7 +40,7 @@ struct RepairOracle {
             }
             return "the debits of shard \(shard) still wait after a repair"
         }
-        return world.shortLogs.hasUnnoticedLoss ? nil : transferProblem(store)
+        return world.lost.isUnnoticed ? nil : transferProblem(store)
     }
 
     /// Amounts identify transfers. Each one's credits, less those taken back, must be its postings.

@@ -1,5 +1,6 @@
 import EdgeLedger
 import EdgeMachine
+import EdgeReconciler
 import EdgeTypes
 import Rooms
 import Wallets
@@ -44,14 +45,33 @@ struct StoredWallets {
     private var credits: [String: [Posting]] = [:]
 
     init(_ store: StoreModel) {
+        self.init(fold: store.fold, payments: store.payments, projected: store.projected)
+    }
+
+    /// What the store holds once it has all committed entries. O(entries).
+    init(_ history: NodeHistory) {
+        var payments: [StoreModel.Payment] = []
+        var projected = ProjectedRows()
+        for (header, entry) in history.entries {
+            if let payment = StoreModel.Payment(entry) { payments.append(payment) }
+            guard case .record(let record) = entry else { continue }
+            projected.apply((try? Projection.output(of: record, header))?.rows ?? [])
+        }
+        self.init(fold: history.fold, payments: payments, projected: projected)
+    }
+
+    init(
+        fold: LedgerFold = LedgerFold(), payments: [StoreModel.Payment],
+        projected: ProjectedRows = ProjectedRows()
+    ) {
         func rows(_ name: String) -> [Row] {
             let tables = Projection.wallets.tables + Projection.rooms.tables
             guard let columns = tables.first(where: { $0.name == name })?.columns.map(\.name) else {
                 preconditionFailure("there is no table \(name)")
             }
-            return store.projected.rows(of: name).map { Row(columns: columns, cells: $0) }
+            return projected.rows(of: name).map { Row(columns: columns, cells: $0) }
         }
-        (fold, payments) = (store.fold, store.payments)
+        (self.fold, self.payments) = (fold, payments)
         (wallets, holds, gifts) = (rows("wallets"), rows("holds"), rows("gifts"))
         (transit, roomEvents) = (rows("wallet_transit"), rows("room_events"))
         for row in rows("postings") {

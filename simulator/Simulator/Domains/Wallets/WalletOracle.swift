@@ -23,6 +23,9 @@ struct WalletOracle {
     let hasSetBack: Bool
     /// The reply to `WALLET.INFO` for every wallet that the clients have used.
     let memory: [(wallet: String, info: Value)]
+    let lost: LossLedger
+    /// True if the sums need a repair. `RepairOracle` judges them after it.
+    let hasLostMoney: Bool
 
     var problem: String? {
         let checks = [requestProblem, orderProblem, rainProblem, openMoney, balanceProblem]
@@ -31,7 +34,7 @@ struct WalletOracle {
 
     private func requestProblem() -> String? {
         requests.lazy.compactMap {
-            $0.problem(in: store, retentionMs: retentionMs, hasSetBack: hasSetBack)
+            $0.problem(in: store, retentionMs: retentionMs, hasSetBack: hasSetBack, lost: lost)
         }.first
     }
 
@@ -43,6 +46,12 @@ struct WalletOracle {
             let paid = store.creditedFen("order") { $0.memo == id }
             let refunded = store.creditedFen("refund") { $0.memo == id }
             guard (paid, refunded) != (order.paidFen, order.refundedFen) else { continue }
+            if WalletSubject.order(id).isDamaged(by: lost) {
+                let payments = requests.count { $0.paysOrder && $0.subjects == [.order(id)] }
+                let charges = store.credits("order").count { $0.memo == id }
+                if charges <= payments { continue }
+                return "order \(id) was charged \(charges) times for \(payments) payments"
+            }
             return "order \(id) was paid \(order.paidFen) fen and refunded \(order.refundedFen), "
                 + "but the wallets moved \(paid) and \(refunded)"
         }
@@ -52,7 +61,8 @@ struct WalletOracle {
     /// A rain or a viewer's red packet is paid for once, pays each user what it granted, and returns
     /// the rest to its funder.
     private func rainProblem() -> String? {
-        for rain in store.fundedRains {
+        for rain in store.fundedRains
+        where !WalletSubject.rain(rain.definition.name.description).isDamaged(by: lost) {
             let escrow = "escrow:\(rain.definition.name)"
             let funder = rain.definition.funder?.description ?? ""
             var restFen = rain.definition.amountFen
@@ -81,9 +91,14 @@ struct WalletOracle {
     }
 
     private func openMoney() -> String? {
-        if let hold = store.holds.first(where: { $0.text("state") == "held" }) {
+        // The hold of an order has no expiry, so it stays if the step that ends it is lost.
+        let open = store.holds.first {
+            $0.text("state") == "held" && (!hasLostMoney || $0.number("expires_at") != 0)
+        }
+        if let hold = open {
             return "hold \(hold.text("hold")) of \(hold.number("fen")) fen has not ended"
         }
+        if hasLostMoney { return nil }
         let fen = store.transit.reduce(0) { $0 + $1.number("fen") }
         guard fen == 0 else { return "\(fen) fen are in transit" }
         let checksum = store.transit.reduce(0) { $0 + $1.number("checksum") }
@@ -118,18 +133,20 @@ struct WalletOracle {
                 info["balance"].number ?? 0, row?.number("balance") ?? 0,
                 store.postedFen[wallet] ?? 0, implied[wallet] ?? 0,
             ]
-            guard balances.allSatisfy({ $0 == balances[0] }) else {
+            guard balances.prefix(hasLostMoney ? 2 : 4).allSatisfy({ $0 == balances[0] }) else {
                 return "\(wallet) has \(balances[0]) fen in memory, \(balances[1]) in the store, "
                     + "\(balances[2]) by its postings and \(balances[3]) by the clients' history"
             }
             let held = (memory: info["held"].number ?? 0, store: row?.number("held") ?? 0)
-            guard held == (0, 0) else { return "\(wallet) still has money on hold: \(held)" }
+            guard held == (0, 0) || (hasLostMoney && held.memory == held.store) else {
+                return "\(wallet) still has money on hold: \(held)"
+            }
         }
         let sums = (
             memory: memory.reduce(0) { $0 + ($1.info["balance"].number ?? 0) },
             store: store.wallets.reduce(0) { $0 + $1.number("balance") }
         )
-        return sums == (0, 0) ? nil : "the balances add up to \(sums)"
+        return sums == (0, 0) || hasLostMoney ? nil : "the balances add up to \(sums)"
     }
 
     // MARK: Gifts
@@ -141,14 +158,18 @@ struct WalletOracle {
             open[key, default: (0, 0)].count += count
             open[key, default: (0, 0)].fen += fen
         }
-        for gift in store.gifts {
+        func isIntact(_ row: StoredWallets.Row) -> Bool {
+            !WalletSubject.room(row.text("room")).isDamaged(by: lost)
+        }
+        for gift in store.gifts where isIntact(gift) {
             add(
                 "\(gift.text("gift")) of user \(gift.text("sender")) in \(gift.text("room"))",
                 count: gift.number("count"), fen: gift.number("fen"))
         }
         var lastMs: [String: UnixMs] = [:]
         let events = store.roomEvents.filter { $0.text("data").hasPrefix(#"{"type":"gifts""#) }
-        for event in events.sorted(by: { $0.number("position") < $1.number("position") }) {
+        for event in events.sorted(by: { $0.number("position") < $1.number("position") })
+        where isIntact(event) {
             let (room, timeMs) = (event.text("room"), event.number("published_at"))
             // A time falls only where the shard was set back, which `SingleHistoryOracle` checks.
             if let last = lastMs.updateValue(timeMs, forKey: "\(room) \(event.text("epoch"))"),

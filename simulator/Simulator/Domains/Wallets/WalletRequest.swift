@@ -29,8 +29,13 @@ final class WalletRequest: CallWatcher {
     var lateOutcomes: [String] = []
     /// Is given each reply that is not an error.
     var inspect: (Value) -> Void = { _ in }
-    /// True if its effect went with a lost disk, so that its replies prove nothing.
-    var wasLost: () -> Bool = { false }
+    /// The order, rain, hold or room that it needs. If a loss has damaged one, the request may stop
+    /// halfway.
+    var subjects: [WalletSubject] = []
+    /// True for a payment of an order from a wallet.
+    var paysOrder = false
+    /// True if it only stands for something that a reply has reported.
+    var isReport = false
     /// The world's time, which no fault changes.
     var trueMs: () -> Int64 = { 0 }
 
@@ -99,13 +104,21 @@ final class WalletRequest: CallWatcher {
         value[0].text ?? value["outcome"].text ?? ""
     }
 
-    /// Nil if the replies agree with the times that the request took effect.
+    /// Nil if the replies agree with the times that the request took effect. A loss excuses a missing
+    /// effect, and never a second one.
     ///
     /// - Parameter hasSetBack: true if a shard's time was set back, so that the times of two
     ///   effects may be closer than the effects were.
-    func problem(in store: StoredWallets, retentionMs: Int64, hasSetBack: Bool) -> String? {
-        if wasLost() { return nil }
-        if let denial { return "\(label) was acknowledged, and a later retry got \(denial)" }
+    func problem(
+        in store: StoredWallets, retentionMs: Int64, hasSetBack: Bool, lost: LossLedger
+    ) -> String? {
+        let lostEffects = lost.effects(stored)
+        let isDamaged = subjects.contains { $0.isDamaged(by: lost) }
+        if isReport, isDamaged { return nil }
+        if subjects.contains(where: { $0.isAmbiguous(after: lost) }) { return nil }
+        if let denial, lostEffects == 0, !isDamaged {
+            return "\(label) was acknowledged, and a later retry got \(denial)"
+        }
         let times = timesMs?(store).sorted() ?? []
         let spanMs = deliveredMs.map { $0.upperBound - $0.lowerBound } ?? 0
         if let gapMs = zip(times.dropFirst(), times).map({ $0 - $1 }).min(),
@@ -114,8 +127,8 @@ final class WalletRequest: CallWatcher {
             return "\(label) took effect twice within \(gapMs) ms"
         }
         let effects = stored(store)
-        let least = max(firsts, min(repeats, 1))
-        let most = min(copies - rejections, timesMs == nil ? 1 : .max)
+        let least = isDamaged ? 0 : max(firsts, min(repeats, 1)) - lostEffects
+        let most = min(copies - rejections + lostEffects, timesMs == nil ? 1 : .max)
         guard effects < least || effects > most else { return nil }
         return "\(label) took effect \(effects) times; of its \(copies) copies, \(firsts) were "
             + "acknowledged as new, \(repeats) as repeats, and \(rejections) were rejected"

@@ -23,7 +23,9 @@ extension WalletWorkload {
         insist(call, topUp) { [unowned self] _ in
             whenFunded { [unowned self] in
                 erase { [unowned self] obstacles in
-                    if obstacles.isEmpty { fail("a user with \(fen) fen was erased") }
+                    if obstacles.isEmpty, !driver.world.hasLostMoney {
+                        fail("a user with \(fen) fen was erased")
+                    }
                     payAway(fen) { [unowned self] in
                         // The provider's retry must still count as one.
                         eraseForGood { [unowned self] in insist(call, topUp) }
@@ -60,7 +62,7 @@ extension WalletWorkload {
                 driver.world.note("the leaver is erased")
                 return then()
             }
-            if !obstacles.allSatisfy({ $0.contains("loss repair") }) {
+            if !obstacles.allSatisfy({ $0.contains("loss repair") }), !driver.world.hasLostMoney {
                 fail("a user without money was not erased: \(obstacles)")
             }
         }

@@ -38,7 +38,7 @@ extension WalletWorkload {
         let transfer = ["wallet.transfer", wallet, payee, "\(fen)", id, "memo", id]
         insist(["wallet.freeze", wallet], mayGiveUp: true) { [unowned self] _ in
             insist(transfer, request, finalErrors: [.frozen]) { [unowned self] reply in
-                if reply != .null, driver.books?.hasSeenLoss != true {
+                if reply != .null, !driver.world.hasLostMoney {
                     fail("\(wallet) has paid while frozen")
                 }
                 insist(["wallet.unfreeze", wallet], mayGiveUp: true)

@@ -109,15 +109,18 @@ extension WalletWorkload {
             [unowned self] reply in
             guard reply != .null else { return }
             let states = reply[0] == .text("captured") ? ["captured"] : ["voided", "expired"]
-            expect("the end of \(hold) as \(states[0])") {
+            expect("the end of \(hold) as \(states[0])", about: [.hold(hold)]) {
                 $0.holds.count { $0.text("hold") == hold && states.contains($0.text("state")) }
             }
         }
     }
 
     /// Notes that a reply has reported something that the store must show exactly once.
-    func expect(_ label: String, stored: @escaping (StoredWallets) -> Int) {
+    func expect(
+        _ label: String, about subjects: [WalletSubject], stored: @escaping (StoredWallets) -> Int
+    ) {
         let request = record(WalletRequest(label, first: ["OK"], stored: stored))
+        (request.subjects, request.isReport) = (subjects, true)
         request.delivered()
         request.replied(.value(.array([.text("OK")])))
     }

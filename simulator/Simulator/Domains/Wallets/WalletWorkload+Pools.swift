@@ -69,7 +69,7 @@ extension WalletWorkload {
         let words = ["RAIN.GRAB", name, user] + scenario.walletOption(ofUser: user)
         submit(words, request, finalErrors: [.noRain]) { [unowned self] reply in
             guard let fen = reply[1].number, fen > 0 else { return }
-            expect("the payout of \(fen) fen for \(label)") {
+            expect("the payout of \(fen) fen for \(label)", about: [.rain(name)]) {
                 $0.credits("rain_payout").count {
                     ($0.peer, $0.wallet, $0.fen) == ("escrow:\(name)", wallet, fen)
                 }
@@ -81,6 +81,7 @@ extension WalletWorkload {
     func endRains(_ store: StoredWallets) {
         for rain in store.fundedRains {
             let name = rain.definition.name.description
+            if WalletSubject.rain(name).isDamaged(by: driver.world.lost) { continue }
             if !rain.standing.closed { insist(["RAIN.CLOSE", name]) }
             if store.fold.slices.contains(where: { $0.pool == rain.key && $0.books.quarantined > 0 }
             ) {
@@ -148,9 +149,7 @@ extension WalletWorkload {
             WalletRequest("\(payment) of order \(order)", first: ["paid", "late"]) {
                 $0.payments.count { $0.payment == Text64(payment) && $0.bought }
             })
-        request.wasLost = { [unowned driver] in
-            driver.world.shortLogs.lostPayments.contains(Text64(payment))
-        }
+        request.subjects = [.order(order)]
         submit(callback(payment, fen, for: .order(id)), request)
     }
 
@@ -165,6 +164,7 @@ extension WalletWorkload {
             ) {
                 $0.payments.count { $0.payment == Text64(payment) }
             })
+        request.paysOrder = true
         let option = WalletName(move.from)?.region.map { ["WALLET_REGION", "\($0)"] } ?? []
         let words =
             ["ORDER.PAY", order, payment, "WALLET", move.to] + option

@@ -117,6 +117,7 @@ extension WalletWorkload {
         let suffix = Self.room(room).region.map { "@\($0)" } ?? ""
         let name = redPacketID(user, key).description + suffix
         wallets.append("escrow:\(name)")
+        request.subjects = [.rain(name), .room(room)]
         let call = DomainCall("rain.send \(request.label)") { [unowned self] in
             try RainSend(
                 id: redPacketID(user, key), room: Self.room(room), viewer: Self.user(user),
@@ -147,7 +148,8 @@ extension WalletWorkload {
     }
 
     private func expectAnnouncement(of rain: String, in room: String) {
-        expect("the announcement of \(rain) in \(room)") { store in
+        expect("the announcement of \(rain) in \(room)", about: [.rain(rain), .room(room)]) {
+            store in
             let events = store.roomEvents.filter { $0.text("room") == room }
             return min(
                 1, events.count { $0.text("data").split(separator: "\"").contains(rain[...]) })

@@ -36,6 +36,8 @@ final class WalletWorkload: DomainWorkload {
     /// The replies to the audit's last round of `WALLET.INFO`.
     private var memory: [(wallet: String, info: Value)] = []
     private var auditDeadlineMs: UnixMs?
+    /// True once the oracle has held after a loss of money. The last repair follows.
+    private var awaitsLastRepair = false
 
     init(_ driver: DomainDriver) {
         self.driver = driver
@@ -126,14 +128,18 @@ final class WalletWorkload: DomainWorkload {
         // An impatient client retries while its first attempt is still under way.
         let timeoutMs = driver.isBusy && driver.below(8) == 0 ? 1 + driver.below(10) : 2_000
         driver.send(call, timeoutMs: timeoutMs, watcher: request) { [unowned self] result in
+            let isDamaged = (request?.subjects ?? [WalletSubject(call)].compactMap { $0 })
+                .contains { $0.isDamaged(by: driver.world.lost) }
             switch result {
             case .value(let value): done(value)
             case .error(let code, _) where finalErrors.contains(code): done(.null)
+            // What a loss has damaged may be gone, or wait for good for a step that is lost.
+            case _ where isDamaged && !driver.isBusy: break
             case nil: later(ms: driver.below(5), retry)
             case .error(.tryAgain, _), .error(.unknown, _), .error(.full, _), .error(.throttled, _):
                 later(ms: 50 + driver.below(700), retry)
             case .error(let code, let text):
-                fail("\(call.text) failed with \(code): \(text)")
+                if !isDamaged { fail("\(call.text) failed with \(code): \(text)") }
             }
             finishStep()
         }
@@ -152,6 +158,9 @@ final class WalletWorkload: DomainWorkload {
         _ call: DomainCall, _ request: WalletRequest?, finalErrors: [ErrorCode] = [],
         mayGiveUp: Bool = false, done: @escaping (Value) -> Void = { _ in }
     ) {
+        if let request, request.subjects.isEmpty, let subject = WalletSubject(call) {
+            request.subjects = [subject]
+        }
         let retry = { [unowned self] in
             if mayGiveUp, driver.below(6) == 0 { return }
             insist(call, request, finalErrors: finalErrors, mayGiveUp: mayGiveUp, done: done)
@@ -202,6 +211,7 @@ final class WalletWorkload: DomainWorkload {
     /// Reads all balances again and again until the oracle holds, or the money has had its time.
     func audit() -> Bool {
         guard pending == 0 else { return false }
+        if awaitsLastRepair { return driver.books?.close() ?? true }
         let world = driver.world
         let store = StoredWallets(world.nodes[0].store)
         // Holds and gift events go by the wall clock, which may be behind a shard's last entry.
@@ -209,10 +219,17 @@ final class WalletWorkload: DomainWorkload {
         let latestMs = (clocksMs + world.histories[0].live.timesMs).reduce(0, max)
         let deadlineMs = auditDeadlineMs ?? latestMs + Self.settlingMs
         auditDeadlineMs = deadlineMs
-        if !memory.isEmpty {
-            guard let problem = problem(in: store) else { return true }
+        let isLate = clocksMs.allSatisfy { $0 > deadlineMs }
+        // The oracle leaves out what a loss has damaged, so it cannot tell when that has come to rest.
+        if !memory.isEmpty, isLate || !world.hasLostMoney {
+            guard let problem = problem(in: store) else {
+                awaitsLastRepair = world.hasLostMoney
+                // The repair may change balances.
+                if awaitsLastRepair { memory = [] }
+                return !awaitsLastRepair
+            }
             world.note("wallets have not settled: \(problem)")
-            if clocksMs.allSatisfy({ $0 > deadlineMs }) { fail(problem) }
+            if isLate { fail(problem) }
         }
         endRains(store)
         later(ms: 1_500) { [unowned self] in
@@ -231,7 +248,7 @@ final class WalletWorkload: DomainWorkload {
             requests: requests, users: Self.users, walletOfUser: scenario.wallet(ofUser:),
             store: store, retentionMs: retentionMs,
             hasSetBack: driver.world.nodes[0].store.hasSetBack,
-            memory: memory
+            memory: memory, lost: driver.world.lost, hasLostMoney: driver.world.hasLostMoney
         ).problem
     }
 

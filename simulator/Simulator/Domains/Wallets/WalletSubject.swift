@@ -1,0 +1,67 @@
+import EdgeMachine
+import EdgeMemory
+import EdgeTypes
+import RoomTypes
+import Wallets
+
+/// Something whose state is spread over several records or shards, so that a loss can damage it.
+enum WalletSubject: Equatable {
+    case order(String)
+    case rain(String)
+    case sku(String)
+    case hold(String)
+    case room(String)
+
+    /// The subject that a command names in its first argument; nil if it names none.
+    init?(_ call: DomainCall) {
+        let words = call.text.split(separator: " ", maxSplits: 2).map(String.init)
+        guard words.count > 1 else { return nil }
+        switch words[0] {
+        case "wallet.capture", "wallet.void": self = .hold(words[1])
+        case let name where name.hasPrefix("ORDER."): self = .order(words[1])
+        case let name where name.hasPrefix("RAIN."): self = .rain(words[1])
+        case let name where name.hasPrefix("STOCK."): self = .sku(words[1])
+        default: return nil
+        }
+    }
+
+    private var isHold: Bool { if case .hold = self { true } else { false } }
+
+    /// True if its id may name two orders, whose postings cannot be told apart.
+    func isAmbiguous(after lost: LossLedger) -> Bool {
+        if case .order(let order) = self { lost.has(.orderID(order)) } else { false }
+    }
+
+    /// True if a lost entry was about it, or a message about it may have been dropped.
+    func isDamaged(by lost: LossLedger) -> Bool {
+        guard lost.lastNs != nil else { return false }
+        // A shard that has not noticed its loss reuses the numbers of its messages, and other shards
+        // drop those as duplicates. Only a hold stays on one shard.
+        if lost.isUnnoticed, !isHold { return true }
+        func isInLostRecord(of domain: DomainID = GrantPayee.domain, _ bytes: [UInt8]) -> Bool {
+            lost.lastNs(of: domain, containing: bytes) != nil
+        }
+        var fields = FieldWriter()
+        switch self {
+        case .order(let order):
+            fields.put(bits: OrderID(text: order)?.rawValue ?? 0)
+            return lost.has(.order(order)) || isInLostRecord(fields.bytes)
+        case .rain(let name):
+            let escrow = WalletName(escrowOf: Text64(name))
+            fields.put(bits: escrow.high)
+            fields.put(bits: escrow.low)
+            return lost.has(.pool(.of(.rain, Text64(name))))
+                || isInLostRecord(escrow.long ?? fields.bytes)
+        case .sku(let name): return lost.has(.agreement(.of(.stock, Text64(name))))
+        case .hold(let hold):
+            let steps = lost.effects { store in
+                store.holds.first { $0.text("hold") == hold }
+                    .map { $0.text("state") == "held" ? 1 : 2 } ?? 0
+            }
+            return steps > 0
+        case .room(let name):
+            return isInLostRecord(Array(name.utf8))
+                || isInLostRecord(of: GiftNote.domain, Array(name.utf8))
+        }
+    }
+}
