@@ -57,7 +57,8 @@ class Cluster:
         self.make_node, self.network = make_node, network or own_network()
         self.file = directory / "topology.yaml"
         self.file.write_text(substituted("topology.yaml", self.network, {} if replicas == 2 else {
-            "replicas: 2": f"replicas: {replicas}", "arbiter: store": "arbiter: none"}))
+            "replicas: 2": f"replicas: {replicas}", "arbiter: store": "arbiter: none",
+            "arbiter-region": "global-region"}))
         self.store = directory / "store.sqlite"
         # Those that are there.
         self.names = list(NAMES)

@@ -46,6 +46,7 @@ def test_the_examples_are_sound(file):
     ("shards: 64", "shards: 63", ":4: shards: shards must be a power of two"),
     ("replicas: 2", "replicas: 2\ntoken: secret", ":6: unknown key token"),
     ("replicas: 2", "replicas: 2\narbiter: none", ":6: arbiter: replicas above 1"),
+    ("replicas: 2", "replicas: 1\narbiter: none\narbiter-region: x", ":7: arbiter-region: the file"),
     ("name: n3", "name: n1", ":11: regions[0].nodes[2]: node n1 is given twice"),
     ("http: 7610", "http: 99999", ":9: regions[0].nodes[0].http: must be 1 to 65535"),
 ])
@@ -59,6 +60,28 @@ def test_a_bad_file_is_refused_with_its_line(tmp_path, old, new, reason):
         assert result.returncode == 65
         assert f"{file}{reason}" in result.stderr
         assert result.stdout == ""
+
+
+@pytest.mark.parametrize("keys, line, reason", [
+    ("", "is in hangzhou (", None),
+    ("arbiter-region: chengdu", "moves from hangzhou to chengdu (", "arbiter-region"),
+    ("arbiter-region: hangzhou\nglobal-region: chengdu", "as global-region says", "global-region"),
+])
+def test_a_plan_says_where_shard_0_is(tmp_path, keys, line, reason):
+    file = tmp_path / "regions.yaml"
+    file.write_text(REGIONS.read_text().replace("arbiter-region: hangzhou", keys))
+    assert line in downpour("topology", "plan", file, "--from", REGIONS).stdout
+    report = plan(file, "--from", REGIONS)
+    assert report["globalShard"].get("reason") == reason
+    assert len(report["moves"]) == (2 if reason else 0)
+
+
+def test_homes_that_keep_shard_0_from_the_arbiter_are_noted(tmp_path):
+    file = tmp_path / "regions.yaml"
+    file.write_text(REGIONS.read_text().replace("weight: 40", "weight: 40\n    homes: [east]"))
+    report = plan(file)
+    assert report["globalShard"]["region"] == "chengdu"
+    assert "confirm it with global-region: chengdu" in report["notes"][0]
 
 
 def test_usage_and_missing_files():

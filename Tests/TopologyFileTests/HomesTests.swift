@@ -7,9 +7,10 @@ import TopologyFiles
 struct HomesTests {
     /// - Parameter homes: by region's name.
     private func topology(
-        _ homes: KeyValuePairs<String, String>, shards: Int = 256, nodes: Int = 4
+        _ homes: KeyValuePairs<String, String>, shards: Int = 256, nodes: Int = 4,
+        keys: String = ""
     ) throws -> Topology {
-        var text = "version: 1\ncluster: c\nshards: \(shards)\nreplicas: 2\nregions:\n"
+        var text = "version: 1\ncluster: c\nshards: \(shards)\nreplicas: 2\n\(keys)\nregions:\n"
         for (name, list) in homes {
             text += "  - name: \(name)\n    homes: [\(list)]\n    nodes:\n"
             for node in 0..<nodes {
@@ -58,6 +59,77 @@ struct HomesTests {
         #expect((1...64).contains(plan.moves.count))
         #expect(plan.target.replicas() == before.replicas())
         #expect(plan.target.primaries() == before.primaries())
+    }
+
+    /// Of the homes in these tests, only `o` includes shard 0.
+    private func regionOfShard0(_ map: ShardMap) -> String { map.regions[map.owners[0].region] }
+
+    @Test(
+        "shard 0 stays with the arbiter while the cluster changes",
+        arguments: [64, 256, 1_024], ["a", "b"])
+    func globalShard(shards: Int, arbiter: String) throws {
+        let keys = "arbiter-region: \(arbiter)"
+        var map: ShardMap?
+        for next in [
+            try topology(["a": "", "b": ""], shards: shards, keys: keys),
+            try topology(["a": "a", "b": "p"], shards: shards, keys: keys),
+            try topology(["a": "a", "b": "p", "c": ""], shards: shards, nodes: 6, keys: keys),
+            try topology(["a": "a", "b": "p", "d": "", "e": ""], shards: shards, keys: keys),
+        ] {
+            let made = try plan(from: map, to: next).target
+            #expect(regionOfShard0(made) == arbiter)
+            #expect(regionOfShard0(try plan(from: nil, to: next).target) == arbiter)
+            map = ShardMap(nodes: made.nodes, regions: made.regions, owners: made.owners)
+            #expect(try plan(from: map, to: next).moves.isEmpty)
+        }
+    }
+
+    @Test("naming the arbiter's region trades shard 0 for one shard, and without it nothing moves")
+    func globalAdoption() throws {
+        let open = try topology(["a": "a", "b": "p"])
+        let before = try plan(from: nil, to: open).target
+        let (own, other) = regionOfShard0(before) == "a" ? ("a", "b") : ("b", "a")
+        let same = try topology(["a": "a", "b": "p"], keys: "arbiter-region: \(own)")
+        #expect(try plan(from: before, to: same).moves.isEmpty)
+
+        let named = try topology(["a": "a", "b": "p"], keys: "arbiter-region: \(other)")
+        #expect(before.violation(of: named) == .global)
+        let moved = try plan(from: before, to: named)
+        #expect(moved.moves.count == 2 && regionOfShard0(moved.target) == other)
+        #expect(moved.target.replicas() == before.replicas())
+        #expect(moved.target.primaries() == before.primaries())
+        #expect(try plan(from: moved.target, to: open).moves.isEmpty)
+    }
+
+    @Test(
+        "homes and global-region take precedence over the arbiter's region",
+        arguments: [
+            ("", "arbiter-region: a\nglobal-region: b", Topology.GlobalPlace.Reason.globalRegion),
+            ("o", "arbiter-region: a", .homes), ("o", "global-region: b", .homes),
+            ("o", "", .homes),
+        ])
+    func precedence(homes: String, keys: String, reason: Topology.GlobalPlace.Reason) throws {
+        let topology = try topology(["a": "", "b": homes], keys: keys)
+        #expect(topology.globalPlace?.reason == reason)
+        #expect(regionOfShard0(try plan(from: nil, to: topology).target) == "b")
+    }
+
+    @Test(
+        "a region that cannot hold shard 0 is an error with a remedy",
+        arguments: [
+            (
+                "", "arbiter-region: c",
+                ":5: arbiter-region: there is no region c; the regions are a, b"
+            ),
+            ("", "global-region: B", ":5: global-region: there is no region B"),
+            ("o", "global-region: a", "belongs to the homes of region b"),
+            ("p", "arbiter-region: b", "leaves it no room for shard 0"),
+        ])
+    func globalProblems(homes: String, keys: String, text: String) {
+        let error = #expect(throws: StrictYAMLError.self) {
+            try topology(["a": "", "b": homes], shards: 16, keys: keys)
+        }
+        #expect(error.map { "\($0)".contains(text) } == true, "\(String(describing: error))")
     }
 
     @Test(

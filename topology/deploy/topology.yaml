@@ -5,6 +5,8 @@ cluster: live
 shards: 64
 replicas: 2
 arbiter: store
+# Where the database's primary server is. Shard 0 stays there when you add regions.
+arbiter-region: here
 regions:
   - name: here
     nodes:

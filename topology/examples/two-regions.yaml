@@ -5,6 +5,8 @@ cluster: live-cn
 shards: 1024
 replicas: 2
 arbiter: store
+# The database's primary server is in Hangzhou, so shard 0, which both regions need, goes there too.
+arbiter-region: hangzhou
 regions:
   - name: hangzhou
     weight: 60

@@ -27,6 +27,7 @@ public struct NodeAddress: Sendable, Hashable {
 ///     shards: 1024
 ///     replicas: 2
 ///     arbiter: store
+///     arbiter-region: hangzhou
 ///     regions:
 ///       - name: hangzhou
 ///         weight: 60
@@ -35,7 +36,8 @@ public struct NodeAddress: Sendable, Hashable {
 ///           - {name: hz-1, zone: a, host: 10.0.0.11, weight: 1.5}
 ///           - {name: hz-2, zone: b, host: 10.0.0.12, bus: 7702}
 ///
-/// Everything but `weight` (1), `homes`, `arbiter` (`store`), `public` and ports is required.
+/// Everything but `weight` (1), `homes`, `arbiter` (`store`), `arbiter-region`, `global-region`,
+/// `public` and ports is required.
 public struct TopologyFile: Sendable {
     /// The format that this reads.
     public static let version = 1
@@ -67,6 +69,13 @@ public struct TopologyFile: Sendable {
         let name = try cluster.word()
         let arbiter = map.optional("arbiter")
         let arbiterChoice = try arbiter?.choice(Topology.Arbiter.self) ?? .store
+        let arbiterRegion = map.optional("arbiter-region")
+        let globalRegion = map.optional("global-region")
+        let (arbiterName, globalName) = (try arbiterRegion?.word(), try globalRegion?.word())
+        if let arbiterRegion, arbiterChoice == .none {
+            throw arbiterRegion.error(
+                "the file says arbiter: none; use global-region to place shard 0")
+        }
         // Bounded here so that a number with a unit cannot overflow; what is allowed, it says.
         let shardCount = try shards.count(in: 0...1_000_000_000)
         let replicaCount = try replicas.count(in: 0...1_000_000_000)
@@ -82,7 +91,7 @@ public struct TopologyFile: Sendable {
         do {
             let topology = try Topology(
                 cluster: name, shards: shardCount, replicas: replicaCount, arbiter: arbiterChoice,
-                regions: parts.map(\.region))
+                arbiterRegion: arbiterName, globalRegion: globalName, regions: parts.map(\.region))
             return TopologyFile(
                 topology: topology, addresses: addresses.sorted { $0.node < $1.node })
         } catch {
@@ -91,6 +100,8 @@ public struct TopologyFile: Sendable {
                 case .cluster: cluster
                 case .shards: shards
                 case .replicas: replicas
+                case .arbiterRegion: arbiterRegion ?? regions
+                case .globalRegion: globalRegion ?? regions
                 case .regions: regions
                 case .region(let region): parts[region].value
                 case .node(let region, let node): parts[region].nodes[node].value

@@ -223,6 +223,14 @@ struct ClusterStatus: AsyncParsableCommand {
         func names(_ members: [[String: Any]]) -> String {
             members.compactMap { $0["name"] as? String }.joined(separator: ", ")
         }
+        if Set(members.compactMap { $0["region"] as? String }).count > 1,
+            let global = answer["globalShard"] as? [String: Any]
+        {
+            let nodes = (global["nodes"] as? [String] ?? []).joined(separator: ", ")
+            let place = (global["region"] as? String).map { "is in \($0) (\(nodes))" }
+            Console.say(
+                "shard 0, which all regions need, \(place ?? "has no primary that is heard")")
+        }
         for ends in Self.brokenLinks(answer) {
             Console.say(
                 "the link between \(ends.joined(separator: " and ")) is broken although both run: "

@@ -22,6 +22,9 @@ enum StarterFiles {
             # With a managed database, write `arbiter: etcd` and set DOWNPOUR_ETCD_URLS. Otherwise
             # each switchover of the database suspends failover until an operator accepts it.
             arbiter: store
+            # The region with the database's primary server, or with most of etcd's members. It gets
+            # shard 0, whose revocations all regions need, and keeps it when you add regions.
+            arbiter-region: here
             regions:
               - name: here
                 nodes:

@@ -31,6 +31,14 @@ extension TopologyReport {
             var replacing: String?
         }
 
+        /// Where the plan leaves the shard that all regions need.
+        struct GlobalShard: Encodable {
+            let region: String
+            let nodes: [String]
+            /// Missing if the topology leaves the region open.
+            let reason: String?
+        }
+
         let cluster: String
         let shards: Int
         let replicas: Int
@@ -45,18 +53,23 @@ extension TopologyReport {
         let bytes: UInt64?
         let seconds: UInt64?
         let nodes: [Node]
+        let globalShard: GlobalShard
         let notes: [String]
         let moves: [Move]?
     }
 
     func document(withMoves: Bool) -> Document {
         let topology = plan.topology
+        let global = Self.globalShard(in: plan.target)
         return Document(
             cluster: topology.cluster, shards: topology.shards, replicas: topology.replicas,
             arbiter: topology.arbiter.rawValue, plan: "\(plan.hash)",
             topology: "\(topology.hash)", from: plan.start.map { "\($0.hash)" },
             copies: plan.copies, lowerBound: plan.bound, handOvers: plan.handOvers, bytes: bytes,
-            seconds: seconds, nodes: rows.map(node), notes: notes,
+            seconds: seconds, nodes: rows.map(node),
+            globalShard: Document.GlobalShard(
+                region: global.region, nodes: global.nodes,
+                reason: topology.globalPlace?.reason.rawValue), notes: notes,
             moves: withMoves ? plan.moves.map(move) : nil)
     }
 

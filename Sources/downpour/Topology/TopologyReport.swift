@@ -87,6 +87,14 @@ struct TopologyReport {
                         + "share a zone")
             }
         }
+        if let arbiter = plan.topology.arbiterRegion, plan.topology.globalRegion == nil,
+            let place = plan.topology.globalPlace, place.region != arbiter
+        {
+            notes.append(
+                "shard 0 belongs to the homes of \(place.region), so it cannot be with the arbiter "
+                    + "in \(arbiter); use another name in homes, or confirm it with "
+                    + "global-region: \(place.region)")
+        }
         let far = rows.filter { $0.off > max(2, $0.share.lowerBound / 8) }
         if let worst = far.max(by: { $0.off < $1.off }) {
             notes.append(
@@ -102,6 +110,7 @@ struct TopologyReport {
     func text(allNodes: Bool) -> String {
         var parts = [head]
         parts.append(Self.table(regionLines))
+        if plan.target.regions.count > 1 { parts.append(globalLine) }
         parts.append(Self.table(zoneLines))
         let shown = rows.filter { allNodes || rows.count <= 24 || $0.before != $0.after }
         let few = allNodes || shown.count <= 48 ? shown : Array(shown.prefix(24))
@@ -171,6 +180,28 @@ struct TopologyReport {
             lines[lines.count - 1].append(homes.isEmpty ? "none" : homes.joined(separator: " "))
         }
         return lines
+    }
+
+    /// The region and the nodes of the shard that all regions need, the primary first.
+    static func globalShard(in map: ShardMap) -> (region: String, nodes: [String]) {
+        let owner = map.owners[Topology.globalShard]
+        return (map.regions[owner.region], ([owner.primary] + owner.backups).map { map.nodes[$0] })
+    }
+
+    private var globalLine: String {
+        let (region, nodes) = Self.globalShard(in: plan.target)
+        let before = plan.start.map { Self.globalShard(in: $0).region } ?? region
+        let reason =
+            switch plan.topology.globalPlace?.reason {
+            case .homes: "because its homes include that shard"
+            case .globalRegion: "as global-region says"
+            case .arbiterRegion: "with the arbiter"
+            case .onlyRegion: "the only region with a weight"
+            case nil: "by chance: set arbiter-region or global-region"
+            }
+        return "shard 0, which all regions need, "
+            + (before == region ? "is in" : "moves from \(before) to")
+            + " \(region) (\(nodes.joined(separator: ", "))), \(reason)"
     }
 
     private var zoneLines: [[String]] {

@@ -61,6 +61,7 @@ extension Topology {
         hash.combine(shards)
         hash.combine(replicas)
         hash.combine(arbiter.rawValue)
+        if let name = globalRegion ?? arbiterRegion { hash.combine(name) }
         hash.combine(regions.count)
         for region in regions {
             hash.combine(region.name)

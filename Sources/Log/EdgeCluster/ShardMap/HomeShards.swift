@@ -1,6 +1,7 @@
 import EdgeTypes
 
 /// Puts the shards of each region's `homes` into that region, and spreads them over its primaries.
+/// Puts the global shard into its region, too.
 ///
 /// It runs after the other phases, and only lets two shards trade their places. That changes no
 /// node's load or partners, so the plan keeps its rules and its balance.
@@ -47,6 +48,20 @@ struct HomeShards {
             missing[node] -= 1
             owners.swapAt(shard, other)
         }
+    }
+
+    /// Brings one shard into a region, in exchange for a shard that is not among `pinned`.
+    ///
+    /// - Precondition: the region owns such a shard.
+    /// - Complexity: O(shards).
+    mutating func bring(_ shard: Int, to region: Int, sparing pinned: [Int]) {
+        guard owners[shard].region != region else { return }
+        let isPinned = Set(pinned)
+        let other = owners.indices
+            .filter { owners[$0].region == region && !isPinned.contains($0) }
+            .min { cost(shard, $0) < cost(shard, $1) }
+        guard let other else { preconditionFailure("the region has only the shards of its homes") }
+        owners.swapAt(shard, other)
     }
 
     /// The copies that a trade adds, apart from a constant for `shard`.

@@ -16,6 +16,8 @@ public enum PlacementViolation: Sendable, Hashable {
     case partners(node: Int)
     /// The shard is not in the region whose `homes` have it.
     case home(shard: Int)
+    /// The global shard is not in the region that the topology names for it.
+    case global
 }
 
 extension Topology {
@@ -136,6 +138,11 @@ extension ShardMap {
             where regions[owners[shard].region] != region.name {
                 return .home(shard: shard)
             }
+        }
+        if let place = topology.globalPlace,
+            regions[owners[Topology.globalShard].region] != place.region
+        {
+            return .global
         }
         for (node, count) in partners().enumerated()
         where count > Topology.mostPartners(kept: stands.partnerLimit[node]) {

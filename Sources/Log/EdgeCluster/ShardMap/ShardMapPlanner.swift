@@ -252,6 +252,13 @@ private struct Drafting {
             let region = topology.regions.first { $0.name == name }
             homes.pin(region?.homeShards(of: topology.shards) ?? [], to: number)
         }
+        if let name = topology.globalPlace?.region,
+            let region = topology.regions.first(where: { $0.name == name }),
+            let number = ShardMap.place(of: name, in: regionNames)
+        {
+            homes.bring(
+                Topology.globalShard, to: number, sparing: region.homeShards(of: topology.shards))
+        }
         let owners = homes.owners
         guard let start else {
             let made = ShardMap(

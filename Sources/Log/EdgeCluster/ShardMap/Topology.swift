@@ -65,15 +65,22 @@ public struct Topology: Sendable, Hashable {
     /// Copies of a shard in all, 1 ... `replicaLimit`.
     public let replicas: Int
     public let arbiter: Arbiter
+    /// The region with the store's primary server, or with a majority of etcd's members.
+    public let arbiterRegion: String?
+    /// The region for the global shard, if that is not the arbiter's: see `globalPlace`.
+    public let globalRegion: String?
     public let regions: [Region]
 
     /// - Throws: the first problem, in the order given.
     /// - Complexity: O(n log n) in nodes.
     public init(
-        cluster: String, shards: Int, replicas: Int, arbiter: Arbiter = .store, regions: [Region]
+        cluster: String, shards: Int, replicas: Int, arbiter: Arbiter = .store,
+        arbiterRegion: String? = nil, globalRegion: String? = nil, regions: [Region]
     ) throws(Problem) {
         if let problem = Self.problem(
             cluster: cluster, shards: shards, replicas: replicas, regions: regions)
+            ?? Self.globalProblem(
+                regions, shards: shards, global: globalRegion, arbiter: arbiterRegion)
         {
             throw problem
         }
@@ -81,6 +88,8 @@ public struct Topology: Sendable, Hashable {
         self.shards = shards
         self.replicas = replicas
         self.arbiter = arbiter
+        self.arbiterRegion = arbiterRegion
+        self.globalRegion = globalRegion
         self.regions = regions.sorted { $0.name < $1.name }.map { region in
             Region(
                 name: region.name, weightMilli: region.weightMilli,
@@ -98,6 +107,8 @@ extension Topology {
             case cluster
             case shards
             case replicas
+            case arbiterRegion
+            case globalRegion
             case regions
             /// Places in the lists as they were given, from 0.
             case region(Int)

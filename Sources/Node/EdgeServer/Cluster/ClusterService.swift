@@ -202,13 +202,22 @@ public final class ClusterService: Sendable {
         ])
     }
 
+    /// - Parameter holders: the nodes that hold a shard and are heard, the primary first.
+    private static func place(of holders: [ClusterNode]) -> Value {
+        .map([
+            .init("region", holders.first.map { .text($0.region) } ?? .null),
+            .init("nodes", .array(holders.map { .text($0.name) })),
+        ])
+    }
+
     /// The cluster as this node sees it.
     public func status() async throws -> Value {
         let reach = try await numbers().reach
+        let held = view.copies
+        // After the holders, so that it names all of them.
         let plan = plan
         var shards = Array(repeating: 0, count: Limits.nodes)
         var copies = shards
-        let held = view.copies
         let rows = try await replicas?.withNode { $0.agent.rows }
         let epochs = rows?.map { $0?.epoch ?? 0 }
         // Of the shards that a node serves, the newest: a recent one was taken over or moved.
@@ -250,6 +259,7 @@ public final class ClusterService: Sendable {
             .init("protocol", .integer(Int64(view.spoken))),
             .init("protocolKnown", .boolean(view.agreedProtocol != nil)),
             .init("nodes", .array(members)),
+            .init("globalShard", Self.place(of: held[Topology.globalShard].map { plan.nodes[$0] })),
             .init("brokenLinks", links.brokenLinks),
             .init("failover", replicas?.failover.status ?? .null),
         ])
