@@ -34,7 +34,7 @@ import Testing
     /// - Returns: whether it is sent a copy.
     private func learns(_ node: inout EdgeNode, _ number: Int) -> Bool {
         for output in step(&node, [.invite(0, other(number))]) {
-            guard case .send(_, .begin(let row, _, _, let greeting), let to) = output,
+            guard case .send(_, .begin(let row, _, _, let greeting, _), let to) = output,
                 to == other(number)
             else { continue }
             let answer = ReplicaMessage.position(epoch: row.epoch, last: 0, greeting: greeting)

@@ -248,9 +248,13 @@ struct BusSamples {
         case 0:
             .begin(
                 configuration(), last: random.any(), asLearner: random.flag(),
-                greeting: random.any())
+                greeting: random.any(),
+                vouch: random.flag()
+                    ? LogVouch(boot: random.any(), least: random.any(), most: random.any()) : nil)
         case 1: .copy(epoch: random.any(), last: random.any())
         case 2: .entries(epoch: random.any(), first: random.any(), count: random.any())
+        case 3 where random.flag():
+            .kept(epoch: random.any(), last: random.any(), greeting: random.any())
         case 3: .position(epoch: random.any(), last: random.any(), greeting: random.any())
         case 4 where random.flag():
             .holding(

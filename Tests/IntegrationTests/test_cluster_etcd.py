@@ -250,6 +250,36 @@ def test_without_the_database_only_proven_logs_are_served(make_etcd, maria, dire
 
 
 @pytest.mark.long
+def test_without_the_database_a_clean_restart_costs_no_copy(make_etcd, maria, directory, make_node):
+    shop = Shop(directory, make_node, make_etcd(), store=maria.url)
+    shop.wait_whole()
+    maria.kill()
+    for name, other in (("n3", "n1"), ("n1", "n2"), ("n2", "n3")):
+        shop.serves(name)
+        shop.nodes[name].stop(90)
+        shop.serves(other)
+        shop.restart(name)
+
+    # After a crash the node needs copies, which have entries that it could not deliver.
+    shop.nodes["n3"].kill()
+    shop.serves("n1")
+    shop.nodes["n3"].start()
+
+    def explained():
+        text = status(shop.nodes["n1"]).stdout
+        short = shop.seen_by("n1")["short"]
+        return short and f"  {short} of them wait for the store" in text
+    eventually(explained, 60, "the reason")
+
+    # The entries that n3 made as a primary must come from the journals that the others continued.
+    shop.nodes["n3"].kill()
+    maria.start()
+    shop.wait_settled(["n1", "n2"])
+    wait_for_lag([shop.nodes["n1"], shop.nodes["n2"]])
+    assert maria.number_of("SELECT count(*) FROM v1_claims") == len(shop.told)
+
+
+@pytest.mark.long
 @pytest.mark.parametrize("token", ["etcd-cluster", "another"])
 def test_a_restored_etcd_decides_nothing_until_it_is_accepted(
         token, make_etcd, directory, make_node):

@@ -220,6 +220,16 @@ public enum FaultScenarioFile {
             }
             scenario.outageNs = lengthNs
         }
+        if let outage = map.optional("store-outage") {
+            let lengthNs = try outage.durationNs()
+            guard scenario.replicas > 1, lengthNs <= scenario.faultsEndNs - scenario.faultsStartNs,
+                lengthNs / UInt64(scenario.nodes) >= Scenario.storeOutageTurnNs
+            else {
+                throw outage.error(
+                    "needs replicas above 1, 12s for each node, and faults that last as long")
+            }
+            scenario.storeOutageNs = lengthNs
+        }
         if let domains = map.optional("domains") {
             scenario.domains = try domains.words()
             if let problem = DomainWorkloads.problem(scenario) { throw domains.error(problem) }

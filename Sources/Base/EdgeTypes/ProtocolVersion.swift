@@ -74,6 +74,8 @@ public enum ProtocolVersion {
     public static let draws: UInt16 = 20
     /// Nodes keep `ClusterFacts` in the arbiter, and rebuild the shards of forgotten nodes.
     public static let facts: UInt16 = 20
+    /// A node that restarts continues its own logs: `LogVouch` and `ReplicaMessage.kept`.
+    public static let keptLogs: UInt16 = 20
     public static let newest: UInt16 = 20
 }
 

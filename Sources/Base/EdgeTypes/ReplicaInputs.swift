@@ -19,6 +19,8 @@ public enum ReplicaInput: Sendable {
     case openRebuilt(ShardConfiguration, last: UInt64)
     /// What this core holds of a shard from before its start is of no use: others have it.
     case forget(ShardID)
+    /// What this core holds of a shard from before its start may be continued as a learner's log.
+    case keep(ShardID, KeptLog)
     /// The shard's log is known to lack entries: it must not be served.
     case fence(ShardID)
     /// Entries from the store that continue the log of a shard that is not served.
@@ -92,6 +94,10 @@ public enum ReplicaOutput: Sendable {
     case noted(ShardID, epoch: UInt32, ReplicaID)
     /// A shard was learned: a snapshot of it is to be made durable (`ReplicaInput.based`).
     case learned(ShardID, incarnation: UInt32)
+    /// A learner continues the log from before the start, so the disk holds more than it did then.
+    case kept(ShardID)
+    /// An invited learner has its copy, and is admitted once the store has the entries in it.
+    case awaitsStore(ShardID, ReplicaID)
     /// What is on the disk of this shard is of no use any more.
     case discarded(ShardID)
     /// Requests are answered at an epoch; before, the log reached to `last`. Where they were answered

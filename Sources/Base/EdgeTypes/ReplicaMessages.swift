@@ -4,7 +4,9 @@ public enum ReplicaMessage: Hashable, Sendable {
     // Primary → follower.
     /// "This is the configuration, and I hold entries up to `last`." First of all at each epoch
     /// and on each connection. `greeting` numbers it: what answers an earlier one is void.
-    case begin(ShardConfiguration, last: UInt64, asLearner: Bool, greeting: UInt32)
+    /// Only a learner gets a `vouch` (`ProtocolVersion.keptLogs`).
+    case begin(
+        ShardConfiguration, last: UInt64, asLearner: Bool, greeting: UInt32, vouch: LogVouch? = nil)
     /// A learner's copy of the whole shard as of `last`.
     case copy(epoch: UInt32, last: UInt64)
     /// Entries `first ..< first + count` follow.
@@ -13,6 +15,8 @@ public enum ReplicaMessage: Hashable, Sendable {
     // Follower → primary.
     /// "I hold entries up to `last`, and all of them are yours."
     case position(epoch: UInt32, last: UInt64, greeting: UInt32)
+    /// A learner's `position` in reply to `begin`, if it continues the log that was vouched for.
+    case kept(epoch: UInt32, last: UInt64, greeting: UInt32)
     /// "I hold more than you begin with."
     case diverged(epoch: UInt32)
 
@@ -52,6 +56,8 @@ public enum ReplicaEffect: Hashable, Sendable {
     case depose(ReplicaID)
     /// Drop the shard's whole state: it is not a member's any more.
     case discard
+    /// The state from before the start is this learner's; its log began at the epoch `born`.
+    case kept(born: UInt32)
     /// Answer requests, from now on.
     case serve
     /// Begin nothing new: another member is about to lead.

@@ -414,7 +414,7 @@ extension BusCodec {
 
     static func tag(of message: ReplicaMessage) -> UInt8 {
         switch message {
-        case .begin: 0
+        case .begin(_, _, _, _, let vouch): vouch == nil ? 0 : 10
         case .copy: 1
         case .entries: 2
         case .position: 3
@@ -424,16 +424,21 @@ extension BusCodec {
         case .holding: 7
         case .seekCopy: 8
         case .takeOver: 9
+        case .kept: 11
         }
     }
 
     static func write(_ message: ReplicaMessage, to sink: inout some JournalFieldSink) {
         switch message {
-        case .begin(let configuration, let last, let asLearner, let greeting):
+        case .begin(let configuration, let last, let asLearner, let greeting, let vouch):
             write(configuration, to: &sink)
             sink.integer(last)
             sink.integer(UInt8(asLearner ? 1 : 0))
             sink.integer(greeting)
+            guard let vouch else { return }
+            sink.integer(vouch.boot)
+            sink.integer(vouch.least)
+            sink.integer(vouch.most)
         case .copy(let epoch, let last):
             sink.integer(epoch)
             sink.integer(last)
@@ -441,7 +446,7 @@ extension BusCodec {
             sink.integer(epoch)
             sink.integer(first)
             sink.integer(count)
-        case .position(let epoch, let last, let greeting):
+        case .position(let epoch, let last, let greeting), .kept(let epoch, let last, let greeting):
             sink.integer(epoch)
             sink.integer(last)
             sink.integer(greeting)
@@ -483,6 +488,16 @@ extension BusCodec {
                 isComplete: reader.flag(), hasDiscarded: reader.flag())
         case 8: return .seekCopy(epoch: reader.integer())
         case 9: return .takeOver(epoch: reader.integer())
+        case 10:
+            guard let configuration = readConfiguration(&reader) else { return nil }
+            return .begin(
+                configuration, last: reader.integer(), asLearner: reader.flag(),
+                greeting: reader.integer(),
+                vouch: LogVouch(
+                    boot: reader.integer(), least: reader.integer(), most: reader.integer()))
+        case 11:
+            return .kept(
+                epoch: reader.integer(), last: reader.integer(), greeting: reader.integer())
         default: return nil
         }
     }

@@ -103,6 +103,9 @@ enum AdminHealth {
             .init("shards_waiting", .integer(Int64(runner.losses.counts.waiting))),
             .init("shards_possibly_lost", .integer(Int64(runner.losses.counts.reported))),
         ]
+        if let awaiting = try await runner.cluster?.replicas?.shardsAwaitingStore() {
+            fields.append(.init("shards_awaiting_store", .integer(Int64(awaiting))))
+        }
         if let store = runner.reconciler?.status {
             fields += [
                 .init("store", .text(store.state.rawValue)),

@@ -57,6 +57,8 @@ extension EdgeNode {
             discard(local, into: &effects)
         case .abandon(let shard): abandon(shard, now: now, into: &effects)
         case .openRebuilt(let told, let last): openRebuilt(told, last, now: now, into: &effects)
+        case .keep(let shard, let kept):
+            if let local = log.local(shard) { replicas?.shards[local].keep(kept) }
         case .fence(let shard): fence(shard, into: &effects)
         case .restored(let shard, let entries): restore(shard, entries, into: &effects)
         case .lostEntries(let shard): lostEntries(shard, now: now, into: &effects)
@@ -78,8 +80,13 @@ extension EdgeNode {
             if replicas == nil || isFenced(shard) { return }
             run(shard, now: now, into: &effects) { $0.stored(upTo: sequence, into: &$1) }
         case .invite(let shard, let learner):
-            if isFenced(shard) { return }
-            run(shard, now: now, into: &effects) { $0.invite(learner, into: &$1) }
+            guard let local = log.local(shard), !isFenced(shard) else { return }
+            let vouches = log.spoken >= ProtocolVersion.keptLogs
+            replicas?.shards[local].vouchesForLogs = vouches
+            run(local, now: now, into: &effects) { $0.invite(learner, into: &$1) }
+            if replicas?.shards[local].awaitsStore(toAdmit: learner) == true {
+                effects.replicas.append(.awaitsStore(shard, learner))
+            }
         case .drop(let shard, let member):
             if let local = log.local(shard) { lose(member, local, now: now, into: &effects) }
         case .secured(let shard, let epoch, let last, let incarnation):
@@ -185,6 +192,10 @@ extension EdgeNode {
         case .readConfiguration: effects.replicas.append(.read(shard))
         case .depose(let other): effects.replicas.append(.depose(shard, other))
         case .discard: discard(local, into: &effects)
+        case .kept(let born):
+            replicas?.born[local] = born
+            domains.forgetLoss(local)
+            effects.replicas.append(.kept(shard))
         case .serve: serve(local, now: now, into: &effects)
         case .rest: if log.shards[local].isServing { rest(local, into: &effects) }
         case .handedOver(let told): effects.replicas.append(.handedOver(told))
@@ -199,18 +210,26 @@ extension EdgeNode {
         into effects: inout EffectBuffer
     ) {
         switch message {
-        case .begin(let told, _, _, _), .stale(let told):
+        case .begin(let told, _, _, _, _), .stale(let told):
             guard told.shard == shard else { return refuseFrame() }
+            if let local = log.local(shard) { checkKeptLog(local) }
         case .noted(let epoch):
             effects.replicas.append(.noted(shard, epoch: epoch, sender))
         case .seekCopy:
             return pools.announcePools(of: shard, to: Int(sender.node), &log, into: &effects)
         // Those come with their bytes.
         case .copy, .entries, .holding, .takeOver: return refuseFrame()
-        case .position, .diverged: break
+        case .position, .kept, .diverged: break
         }
         run(shard, now: now, into: &effects) { $0.receive(message, from: sender, into: &$1) }
         if case .diverged = message, let local = log.local(shard) { forgetStrangers(local) }
+    }
+
+    /// The log from before the start may have been dropped, extended or doubted since.
+    private mutating func checkKeptLog(_ local: Int) {
+        guard let kept = replicas?.shards[local].keptLog else { return }
+        let isSound = !log.shards[local].isFenced && !log.shards[local].hasLostEntries
+        if !isSound || log.shards[local].sequence != kept.last { replicas?.shards[local].keep(nil) }
     }
 
     /// Entries that a shard's primary has just made. Those of one shard follow each other. O(1) each.

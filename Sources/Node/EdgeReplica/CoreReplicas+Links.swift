@@ -41,13 +41,13 @@ extension CoreReplicas {
         _ message: ReplicaMessage, _ shard: ShardID, _ peer: ReplicaID, _ link: LinkID
     ) {
         switch message {
-        case .begin(let row, _, _, _):
+        case .begin(let row, _, _, _, _):
             host.report(.heard(row))
             endCopy(of: shard, peer, link)
         case .stale(let row): host.report(.heard(row))
         case .holding, .takeOver: return host.report(.message(message, shard, from: peer))
         case .seekCopy: host.report(.message(message, shard, from: peer))
-        case .copy, .entries, .position, .diverged, .noted: break
+        case .copy, .entries, .position, .kept, .diverged, .noted: break
         }
         tell(.message(shard, message, from: peer), shard)
     }

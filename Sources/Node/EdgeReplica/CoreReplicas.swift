@@ -55,7 +55,8 @@ package final class CoreReplicas {
                 }
                 outgoing.begin(copy, epoch: epoch, to: peer)
                 pump()
-            case .propose, .read, .depose, .noted, .handedOver: forNode.append(output)
+            case .propose, .read, .depose, .noted, .handedOver, .kept, .awaitsStore:
+                forNode.append(output)
             case .secure(let shard, let epoch, let born, let last, let incarnation):
                 let record = SoleRecord(
                     shard: shard, epoch: epoch, boot: me.boot, born: born,

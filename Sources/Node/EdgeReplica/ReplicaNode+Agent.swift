@@ -53,7 +53,9 @@ extension ReplicaNode {
             case .read: agent.wantsRows()
             case .depose(let shard, let peer): agent.deposed(peer, shard)
             case .noted(let shard, let epoch, let peer): agent.noted(shard, epoch: epoch, by: peer)
-            case .learned(let shard, _): agent.learned(shard)
+            case .learned(let shard, _), .kept(let shard): agent.learned(shard)
+            case .awaitsStore(let shard, let learner):
+                run { agent, nowNs, _ in agent.awaitsStore(shard, learner, nowNs: nowNs) }
             case .discarded(let shard): agent.discarded(shard)
             case .serves(let shard, _, _, let isNew, _):
                 precondition(isNew, "a shard that keeps its primary does not concern the node")
@@ -107,6 +109,7 @@ extension ReplicaNode {
                 self?.run { agent, nowNs, _ in agent.restored(shard, to: log, nowNs: nowNs) }
             }
         case .quarantine(let shard): host.tell(.lostEntries(shard), shard)
+        case .keep(let shard, let log): host.tell(.keep(shard, log), shard)
         case .forget(let shard): host.tell(.forget(shard), shard)
         case .abandon(let shard):
             logs.ends[Int(shard)] = EntryHeader(shard: shard, epoch: 0, sequence: 0, timeMs: 0)

@@ -41,6 +41,7 @@ struct ClusterStatus: AsyncParsableCommand {
             members[index]["lagEntries"] = lag.entries ?? NSNull()
             members[index]["shardsWaiting"] = lag.waiting
             members[index]["shardsPossiblyLost"] = lag.possiblyLost
+            members[index]["shardsAwaitingStore"] = lag.awaitingStore
             members[index]["breakers"] = try JSONSerialization.jsonObject(with: lag.breakers)
             members[index]["clock"] = lag.clock?.object
             members[index]["storeWarning"] = lag.storeWarning
@@ -141,6 +142,8 @@ struct ClusterStatus: AsyncParsableCommand {
         /// Its shards that wait because their log is short, and those that may have lost entries.
         var waiting: Int64
         var possiblyLost: Int64
+        /// The shards that it leads whose missing copy is made, and waits for the store.
+        var awaitingStore: Int64
         /// A JSON array.
         var breakers: Data
         /// Nil if the node's release does not report it.
@@ -173,6 +176,7 @@ struct ClusterStatus: AsyncParsableCommand {
                         storeWarning: told.string("storeWarning"),
                         waiting: told.integer("shardsWaiting") ?? 0,
                         possiblyLost: told.integer("shardsPossiblyLost") ?? 0,
+                        awaitingStore: told.integer("shardsAwaitingStore") ?? 0,
                         breakers: breakers ?? Data("[]".utf8), clock: ClockReading(told["clock"]),
                         failover: FailoverReading(told["failover"]))
                     return (index, lag)
@@ -263,6 +267,14 @@ struct ClusterStatus: AsyncParsableCommand {
             Console.say(
                 "\(short) of \(answer.integer("shards") ?? 0) shards have fewer copies than they should: "
                     + "stop no node before they have them")
+            let awaiting = members.reduce(Int64(0)) {
+                $0 + ($1["shardsAwaitingStore"] as? Int64 ?? 0)
+            }
+            if awaiting > 0 {
+                Console.say(
+                    "  \(min(awaiting, short)) of them wait for the store: a new copy counts only once "
+                        + "the database has the entries in it")
+            }
         }
         if let unserved = answer.integer("unserved"), unserved > 0 {
             let away = members.filter { !Self.isLinked($0) }

@@ -31,6 +31,7 @@ public struct FaultPlan: Sendable, Hashable, Codable {
         }
         faults += rollingUpgrade(window, scenario)
         faults += outage(window, scenario, random)
+        faults += storeOutage(scenario, random)
         faults += regionCut(window, scenario)
         faults += halfFailures(window, scenario, random)
         faults.sort { ($0.startNs, $0.id) < ($1.startNs, $1.id) }

@@ -6,7 +6,7 @@ extension ReplicationWorld {
     /// The message as the replica receives it.
     func altered(_ message: ReplicaMessage, for replica: ShardReplica) -> ReplicaMessage {
         switch (scenario.mutant, message) {
-        case (.divergedFollows, .begin(let configuration, _, let asLearner, let greeting)):
+        case (.divergedFollows, .begin(let configuration, _, let asLearner, let greeting, _)):
             // No backup holds more than a primary with an endless log.
             return .begin(configuration, last: .max, asLearner: asLearner, greeting: greeting)
         case (.gapAccepted, .entries(let epoch, let first, let count)) where first > replica.last:

@@ -164,9 +164,9 @@ extension ReplicationWorld {
     ) {
         let shard: Int
         switch message {
-        case .begin(let configuration, _, _, _), .stale(let configuration):
+        case .begin(let configuration, _, _, _, _), .stale(let configuration):
             shard = Int(configuration.shard)
-        case .copy, .entries, .position, .diverged, .noted, .holding, .seekCopy, .takeOver:
+        case .copy, .entries, .position, .kept, .diverged, .noted, .holding, .seekCopy, .takeOver:
             shard = Int(entries[0])
         }
         effects = []
@@ -233,7 +233,7 @@ extension ReplicationWorld {
                 node.shards[shard].isFlushing = false
                 node.shards[shard].waiting = []
             case .serve: note("node \(node.index), shard \(shard): serves")
-            case .rest, .handedOver: break
+            case .rest, .handedOver, .kept: break
             case .stop: node.shards[shard].waiting = []
             }
         }

@@ -82,6 +82,8 @@ public struct Scenario: Sendable, Hashable, Codable {
     var requestTimeout: RequestTimeout? { requestTimeoutMs.map { RequestTimeout(ms: $0) } }
     /// For so long the arbiter and one node are both down; nil: there is no such outage.
     public var outageNs: UInt64?
+    /// For so long the store is down while the nodes restart in turn; nil: there is no such outage.
+    public var storeOutageNs: UInt64?
     /// Nil if the run has no rooms.
     public var rooms: RoomWorkload?
     /// The domains whose workloads run beside the pools: see `DomainWorkloads`.

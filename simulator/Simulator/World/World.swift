@@ -215,6 +215,7 @@ public final class World {
         }
         clients.start()
         DeadlineOracle.watch(self)
+        CopiesOracle.watch(self)
         linkChecks?.start()
         progressOracle?.start()
         if scenario.rooms != nil { rooms?.start() }

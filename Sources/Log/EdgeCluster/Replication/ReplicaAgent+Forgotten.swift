@@ -61,6 +61,7 @@ extension ReplicaAgent {
             return
         }
         formerCopies.remove(shard)
+        rejoining.remove(shard)
         replaced.insert(shard)
         (orphan.isRebuilt, orphan.stage) = (true, .discarding)
         outputs.append(.abandon(shard))

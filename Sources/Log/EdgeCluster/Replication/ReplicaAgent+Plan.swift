@@ -37,13 +37,22 @@ extension ReplicaAgent {
         if isListening { return }
         // Whoever goes is in a hurry.
         var left = isLeaving(me.node) ? rows.count : atOnce
+        // Moves that wait for the store hold up other moves, but no repair.
+        var waiting = 0
         // From the first on: those that have begun are brought to their end before others begin.
         for shard in rows.indices {
             guard let row = rows[shard] else {
                 found(ShardID(shard), nowNs)
                 continue
             }
-            guard left > 0, row.primary == me, let output = step(row, nowNs) else { continue }
+            let isRepair = row.members.count < plan.replicas
+            guard left > (isRepair ? 0 : waiting), row.primary == me, let output = step(row, nowNs)
+            else { continue }
+            if let wait = storeWait(row, nowNs), output == .invite(row.shard, wait.learner) {
+                if !isRepair { waiting += 1 }
+                if nowNs >= wait.heardNs + Self.reminderNs { outputs.append(output) }
+                continue
+            }
             outputs.append(output)
             left -= 1
         }

@@ -95,7 +95,11 @@ extension ReplicaAgent {
         // Somebody has gone on with it.
         if !keepsFormerCopy(told) || orphans[shard] != nil {
             let wasKept = formerCopies.remove(told.shard) != nil
-            if orphans[shard].take() != nil || wasKept { outputs.append(.forget(told.shard)) }
+            if orphans[shard].take() != nil || wasKept { rejoining.insert(told.shard) }
+        }
+        if rejoining.contains(told.shard), told.primary != before?.primary || !mayRejoin(told) {
+            rejoining.remove(told.shard)
+            outputs.append(.forget(told.shard))
         }
         // A process of this node that was dead already has become a member: what it held is
         // forgotten, and nothing was acknowledged since.
@@ -120,7 +124,8 @@ extension ReplicaAgent {
         return wasReplaced ? nil : held[Int(row.shard)]
     }
 
-    /// A core has taken another process's copy of a shard: what the disk held is replaced.
+    /// A core has taken another process's copy of a shard, or continues its own log as a learner: what
+    /// the disk held at the start no longer counts.
     public mutating func learned(_ shard: ShardID) {
         guard Int(shard) < rows.count else { return }
         replaced.insert(shard)

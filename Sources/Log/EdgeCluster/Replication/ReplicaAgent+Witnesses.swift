@@ -260,7 +260,7 @@ extension ReplicaAgent {
                 last: copy.last)
             orphans[Int(shard)] = Orphan(
                 mine: claim, log: copy, doubt: .otherDirectory, isAccepted: true, isHeir: true)
-        case .begin, .copy, .entries, .position, .diverged, .stale, .noted:
+        case .begin, .copy, .entries, .position, .kept, .diverged, .stale, .noted:
             preconditionFailure("a message for a core")
         }
     }

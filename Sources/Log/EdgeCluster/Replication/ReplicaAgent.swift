@@ -23,6 +23,8 @@ public enum AgentOutput: Hashable, Sendable {
     case openRebuilt(ShardConfiguration, last: UInt64)
     /// After a start: what is here of the shard is of no use.
     case forget(ShardID)
+    /// After a start, for the core that has the shard: `ReplicaInput.keep`.
+    case keep(ShardID, KeptLog)
     /// After a start: the shard continues although acknowledged entries may be missing. The shell
     /// makes the report durable before the shard serves.
     case mayHaveLost(ShardConfiguration, ShortLogReason, isAccepted: Bool)
@@ -109,6 +111,11 @@ public struct ReplicaAgent: Sendable {
     public var forgotten: [UInt16: UInt64] = [:]
     /// Shards that this node is no member of, and whose copy from before the start it keeps.
     var formerCopies: Set<ShardID> = []
+    /// Other shards whose log from before the start it keeps, as long as it `mayRejoin` them.
+    var rejoining: Set<ShardID> = []
+    var hasOfferedLogs = false
+    /// By shard: the last learner that was said to wait for the store.
+    var storeWaits: [ShardID: StoreWait] = [:]
     /// The store is ahead of a log that this disk should hold in full, so the others may be short too.
     var isDirectoryOld = false
     /// True once all nodes speak `ProtocolVersion.formerCopies`.
@@ -370,6 +377,8 @@ public struct ReplicaAgent: Sendable {
                 orphans[shard] = orphan
             } else if keepsFormerCopy(row) {
                 formerCopies.insert(row.shard)
+            } else if mayRejoin(row) {
+                rejoining.insert(row.shard)
             } else {
                 outputs.append(.forget(row.shard))
             }
@@ -424,6 +433,7 @@ public struct ReplicaAgent: Sendable {
         _ number: UInt64, from other: ReplicaID, nowNs: UInt64, into outputs: inout [AgentOutput]
     ) {
         guard let place = know(other, nowNs) else { return }
+        offerKeptLogs(&outputs)
         findPartners(nowNs)
         pairs[place]?.lease.heard(nowNs: nowNs)
         guard let pair = pairs[place], !yields(to: place) else { return }

@@ -52,6 +52,7 @@ extension ShardReplica {
             }
             effects.append(.handedOver(next))
         }
+        notePrefixes(before: next)
         configuration = next
         // A later epoch was read: what was proposed is decided, one way or the other.
         proposal = nil
@@ -137,6 +138,8 @@ extension ShardReplica {
         flushed = 0
         stored = 0
         isBased = true
+        keptLog = nil
+        continuesKeptLog = false
         incarnation += 1
         effects.append(.discard)
     }
@@ -152,7 +155,7 @@ extension ShardReplica {
             .send(
                 .begin(
                     configuration, last: last, asLearner: !follower.isMember,
-                    greeting: greetings),
+                    greeting: greetings, vouch: vouch(for: follower)),
                 to: follower.id))
     }
 
@@ -173,9 +176,9 @@ extension ShardReplica {
     ) {
         defer { checkInvariants() }
         switch message {
-        case .begin(let configuration, let last, let asLearner, let greeting):
+        case .begin(let configuration, let last, let asLearner, let greeting, let vouch):
             if asLearner {
-                learn(configuration, greeting, sender, &effects)
+                learn(configuration, greeting, vouch, sender, &effects)
             } else {
                 begin(configuration, last, greeting, sender, &effects)
             }
@@ -184,8 +187,12 @@ extension ShardReplica {
             take(epoch, first, count, sender, &effects)
         case .position(let epoch, let last, let greeting):
             positioned(epoch, last, greeting, sender, &effects)
+        case .kept(let epoch, let last, let greeting):
+            positioned(epoch, last, greeting, sender, &effects, isKept: true)
         case .diverged(let epoch):
             guard epoch == configuration?.epoch else { return }
+            // Invited again, it would offer the same log.
+            if learnsOnKeptLog(sender) { return outran(sender, into: &effects) }
             lost(sender, into: &effects)
         case .stale(let configuration):
             adopt(configuration, from: sender, into: &effects)
@@ -216,7 +223,7 @@ extension ShardReplica {
     /// A primary wants it to learn. What it has from the same primary still holds: while that
     /// leads, its log only grows. Anything else is dropped.
     private mutating func learn(
-        _ told: ShardConfiguration, _ greeting: UInt32, _ sender: ReplicaID,
+        _ told: ShardConfiguration, _ greeting: UInt32, _ vouch: LogVouch?, _ sender: ReplicaID,
         _ effects: inout [ReplicaEffect]
     ) {
         guard isCurrent(told, sender, &effects), !isOvertaken(told, greeting, sender),
@@ -230,7 +237,9 @@ extension ShardReplica {
             role = .learner
         }
         greeted(told, greeting, sender)
-        answer(&effects)
+        if let vouch { continueKeptLog(vouch, told, &effects) }
+        guard continuesKeptLog else { return answer(&effects) }
+        effects.append(.send(.kept(epoch: told.epoch, last: last, greeting: greeting), to: sender))
     }
 
     /// Tells a primary of the past what it is.
@@ -280,6 +289,8 @@ extension ShardReplica {
         }
         last = max(last, upTo)
         isBased = !hasStore
+        keptLog = nil
+        continuesKeptLog = false
         answer(&effects)
     }
 
@@ -307,16 +318,17 @@ extension ShardReplica {
 
     private mutating func positioned(
         _ epoch: UInt32, _ position: UInt64, _ greeting: UInt32, _ sender: ReplicaID,
-        _ effects: inout [ReplicaEffect]
+        _ effects: inout [ReplicaEffect], isKept: Bool = false
     ) {
         guard isPrimary, epoch == configuration?.epoch,
             let index = followers.firstIndex(where: { $0.id == sender }),
             followers[index].greeting == greeting
         else { return }
+        let needsNoCopy = isKept && acceptKeptLog(of: index, at: position)
         let isFirst = followers[index].position == nil
         followers[index].position = max(position, followers[index].position ?? 0)
         if isFirst {
-            if followers[index].isMember || position > 0 {
+            if followers[index].isMember || position > 0 || needsNoCopy {
                 if !followers[index].isMember, followers[index].base == nil {
                     followers[index].base = position
                 }

@@ -83,6 +83,14 @@ public struct ShardReplica: Sendable {
     var proposalWaits = false
     /// What was decided for whoever this primary hands over to, until all is committed.
     var successor: ShardConfiguration?
+    /// True once all nodes speak `ProtocolVersion.keptLogs`.
+    public var vouchesForLogs = false
+    /// At a primary: the logs that it can vouch for, one for each node, the oldest first.
+    var prefixes: [Prefix] = []
+    /// The log from before the start, while the core holds it and it is not in use.
+    public internal(set) var keptLog: KeptLog?
+    /// True if the log continues the one from before the start.
+    var continuesKeptLog = false
 
     public init(shard: ShardID, me: ReplicaID, hasStore: Bool = false) {
         self.shard = shard
@@ -347,6 +355,7 @@ public struct ShardReplica: Sendable {
     /// The follower's journal will begin after `last`: the store must come so far before it is admitted.
     mutating func sendCopy(_ index: Int, _ effects: inout [ReplicaEffect]) {
         precondition(!followers[index].isMember, "a copy would replace a member's log")
+        withdrawVouch(for: followers[index].id)
         followers[index].base = last
         followers[index].hasCopy = false
         effects.append(.copy(to: followers[index].id))
@@ -500,6 +509,14 @@ public struct ShardReplica: Sendable {
         let isMore = sequence > stored
         stored = sequence
         if isPrimary, isMore { admit(into: &effects) }
+    }
+
+    /// True if a learner has its copy, and the store lacks entries that are in it.
+    public func awaitsStore(toAdmit learner: ReplicaID) -> Bool {
+        hasStore
+            && followers.contains {
+                $0.id == learner && !$0.isMember && $0.hasCopy && $0.base ?? 0 > stored
+            }
     }
 
     /// Proposes the learners that hold all that is committed, one at a time.

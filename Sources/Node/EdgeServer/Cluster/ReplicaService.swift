@@ -121,6 +121,11 @@ package final class ReplicaService: @unchecked Sendable {
         await failover.awaitProof(within: limit)
     }
 
+    /// The shards led here that have too few copies until the store catches up.
+    package func shardsAwaitingStore() async throws -> Int {
+        try await withNode { $0.agent.shardsAwaitingStore(nowNs: SystemClock.now().monotonicNs) }
+    }
+
     /// What is held of every shard, and what should be.
     package struct Standing: Sendable {
         package var rows: [ShardConfiguration?]
