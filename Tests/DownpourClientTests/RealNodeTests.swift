@@ -219,6 +219,7 @@ private final class Tour {
         #expect(try await run(.roomMessages("m")).items.isEmpty)
         #expect(await failure { try await run(.roomPin("m", message: "0123456789abcdef")) } != nil)
         try await run(.roomUnpin("m"))
+        try await run(.roomShield("m", isOn: true))
         try await run(.roomDetach("m", .stock("s")))
         try await run(.roomUnban("m", user: "v"))
         try await run(.roomDelete("m", message: "0123456789abcdef"))

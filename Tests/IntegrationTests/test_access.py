@@ -243,3 +243,21 @@ def test_a_restriction_is_never_dropped_silently(solo, room):
         assert wallets.rejection(solo, *create, *option) == "BADARG"
     command(solo, *create)
     assert wallets.rejection(solo, *create, "REQUIRE", "vip") == "EXISTS"
+
+
+def test_a_banned_host_earns_nothing_and_hosts_nothing(start_node, join):
+    node = start_node(env=rooms.UNLIMITED)
+    command(node, "GIFT.SET", "rose", "NAME", "Rose", "PRICE", 100)
+    command(node, "WALLET.TRANSFER", "external:bank", "user:ann", 1000, "k")
+    command(node, "ROOM.OPEN", "hall", "HOST", "mei")
+    ann = join(node, "ann", "hall")
+    assert ann.rpc("gift.send", room="hall", gift="rose", key="1")["outcome"] == "sent"
+    command(node, "USER.BAN", "mei")
+    await_verdict([node], rooms.token("mei"), "403")
+    assert ann.rpc("gift.send", room="hall", gift="rose", key="2")["outcome"] == "closed"
+    assert ann.rpc("gift.send", room="hall", gift="rose", key="1")["outcome"] == "repeat"
+    assert ann.rpc("wallet.info")["balance"] == 900
+    assert command(node, "ROOM.LIST")[1] == []
+    ann.await_message("hall", "room", state="closed")
+    with node.resp() as connection:
+        assert rooms.error_code(connection, "ROOM.OPEN", "other", "HOST", "mei") == "NOPERM"

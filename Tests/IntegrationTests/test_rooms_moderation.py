@@ -206,3 +206,37 @@ def test_sanctions_survive_a_failover(directory, make_node, join):
     check_sanctions(nodes[1], join, names)
     start_together(nodes[2:])
     check_sanctions(nodes[2], join, names)
+
+
+def test_a_strict_node_keeps_members_from_strangers_and_another_warns(start_node, solo, join, room):
+    node = start_node("--strict", env=rooms.UNLIMITED)
+    join(node, "ann", room)
+    stranger, moderator = join(node, "bob"), join(node, "cai", claims={"mod": [room]})
+    assert refusal(stranger.call, "presence", channel=f"room:{room}") == 103
+    assert refusal(stranger.rpc, "room.members", room=room) == 403
+    assert stranger.counts(room) == (1, 1)
+    assert moderator.rpc("room.members", room=room)["users"] == ["ann"]
+    assert join(solo, room).rpc("room.members", room=room)["users"] == []
+    eventually(lambda: "set --strict to stop this" in solo.log(), what="the warning")
+
+
+def test_the_shield_and_a_large_red_packet_outlast_a_restart(start_node, join):
+    node = start_node(env=rooms.UNLIMITED)
+
+    def send(name, fen):
+        rooms.command(node, "RAIN.CREATE", name, "AMOUNT", fen, "COUNT", 1)
+        rooms.command(node, "ROOM.ATTACH", "a", "RAIN", name)
+
+    send("rp-large", 20_000)
+    rooms.command(node, "ROOM.BAN", "a", "pest")
+    rooms.command(node, "ROOM.SHIELD", "a", "on")
+    node.stop()
+    node.start()
+    for number in range(16):
+        send(f"rp-{number}", 1)
+    ann, pest = join(node, "ann", "a"), join(node, "pest")
+    info = ann.rpc("room.info", room="a")
+    assert info["shield"] and [one["id"] for one in info["pools"]][:2] == ["rp-large", "rp-1"]
+    rooms.wait_for(lambda: rooms.metric(node, "downpour_room_barred_senders"), 1, "the ban")
+    assert refusal(pest.rpc, "dm.send", to="ann", text="buy from me") == 403
+    assert pest.rpc("dm.send", to="friend", text="hello")["outcome"] == "sent"

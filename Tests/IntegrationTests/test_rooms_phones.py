@@ -1,6 +1,7 @@
 """Lost connections, weak links, compression, and what SDKs and mini programs send."""
 
 import json
+import os
 import zlib
 
 import pytest
@@ -69,6 +70,27 @@ def test_a_rooms_messages_are_compressed_only_for_those_who_ask(solo, join, room
             pass
     assert plain.await_events(room, 1) == asking.await_events(room, 1) == [(1, "ab" * 1000)]
     assert asking.websocket.saved_bytes > 1900
+
+
+@pytest.mark.parametrize("protobuf", [False, True])
+def test_a_client_that_keeps_its_context_is_understood(solo, open_viewer, room, protobuf):
+    """iOS 15 agrees to client_no_context_takeover, and ignores it."""
+    viewer = open_viewer(solo, protobuf=protobuf, headers=OFFER)
+    assert "client_no_context_takeover" in viewer.websocket.headers["sec-websocket-extensions"]
+    stream = zlib.compressobj(wbits=-15)
+
+    def call(name, **fields):
+        data = viewer.encode({"id": 1, name: fields})
+        data = stream.compress(data) + stream.flush(zlib.Z_SYNC_FLUSH)
+        viewer.websocket.send(frame(viewer.opcode, data[:-4], reserved=COMPRESSED))
+        return viewer.result(1)
+
+    call("connect", token=rooms.token(room))
+    assert call("subscribe", channel=f"room:{room}")["epoch"]
+    # The second pass refers back by almost the whole window.
+    pads = [os.urandom(5_000).hex() for _ in range(3)]
+    for pad in pads * 2:
+        assert call("rpc", method="wallet.info", data={"pad": pad})["data"]["balance"] == 0
 
 
 @pytest.mark.parametrize("sent, code", [

@@ -2,6 +2,7 @@
 
 import json
 import threading
+import time
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 from types import SimpleNamespace
 
@@ -17,7 +18,7 @@ from viewer import refusal
 @pytest.fixture
 def service():
     """Checks signatures and refuses the text "spam". `faults` are its next replies instead."""
-    secret, state = make_secret(), SimpleNamespace(batches=[], faults=[])
+    secret, state = make_secret(), SimpleNamespace(batches=[], faults=[], delay=0)
 
     class Handler(BaseHTTPRequestHandler):
         def do_POST(self):
@@ -26,6 +27,7 @@ def service():
             state.batches.append(messages)
             verdict = {"refused": [one["key"] for one in messages if one["text"] == "spam"]}
             status, reply = state.faults.pop(0) if state.faults else (200, verdict)
+            time.sleep(state.delay)
             self.send_response(status)
             self.send_header("Content-Length", str(len(json.dumps(reply))))
             self.end_headers()
@@ -64,6 +66,28 @@ def test_after_delivery_a_refusal_deletes_also_after_an_outage(start_node, join,
     spam, fine = ann.await_chat("a", 2)
     assert ann.await_message("a", "delete")["id"] == spam["id"]
     assert ann.history("room.messages", room="a") == [fine]
+
+
+@pytest.mark.parametrize("mode", ["before", "after"])
+def test_a_service_that_is_always_too_slow_still_deletes(start_node, join, service, mode):
+    service.delay, service.env["DOWNPOUR_CHAT_REVIEW_TIMEOUT"] = 0.4, "100ms"
+    ann = join(start_node("--chat-review", mode, env=service.env), "ann", "a")
+    ann.say("a", "spam")
+    assert ann.await_chat("a", 1)[0]["id"] == ann.await_message("a", "delete")["id"]
+
+
+def test_hidden_spam_leaves_the_history_without_an_event(start_node, join, service):
+    node = start_node("--strict", "--room-sample-rate", "1:5", env=service.env)
+    ann, bob = join(node, "ann", "a"), join(node, "bob", "a")
+    ann.send(*[("publish", {"channel": "room:a", "data": {"text": "spam"}})] * 60)
+
+    def deleted(viewer):
+        return {id for one in viewer.messages("a", "delete") for id in one.get("ids", [one["id"]])}
+
+    ann.until(lambda: len(deleted(ann)) == 60)
+    eventually(lambda: bob.history("room.messages", room="a") == [], what="an empty history")
+    bob.until(lambda: deleted(bob) >= {one["id"] for one in bob.await_chat("a", 5)})
+    assert len(bob.events("a")) < len(deleted(bob)) == len(bob.messages("a", "chat")) < 60
 
 
 @pytest.mark.parametrize("mode", ["before", "after"])

@@ -160,3 +160,21 @@ def test_the_sdk_stays_away_after_a_kick_and_a_disconnect(trio, make_app, room, 
     assert command(trio[2], "USER.DISCONNECT", f"{room}-ann") == 1
     assert app.events.wait("disconnected").code == 3503
     assert app.client.state == centrifuge.ClientState.DISCONNECTED
+
+
+def test_get_state_is_called_again_when_its_position_cannot_be_recovered(
+        solo, make_app, room, protobuf):
+    publish(solo, room, "loaded with the state")
+    epoch = command(solo, "ROOM.INFO", room)["epoch"]
+    positions = [centrifuge.StreamPosition(1, epoch), centrifuge.StreamPosition(7, "1234")]
+
+    async def get_state(_):
+        return positions.pop()
+
+    publish(solo, room, "later")
+    app = make_app(solo, room, protobuf=protobuf).connect()
+    subscription = app.subscribe(room, get_state=get_state)
+    assert not positions and subscription.events.wait("subscribed").recovered
+    subscription.events.wait("publication")
+    assert app.received(subscription)[0] == (2, "later")
+    rooms.await_members(solo, room, 1)

@@ -161,19 +161,17 @@ struct LiveChatTests {
         var chat = ChatRecord(room: room, id: "1", user: user("u"), text: [0x61], atMs: 0)
         func add() -> Int {
             let viewer = ViewerRef(node: 0, core: 0, slot: 0, serial: 1)
-            return review.add(
-                HeldChat(chat: chat, viewer: viewer), Caller(node: 0, core: 0, id: 1), nowMs: 0
-            ).count
+            return review.add(HeldChat(chat: chat, viewer: viewer), nil, nowMs: 0).count
         }
-        let lost = (0..<8_200).reduce(0) { sum, _ in sum + add() }
+        let lost = (0..<65_544).reduce(0) { sum, _ in sum + add() }
         chat.role = .host
         #expect([lost, add()] == [8, 0])
         _ = review.runDue(&context)
         let bodies = context.effects.reviews.map { String(decoding: $0.body, as: UTF8.self) }
         #expect(bodies.count == 8 && bodies[0].contains("host"))
-        context.nowMs = 60_000
+        context.nowMs = 3_600_000
         let overdue = review.runDue(&context).count
-        #expect([overdue, review.count] == [8_193, 0])
+        #expect([overdue, review.count] == [65_537, 0])
     }
 
     private static let texts: [(String, String?)] = [

@@ -3,8 +3,18 @@ import EdgeMemory
 import EdgeTypes
 import Inboxes
 import RoomTypes
-import Rooms
 import ViewerProtocol
+
+@testable import Rooms
+
+extension RoomMessage {
+    fileprivate var hasSanctions: Bool {
+        switch self {
+        case .bans, .mutes: true
+        default: false
+        }
+    }
+}
 
 /// Nodes of one core each, on a virtual clock. Messages between them are encoded and decoded.
 final class TestCluster {
@@ -31,6 +41,15 @@ final class TestCluster {
     var cutOff: UInt16?
     /// The state of every pool.
     var poolState = PoolAnnouncement.State.open
+    /// The amounts of rains, by id.
+    var amounts: [String: Fen] = [:]
+    /// Whether the review service refuses a message with this key; nil while the service is silent.
+    var refuses: ((String) -> Bool)?
+    /// The requests that the service has not replied to.
+    private var reviews: [(node: Int, id: UInt64, body: [UInt8])] = []
+    /// The bodies of all requests to the service.
+    private(set) var reviewed: [String] = []
+    private(set) var skippedRules: Set<StrictRule> = []
     /// The calls that the cores have passed to their shells.
     private(set) var poolCalls: [RoomEffects.PoolCall] = []
 
@@ -66,6 +85,10 @@ final class TestCluster {
     func move(to node: UInt16) {
         leader = ShardLeader(node: node, epoch: leader.epoch + 1, isLeased: true)
         for shard in ShardID(0)..<4 { nodes[Int(node)].core.tookOver(shard, now: now) }
+    }
+
+    func ban(_ name: String) {
+        for node in nodes { node.core.isBanned = { $0.description == name } }
     }
 
     func block(_ node: Int) { nodes[node].core.setBlocked(true, slot: 0) }
@@ -108,7 +131,19 @@ final class TestCluster {
         results += effects.results.map(\.result)
         poolCalls += effects.poolCalls
         for pool in effects.poolQueries {
-            nodes[number].core.poolReported(pool, .found(poolState, opensAtMs: 0), now: now)
+            var terms = PoolAnnouncement.Terms()
+            terms.fen = amounts[pool.id] ?? 1
+            nodes[number].core.poolReported(pool, .found(poolState, opensAtMs: 0, terms), now: now)
+        }
+        skippedRules.formUnion(effects.skippedRules)
+        reviews += effects.reviews.map { (number, $0.id, $0.body) }
+        reviewed += effects.reviews.map { String(decoding: $0.body, as: UTF8.self) }
+        while let refuses, let (node, id, body) = reviews.popLast() {
+            let words = body.split(separator: UInt8(ascii: "\"")).map {
+                String(decoding: $0, as: UTF8.self)
+            }
+            let keys = words.indices.filter { words[$0] == "key" }.map { words[$0 + 2] }
+            nodes[node].core.reviewed(id, refused: Set(keys.filter(refuses)), now: now)
         }
         for (id, query) in effects.storeQueries {
             // The store has only those chat messages that are asked for by id.
@@ -126,7 +161,7 @@ final class TestCluster {
             var sink = ByteSink()
             outbound.message.encode(into: &sink)
             let decoded = try? RoomMessage(decoding: sink.bytes)
-            if case .bans? = decoded, let decoded {
+            if let decoded, decoded.hasSanctions {
                 // Other nodes are not told when a ban began.
                 var again = ByteSink()
                 decoded.encode(into: &again)

@@ -14,6 +14,11 @@ extension Command<Void> {
         Self(Request("ROOM.UNPIN", .idempotent).with(room))
     }
 
+    /// `ROOM.SHIELD`: keeps a room's muted and banned users from writing to its viewers.
+    public static func roomShield(_ room: String, isOn: Bool) -> Self {
+        Self(Request("ROOM.SHIELD", .idempotent).with(room).with(isOn ? "on" : "off"))
+    }
+
     /// `ROOM.SET`: announces up to so many arriving users a second; 0 announces none.
     public static func roomSet(_ room: String, entries: Int) -> Self {
         Self(Request("ROOM.SET", .idempotent).with(room).option("ENTRIES", entries))

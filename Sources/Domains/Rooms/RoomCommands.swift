@@ -9,7 +9,7 @@ import ViewerProtocol
 /// The commands of back ends and operators for rooms and users.
 public enum RoomCommand: CaseIterable, Sendable {
     case publish, attach, info, members, kick, open, close, list, set, mute, ban, unban, delete
-    case detach, pin, unpin, messages, mutes, bans
+    case detach, pin, unpin, messages, mutes, bans, shield
     case userSend, userInfo, userDisconnect, userFollow, userUnfollow
 
     public var spec: CommandSpec {
@@ -76,6 +76,10 @@ public enum RoomCommand: CaseIterable, Sendable {
                 "pin", [.init("id", .id, help: "The id of the chat message.")],
                 help: "Pins a chat message, in place of the present pin.")
         case .unpin: edit("unpin", [], help: "Removes a room's pin.")
+        case .shield:
+            edit(
+                "shield", [.init("state", .choice(["on", "off"]), help: "on or off.")],
+                help: "Keeps a room's muted and banned users from writing to its viewers.")
         case .messages:
             CommandSpec(
                 "room.messages", [room, cursor, count], role: .operator,
@@ -213,6 +217,7 @@ public enum RoomCommand: CaseIterable, Sendable {
             let list: RoomQuery.List = self == .messages ? .chat : self == .mutes ? .mutes : .bans
             let (cursor, count) = (arguments.number("cursor") ?? 0, number("count") ?? 100)
             return try .query(arguments.room, .page(list, cursor: cursor, count: count))
+        case .shield: return try edit(.shield(isOn: arguments.text("state") == "on"))
         case .unpin: return try edit(.unpin)
         case .info: return try .info(arguments.room)
         case .members:

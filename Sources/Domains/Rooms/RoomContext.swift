@@ -54,6 +54,10 @@ struct RoomContext: ~Copyable {
     var effects = RoomEffects()
     var counters = RoomCounters()
     var storeReads: [UInt64: StoreRead] = [:]
+    /// By the id of their call.
+    var shieldChecks: [UInt64: ShieldCheck] = [:]
+    /// True for a user who is banned from the whole cluster.
+    var isBanned: (RoomUser) -> Bool = { _ in false }
     private var draws: UInt64 = 0
 
     init(place: RoomPlace, settings: RoomSettings) {
@@ -62,6 +66,15 @@ struct RoomContext: ~Copyable {
     }
 
     var speaksLiveShop: Bool { regions.spoken >= ProtocolVersion.liveShop }
+    var speaksDraws: Bool { regions.spoken >= ProtocolVersion.draws }
+
+    /// True if the node follows the rule. Otherwise the shell is told that it would have applied.
+    mutating func applies(_ rule: StrictRule) -> Bool {
+        if !settings.followsStrictRules, !effects.skippedRules.contains(rule) {
+            effects.skippedRules.append(rule)
+        }
+        return settings.followsStrictRules
+    }
 
     mutating func setTime(_ now: Instant) {
         nowMs = Int64(now.monotonicNs / 1_000_000)

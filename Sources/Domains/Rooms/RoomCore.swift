@@ -139,6 +139,12 @@ public struct RoomCore: ~Copyable {
         set { context.isEnabled = newValue }
     }
 
+    /// Tells whether a user is banned from the whole cluster. Such a user hosts no room.
+    public var isBanned: (RoomUser) -> Bool {
+        get { context.isBanned }
+        set { context.isBanned = newValue }
+    }
+
     /// The regions that subscribes and calls may name.
     public var regions: KnownRegions {
         get { context.regions }
@@ -217,6 +223,7 @@ public struct RoomCore: ~Copyable {
         counters.subscriptions = hub.subscriptionCount
         counters.rooms = homes.rooms.count
         counters.reviewWaiting = (homes.review?.count ?? 0) + (directory.review?.count ?? 0)
+        counters.barredSenders = directory.barred.count
         return counters
     }
 
@@ -229,6 +236,8 @@ public struct RoomCore: ~Copyable {
         users.housekeep(&context)
         directory.housekeep(nowMs: context.nowMs)
         liveCounts.housekeep(nowMs: context.nowMs)
+        let nowMs = context.nowMs
+        context.shieldChecks = context.shieldChecks.filter { $0.value.expiresMs > nowMs }
     }
 
     /// Routes messages until this event loop has nothing left to say to itself.
@@ -319,6 +328,8 @@ public struct RoomCore: ~Copyable {
         case .giver(let room, let profile):
             let shard = room.shard(of: shards)
             if leads(shard, leader) { context.ask(.giver(profile), shard) }
+        case .barred(let room, let users):
+            directory.barred.renew(users, in: room, nowMs: context.nowMs)
         case .probeUser(let user, let newcomer):
             _ = directory.perform(.probe(newcomer: newcomer), for: user, &context)
         case .inboxGap(let user):
@@ -360,7 +371,11 @@ public struct RoomCore: ~Copyable {
         case .resendUsers(let shard): users.resend(shard, &context)
 
         case .result(let callID, let result):
-            if let purpose = hub.calls.take(callID) { hub.finish(purpose, result, &context) }
+            if let purpose = hub.calls.take(callID) {
+                hub.finish(purpose, result, &context)
+            } else if let check = context.shieldChecks.removeValue(forKey: callID) {
+                check.finish(result, &context)
+            }
         case .joined(let callID, let result): hub.joined(callID: callID, result, &context)
         case .fanOut(let batch): hub.take(batch, &context)
         case .kick(let room, let viewer): hub.kick(viewer, from: room, &context)

@@ -58,8 +58,11 @@ public struct RoomEffects: ~Copyable {
     public var logCalls: [LocalCall] = []
     /// Run these and call `RoomCore.storeReplied`, once for each.
     public var storeQueries: [(id: UInt64, query: RowQuery)] = []
-    /// Post these to the review service and call `RoomCore.reviewed`, once for each.
-    public var reviews: [(id: UInt64, body: [UInt8])] = []
+    /// Post these to the review service and call `RoomCore.reviewed`, once for each. A patient
+    /// request may take `ReviewPolicy.longestRequestMs`, and the others `ReviewPolicy.timeoutMs`.
+    public var reviews: [(id: UInt64, body: [UInt8], isPatient: Bool)] = []
+    /// The rules that would have applied on a strict node.
+    public var skippedRules: [StrictRule] = []
     /// The results of `RoomCore.submit`, by its token.
     public var results: [(token: UInt64, result: RoomResult)] = []
     /// The calls whose replies are among `outputs`, and when each began by the monotonic clock.
@@ -77,6 +80,7 @@ public struct RoomEffects: ~Copyable {
         if !logCalls.isEmpty { logCalls.removeAll(keepingCapacity: true) }
         if !storeQueries.isEmpty { storeQueries.removeAll(keepingCapacity: true) }
         if !reviews.isEmpty { reviews.removeAll(keepingCapacity: true) }
+        if !skippedRules.isEmpty { skippedRules.removeAll(keepingCapacity: true) }
         if !results.isEmpty { results.removeAll(keepingCapacity: true) }
         if !finishedCalls.isEmpty { finishedCalls.removeAll(keepingCapacity: true) }
     }
@@ -113,6 +117,10 @@ public struct RoomCounters: Sendable {
     public var reviewRefused: UInt64 = 0
     public var reviewMissing: UInt64 = 0
     public var reviewWaiting = 0
+    /// Delivered messages whose review was given up.
+    public var unreviewed: UInt64 = 0
+    /// See `BarredSenders`.
+    public var barredSenders = 0
 
     public init() {}
 }

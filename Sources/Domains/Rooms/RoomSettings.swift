@@ -28,11 +28,31 @@ public struct RoomSettings: Sendable {
     public var bannedWordAction = BannedWordAction.mask
     /// True if messages are cleaned as `ChatText` says, and blank ones are rejected.
     public var isStrict = false
+    /// True if every `StrictRule` applies.
+    public var followsStrictRules = false
     /// True if WebSockets may use permessage-deflate.
     public var compresses = true
     public var review: ReviewPolicy?
 
     public init() {}
+}
+
+/// A rule that apps for earlier releases may not expect, so that it needs `--strict`.
+public enum StrictRule: Sendable {
+    /// Only the host and moderators may list a room's members.
+    case privateRosters
+    /// One `delete` event names many messages.
+    case mergedDeletions
+
+    /// What has happened without the rule, for the log.
+    public var warning: String {
+        switch self {
+        case .privateRosters:
+            "a user who is no moderator has listed a room's members; set --strict to stop this"
+        case .mergedDeletions:
+            "each refused chat message was an event of its own; set --strict to merge them"
+        }
+    }
 }
 
 /// The fixed limits of rooms.
@@ -80,7 +100,7 @@ public enum RoomLimits {
     static let poolsPerRoom = 200
     /// The same before `ProtocolVersion.liveShop`.
     static let earlierPoolsPerRoom = 16
-    /// Viewers' red packets among a room's pools.
+    /// From so many viewers' red packets in a room on, a new one displaces one that is not larger.
     static let packetsPerRoom = 16
     /// The app's own JSON in a message.
     static let extraBytes = 256
@@ -93,6 +113,10 @@ public enum RoomLimits {
     static let recoveryBytes = 32 * 1_024
     /// One user's connections that may wait to replace silent ones.
     static let newcomersPerUser = 8
+    /// The mutes and bans in shielded rooms that one directory knows of, and the direct messages
+    /// that wait for such a room.
+    static let barredSendersPerCore = 262_144
+    static let shieldChecksPerCore = 4_096
     static let watchedPoolsPerCore = 4_096
     /// The most connections in a `presence`, and users in a page of members.
     static let pageEntries = 1_000
@@ -146,6 +170,10 @@ enum RoomTimes {
     static let lockMs: Int64 = 24 * 3_600_000
     /// How often a live room's home repeats its count of members for the live list.
     static let liveCountMs: Int64 = 5_000
+    /// How often a home looks whether its host has been banned.
+    static let hostCheckMs: Int64 = 1_000
+    /// How often a shielded room's home repeats its mutes and bans to the users' directories.
+    static let shieldRenewMs: Int64 = 2_000
     /// How long a node waits for the live list's shard before it serves the page that it has.
     static let listMs: Int64 = 1_000
     /// When an unacknowledged message is sent again: first, and at the latest.

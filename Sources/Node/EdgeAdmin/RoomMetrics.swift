@@ -65,6 +65,12 @@ extension MetricsText {
         counter(reviews.0, reviews.1, labels: "verdict=\"missing\"", \.core.reviewMissing)
         gauge(
             "downpour_room_reviews_waiting", "Chat messages that await a verdict.", \.reviewWaiting)
+        counter(
+            "downpour_room_unreviewed_total", "Delivered messages whose review was given up.",
+            \.core.unreviewed)
+        gauge(
+            "downpour_room_barred_senders", "Mutes and bans that can stop direct messages.",
+            \.barredSenders)
         let (sent, received) = ("direction=\"sent\"", "direction=\"received\"")
         let batches = ("downpour_room_bus_batches_total", "Batches from a room's home to a node.")
         counter(batches.0, batches.1, labels: sent, \.bus.batchesSent)

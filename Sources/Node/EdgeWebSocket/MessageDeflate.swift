@@ -4,7 +4,8 @@ public import NIOCore
 /// The extension permessage-deflate (RFC 7692), without context takeover in either direction.
 ///
 /// Each message stands alone. So one instance serves all connections of an event loop, and one
-/// compressed frame serves all viewers of a room.
+/// compressed frame serves all viewers of a room. `ClientWindow` deals with the clients that keep
+/// their context all the same.
 public final class MessageDeflate {
     enum Failure: Error { case malformed, tooLarge }
 
@@ -61,10 +62,14 @@ public final class MessageDeflate {
         return frame
     }
 
-    func expand(_ message: ByteBuffer, limitBytes: Int) throws(Failure) -> ByteBuffer {
+    /// - Parameter window: the bytes before the message, to which it may refer.
+    func expand(_ message: ByteBuffer, after window: [UInt8] = [], limitBytes: Int) throws(Failure)
+        -> ByteBuffer
+    {
         var message = message
         message.writeBytes(Self.flushMark)
         inflateReset(inflater)
+        if !window.isEmpty { inflateSetDictionary(inflater, window, UInt32(window.count)) }
         let (status, count) = message.withUnsafeReadableBytes {
             run(inflater, on: $0, space: limitBytes + 1, step: inflate)
         }

@@ -18,6 +18,7 @@ public struct WebSocketAssembler {
     private let maximumBytes: Int
     /// Nil unless the connection has agreed on compression.
     public let codec: MessageDeflate?
+    private var window = ClientWindow()
     private var partial: ByteBuffer?
     private var isText = false
     private var isCompressed = false
@@ -81,9 +82,9 @@ public struct WebSocketAssembler {
         return .none
     }
 
-    private func expand(_ compressed: ByteBuffer, _ codec: MessageDeflate) -> Action {
+    private mutating func expand(_ compressed: ByteBuffer, _ codec: MessageDeflate) -> Action {
         do {
-            let message = try codec.expand(compressed, limitBytes: maximumBytes)
+            let message = try window.expand(compressed, with: codec, limitBytes: maximumBytes)
             let isValid = !isText || message.withUnsafeReadableBytes(UTF8Validator.isValid)
             return isValid ? .message(message, isText: isText) : Self.notUTF8
         } catch {

@@ -49,6 +49,7 @@ final class DemoCluster: Sendable {
         plan.settings["DOWNPOUR_REDIS_URL"] = redis
         plan.settings["DOWNPOUR_TOKEN_KEY"] = tokens.key
         plan.settings["DOWNPOUR_CORS_ORIGINS"] = page?.origins
+        plan.settings["DOWNPOUR_STRICT"] = "true"
         plan.settings["DOWNPOUR_STRICT_PAYMENTS"] = "true"
         plan.settings["DOWNPOUR_STRICT_WALLETS"] = "true"
         plan.settings["DOWNPOUR_STRICT_ROOMS"] = "true"

@@ -61,6 +61,7 @@ enum StarterFiles {
             DOWNPOUR_STRICT_WALLETS=true
             DOWNPOUR_STRICT_ROOMS=true
             DOWNPOUR_STRICT_CRON=true
+            DOWNPOUR_STRICT=true
             # A region that is cut off from the revocations takes no viewers' gifts or red packets.
             DOWNPOUR_STRICT_REVOCATIONS=true
 

@@ -36,6 +36,7 @@ extension NodeSettings {
             }
         }
         try take("strict-rooms") { rooms.isStrict = try Self.flag($0) }
+        try take("strict") { rooms.followsStrictRules = try Self.flag($0) }
         try take("room-compression") {
             guard $0 == "deflate" || $0 == "off" else { throw Complaint("expected deflate or off") }
             rooms.compresses = $0 == "deflate"
@@ -84,7 +85,9 @@ extension NodeSettings {
             policy.fallback = fallback
         }
         try take("chat-review-timeout") {
-            let seconds = policy.mode == .before ? ReviewPolicy.longestWaitMs / 1_000 : 30
+            let isBefore = policy.mode == .before
+            let seconds =
+                (isBefore ? ReviewPolicy.longestWaitMs : ReviewPolicy.longestRequestMs) / 1_000
             policy.timeoutMs = try Self.durationMs($0)
             guard (100...(seconds * 1_000)).contains(policy.timeoutMs) else {
                 throw Complaint("expected 100ms to \(seconds)s")

@@ -292,6 +292,12 @@ enum ViewerSection: SettingSection {
         .toggle(
             "strict-rooms",
             "Reject blank messages, and [clean](Community.md#moderation) the others."),
+        .toggle(
+            "strict",
+            """
+            Let only moderators list a room's members, and merge the \
+            [deletions](ChatReview.md#deletions) of refused chat.
+            """),
         .value(
             "room-compression", "mode", default: "`deflate`",
             "`deflate` [compresses](Phones.md#compression) for clients that ask; `off` does not."),

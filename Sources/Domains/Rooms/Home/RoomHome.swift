@@ -43,6 +43,7 @@ struct RoomHome {
     private var slowedCleanedMs: Int64 = 0
     private var listed: (members: UInt64, atMs: Int64) = (0, 0)
     private var touchedMs: Int64
+    private var shieldDueMs: Int64 = 0
     private var lastStats: (members: UInt64, likes: UInt64, atMs: Int64) = (0, 0, .min)
     var usedMs: Int64
 
@@ -82,6 +83,7 @@ struct RoomHome {
         let untilMs = state.mutes.end(for: viewer.user, nowMs: nowMs)
         let data = JSONObject.make {
             RoomView(state).addFields(for: viewer, mutedUntilMs: untilMs, to: &$0)
+            $0.add("shield", flag: state.isShielded)
             $0.add("pools", state.pools) { $1.append(contentsOf: $0.json(nowMs: nowMs)) }
         }
         return .json(data)
@@ -105,7 +107,11 @@ struct RoomHome {
         state.apply(record, timeMs: timeMs, sequence: sequence)
         if !record.event.isEmpty { enqueue(LaneItem(lane: .event, data: record.event), &context) }
         switch record.change {
-        case .banned: for node in nodes { sendBans(to: node, &context) }
+        case .banned(let user, _, _):
+            for node in nodes { sendBans(to: node, &context) }
+            bar([user], &context)
+        case .muted(let user, _, _): bar([user], &context)
+        case .shielded: renewShield(&context)
         case .configured: slowed = [:]
         case .opened(let broadcast), .retitled(let broadcast), .closed(let broadcast):
             let data = JSONObject.make { [isLive = state.isLive] in
@@ -124,6 +130,29 @@ struct RoomHome {
 
     private func sendBans(to node: UInt16, _ context: inout RoomContext) {
         context.send(.bans(id, version: state.bansVersion, state.bans), to: .node(node, key: shard))
+    }
+
+    // MARK: The shield
+
+    /// True if the user may not send direct messages to this room's viewers.
+    func shields(from user: RoomUser, nowMs: UnixMs) -> Bool {
+        state.isShielded && sanction(of: user, nowMs: nowMs) != nil
+    }
+
+    /// O(mutes and bans).
+    private mutating func renewShield(_ context: inout RoomContext) {
+        shieldDueMs = context.nowMs + RoomTimes.shieldRenewMs
+        bar((state.bans.entries + state.mutes.entries).map(\.user), &context)
+    }
+
+    /// Tells the directories of these users to ask this room about their direct messages.
+    private func bar(_ users: [RoomUser], _ context: inout RoomContext) {
+        let (nowMs, shards) = (context.wallMs, context.place.shards)
+        let barred = users.filter { shields(from: $0, nowMs: nowMs) }
+        let byShard = Dictionary(grouping: barred) { $0.shard(of: shards) }
+        for (shard, users) in byShard.sorted(by: { $0.key < $1.key }) {
+            context.send(.barred(id, users), to: .leader(shard))
+        }
     }
 
     // MARK: Chat
@@ -181,6 +210,12 @@ struct RoomHome {
         }
         enqueue(item, &context)
         return item
+    }
+
+    /// Takes a message off the screen of the only viewer who got it.
+    mutating func showDeletion(of id: String, to sender: ViewerRef, _ context: inout RoomContext) {
+        let data = ChatRecord.deletion(of: [id])
+        enqueue(LaneItem(lane: .senderOnly, data: data, sender: sender), &context)
     }
 
     /// Tells the viewers that a user has arrived. A muted user's name is not shown either.
@@ -251,6 +286,7 @@ struct RoomHome {
             touchedMs = nowMs
             context.ask(.touch(id), shard)
         }
+        if state.isShielded, shieldDueMs <= nowMs { renewShield(&context) }
         if !slowed.isEmpty, nowMs - slowedCleanedMs >= max(state.slowMs, 1_000) {
             (slowed, slowedCleanedMs) = (slowed.filter { $0.value > nowMs }, nowMs)
         }

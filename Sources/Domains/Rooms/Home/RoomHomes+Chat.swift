@@ -7,6 +7,8 @@ import RoomTypes
 struct HeldChat: ReviewedMessage {
     let chat: ChatRecord
     let viewer: ViewerRef
+    /// True if it was delivered to its sender alone.
+    var isSampledOut = false
 
     var key: String { chat.key }
     var isUrgent: Bool { chat.role != nil }
@@ -33,53 +35,68 @@ extension RoomHomes {
             return .failure(.throttled, "too many chat messages; wait \(waitMs) ms")
         }
         let chat = rooms[slot].accept(text, details, from: sender, context)
-        if let verdicts = review?.add(
-            HeldChat(chat: chat, viewer: viewer), caller, nowMs: context.nowMs)
-        {
-            carryOut(verdicts, &context)
+        let held = HeldChat(chat: chat, viewer: viewer)
+        guard review?.policy.mode == .before else {
+            deliver(held, isReviewed: false, slot, &context)
+            return .ok
         }
-        guard review?.policy.mode != .before else { return nil }
-        deliver(chat, from: viewer, slot, &context)
-        return .ok
+        submit(held, caller, &context)
+        return nil
+    }
+
+    private mutating func submit(_ held: HeldChat, _ caller: Caller?, _ context: inout RoomContext)
+    {
+        guard let verdicts = review?.add(held, caller, nowMs: context.nowMs) else { return }
+        carryOut(verdicts, &context)
     }
 
     private mutating func deliver(
-        _ chat: ChatRecord, from viewer: ViewerRef, _ slot: Int, _ context: inout RoomContext
+        _ held: HeldChat, isReviewed: Bool, _ slot: Int, _ context: inout RoomContext
     ) {
-        let item = rooms[slot].deliver(chat, from: viewer, &context)
-        if item.lane != .senderOnly { recentChat.put(item.data, for: chat.key) }
+        var held = held
+        let item = rooms[slot].deliver(held.chat, from: held.viewer, &context)
+        held.isSampledOut = item.lane == .senderOnly
+        if !held.isSampledOut { recentChat.put(item.data, for: held.chat.key) }
+        if !isReviewed { submit(held, nil, &context) }
     }
 
     mutating func carryOut(_ verdicts: ChatReview<HeldChat>.Verdicts, _ context: inout RoomContext)
     {
         guard let policy = review?.policy else { return }
         for (item, verdict) in verdicts {
-            verdict.count(in: &context.counters)
-            let chat = item.message.chat
-            switch (policy.mode, verdict) {
-            case (.after, .passed), (.after, .missing): break
-            case (.after, .refused):
-                // No hub waits for the result of this call.
-                let caller = Caller(node: context.place.node, core: context.place.core, id: 0)
-                let call = RoomCall.edit(chat.room, .delete(id: chat.id), by: nil)
-                context.send(.call(caller, call), to: context.home(of: chat.room))
-            case (.before, .refused) where context.speaksLiveShop:
-                context.reply(.refused, to: item.caller)
-            case (.before, _):
-                let result = verdict.rejection(policy) ?? release(item.message, &context)
-                context.reply(result, to: item.caller)
+            verdict.count(isDelivered: item.caller == nil, in: &context.counters)
+            switch (item.caller, verdict) {
+            case (nil, .passed), (nil, .missing): break
+            case (nil, .refused): retract(item.message, &context)
+            case (let caller?, .refused) where context.speaksLiveShop:
+                context.reply(.refused, to: caller)
+            case (let caller?, _):
+                let result =
+                    verdict.rejection(policy)
+                    ?? release(item.message, isReviewed: verdict == .passed, &context)
+                context.reply(result, to: caller)
             }
         }
     }
 
-    private mutating func release(_ held: HeldChat, _ context: inout RoomContext) -> RoomResult {
+    private mutating func release(_ held: HeldChat, isReviewed: Bool, _ context: inout RoomContext)
+        -> RoomResult
+    {
         guard let slot = rooms.slot(of: held.chat.room) else { return .noLeader }
         if let sanction = rooms[slot].sanction(of: held.chat.user, nowMs: context.wallMs) {
             return sanction
         }
-        deliver(held.chat, from: held.viewer, slot, &context)
+        deliver(held, isReviewed: isReviewed, slot, &context)
         scheduleFlush(slot, &context)
         return .ok
+    }
+
+    private mutating func retract(_ held: HeldChat, _ context: inout RoomContext) {
+        retractions.add(held)
+        guard held.isSampledOut, context.speaksDraws, let slot = rooms.slot(of: held.chat.room)
+        else { return }
+        rooms[slot].showDeletion(of: held.chat.id, to: held.viewer, &context)
+        scheduleFlush(slot, &context)
     }
 
     /// Finds the message in memory or in the store, and passes the pin to the log.

@@ -4,7 +4,7 @@ import RoomTypes
 /// What a pool's INFO says, as far as rooms care.
 public enum PoolReport: Sendable {
     /// A paused pool has no state: viewers keep the one that they were told last.
-    case found(PoolAnnouncement.State?, opensAtMs: UnixMs)
+    case found(PoolAnnouncement.State?, opensAtMs: UnixMs, PoolAnnouncement.Terms = .init())
     case failed(ErrorCode, String)
 
     /// Reads the reply to `RAIN.INFO` or `STOCK.INFO`.
@@ -34,7 +34,12 @@ public enum PoolReport: Sendable {
             case .text("closing")?, .text("closed")?: .closed
             default: nil
             }
-        self = .found(state, opensAtMs: number("opens"))
+        var terms = PoolAnnouncement.Terms()
+        (terms.fen, terms.drawSeconds) = (number("amount"), number("draw"))
+        terms.rounds = number("rounds")
+        // Viewers count a draw's rounds from its opening. No round begins before the pool exists.
+        let opensAtMs = max(number("opens"), terms.rounds > 0 ? number("created") : 0)
+        self = .found(state, opensAtMs: opensAtMs, terms)
     }
 }
 
@@ -111,23 +116,24 @@ extension RoomHomes {
             switch report {
             case .failed(let code, let text):
                 context.reply(.failure(code == .unknown ? .tryAgain : code, text), to: caller)
-            case .found(let state, let opensAtMs):
-                let first = PoolAnnouncement(
-                    pool: pool, state: state ?? .early, opensAtMs: opensAtMs)
+            case .found(let state, let opensAtMs, let terms):
+                var first = PoolAnnouncement(
+                    pool: pool, state: state ?? .early, opensAtMs: opensAtMs, terms: terms)
+                if !pool.isViewers { first.terms.fen = 0 }
                 request(.attach(caller, first), room, &context)
             }
         }
         watch.rooms.removeAll { !update($0, pool, report, &context) }
         guard !watch.rooms.isEmpty else { return watches.remove(at: index) }
         watches[index] = PoolWatch(rooms: watch.rooms)
-        if case .found(.soldout, _) = report {
+        if case .found(.soldout, _, _) = report {
             watches[index].isSpent = pool.isViewers
         }
         let isWatched = watch.rooms.contains { id in
             rooms.slot(of: id).map { rooms[$0].hasMembers } ?? false
         }
         var delayMs = isWatched ? RoomTimes.poolPollMs : RoomTimes.idlePoolPollMs
-        if case .found(.early, let opensAtMs) = report {
+        if case .found(.early, let opensAtMs, _) = report {
             // The pool's clock may be a little behind this node's.
             delayMs = min(delayMs, max(opensAtMs - context.wallMs, 10))
         }
@@ -145,7 +151,7 @@ extension RoomHomes {
         else { return false }
         var latest = told
         switch report {
-        case .found(let state, let opensAtMs):
+        case .found(let state, let opensAtMs, _):
             latest.state = state ?? told.state
             latest.opensAtMs = opensAtMs
         case .failed(let code, _): if code == .noRain || code == .noStock { latest.state = .closed }

@@ -12,18 +12,22 @@ struct RoomHomes {
     private var flushes = DueQueue<RoomID>()
     var chatRates: UserBuckets
     var review: ChatReview<HeldChat>?
+    var retractions = Retractions()
     /// Messages as viewers got them, by `ChatRecord.key`.
     var recentChat = RecentBytes<String>(limitBytes: RoomLimits.recentChatBytes)
     /// The rooms that are being read from the log, and the messages that wait for them.
     private var loading = SlotMap<RoomID, (token: UInt64, held: [RoomMessage])>()
     private var heldCount = 0
+    private var hostsCheckedMs: Int64 = 0
 
     init(_ settings: RoomSettings) {
         chatRates = UserBuckets(settings.chatRate, users: RoomLimits.ratedUsers)
         review = settings.review.map(ChatReview.init)
     }
 
-    var nextDueMs: Int64 { min(flushes.nextDueMs, polls.nextDueMs, review?.nextDueMs ?? .max) }
+    var nextDueMs: Int64 {
+        min(flushes.nextDueMs, polls.nextDueMs, review?.nextDueMs ?? .max, retractions.nextDueMs)
+    }
 
     // MARK: The log
 
@@ -142,6 +146,15 @@ struct RoomHomes {
             return pin(id, slot, by: participant, caller, &context)
         case .query(_, .view(let viewer)):
             return rooms[slot].view(for: viewer, nowMs: context.wallMs)
+        case .query(_, .roster(let user, let task)):
+            guard !rooms[slot].isBanned(user, nowMs: context.wallMs) else { return .banned }
+            guard rooms[slot].state.isHost(user) else { return .privateRoster }
+            return visit(slot, task, caller, &context)
+        case .query(_, .shield(let sender, let recipient)):
+            guard rooms[slot].shields(from: sender, nowMs: context.wallMs) else {
+                return .connections(0)
+            }
+            return visit(slot, .find(recipient), caller, &context)
         case .query(_, .page(.chat, let cursor, let count)):
             return StoreRead.beginChatPage(
                 of: rooms[slot].state, cursor: cursor, count: count, caller, &context)
@@ -174,7 +187,7 @@ struct RoomHomes {
             nodes.removeAll { UInt64($0) < cursor >> 32 }
             nothing = .members(cursor: 0, [])
         case .presence: nothing = .presence([])
-        case .kick: nothing = .connections(0)
+        case .kick, .find: nothing = .connections(0)
         }
         guard !nodes.isEmpty else { return nothing }
         let first = nodes.removeFirst()
@@ -201,13 +214,21 @@ struct RoomHomes {
         }
         pollDuePools(&context)
         if let verdicts = review?.runDue(&context) { carryOut(verdicts, &context) }
+        retractions.runDue(&context)
     }
 
     mutating func housekeep(_ context: inout RoomContext) {
+        let checksHosts = context.nowMs - hostsCheckedMs >= RoomTimes.hostCheckMs
+        if checksHosts { hostsCheckedMs = context.nowMs }
         for slot in rooms.slots where rooms.isUsed(slot) {
             if rooms[slot].isExpired(nowMs: context.nowMs) {
                 rooms.remove(at: slot)
                 continue
+            }
+            if checksHosts, rooms[slot].state.isLive, let host = rooms[slot].state.broadcast?.host,
+                context.isBanned(host)
+            {
+                request(.dismiss(host: host), rooms[slot].id, &context)
             }
             rooms[slot].housekeep(&context)
             scheduleFlush(slot, &context)

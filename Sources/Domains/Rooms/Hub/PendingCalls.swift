@@ -11,7 +11,7 @@ struct PendingCalls {
 
     enum Command {
         case connect
-        case subscribe(RoomID, recoverFrom: StreamPosition?)
+        case subscribe(RoomID, recoverFrom: StreamPosition?, mustRecover: Bool)
         case publish
         /// `presence`, `presence_stats` or `history`.
         case query

@@ -118,7 +118,9 @@ extension RoomHub {
         let (ref, identity) = (self[slot].ref, self[slot].identity)
         let caller = calls.add(
             .viewer(
-                ref, commandID: command.id, .subscribe(room, recoverFrom: command.position),
+                ref, commandID: command.id,
+                .subscribe(
+                    room, recoverFrom: command.position, mustRecover: command.rejectsUnrecovered),
                 sinceNs: context.nowNs),
             timeoutMs: RoomTimes.callMs, context)
         self[slot].wait = .join(room)
@@ -133,20 +135,27 @@ extension RoomHub {
     ) throws(ReplyError) {
         var request = RoomCall.info(room)
         if command.kind == .presence {
-            guard self[slot].identity != nil else {
+            guard let identity = self[slot].identity else {
                 throw .notAllowed("guests cannot list members; connect with a token")
             }
-            request = .visit(room, .presence)
+            request = Self.listing(
+                .presence, of: room, for: identity.participant(in: room), &context)
         } else if command.kind == .history {
             request = .history(
                 room, since: command.position, limit: command.limit, isReversed: command.isReversed)
-        }
-        if command.kind != .presenceStats, let user = self[slot].identity?.user {
-            request = .asViewer(user, request)
+            if let user = self[slot].identity?.user { request = .asViewer(user, request) }
         }
         call(
             request, .viewer(self[slot].ref, commandID: command.id, .query, sinceNs: context.nowNs),
             &context)
+    }
+
+    /// The call for a room's members. Only the room's home knows who its host is.
+    static func listing(
+        _ task: RosterTask, of room: RoomID, for viewer: Participant, _ context: inout RoomContext
+    ) -> RoomCall {
+        !viewer.isModerator && context.applies(.privateRosters)
+            ? .query(room, .roster(viewer.user, task)) : .asViewer(viewer.user, .visit(room, task))
     }
 
     private mutating func publish(

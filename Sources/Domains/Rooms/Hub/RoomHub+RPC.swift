@@ -119,7 +119,7 @@ extension RoomHub {
         case .like: return .like
         case .members:
             let task = RosterTask.members(cursor: given.number, count: UInt32(given.count))
-            return .call(.asViewer(user, .visit(given.room, task)))
+            return .call(Self.listing(task, of: given.room, for: participant, &context))
         case .list:
             return .call(.list(cursor: given.number, count: UInt32(given.count), knownVersion: 0))
         case .messages: return .call(.asViewer(user, .messages(given.room, range)))
@@ -131,6 +131,7 @@ extension RoomHub {
         case .info: return .call(.query(given.room, .view(participant)))
         case .pin: return edit(.pin(id: given.chatID))
         case .unpin: return edit(.unpin)
+        case .shield: return edit(.shield(isOn: given.flag))
         case .open: return edit(try opening(given, by: user, slot, &context))
         case .close: return edit(.close())
         case .directSend: return .call(try direct(given, from: user, slot, &context))

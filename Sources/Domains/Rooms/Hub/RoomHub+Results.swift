@@ -14,6 +14,13 @@ extension RoomHub {
         guard context.speaksLiveShop || !call.needsLiveShop else {
             return finish(purpose, .notUpgraded, &context)
         }
+        guard context.speaksDraws || !call.needsDraws else {
+            return finish(purpose, .lacksDraws, &context)
+        }
+        if case .edit(_, .open(let host, _, _, _), _) = call, context.isBanned(host) {
+            let text = "user \(host) is banned, and cannot host a room"
+            return finish(purpose, .failure(.noPermission, text), &context)
+        }
         if let rejection = call.rejection(context.regions) {
             return finish(purpose, .failure(rejection.code, rejection.text), &context)
         }
@@ -25,7 +32,8 @@ extension RoomHub {
         }
         let caller = calls.add(purpose, timeoutMs: RoomTimes.callMs, context)
         switch call {
-        case .info(let room), .visit(let room, _), .asViewer(_, .visit(let room, _)):
+        case .info(let room), .visit(let room, _), .asViewer(_, .visit(let room, _)),
+            .query(let room, .roster):
             context.send(.callAfterCounts(room, caller, call), to: context.roster(of: room))
         default:
             context.send(.call(caller, call), to: .leader(call.shard(of: context.place.shards)))
@@ -47,7 +55,8 @@ extension RoomHub {
             if case .list(let page) = result, page.rooms != nil {
                 context.counters.listRefreshes += 1
             }
-            let (callers, page) = list.finish(key, result)
+            let (callers, found) = list.finish(key, result)
+            let page = Self.withoutBannedHosts(found, &context)
             for caller in callers { finish(caller, page, &context) }
             checkList(key, &context)
         case .viewer(let ref, let id, let command, let sinceNs):
@@ -59,7 +68,7 @@ extension RoomHub {
                 let result = result.limited(to: self[slot].identity?.rooms)
                 self[slot].write(&context) { $0.rpcResult(id: id, result) }
             case .connect: admit(id, slot, result, &context)
-            case .subscribe(let room, _):
+            case .subscribe(let room, _, _):
                 // A subscribe that succeeds ends in `joined`.
                 self[slot].wait = nil
                 tellRosterOfLeave(room, slot, &context)
@@ -72,14 +81,38 @@ extension RoomHub {
         }
     }
 
+    /// A room's home ends the show of a banned host, but an unused room has no home. So those rooms
+    /// are left out of the live list, and are called.
+    private static func withoutBannedHosts(_ result: RoomResult, _ context: inout RoomContext)
+        -> RoomResult
+    {
+        guard case .list(var page) = result else { return result }
+        let isBanned = context.isBanned
+        let ended = (page.rooms ?? []).filter { isBanned($0.broadcast.host) }.map(\.room)
+        guard !ended.isEmpty else { return result }
+        page.rooms?.removeAll { ended.contains($0.room) }
+        let nobody = Caller(node: context.place.node, core: context.place.core, id: 0)
+        for room in ended { context.send(.call(nobody, .info(room)), to: context.home(of: room)) }
+        return .list(page)
+    }
+
     mutating func joined(callID: UInt64, _ result: JoinResult, _ context: inout RoomContext) {
         guard
-            case .viewer(let ref, let id, .subscribe(let room, let from), let sinceNs)? =
+            case .viewer(
+                let ref, let id, .subscribe(let room, let from, let mustRecover), let sinceNs)? =
                 calls.take(callID),
             let slot = slot(of: ref)
         else { return }
         self[slot].wait = nil
         context.effects.finishedCalls.append((.subscribe, sinceNs))
+        // An app may name an offset without its epoch. At the latest offset it has missed nothing.
+        if mustRecover, let from, result.missed == nil,
+            from != StreamPosition(epoch: 0, offset: result.position.offset)
+        {
+            tellRosterOfLeave(room, slot, &context)
+            self[slot].fail(id, .unrecoveredSubscription, &context)
+            return resume(slot, &context)
+        }
         enter(room, slot, at: result.position)
         let (wallMs, viewer) = (context.wallMs, self[slot].identity?.participant(in: room))
         let data = JSONObject.make {

@@ -1,4 +1,5 @@
 import EdgeMachine
+import EdgeMemory
 import EdgeTypes
 import JSON
 import RoomTypes
@@ -51,6 +52,16 @@ struct ChatRecord: Sendable {
         JSONObject.make {
             $0.add("type", "chat")
             addFields(to: &$0)
+        }
+    }
+
+    /// Tells viewers to remove messages. `ids` is there only if it names more than `id` does.
+    static func deletion(of ids: [String]) -> [UInt8] {
+        precondition(!ids.isEmpty, "a deletion names a message")
+        return JSONObject.make {
+            $0.add("type", "delete")
+            $0.add("id", ids[0])
+            if ids.count > 1 { $0.add("ids", ids) { $1.append(jsonString: Array($0.utf8)) } }
         }
     }
 

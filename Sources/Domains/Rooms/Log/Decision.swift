@@ -21,6 +21,8 @@ struct Decision {
             if room.pools.contains(where: { $0.pool == told.pool && $0 != told }) {
                 changes = [(.announced(told), told.json(nowMs: step.timeMs))]
             }
+        case .dismiss(let host):
+            if room.isHost(host) { _ = edit(.close(), isByOperator: false, room, step) }
         case .publish(let caller, let request, let data):
             reply(publish(data, request: request, room, requests, step), caller, room, step)
         case .attach(let caller, let told): reply(attach(told, room, step), caller, room, step)
@@ -102,26 +104,37 @@ struct Decision {
     ) -> RoomResult {
         guard !room.pools.contains(where: { $0.pool == told.pool }) else { return .ok }
         guard !step.isDiskFull else { return Self.diskFull }
+        var told = told
+        if step.spoken < ProtocolVersion.draws { told.terms = .init() }
         let limit =
             step.spoken >= ProtocolVersion.liveShop
             ? RoomLimits.poolsPerRoom : RoomLimits.earlierPoolsPerRoom
         let packets = room.pools.filter(\.pool.isViewers)
-        if room.pools.count >= limit
-            || (told.pool.isViewers && packets.count >= RoomLimits.packetsPerRoom)
-        {
-            // A displaced red packet can still be grabbed by id.
-            var spent = packets.first { $0.state == .soldout } ?? packets.first
-            if spent == nil, !told.pool.isViewers {
-                spent = room.pools.first { $0.state == .soldout }
-            }
-            guard let spent else {
+        let isFull = room.pools.count >= limit
+        if isFull || (told.pool.isViewers && packets.count >= RoomLimits.packetsPerRoom) {
+            if let spent = Self.displaced(by: told, packets: packets, room) {
+                changes.append((.detached(spent), []))
+            } else if isFull {
                 return .failure(
                     .full, "room \(room.name.name) has \(limit) pools; close or detach one")
             }
-            changes.append((.detached(spent), []))
         }
         changes.append((.announced(told), told.json(nowMs: step.timeMs)))
         return .ok
+    }
+
+    /// The pool that makes way for a new one. A displaced red packet can still be grabbed by id.
+    ///
+    /// A red packet never displaces a larger one that has something left, or a merchant's pool.
+    private static func displaced(
+        by new: PoolAnnouncement, packets: [PoolAnnouncement], _ room: RoomState
+    ) -> PoolAnnouncement? {
+        if let spent = packets.first(where: { $0.state == .soldout }) { return spent }
+        let smallest = packets.min { $0.terms.fen < $1.terms.fen }
+        guard new.pool.isViewers else {
+            return smallest ?? room.pools.first { $0.state == .soldout }
+        }
+        return smallest.flatMap { $0.terms.fen <= new.terms.fen ? $0 : nil }
     }
 
     // MARK: Opening and moderation
@@ -233,15 +246,27 @@ struct Decision {
         case .unban(let user):
             guard room.bans.end(for: user, nowMs: nowMs) != nil else { break }
             changes = [(.banned(user, untilMs: 0), event("unban", user))]
-        case .delete(let id):
-            let event = JSONObject.make {
-                $0.add("type", "delete")
-                $0.add("id", id)
-            }
-            changes = [(.deleted(id: id), event)]
-            if id == room.display.pinID { pin([], id: "", room) }
+        case .delete(let id): delete(seen: [id], unseen: [], isOneEvent: false, room)
+        case .retract(let seen, let unseen, let isOneEvent):
+            delete(seen: seen, unseen: unseen, isOneEvent: isOneEvent, room)
+        case .shield(let isOn):
+            guard step.spoken >= ProtocolVersion.draws else { return .lacksDraws }
+            if isOn != room.isShielded { changes = [(.shielded(isOn: isOn), [])] }
         }
         return .ok
+    }
+
+    private mutating func delete(
+        seen: [String], unseen: [String], isOneEvent: Bool, _ room: RoomState
+    ) {
+        for id in unseen { changes.append((.deleted(id: id), [])) }
+        for id in seen {
+            changes.append((.deleted(id: id), isOneEvent ? [] : ChatRecord.deletion(of: [id])))
+        }
+        if isOneEvent, !seen.isEmpty {
+            changes[changes.count - 1].event = ChatRecord.deletion(of: seen)
+        }
+        if (seen + unseen).contains(room.display.pinID) { pin([], id: "", room) }
     }
 
     /// A room that is closed already is locked too, or its host could escape by closing it first.

@@ -14,8 +14,7 @@ public struct RoomMachine: ShardStateMachine, ~Copyable {
     private var requests = RecentRequests()
     private var list = LiveList()
     var gifts = GiftBook()
-    /// The number of rooms for which `RoomState.needsLiveShop` holds.
-    private var liveShopRooms = 0
+    private var formats = RoomFormats()
     // Only on the primary.
     /// The `info` of the latest givers.
     var profiles = RecentBytes<RoomUser>(limitBytes: RoomLimits.profileBytes)
@@ -39,7 +38,7 @@ public struct RoomMachine: ShardStateMachine, ~Copyable {
                     idleness.nextDeadlineMs, chatRetryMs,
                     min(scan.dueMs, gifts.trimming.nextDeadlineMs)) : 0)
         status.bytes = rooms.bytes + list.rows.bytes + gifts.rooms.bytes
-        if liveShopRooms > 0 { status.snapshotVersion = SnapshotVersion.liveShop }
+        if let version = formats.snapshotVersion { status.snapshotVersion = version }
         return status
     }
 
@@ -288,7 +287,7 @@ public struct RoomMachine: ShardStateMachine, ~Copyable {
         case .userErased:
             guard let erasure = Erasure(record) else { return false }
             apply(erasure)
-            countLiveShopRooms()
+            countFormats()
             step.signal(RoomSignal.erased(Pseudonyms(erasure)))
         case .renewed:
             let salt = reader.bits()
@@ -330,9 +329,9 @@ public struct RoomMachine: ShardStateMachine, ~Copyable {
         let slot = known ?? rooms.put(RoomState(record.room, epoch: record.epoch))
         let version = rooms[slot].version
         let (timeMs, sequence) = (step.timeMs, Int64(step.sequence))
-        if rooms[slot].needsLiveShop { liveShopRooms -= 1 }
+        formats.add(-1, like: rooms[slot])
         rooms.update(slot) { $0.apply(record, timeMs: timeMs, sequence: sequence) }
-        if rooms[slot].needsLiveShop { liveShopRooms += 1 }
+        formats.add(1, like: rooms[slot])
         gifts.apply(record, isRemoved: false, timeMs: timeMs)
         step.signal(RoomSignal.changed(record, after: version, timeMs: timeMs, sequence: sequence))
         switch record.change {
@@ -357,7 +356,7 @@ public struct RoomMachine: ShardStateMachine, ~Copyable {
         case .giftsShown where !rooms[slot].isLive: gifts.settle(record.room, step)
         case .idled:
             guard !rooms[slot].isKept else { return true }
-            if rooms[slot].needsLiveShop { liveShopRooms -= 1 }
+            formats.add(-1, like: rooms[slot])
             rooms.remove(slot)
             gifts.apply(record, isRemoved: true, timeMs: timeMs)
             return true
@@ -375,8 +374,9 @@ public struct RoomMachine: ShardStateMachine, ~Copyable {
 
     // MARK: Snapshots
 
-    private mutating func countLiveShopRooms() {
-        liveShopRooms = rooms.slots.count { rooms[$0].needsLiveShop }
+    private mutating func countFormats() {
+        formats = RoomFormats()
+        for slot in rooms.slots { formats.add(1, like: rooms[slot]) }
     }
 
     public func beginSnapshot() -> (any SnapshotSection)? {
@@ -391,10 +391,25 @@ public struct RoomMachine: ShardStateMachine, ~Copyable {
     }
 
     public mutating func load(_ reader: inout FieldReader) -> Bool {
-        defer { countLiveShopRooms() }
+        defer { countFormats() }
         return rooms.load(&reader, row: RoomState.init(reading:)) && list.load(&reader)
             && requests.load(&reader)
             && (!reader.hasMore || gifts.rooms.load(&reader, row: RoomGifts.init(reading:)))
+    }
+}
+
+/// Counts the rooms that only a later version of snapshots can hold.
+private struct RoomFormats {
+    private var liveShop = 0
+    private var draws = 0
+
+    var snapshotVersion: UInt32? {
+        draws > 0 ? SnapshotVersion.draws : liveShop > 0 ? SnapshotVersion.liveShop : nil
+    }
+
+    mutating func add(_ count: Int, like room: RoomState) {
+        if room.needsLiveShop { liveShop += count }
+        if room.needsDraws { draws += count }
     }
 }
 

@@ -74,19 +74,25 @@ extension Broadcast {
 }
 
 extension PoolAnnouncement {
-    var encodedBytes: Int { 19 + pool.id.utf8.count }
+    var encodedBytes: Int { (terms.isEmpty ? 19 : 43) + pool.id.utf8.count }
 
     func write(to fields: inout FieldWriter) {
         fields.put(flag: pool.family == .rain)
         fields.put(blob: Array(pool.id.utf8))
-        fields.put(Int64(state.rawValue))
+        fields.put(Int64(state.rawValue | (terms.isEmpty ? 0 : Self.termsFlag)))
         fields.put(opensAtMs)
+        guard !terms.isEmpty else { return }
+        for number in [terms.fen, terms.drawSeconds, terms.rounds] { fields.put(number) }
     }
 
     init?(reading reader: inout FieldReader) {
         let pool = PoolName(reader.flag() ? .rain : .stock, reader.string())
-        guard let state = State(rawValue: UInt8(reader.integer(in: 0...255))) else { return nil }
+        let flagged = UInt8(reader.integer(in: 0...255))
+        guard let state = State(rawValue: flagged & ~Self.termsFlag) else { return nil }
         self.init(pool: pool, state: state, opensAtMs: reader.integer(in: .min ... .max))
+        guard flagged & Self.termsFlag != 0 else { return }
+        (terms.fen, terms.drawSeconds) = (reader.integer(), reader.integer())
+        terms.rounds = reader.integer()
     }
 }
 
@@ -121,6 +127,8 @@ struct RoomRecord: Sendable {
         case named(Profile, replacing: RoomUser?)
         /// A time that has passed lifts the lock.
         case locked(untilMs: UnixMs)
+        /// It needs `ProtocolVersion.draws`.
+        case shielded(isOn: Bool)
 
         var isSanction: Bool {
             switch self {
@@ -172,6 +180,7 @@ struct RoomRecord: Sendable {
             fields.put(blob: profile.info)
             fields.put(replaced)
         case .locked(let untilMs): fields.put(untilMs)
+        case .shielded(let isOn): fields.put(flag: isOn)
         case .deleted(let id): fields.put(blob: Array(id.utf8))
         case .opened(let broadcast), .retitled(let broadcast), .closed(let broadcast):
             broadcast.write(to: &fields)
@@ -197,6 +206,7 @@ struct RoomRecord: Sendable {
         case .adjusted: 35
         case .named: 36
         case .locked: 37
+        case .shielded: 64
         }
     }
 }
@@ -247,6 +257,7 @@ extension RoomRecord {
                 .named(Profile(user: $0, info: reader.blob()), replacing: reader.user())
             }
         case 37: .locked(untilMs: reader.integer())
+        case 64: .shielded(isOn: reader.flag())
         default: nil
         }
     }

@@ -12,6 +12,8 @@ enum RoomRequest: Sendable {
         /// An attached pool has another state.
         case announce(PoolAnnouncement)
         case edit(Caller, RoomEdit, by: Participant?)
+        /// Ends the show of a host who has been banned from the cluster.
+        case dismiss(host: RoomUser)
     }
 
     /// A room that the log does not have yet is created with `epoch`.

@@ -20,6 +20,8 @@ struct RoomState: NamedRow {
     private(set) var broadcast: Broadcast?
     private(set) var isLive = false
     private(set) var display = RoomDisplay()
+    /// See `RoomEdit.shield`.
+    private(set) var isShielded = false
     /// Sequences in the shard's log: of the last record, the last change of bans, and the last deletion.
     private(set) var version: Int64 = 0
     private(set) var bansVersion: Int64 = 0
@@ -35,7 +37,7 @@ struct RoomState: NamedRow {
     /// True if the room has something that must outlast being idle.
     var isKept: Bool {
         isLive || slowMs != 0 || rate != 0 || !mutes.isEmpty || !bans.isEmpty
-            || display.entries != 0 || display.lock != nil
+            || display.entries != 0 || display.lock != nil || isShielded
     }
 
     /// When the last mute, ban or lock ends that does end; 0 if there is none.
@@ -48,6 +50,9 @@ struct RoomState: NamedRow {
         !display.isEmpty || pools.count > RoomLimits.earlierPoolsPerRoom || mutes.hasOperators
             || bans.hasOperators
     }
+
+    /// The same for `SnapshotVersion.draws`. O(pools).
+    var needsDraws: Bool { isShielded || pools.contains { !$0.terms.isEmpty } }
 
     func isHost(_ user: RoomUser) -> Bool { isLive && broadcast?.host == user }
 
@@ -87,6 +92,7 @@ struct RoomState: NamedRow {
             display.givers.removeAll { $0.user == profile.user || $0.user == replaced }
             if display.givers.count < Leaderboard.topLimit { display.givers.append(profile) }
         case .closed: isLive = false
+        case .shielded(let isOn): isShielded = isOn
         case .locked(let untilMs): display.lock = timeMs < untilMs ? timeMs..<untilMs : nil
         case .idled:
             events.trim(toBytes: 0, nowMs: timeMs)
@@ -128,7 +134,7 @@ struct RoomState: NamedRow {
         for pool in pools { pool.write(to: &fields) }
         mutes.write(to: &fields)
         bans.write(to: &fields)
-        fields.put(byte: (isLive ? 1 : 0) | (display.isEmpty ? 0 : 2))
+        fields.put(byte: (isLive ? 1 : 0) | (display.isEmpty ? 0 : 2) | (isShielded ? 4 : 0))
         if !display.isEmpty { display.write(to: &fields) }
         fields.put(flag: broadcast != nil)
         broadcast?.write(to: &fields)
@@ -149,6 +155,7 @@ struct RoomState: NamedRow {
         }
         let flags = reader.byte()
         (self.mutes, self.bans, isLive) = (mutes, bans, flags & 1 != 0)
+        isShielded = flags & 4 != 0
         if flags & 2 != 0 {
             guard let display = RoomDisplay(reading: &reader) else { return nil }
             self.display = display

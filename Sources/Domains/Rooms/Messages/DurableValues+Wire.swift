@@ -24,6 +24,9 @@ extension RoomEdit: WireValue {
         case 34: self = try .pin(id: reader.get(), message: reader.get())
         case 35: self = .unpin
         case 36: self = try .close(lockSeconds: UInt32(from: &reader))
+        case 64:
+            self = try .retract(seen: reader.get(), unseen: reader.get(), isOneEvent: reader.get())
+        case 65: self = try .shield(isOn: reader.get())
         default: throw MalformedRoomMessage()
         }
     }
@@ -44,6 +47,9 @@ extension RoomEdit: WireValue {
         case .ban(let user, let seconds): sink.put(tag: 5, user, seconds)
         case .unban(let user): sink.put(tag: 6, user)
         case .delete(let id): sink.put(tag: 7, id)
+        case .retract(let seen, let unseen, let isOneEvent):
+            sink.put(tag: 64, seen, unseen, isOneEvent)
+        case .shield(let isOn): sink.put(tag: 65, isOn)
         }
     }
 }

@@ -4,7 +4,7 @@ import RoomTypes
 import ViewerProtocol
 
 // The form of calls and results on the bus (cluster protocol 15). Tags are never reused.
-// Those from 32 on need `ProtocolVersion.liveShop`.
+// Those from 32 on need `ProtocolVersion.liveShop`, and those from 64 on `ProtocolVersion.draws`.
 
 extension RoomCall: WireValue {
     init(from reader: inout WireReader) throws {
@@ -135,6 +135,7 @@ extension RosterTask: WireValue {
         case 1: self = try .members(cursor: reader.get(), count: reader.get())
         case 2: self = .presence
         case 3: self = try .kick(reader.get())
+        case 64: self = try .find(reader.get())
         default: throw MalformedRoomMessage()
         }
     }
@@ -144,6 +145,7 @@ extension RosterTask: WireValue {
         case .members(let cursor, let count): sink.put(tag: 1, cursor, count)
         case .presence: sink.put(tag: 2)
         case .kick(let user): sink.put(tag: 3, user)
+        case .find(let user): sink.put(tag: 64, user)
         }
     }
 }
@@ -197,6 +199,8 @@ extension RoomQuery: WireValue {
         case 1: self = try .view(reader.get())
         case 2: self = try .top(count: reader.get())
         case 3: self = try .page(reader.get(), cursor: reader.get(), count: reader.get())
+        case 64: self = try .roster(reader.get(), reader.get())
+        case 65: self = try .shield(sender: reader.get(), recipient: reader.get())
         default: throw MalformedRoomMessage()
         }
     }
@@ -206,6 +210,8 @@ extension RoomQuery: WireValue {
         case .view(let participant): sink.put(tag: 1, participant)
         case .top(let count): sink.put(tag: 2, count)
         case .page(let list, let cursor, let count): sink.put(tag: 3, list, cursor, count)
+        case .roster(let user, let task): sink.put(tag: 64, user, task)
+        case .shield(let sender, let recipient): sink.put(tag: 65, sender, recipient)
         }
     }
 }

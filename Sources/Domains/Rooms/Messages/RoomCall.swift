@@ -44,6 +44,15 @@ public enum RoomCall: Hashable, Sendable {
         }
     }
 
+    /// The same for `ProtocolVersion.draws`.
+    var needsDraws: Bool {
+        switch self {
+        case .query(_, .roster), .query(_, .shield), .edit(_, .retract, _), .edit(_, .shield, _):
+            true
+        default: false
+        }
+    }
+
     /// The error for the first region that the call may not name.
     func rejection(_ known: KnownRegions) -> KnownRegions.Rejection? {
         switch self {
@@ -100,6 +109,10 @@ public enum RoomQuery: Hashable, Sendable {
     case top(count: UInt32)
     /// A page for an operator.
     case page(List, cursor: UInt64, count: UInt32)
+    /// A listing of members that the user gets only as the room's host.
+    case roster(RoomUser, RosterTask)
+    /// More than 0 connections if the room keeps the sender's direct messages from the recipient.
+    case shield(sender: RoomUser, recipient: RoomUser)
 }
 
 /// A mute or a ban as an operator sees it.
@@ -126,6 +139,10 @@ public enum RoomEdit: Hashable, Sendable {
     /// The room's home fills in the message.
     case pin(id: String, message: [UInt8] = [])
     case unpin
+    /// Deletes chat that the review has refused. Viewers are told only of the `seen` messages.
+    case retract(seen: [String], unseen: [String], isOneEvent: Bool)
+    /// While it is on, muted and banned users cannot send direct messages to the room's viewers.
+    case shield(isOn: Bool)
 
     var needsLiveShop: Bool {
         switch self {
@@ -165,6 +182,8 @@ public enum RosterTask: Hashable, Sendable {
     case members(cursor: UInt64, count: UInt32)
     case presence
     case kick(RoomUser)
+    /// Ends at the first node on which the user has connections in the room.
+    case find(RoomUser)
 }
 
 /// A `RosterTask` on its way through the nodes that have members in the room.
@@ -225,6 +244,11 @@ public enum RoomResult: Hashable, Sendable {
     static let notUpgraded = RoomResult.failure(
         .tryAgain,
         "this needs cluster protocol \(ProtocolVersion.liveShop) on every node; finish the upgrade")
+    static let lacksDraws = RoomResult.failure(
+        .tryAgain,
+        "this needs cluster protocol \(ProtocolVersion.draws) on every node; finish the upgrade")
+    static let privateRoster = RoomResult.failure(
+        .noPermission, "only moderators and the host may list a room's members")
     static let unexpectedText = "another node replied with the result of a different command"
     static let timedOut = RoomResult.failure(
         .unknown, "the node that serves this room or user did not reply; retry with the same id")

@@ -40,6 +40,7 @@ extension RoomMessage: WireValue {
         case 34: self = try .giver(reader.get(), reader.get())
         case 35: self = try .probeUser(reader.get(), newcomer: reader.get())
         case 36: self = try .toViewer(reader.get(), reader.get())
+        case 64: self = try .barred(reader.get(), reader.get())
         default: throw MalformedRoomMessage()
         }
     }
@@ -65,6 +66,7 @@ extension RoomMessage: WireValue {
         case .giver(let room, let profile): sink.put(tag: 34, room, profile)
         case .probeUser(let user, let newcomer): sink.put(tag: 35, user, newcomer)
         case .toViewer(let viewer, let action): sink.put(tag: 36, viewer, action)
+        case .barred(let room, let users): sink.put(tag: 64, room, users)
         case .join, .leave, .like, .callAfterCounts, .joined, .fanOut, .kick, .connected,
             .disconnected:
             preconditionFailure("this message stays within a node")
@@ -190,16 +192,22 @@ extension LaneItem: WireValue {
 
 extension PoolAnnouncement: WireValue {
     init(from reader: inout WireReader) throws {
-        try self.init(pool: reader.get(), state: reader.get(), opensAtMs: reader.get())
+        let (pool, flagged) = try (PoolName(from: &reader), UInt8(from: &reader))
+        let state = try reader.required(State(rawValue: flagged & ~Self.termsFlag))
+        try self.init(pool: pool, state: state, opensAtMs: reader.get())
+        guard flagged & Self.termsFlag != 0 else { return }
+        (terms.fen, terms.drawSeconds, terms.rounds) = try (
+            reader.get(), reader.get(), reader.get()
+        )
     }
 
     func write(to sink: inout ByteSink) {
-        sink.put(pool, state, opensAtMs)
+        sink.put(pool, state.rawValue | (terms.isEmpty ? 0 : Self.termsFlag), opensAtMs)
+        if !terms.isEmpty { sink.put(terms.fen, terms.drawSeconds, terms.rounds) }
     }
 }
 
 extension LaneItem.Lane: WireValue {}
-extension PoolAnnouncement.State: WireValue {}
 extension PoolFamily: WireValue {}
 
 extension RoomID: WireValue {

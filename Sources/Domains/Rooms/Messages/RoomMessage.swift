@@ -50,6 +50,11 @@ public enum RoomMessage: Hashable, Sendable {
     /// To a hub, from its node's table of users or from another hub.
     case toViewer(ViewerRef, UserAction)
 
+    // MARK: Between nodes that speak `ProtocolVersion.draws`
+
+    /// From a shielded room's home to a directory: see `BarredSenders`.
+    case barred(RoomID, [RoomUser])
+
     // MARK: Within a node
 
     /// From a hub to the roster.
@@ -161,9 +166,26 @@ public struct PoolAnnouncement: Hashable, Sendable {
         case open, soldout, closed
     }
 
+    /// What never changes about a pool. It is empty before `ProtocolVersion.draws`.
+    public struct Terms: Hashable, Sendable {
+        /// The amount of a viewer's red packet. Viewers are not told.
+        var fen: Fen = 0
+        /// The length of a round of the pool's draw, and their number; 0 without a draw.
+        var drawSeconds: Int64 = 0
+        var rounds: Int64 = 0
+
+        public init() {}
+
+        var isEmpty: Bool { self == Terms() }
+    }
+
+    /// Set in the encoded state if terms follow.
+    static let termsFlag: UInt8 = 0x80
+
     public var pool: PoolName
     public var state: State
     public var opensAtMs: UnixMs
+    public var terms = Terms()
 
     /// A detached pool is announced as closed, so that every app stops showing it.
     func json(nowMs: UnixMs, isDetached: Bool = false) -> [UInt8] {
@@ -173,6 +195,10 @@ public struct PoolAnnouncement: Hashable, Sendable {
             $0.add("state", "\(isDetached ? State.closed : state)")
             if isDetached { $0.add("detached", flag: true) }
             $0.add("opensAt", opensAtMs)
+            if terms.rounds > 0 {
+                $0.add("draw", terms.drawSeconds)
+                $0.add("rounds", terms.rounds)
+            }
             $0.add("now", nowMs)
         }
     }

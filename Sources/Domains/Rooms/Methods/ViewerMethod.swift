@@ -5,7 +5,7 @@ import RoomTypes
 public enum ViewerMethod: Int, CaseIterable, Sendable {
     case rainGrab, stockReserve, orderCancel
     case like, members, list, messages, info
-    case mute, ban, unban, delete, slow, pin, unpin, open, close
+    case mute, ban, unban, delete, slow, pin, unpin, shield, open, close
     case directSend, directHistory, block, unblock, acknowledge, follow, unfollow
     case walletInfo, giftList, giftSend, giftTop, rainSend, rainTop
 
@@ -52,7 +52,7 @@ public enum ViewerMethod: Int, CaseIterable, Sendable {
         case .members:
             MethodSpec(
                 "room.members", page + [room], isReadOnly: true,
-                help: "Lists a page of a room's users.",
+                help: "Lists a page of a room's users. With `--strict`, only for moderators.",
                 replyHelp: #"`{"users":[…],"cursor":"…"}`. "#
                     + "The cursor `0` starts and ends the listing.")
         case .list:
@@ -94,12 +94,18 @@ public enum ViewerMethod: Int, CaseIterable, Sendable {
             MethodSpec(
                 "room.info", [room], isReadOnly: true,
                 help: "Shows a room's [state](#a-rooms-state).",
-                replyHelp: "The state, with `pools`.")
+                replyHelp: "The state, with `pools` and `shield`.")
         case .pin:
             MethodSpec(
                 "room.pin", [Field("id", .chatID), room], access: .moderator,
                 help: "Pins a chat message, in place of the present pin.")
         case .unpin: MethodSpec("room.unpin", [room], access: .moderator, help: "Removes the pin.")
+        case .shield:
+            MethodSpec(
+                "room.shield", [room, Field("on", .flag, note: "`true` turns it on")],
+                access: .moderator,
+                help: "Keeps muted and banned users from [writing](Community.md#the-shield) "
+                    + "to the room's viewers.")
         case .open:
             MethodSpec(
                 "room.open", [room, Field("title", .title), Field("cover", .cover)], access: .host,

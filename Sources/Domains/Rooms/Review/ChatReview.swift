@@ -1,4 +1,3 @@
-import EdgeMemory
 import EdgeTypes
 import JSON
 import RoomTypes
@@ -23,6 +22,8 @@ public struct ReviewPolicy: Sendable {
 
     /// The longest that a message may wait for its verdict, so that its sender still gets the reply.
     public static let longestWaitMs: Int64 = 3_000
+    /// The longest that the service may take over messages that have been delivered.
+    public static let longestRequestMs: Int64 = 30_000
 
     public init() {}
 }
@@ -49,7 +50,8 @@ enum ReviewVerdict {
         }
     }
 
-    func count(in counters: inout RoomCounters) {
+    func count(isDelivered: Bool, in counters: inout RoomCounters) {
+        if isDelivered, self == .missing { counters.unreviewed += 1 }
         switch self {
         case .passed: counters.reviewPassed += 1
         case .refused: counters.reviewRefused += 1
@@ -58,92 +60,52 @@ enum ReviewVerdict {
     }
 }
 
-/// The messages of one event loop that wait for a verdict, and their batches.
+/// The review of one event loop's chat, or of its direct messages.
+///
+/// Every message that is delivered without a verdict is reviewed afterwards. Those messages have a
+/// queue of their own, so that their backlog does not delay the messages whose senders wait.
 struct ChatReview<Message: ReviewedMessage> {
     struct Item {
         let message: Message
-        let caller: Caller
+        /// The sender's call, which waits for the verdict; nil if the message has been delivered.
+        let caller: Caller?
         let deadlineMs: Int64
     }
 
     typealias Verdicts = [(item: Item, verdict: ReviewVerdict)]
 
-    private static var mostItems: Int { 8_192 }
-    /// Places beyond `mostItems` for the messages of hosts and moderators.
-    private static var reservedItems: Int { 256 }
-    private static var batchItems: Int { 200 }
-    private static var mostRequests: Int { 8 }
-    private static var gatherMs: Int64 { 25 }
-    /// In the mode `after`: the pause after a failure, and how long a message is tried.
-    private static var retryMs: Int64 { 1_000 }
-    private static var keptMs: Int64 { 60_000 }
+    /// How long a delivered message is tried.
+    private static var keptMs: Int64 { 3_600_000 }
 
     let policy: ReviewPolicy
-    private var unsent: [Item] = []
-    private var requests: [(id: UInt64, items: [Item])] = []
-    private var dueMs: Int64 = 0
+    private var held = ReviewQueue<Message>(.before, limit: 8_192, isPatient: false)
+    private var delivered: ReviewQueue<Message>
 
-    init(_ policy: ReviewPolicy) { self.policy = policy }
+    init(_ policy: ReviewPolicy) {
+        self.policy = policy
+        delivered = ReviewQueue(.after, limit: 65_536, isPatient: policy.mode == .before)
+    }
 
-    var count: Int { requests.reduce(unsent.count) { $0 + $1.items.count } }
-    var nextDueMs: Int64 { count == 0 ? .max : dueMs }
+    var count: Int { held.count + delivered.count }
+    var nextDueMs: Int64 { min(held.nextDueMs, delivered.nextDueMs) }
 
+    /// - Parameter caller: as in `Item`.
     /// - Returns: the verdict `missing` if the queue is full; otherwise nothing.
-    mutating func add(_ message: Message, _ caller: Caller, nowMs: Int64) -> Verdicts {
-        let deadlineMs = nowMs + (policy.mode == .before ? policy.timeoutMs : Self.keptMs)
-        let item = Item(message: message, caller: caller, deadlineMs: deadlineMs)
-        guard count < Self.mostItems + (message.isUrgent ? Self.reservedItems : 0) else {
-            return [(item, .missing)]
-        }
-        let place = message.isUrgent ? unsent.firstIndex { !$0.message.isUrgent } : nil
-        unsent.insert(item, at: place ?? unsent.count)
-        return []
+    mutating func add(_ message: Message, _ caller: Caller?, nowMs: Int64) -> Verdicts {
+        let waitMs = caller == nil ? Self.keptMs : policy.timeoutMs
+        let item = Item(message: message, caller: caller, deadlineMs: nowMs + waitMs)
+        let isAdded = caller == nil ? delivered.add(item) : held.add(item)
+        return isAdded ? [] : [(item, .missing)]
     }
 
     /// Sends batches, and returns the messages whose time is over.
     mutating func runDue(_ context: inout RoomContext) -> Verdicts {
-        let nowMs = context.nowMs
-        guard nextDueMs <= nowMs else { return [] }
-        dueMs = nowMs + Self.gatherMs
-        var overdue: Verdicts = []
-        func expire(_ item: Item) -> Bool {
-            if item.deadlineMs <= nowMs { overdue.append((item, .missing)) }
-            return item.deadlineMs <= nowMs
-        }
-        for index in requests.indices { requests[index].items.removeAll(where: expire) }
-        unsent.removeAll(where: expire)
-        while !unsent.isEmpty, requests.count < Self.mostRequests {
-            let (id, items) = (context.random(), Array(unsent.prefix(Self.batchItems)))
-            unsent.removeFirst(items.count)
-            requests.append((id, items))
-            context.effects.reviews.append((id, body(of: items)))
-        }
-        return overdue
+        held.runDue(&context) + delivered.runDue(&context)
     }
 
     /// - Parameter refused: the keys of the refused messages; nil if the request has failed.
     mutating func finish(_ id: UInt64, refused: Set<String>?, nowMs: Int64) -> Verdicts {
-        guard let index = requests.firstIndex(where: { $0.id == id }) else { return [] }
-        let items = requests.remove(at: index).items
-        if let refused {
-            return items.map { ($0, refused.contains($0.message.key) ? .refused : .passed) }
-        }
-        guard policy.mode == .after else { return items.map { ($0, .missing) } }
-        unsent += items
-        dueMs = nowMs + Self.retryMs
-        return []
-    }
-
-    private func body(of items: [Item]) -> [UInt8] {
-        JSONObject.make {
-            $0.add("mode", policy.mode.rawValue)
-            $0.add("messages", items) { item, sink in
-                let json = JSONObject.make {
-                    $0.add("key", item.message.key)
-                    item.message.addFields(to: &$0)
-                }
-                sink.append(contentsOf: json)
-            }
-        }
+        held.finish(id, refused: refused, nowMs: nowMs)
+            + delivered.finish(id, refused: refused, nowMs: nowMs)
     }
 }

@@ -10,6 +10,8 @@ struct DirectMessage: ReviewedMessage {
     let text: [UInt8]
     let details: MessageDetails
     var key = ""
+    /// The rooms that must still confirm that the recipient is not among their viewers.
+    var shieldedRooms: [RoomID] = []
 
     var isUrgent: Bool { false }
 
@@ -21,6 +23,7 @@ struct DirectMessage: ReviewedMessage {
     }
 
     func deliver(_ caller: Caller, _ context: inout RoomContext) {
+        guard shieldedRooms.isEmpty else { return ShieldCheck.begin(self, caller, &context) }
         let call = RoomCall.deliver(
             from: sender, to: recipient, request: request, body: text, details: details)
         context.send(.call(caller, call), to: context.directory(of: recipient))
@@ -44,13 +47,18 @@ extension ChatReview<DirectMessage> {
         carryOut(add(message, caller, nowMs: context.nowMs), &context)
     }
 
-    func carryOut(_ verdicts: Verdicts, _ context: inout RoomContext) {
+    /// A late verdict changes nothing here, but the service has seen the message and can act on it.
+    mutating func carryOut(_ verdicts: Verdicts, _ context: inout RoomContext) {
         for (item, verdict) in verdicts {
-            verdict.count(in: &context.counters)
+            verdict.count(isDelivered: item.caller == nil, in: &context.counters)
+            guard let caller = item.caller else { continue }
             if let rejection = verdict.rejection(policy) {
-                context.reply(rejection, to: item.caller)
-            } else {
-                item.message.deliver(item.caller, &context)
+                context.reply(rejection, to: caller)
+                continue
+            }
+            item.message.deliver(caller, &context)
+            if verdict == .missing {
+                carryOut(add(item.message, nil, nowMs: context.nowMs), &context)
             }
         }
     }

@@ -84,7 +84,10 @@ struct RoomRelays {
                 context.send(.kick(visit.room, viewer), to: .node(viewer.node, key: viewer.core))
             }
             visit.result = .connections(before &+ UInt32(viewers.count))
-        case (.members, _), (.presence, _), (.kick, _): return
+        case (.find(let user), .connections):
+            let count = roster.connections(of: user).count
+            (visit.result, isComplete) = (.connections(UInt32(count)), count > 0)
+        case (.members, _), (.presence, _), (.kick, _), (.find, _): return
         }
         guard !isComplete, !visit.remaining.isEmpty else {
             return context.reply(visit.result, to: caller)

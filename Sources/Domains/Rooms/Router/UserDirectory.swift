@@ -63,13 +63,14 @@ struct UserDirectory {
 
     /// The direct messages that this loop's users have sent, until they have a verdict.
     var review: ChatReview<DirectMessage>?
+    var barred = BarredSenders()
 
     init(_ settings: RoomSettings) {
         review = settings.review.map(ChatReview.ofDirectMessages)
         directRates = UserBuckets(settings.directRate, users: RoomLimits.ratedUsers)
     }
 
-    var isEmpty: Bool { shards.isEmpty }
+    var isEmpty: Bool { shards.isEmpty && barred.count == 0 }
 
     // MARK: Registrations
 
@@ -98,6 +99,7 @@ struct UserDirectory {
     }
 
     mutating func housekeep(nowMs: Int64) {
+        barred.housekeep(nowMs: nowMs)
         for slot in shards.slots where shards.isUsed(slot) {
             while let lease = shards[slot].leases.firstIndex(where: { $0.expiresMs <= nowMs }) {
                 shards[slot].drop(lease)
@@ -127,7 +129,8 @@ struct UserDirectory {
                 .failure(.throttled, "too many direct messages; wait \(waitMs) ms"), to: caller)
         }
         let message = DirectMessage(
-            sender: sender, recipient: recipient, request: request, text: text, details: details)
+            sender: sender, recipient: recipient, request: request, text: text, details: details,
+            shieldedRooms: barred.rooms(barring: sender))
         guard review != nil else { return message.deliver(caller, &context) }
         review?.hold(message, caller, &context)
     }

@@ -23,7 +23,8 @@ struct Takeovers {
 
     func mustWait(_ call: RoomCall, on shard: ShardID) -> Bool {
         switch call {
-        case .info, .visit, .userInfo, .disconnect: shards.slot(of: shard) != nil
+        case .info, .visit, .userInfo, .disconnect, .query(_, .roster), .query(_, .shield):
+            shards.slot(of: shard) != nil
         case .asViewer(_, let call): mustWait(call, on: shard)
         case .publish, .attach, .chat, .history, .direct, .deliver, .edit, .messages, .list, .inbox,
             .query:

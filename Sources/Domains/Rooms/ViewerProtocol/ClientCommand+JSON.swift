@@ -34,6 +34,8 @@ extension ClientCommand {
             token = try Self.required(value.text)
         } else if kind == .subscribe, key.equals("recover") {
             hasPosition = try Self.required(value.boolean)
+        } else if kind == .subscribe, key.equals("flag") {
+            flags = value.unsigned ?? 0
         } else if kind == .subscribe {
             try readPosition(key, value)
         } else if kind == .history, key.equals("since") {

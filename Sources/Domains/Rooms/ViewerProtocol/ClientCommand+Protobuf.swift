@@ -30,6 +30,7 @@ extension ClientCommand {
         case (.subscribe, 3): hasPosition = try field.varint() != 0
         case (.subscribe, 6): epoch = WireText(try field.bytes())
         case (.subscribe, 7): offset = try field.varint()
+        case (.subscribe, 14): flags = try field.varint()
         case (.history, 7): limit = Int32(truncatingIfNeeded: try field.varint())
         case (.history, 8):
             hasPosition = true

@@ -51,6 +51,11 @@ public struct ClientCommand {
     /// The most publications that a history returns. Negative means all.
     public var limit: Int32 = 0
     public var isReversed = false
+    /// The features that a subscribe asks for, as bits.
+    var flags: UInt64 = 0
+
+    /// True if a subscribe that cannot recover must fail, so that the SDK reloads the app's state.
+    public var rejectsUnrecovered: Bool { flags & 2 != 0 }
 }
 
 /// A frame does not follow the protocol. The server closes the connection.

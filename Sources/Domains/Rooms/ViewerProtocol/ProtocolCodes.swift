@@ -32,6 +32,8 @@ public struct ReplyError: Error, Hashable, Sendable {
     }
     public static let unrecoverablePosition = ReplyError(
         112, "the room has another epoch; ask for its history without a position")
+    public static let unrecoveredSubscription = ReplyError(
+        112, "the room no longer has the events after this position; load the state again")
     public static let bannedWord = ReplyError(1001, "the text contains a banned word")
     public static let refused = ReplyError(1003, "the message did not pass the review")
     public static func muted(untilMs: Int64) -> ReplyError {

@@ -15,7 +15,7 @@ struct AdminCaller: Sendable {
         .moderator: names(
             """
             room.mute room.ban room.unban room.kick room.delete room.pin room.unpin room.set
-            room.close user.ban user.unban user.revoke user.disconnect
+            room.shield room.close user.ban user.unban user.revoke user.disconnect
             """),
         .campaigns: names(
             """

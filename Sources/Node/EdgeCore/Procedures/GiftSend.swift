@@ -16,6 +16,8 @@ public struct GiftSend: Procedure {
     /// The arguments of both steps, by name.
     private var given: [String: [UInt8]] = [:]
 
+    private var isBanned: @Sendable ([UInt8]) -> Bool = { _ in false }
+
     /// A back end's command. It is not subject to the room's bans.
     public init(_ arguments: CommandArguments) throws(ArgumentError) {
         guard let giver = arguments["user"]?.withUnsafeBytes({ WalletName(.user, id: $0) }) else {
@@ -44,6 +46,13 @@ public struct GiftSend: Procedure {
         if priceFen > 0 { given["price"] = Array(String(priceFen).utf8) }
     }
 
+    /// The same gift, for which a room counts as closed if this says that its host is banned.
+    public func withheld(from isBanned: @escaping @Sendable ([UInt8]) -> Bool) -> Self {
+        var gift = self
+        gift.isBanned = isBanned
+        return gift
+    }
+
     public func start() -> ProcedureStep { .send(GiftCommand.host.declared, given) }
 
     public mutating func resume(with answer: CoreAnswer) -> ProcedureStep {
@@ -51,7 +60,7 @@ public struct GiftSend: Procedure {
         case .findingHost:
             guard case .body(let live) = answer else { return .reply(answer.ofRead) }
             if case .array(let fields) = live, case .text(let host)? = fields.first,
-                case .integer(let openedMs)? = fields.last
+                case .integer(let openedMs)? = fields.last, !isBanned(Array(host.utf8))
             {
                 (given["host"], given["opened"]) = (Array(host.utf8), Array(String(openedMs).utf8))
                 if case .text(let region) = fields[1] { given["host_region"] = Array(region.utf8) }

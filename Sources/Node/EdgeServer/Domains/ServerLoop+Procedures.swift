@@ -36,7 +36,7 @@ extension ServerLoop {
                     preconditionFailure("not the cashier's command")
                 }
                 run(try cashier.run(command, given), then: then)
-            case .giftSend: run(try GiftSend(given), then: then)
+            case .giftSend: send(try GiftSend(given), then: then)
             case .walletFind: run(try RequestFind(given), then: then)
             case .walletHoldInfo: run(HoldFind(given), then: then)
             case .walletReverse: run(try TransferReverse(given, cashier: cashier).flow, then: then)

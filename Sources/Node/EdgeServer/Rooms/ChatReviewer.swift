@@ -8,18 +8,24 @@ import Rooms
 final class ChatReviewer: Sendable {
     private let endpoint: Reloadable<Webhook>
     private let poster: HTTPPoster
+    /// For messages that have been delivered, so that a slow service still reviews them.
+    private let patientPoster: HTTPPoster
     private let failures = LogPacer()
 
     init(_ endpoint: Webhook, timeoutMs: Int64) throws {
         self.endpoint = Reloadable(endpoint)
         poster = try HTTPPoster(endpoint.url, timeoutMs: timeoutMs)
+        patientPoster = try HTTPPoster(endpoint.url, timeoutMs: ReviewPolicy.longestRequestMs)
     }
 
     /// Signs with the keys of all these from now on.
     func sign(as valid: [Webhook]) { endpoint.replace(with: endpoint.value.withKeys(of: valid)) }
 
     /// - Returns: the keys of the refused messages; nil if the service gave no verdict.
-    func review(_ body: [UInt8], id: UInt64, _ shared: ServerShared) async -> Set<String>? {
+    func review(_ body: [UInt8], id: UInt64, isPatient: Bool, _ shared: ServerShared) async -> Set<
+        String
+    >? {
+        let poster = isPatient ? patientPoster : poster
         let signed = endpoint.value.headers(
             id: "review_" + String(id, radix: 16), body: body,
             nowSeconds: shared.settings.clock().wallMs / 1_000)
@@ -57,9 +63,10 @@ final class ChatReviewer: Sendable {
 
 extension RoomLoop {
     /// Signing and waiting happen on other threads.
-    func review(_ body: [UInt8], id: UInt64) {
+    func review(_ body: [UInt8], id: UInt64, isPatient: Bool) {
         Task { [loop] in
-            let refused = await loop.shared.settings.reviewer?.review(body, id: id, loop.shared)
+            let refused = await loop.shared.settings.reviewer?.review(
+                body, id: id, isPatient: isPatient, loop.shared)
             loop.eventLoop.execute {
                 loop.rooms.core.reviewed(id, refused: refused, now: loop.rooms.now)
                 loop.rooms.wake()

@@ -41,6 +41,7 @@ package final class RoomLoop {
     private var waiters: [UInt64: Waiter] = [:]
     private var nextToken: UInt64 = 0
     private var warnsOfUncleanText: Bool
+    private var warnedRules: Set<StrictRule> = []
     private var poolQueries: [UInt32: PoolName] = [:]
     private var nextQuery: UInt32 = 0
     private var timer: (dueMs: Int64, task: Scheduled<Void>)?
@@ -59,6 +60,7 @@ package final class RoomLoop {
         place.version = settings.profile.version
         core = RoomCore(place: place, settings: settings.rooms)
         warnsOfUncleanText = !settings.rooms.isStrict
+        core.isBanned = { [unowned loop] in loop.isBanned($0.bytes) }
     }
 
     /// Has the core run at the end of this tick.
@@ -202,7 +204,10 @@ package final class RoomLoop {
             loop.scheduleTick()
         }
         for (id, query) in effects.storeQueries { read(query, id: id) }
-        for (id, body) in effects.reviews { review(body, id: id) }
+        for (id, body, isPatient) in effects.reviews { review(body, id: id, isPatient: isPatient) }
+        for rule in effects.skippedRules where warnedRules.insert(rule).inserted {
+            loop.shared.settings.log?.warning("\(rule.warning)")
+        }
         for (token, result) in effects.results { finish(token, result) }
         loop.closeRun()
         if !effects.finishedCalls.isEmpty { recordFinishedCalls() }

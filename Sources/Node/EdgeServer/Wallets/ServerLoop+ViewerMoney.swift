@@ -34,7 +34,7 @@ extension ServerLoop {
                 GiftCommand.top.declared,
                 ["room": Array(room.name.utf8), "count": Array(String(count).utf8)])
         case .sendGift(let room, let gift, let count, let key, let priceFen):
-            run(
+            send(
                 GiftSend(
                     room: room, viewer: user, walletRegion: region, gift: gift, count: count,
                     key: key, priceFen: priceFen),
@@ -57,6 +57,11 @@ extension ServerLoop {
                 deliver(.error(.badArgument, error.description), to: ticket)
             }
         }
+    }
+
+    /// A banned host earns nothing, even before the room's home has ended the show.
+    final func send(_ gift: GiftSend, then: @escaping (CoreAnswer) -> Void) {
+        run(gift.withheld { [self] in isBanned($0) }, then: then)
     }
 
     static func sha256(_ input: [UInt8]) -> [UInt8] {

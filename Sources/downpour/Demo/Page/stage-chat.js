@@ -22,6 +22,7 @@ export function addChat(stage, { write }) {
   addComposer(stage);
   addPin(stage);
   addSlowMode(stage);
+  stage.on("delete", ({ id, ids = [id] }) => ids.forEach((one) => stage.emit(":deleted", one)));
 }
 
 function addLines(stage, openUser) {
@@ -65,7 +66,7 @@ function addLines(stage, openUser) {
     addLine("note entry", t("entered", "来了"), event);
   });
   for (const [type, text] of Object.entries(SANCTIONS)) stage.on(type, ({ user }) => addLine("note", text, { user }));
-  stage.on("delete", ({ id }) => {
+  stage.on(":deleted", (id) => {
     if (deleted.push(id) > KEPT_DELETIONS) deleted.shift();
     lines().find((line) => line.dataset.id === id)?.remove();
   });
@@ -121,7 +122,7 @@ function addUserSheet(stage, write) {
   const [said, choices] = [make("p", { id: "user-said" }), make("div", {})];
   const sheet = stage.sheet(t("User", "用户"), said, choices);
   let shownId;
-  stage.on("delete", ({ id }) => id === shownId && (said.textContent = ""));
+  stage.on(":deleted", (id) => id === shownId && (said.textContent = ""));
   return ({ user, id, text = "" }, name) => {
     shownId = id;
     sheet.querySelector("h2").textContent = name;
@@ -154,13 +155,27 @@ function addPin(stage) {
   }
   stage.on("pin", show);
   stage.on(":state", ({ room }) => show(room));
-  stage.on("delete", ({ id }) => id === pinnedId && show({}));
+  stage.on(":deleted", (id) => id === pinnedId && show({}));
+}
+
+// While it is on, muted and banned users cannot send direct messages to the room's viewers.
+function shieldSwitch(stage) {
+  const box = make("input", { id: "shield", type: "checkbox" });
+  const load = () => stage.call("room.info").then(({ shield }) => (box.checked = shield)).catch(stage.showError);
+  box.onchange = () => stage.call("room.shield", { on: box.checked }).catch(stage.showError).then(load);
+  const label = t("Muted and banned users cannot message viewers", "被禁言或移出的用户不能私信观众");
+  return { element: make("label", { className: "switch" }, box, label), load };
 }
 
 function addSlowMode(stage) {
+  const shield = shieldSwitch(stage);
   const sheet = stage.sheet(t("Time between messages", "发言间隔"), make("div", { className: "choices" }, [0, 5, 30].map((seconds) =>
-    moderation(stage, seconds ? t(`${seconds} s`, `${seconds} 秒`) : t("Off", "不限"), "room.slow", { ms: seconds * 1000 }))));
-  stage.nav.append(button({ id: "open-slow", className: "pill moderation", onclick: () => stage.open(sheet) }, t("Slow mode", "慢速发言")));
+    moderation(stage, seconds ? t(`${seconds} s`, `${seconds} 秒`) : t("Off", "不限"), "room.slow", { ms: seconds * 1000 }))), shield.element);
+  const onclick = () => {
+    stage.open(sheet);
+    shield.load();
+  };
+  stage.nav.append(button({ id: "open-slow", className: "pill moderation", onclick }, t("Slow mode", "慢速发言")));
   let knownMs = 0;
   function show(ms = 0) {
     if (ms === knownMs) return;

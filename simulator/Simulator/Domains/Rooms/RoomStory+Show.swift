@@ -17,6 +17,18 @@ extension RoomStory {
         turn(true) { checkLater(shows: id) { turn(false, then: $0) } }
     }
 
+    /// The shield is turned on. After the faults it still is, until it is turned off.
+    func shield(_ sender: Sender) {
+        func turn(_ isOn: Bool, then next: @escaping () -> Void) {
+            switch sender {
+            case .backEnd: command(.shield, [room, isOn ? "on" : "off"]) { _, _ in next() }
+            case .viewer:
+                call(.shield, #""room":"\#(room)","on":\#(isOn)"#, as: host) { _, _ in next() }
+            }
+        }
+        turn(true) { checkLater(shows: #""shield":true"#) { turn(false, then: $0) } }
+    }
+
     /// A host opens the room by the token's claim, and closes it after the faults.
     func hostShow() {
         let fields = #""room":"\#(room)""#

@@ -21,6 +21,7 @@ struct RoomStory {
         case toggle(Toggle, by: Sender, isUndone: Bool)
         case delete(by: Sender)
         case pin(by: Sender)
+        case shield(by: Sender)
         case show, lockOut, detach
         case directMessage, kick, disconnect, rain, order
 
@@ -34,6 +35,7 @@ struct RoomStory {
                 }
             }
             return plots + [.show, .detach, .pin(by: .backEnd), .pin(by: .viewer), .lockOut]
+                + Sender.allCases.map { .shield(by: $0) }
         }
     }
 
@@ -56,6 +58,7 @@ struct RoomStory {
             openRoom { turnOn(toggle, sender, isUndone: isUndone) }
         case .delete(let sender): openRoom { chat { delete($0, sender) } }
         case .pin(let sender): openRoom { chat { pin($0, sender) } }
+        case .shield(let sender): openRoom { shield(sender) }
         case .show: hostShow()
         case .lockOut: lockOut()
         case .detach: detach()

@@ -44,7 +44,7 @@ function chatCard(room, chat) {
   const message = ({ user, info, text, at: sent }) => [
     h("small", null, format.clock(sent), " ", userText(nameIn(info)), " ", link("users", user)), h("div", null, userText(text)),
   ];
-  return chat.card(t("Chat"), ["room.unpin", "room.set"].map((name) => action(name, { room })), [[label("text"), message, ".name"], buttons(moderate)]);
+  return chat.card(t("Chat"), ["room.unpin", "room.set", "room.shield"].map((name) => action(name, { room })), [[label("text"), message, ".name"], buttons(moderate)]);
 }
 
 export function roomPage(room) {

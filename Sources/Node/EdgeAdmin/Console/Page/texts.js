@@ -384,6 +384,7 @@ export const NAMES = {
   "room.unban": ["Lift room ban", "解除拉黑"],
   "room.delete": ["Delete message", "删除弹幕"],
   "room.pin": ["Pin message", "置顶弹幕"],
+  "room.shield": ["Shield viewers", "私信防骚扰"],
   "room.unpin": ["Unpin", "取消置顶"],
   "room.messages": ["List chat", "弹幕记录"],
   "room.mutes": ["Muted users", "禁言名单"],
