@@ -2,9 +2,9 @@ import EdgeJournal
 import EdgeTypes
 import Foundation
 import Logging
-import NIOPosix
 import Testing
 
+@testable import EdgeReplica
 @testable import EdgeServer
 
 @Suite("Small files on a thread of their own")
@@ -24,10 +24,9 @@ struct DiskThreadTests {
         struct Full: Error {}
         for isFull in [false, true] {
             let isDone = await withCheckedContinuation { continuation in
-                disk.note(
-                    [DiskRecord(record: learned, order: 1)],
-                    on: MultiThreadedEventLoopGroup.singleton.any(),
-                    before: {
+                disk.persist(
+                    [DiskRecord(learned, order: 1)],
+                    then: {
                         let held = try directory.openSoleRecords()
                         #expect(held.records == [learned])
                         if isFull { throw Full() }
