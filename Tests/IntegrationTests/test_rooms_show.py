@@ -72,7 +72,7 @@ def test_a_host_opens_pins_and_closes_and_a_late_viewer_is_told(trio, join, room
         state = ann.subscribed["data"]["room"]
         assert state == {"state": "live", "host": f"{room}-mei", "title": "春茶", "cover": "",
                          "opened": state["opened"], "slow": 2000, "pin": chat, "mutedUntil": until}
-        assert ann.rpc("room.info", room=room) == {**state, "pools": []}
+        assert ann.rpc("room.info", room=room) == {**state, "shield": False, "pools": []}
     mei.rpc("room.delete", room=room, id=chat["id"])
     ann.await_message(room, "pin", pin=None)
     assert refusal(insisting, mei.rpc, "room.pin", room=room, id=chat["id"]) == 400
