@@ -195,7 +195,9 @@ final class WalletWorkload: DomainWorkload {
         guard let fen = balance.number else {
             return fail("a reply lacks the balance of \(wallet)")
         }
-        if fen < 0, !wallet.hasPrefix("external:") { fail("\(wallet) has \(fen) fen") }
+        // A lost credit may leave a wallet overdrawn until the repair, which `RepairOracle` judges.
+        guard fen < 0, !wallet.hasPrefix("external:"), !driver.world.hasLostMoney else { return }
+        fail("\(wallet) has \(fen) fen")
     }
 
     private func readBalance(_ wallet: String, done: @escaping (Value) -> Void) {
