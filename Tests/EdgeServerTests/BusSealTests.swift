@@ -114,8 +114,13 @@ struct BusSealTests {
         let bytes = hello.bytes
         #expect(bytes.withUnsafeBytes { BusHello($0) } == hello)
         #expect((bytes + [1, 2, 3]).withUnsafeBytes { BusHello($0) } == hello)
+        var knowing = hello
+        knowing.agreed = 4
+        #expect(knowing.bytes.withUnsafeBytes { BusHello($0) } == knowing)
         for count in 0..<bytes.count {
-            #expect(Array(bytes[..<count]).withUnsafeBytes { BusHello($0) } == nil)
+            // Earlier releases do not send the last field.
+            let expected = count == bytes.count - 2 ? hello : nil
+            #expect(Array(knowing.bytes[..<count]).withUnsafeBytes { BusHello($0) } == expected)
         }
         for index in bytes.indices {
             var damaged = bytes

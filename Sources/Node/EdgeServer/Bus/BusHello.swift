@@ -65,7 +65,7 @@ public struct BusHello: Hashable, Sendable {
         bytes += cluster.bytes
         put(owners)
         put(purpose.rawValue)
-        if let agreed { put(agreed) }
+        put(agreed ?? 0)
         return bytes
     }
 
@@ -96,7 +96,10 @@ public struct BusHello: Hashable, Sendable {
             return nil
         }
         self.purpose = purpose
-        let told: UInt16 = offset + 3 <= bytes.count ? integer(offset + 1) : 0
+        // The hello of an earlier release ends here.
+        offset += 1
+        guard offset == bytes.count || offset + 2 <= bytes.count else { return nil }
+        let told: UInt16 = offset < bytes.count ? integer(offset) : 0
         agreed = told >= ProtocolVersion.oldest ? told : nil
         self.name = name
         self.cluster = cluster
