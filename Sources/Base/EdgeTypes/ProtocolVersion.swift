@@ -3,7 +3,7 @@
 /// `archiveOrders` on where orders may leave memory, or 7 where they hold what `textUsers` added, or 8
 /// where they hold what protocol 13 added, or 9 where a domain has state on the shard, or 10
 /// where they hold corrections of sales, or 11 where they hold what `repairs` added, or 12 where they
-/// hold what protocol 18 added, or 13 where they hold what `liveShop` added, or 14 for `draws`.
+/// hold what protocol 18 added, or 13 where they hold what `liveShop` added, or 14 for `shields`.
 ///
 /// A node reads all versions that it knows. It writes what came with a version only once every node of
 /// its cluster has said that it knows that version: until then any of them may go back to the
@@ -70,8 +70,8 @@ public enum ProtocolVersion {
     public static let regionalNames: UInt16 = 18
     /// Names in rooms, revocations, prizes, the cashier, reversals and frozen wallets.
     public static let liveShop: UInt16 = 19
-    /// Draws, groups and the shields of rooms.
-    public static let draws: UInt16 = 20
+    /// The shields of rooms, and the terms of their pools.
+    public static let shields: UInt16 = 20
     /// Nodes keep `ClusterFacts` in the arbiter, and rebuild the shards of forgotten nodes.
     public static let facts: UInt16 = 20
     /// A node that restarts continues its own logs: `LogVouch` and `ReplicaMessage.kept`.

@@ -66,7 +66,7 @@ struct RoomContext: ~Copyable {
     }
 
     var speaksLiveShop: Bool { regions.spoken >= ProtocolVersion.liveShop }
-    var speaksDraws: Bool { regions.spoken >= ProtocolVersion.draws }
+    var speaksShields: Bool { regions.spoken >= ProtocolVersion.shields }
 
     /// True if the node follows the rule. Otherwise the shell is told that it would have applied.
     mutating func applies(_ rule: StrictRule) -> Bool {

@@ -21,10 +21,10 @@ public enum SnapshotVersion {
     public static let lifecycle: UInt32 = 12
     /// Adds the state of cluster protocol 19: revocations, prizes, pins, payments and reversals.
     public static let liveShop: UInt32 = 13
-    /// Adds the state of cluster protocol 20: draws, groups and the shields of rooms.
-    public static let draws: UInt32 = 14
+    /// Adds the state of cluster protocol 20: the shields of rooms, and the terms of their pools.
+    public static let shields: UInt32 = 14
 
-    public static let newest = draws
+    public static let newest = shields
 }
 
 /// A snapshot's bytes do not hold a shard.

@@ -93,7 +93,7 @@ extension RoomHomes {
 
     private mutating func retract(_ held: HeldChat, _ context: inout RoomContext) {
         retractions.add(held)
-        guard held.isSampledOut, context.speaksDraws, let slot = rooms.slot(of: held.chat.room)
+        guard held.isSampledOut, context.speaksShields, let slot = rooms.slot(of: held.chat.room)
         else { return }
         rooms[slot].showDeletion(of: held.chat.id, to: held.viewer, &context)
         scheduleFlush(slot, &context)

@@ -14,8 +14,8 @@ extension RoomHub {
         guard context.speaksLiveShop || !call.needsLiveShop else {
             return finish(purpose, .notUpgraded, &context)
         }
-        guard context.speaksDraws || !call.needsDraws else {
-            return finish(purpose, .lacksDraws, &context)
+        guard context.speaksShields || !call.needsShields else {
+            return finish(purpose, .lacksShields, &context)
         }
         if case .edit(_, .open(let host, _, _, _), _) = call, context.isBanned(host) {
             let text = "user \(host) is banned, and cannot host a room"

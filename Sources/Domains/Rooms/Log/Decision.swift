@@ -105,7 +105,7 @@ struct Decision {
         guard !room.pools.contains(where: { $0.pool == told.pool }) else { return .ok }
         guard !step.isDiskFull else { return Self.diskFull }
         var told = told
-        if step.spoken < ProtocolVersion.draws { told.terms = .init() }
+        if step.spoken < ProtocolVersion.shields { told.terms = .init() }
         let limit =
             step.spoken >= ProtocolVersion.liveShop
             ? RoomLimits.poolsPerRoom : RoomLimits.earlierPoolsPerRoom
@@ -250,7 +250,7 @@ struct Decision {
         case .retract(let seen, let unseen, let isOneEvent):
             delete(seen: seen, unseen: unseen, isOneEvent: isOneEvent, room)
         case .shield(let isOn):
-            guard step.spoken >= ProtocolVersion.draws else { return .lacksDraws }
+            guard step.spoken >= ProtocolVersion.shields else { return .lacksShields }
             if isOn != room.isShielded { changes = [(.shielded(isOn: isOn), [])] }
         }
         return .ok

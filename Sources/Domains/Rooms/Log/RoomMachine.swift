@@ -401,15 +401,15 @@ public struct RoomMachine: ShardStateMachine, ~Copyable {
 /// Counts the rooms that only a later version of snapshots can hold.
 private struct RoomFormats {
     private var liveShop = 0
-    private var draws = 0
+    private var shields = 0
 
     var snapshotVersion: UInt32? {
-        draws > 0 ? SnapshotVersion.draws : liveShop > 0 ? SnapshotVersion.liveShop : nil
+        shields > 0 ? SnapshotVersion.shields : liveShop > 0 ? SnapshotVersion.liveShop : nil
     }
 
     mutating func add(_ count: Int, like room: RoomState) {
         if room.needsLiveShop { liveShop += count }
-        if room.needsDraws { draws += count }
+        if room.needsShields { shields += count }
     }
 }
 

@@ -127,7 +127,7 @@ struct RoomRecord: Sendable {
         case named(Profile, replacing: RoomUser?)
         /// A time that has passed lifts the lock.
         case locked(untilMs: UnixMs)
-        /// It needs `ProtocolVersion.draws`.
+        /// It needs `ProtocolVersion.shields`.
         case shielded(isOn: Bool)
 
         var isSanction: Bool {

@@ -51,8 +51,8 @@ struct RoomState: NamedRow {
             || bans.hasOperators
     }
 
-    /// The same for `SnapshotVersion.draws`. O(pools).
-    var needsDraws: Bool { isShielded || pools.contains { !$0.terms.isEmpty } }
+    /// The same for `SnapshotVersion.shields`. O(pools).
+    var needsShields: Bool { isShielded || pools.contains { !$0.terms.isEmpty } }
 
     func isHost(_ user: RoomUser) -> Bool { isLive && broadcast?.host == user }
 

@@ -4,7 +4,7 @@ import RoomTypes
 import ViewerProtocol
 
 // The form of calls and results on the bus (cluster protocol 15). Tags are never reused.
-// Those from 32 on need `ProtocolVersion.liveShop`, and those from 64 on `ProtocolVersion.draws`.
+// Those from 32 on need `ProtocolVersion.liveShop`, and those from 64 on `ProtocolVersion.shields`.
 
 extension RoomCall: WireValue {
     init(from reader: inout WireReader) throws {

@@ -44,8 +44,8 @@ public enum RoomCall: Hashable, Sendable {
         }
     }
 
-    /// The same for `ProtocolVersion.draws`.
-    var needsDraws: Bool {
+    /// The same for `ProtocolVersion.shields`.
+    var needsShields: Bool {
         switch self {
         case .query(_, .roster), .query(_, .shield), .edit(_, .retract, _), .edit(_, .shield, _):
             true
@@ -244,9 +244,9 @@ public enum RoomResult: Hashable, Sendable {
     static let notUpgraded = RoomResult.failure(
         .tryAgain,
         "this needs cluster protocol \(ProtocolVersion.liveShop) on every node; finish the upgrade")
-    static let lacksDraws = RoomResult.failure(
+    static let lacksShields = RoomResult.failure(
         .tryAgain,
-        "this needs cluster protocol \(ProtocolVersion.draws) on every node; finish the upgrade")
+        "this needs cluster protocol \(ProtocolVersion.shields) on every node; finish the upgrade")
     static let privateRoster = RoomResult.failure(
         .noPermission, "only moderators and the host may list a room's members")
     static let unexpectedText = "another node replied with the result of a different command"

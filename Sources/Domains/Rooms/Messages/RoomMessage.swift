@@ -50,7 +50,7 @@ public enum RoomMessage: Hashable, Sendable {
     /// To a hub, from its node's table of users or from another hub.
     case toViewer(ViewerRef, UserAction)
 
-    // MARK: Between nodes that speak `ProtocolVersion.draws`
+    // MARK: Between nodes that speak `ProtocolVersion.shields`
 
     /// From a shielded room's home to a directory: see `BarredSenders`.
     case barred(RoomID, [RoomUser])
@@ -166,7 +166,7 @@ public struct PoolAnnouncement: Hashable, Sendable {
         case open, soldout, closed
     }
 
-    /// What never changes about a pool. It is empty before `ProtocolVersion.draws`.
+    /// What never changes about a pool. It is empty before `ProtocolVersion.shields`.
     public struct Terms: Hashable, Sendable {
         /// The amount of a viewer's red packet. Viewers are not told.
         var fen: Fen = 0

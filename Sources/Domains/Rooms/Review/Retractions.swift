@@ -40,7 +40,7 @@ struct Retractions {
     ) {
         let isOneEvent = seen.count > 1 && context.applies(.mergedDeletions)
         let edits: [RoomEdit] =
-            context.speaksDraws
+            context.speaksShields
             ? [.retract(seen: seen, unseen: unseen, isOneEvent: isOneEvent)]
             : (seen + unseen).map { .delete(id: $0) }
         // No hub waits for the result of these calls.
