@@ -3,8 +3,9 @@ import Testing
 
 @Suite("Locks, timers, rate limits and wallets in simulated worlds")
 struct DomainWorldTests {
-    private func run(_ domains: [String], faulty: String?, defect: WalletDefect? = nil) -> Failure?
-    {
+    private func run(
+        _ domains: [String], faulty: String?, defect: WalletDefect? = nil, seed: UInt64 = 1
+    ) -> Failure? {
         var scenario = Scenario()
         scenario.isCluster = true
         scenario.nodes = 2
@@ -17,7 +18,7 @@ struct DomainWorldTests {
         scenario.mostFaultsPerKind = 1
         scenario.faults = [.crash]
         scenario.domains = domains
-        let world = World(scenario, seed: 1)
+        let world = World(scenario, seed: seed)
         world.faultyDomain = faulty
         world.walletDefect = defect
         world.run()
@@ -44,8 +45,13 @@ struct DomainWorldTests {
             (.redPacketPaidTwice, "packet-"),
         ])
     func findsRetry(defect: WalletDefect, detail: String) throws {
-        let failure = try #require(run(["wallets"], faulty: nil, defect: defect))
-        #expect(failure.detail.contains(detail), "\(failure.detail)")
+        // A forgotten request has other effects too, and the seed decides which one comes first.
+        var details: [String] = []
+        for seed in 1...UInt64(8) where details.last?.contains(detail) != true {
+            let failure = run(["wallets"], faulty: nil, defect: defect, seed: seed)
+            details.append(try #require(failure).detail)
+        }
+        #expect(details.last?.contains(detail) == true, "\(details)")
     }
 
     @Test(
