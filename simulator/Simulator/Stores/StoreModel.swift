@@ -303,7 +303,20 @@ public final class StoreModel: LedgerStore {
         }
     }
 
+    /// Throws before anything has changed, as a transaction that is rolled back. Only a batch that
+    /// skips sequences can contradict the store's entries, so only such a batch pays for the copy.
+    private func rehearse(_ batch: EntryBatch) throws(HistoryFault) {
+        let skips = batch.others.contains { other in
+            if case .orderNumbersSkipped = other.entry { return true }
+            return false
+        }
+        guard skips else { return }
+        var trial = fold
+        for other in batch.others { try trial.apply(other.header, other.entry) }
+    }
+
     private func insert(_ batch: EntryBatch) throws(HistoryFault) -> StoreChanges {
+        try rehearse(batch)
         var changes = StoreChanges()
         if let applied = try rows?.apply(batch, books) { changes = applied }
         var claim = 0
