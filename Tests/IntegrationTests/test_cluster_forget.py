@@ -67,6 +67,8 @@ def lose_the_west(cluster, await_store):
     assert [reply[0] for reply in again] == ["repeat"] * 100
     assert [reply[1:3] for reply in again] == wins
     assert pairs(wallets.retried(node, [["RAIN.INFO", "rain"]])[0])["quarantined"] == 0
+    late = wallets.retried(node, [["RAIN.GRAB", "rain", user] for user in range(101, 141)])
+    assert "lost" not in [reply[0] for reply in late]
     wallets.retried(node, [["WALLET.TRANSFER", user, "merchant:m", 200, "pay"] for user in USERS])
     wallets.await_balances(node, dict.fromkeys(USERS, 300) | {"merchant:m": 8000})
 
@@ -112,6 +114,64 @@ def test_a_lost_region_is_rebuilt_from_mariadb(directory, make_node):
             lambda: int(maria.sql("SELECT count(*) FROM downpour.v1_claims")[0][0]) == 100))
     finally:
         maria.kill()
+
+
+def await_postings(node, count):
+    eventually(lambda: store_rows(node, "SELECT count(*) FROM v1_postings")[0][0] >= count, 60, "the postings")
+
+
+def forget(node, *names):
+    eventually(lambda: admin(node, "node", "forget", *names, "--yes").returncode == 0, 90, "node forget")
+    assert node.alive()
+
+
+def test_a_second_forget_restores_what_the_store_has_got_since_the_first(directory, make_node):
+    cluster = Cluster(directory, make_node, cores=1, replicas=1, shards=8, arbiter="store").start()
+    node, second, third = cluster.nodes.values()
+    wallets.fund(node, 500, *USERS)
+    await_postings(node, 2 * len(USERS))
+    third.kill()
+    forget(node, "n3")
+    wallets.retried(node, [["WALLET.TRANSFER", user, "merchant:m", 400, "pay"] for user in USERS])
+    await_postings(node, 4 * len(USERS))
+    second.kill()
+    forget(node, "n2")
+    wallets.await_balances(node, dict.fromkeys(USERS, 100) | {"merchant:m": 400 * len(USERS)})
+
+
+def test_a_node_that_once_had_a_copy_rebuilds_the_shard(directory, make_node):
+    cluster = Cluster(directory, make_node, cores=1, replicas=2, shards=8).start()
+    node, second, third = cluster.nodes.values()
+
+    def await_copies(expected):
+        eventually(lambda: sorted(one["copies"] for one in cluster.seen_by("n1")["nodes"]) == expected, 90, "copies")
+    wallets.fund(node, 500, *USERS)
+    third.kill()
+    await_copies([0, 8, 8])
+    wallets.retried(node, [["WALLET.TRANSFER", user, "merchant:m", 100, "pay"] for user in USERS])
+    third.start()
+    await_copies([5, 5, 6])
+    await_postings(node, 4 * len(USERS))
+    second.kill()
+    third.kill()
+    forget(node, "n2", "n3")
+    expected = dict.fromkeys(USERS, 400) | {"merchant:m": 100 * len(USERS)}
+    wallets.await_balances(node, expected)
+    node.kill()
+    node.start()
+    wallets.await_balances(node, expected)
+
+
+def test_a_node_that_restarts_meanwhile_keeps_its_copies(directory, make_node):
+    cluster = Cluster(directory, make_node, cores=1, replicas=2, shards=8).start()
+    node, second, third = cluster.nodes.values()
+    cluster.wait_settled()
+    third.kill()
+    eventually(lambda: cluster.seen_by("n1")["nodes"][0]["copies"] == 8, 90, "all copies on n1")
+    assert second.stop() == 0
+    forget(node, "n3")
+    second.start()
+    eventually(lambda: cluster.seen_by("n1")["nodes"][1]["copies"] == 8, 90, "all copies on n2")
 
 
 def test_a_running_node_is_not_forgotten_and_a_frozen_one_ends(directory, make_node):

@@ -49,6 +49,8 @@ extension EdgeNode {
         guard let local = log.local(shard), !log.shards[local].isServing,
             replicas?.shards[local].wasSentNothing ?? true
         else { return }
+        // The journal may have entries of later epochs from a former copy, which these cannot follow.
+        let isJournaled = replicas?.isRebuilding[local] != true
         for stored in entries {
             guard stored.header.shard == shard,
                 let entry = pools.completed(stored.entry, on: shard, log)
@@ -56,6 +58,7 @@ extension EdgeNode {
             var header = stored.header
             if case .claim = entry { header.epoch = max(header.epoch, log.shards[local].epoch) }
             do { try replay(entry, header) } catch { return }
+            guard isJournaled else { continue }
             JournalCodec.encode(entry, header: header, into: &effects.journal)
             log.counters.entries &+= 1
         }
@@ -68,6 +71,7 @@ extension EdgeNode {
         run(local, now: now, into: &effects) { $0.abandon(into: &$1) }
         guard log.shards[local].sequence == 0, !log.shards[local].isServing else { return }
         log.shards[local].epoch = 0
+        replicas?.isRebuilding[local] = true
     }
 
     /// The journal may still hold an earlier log of the shard, so the rebuilt one is saved like a
@@ -81,6 +85,7 @@ extension EdgeNode {
         log.shards[local].epoch = told.epoch + 1
         replicas?.born[local] = told.epoch + 1
         replicas?.isWhole[local] = false
+        replicas?.isRebuilding[local] = false
         effects.replicas.append(.learned(told.shard, incarnation: replica.incarnation))
         run(local, now: now, into: &effects) { $0.openRebuilt(told, last: last, into: &$1) }
     }

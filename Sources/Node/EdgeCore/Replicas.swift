@@ -10,6 +10,8 @@ struct Replicas: Sendable {
     /// `memory` pools. A restarted process cannot know this of any shard: its predecessor may have
     /// shut down cleanly before it served the shard.
     var isWhole: [Bool]
+    /// By shard: its log is being rebuilt from the store, and will be saved as a snapshot.
+    var isRebuilding: [Bool]
     /// For each local shard, the epoch at which its log began on this node. Journal entries of
     /// earlier epochs belong to discarded logs.
     var born: [UInt32]
@@ -55,6 +57,7 @@ struct Replicas: Sendable {
             ShardReplica(shard: $0, me: me, hasStore: configuration.hasStore)
         }
         isWhole = Array(repeating: true, count: ids.count)
+        isRebuilding = Array(repeating: false, count: ids.count)
         born = Array(repeating: 0, count: ids.count)
         runs = Array(repeating: -1, count: ids.count)
         recent = RecentEntries(keptBytes: configuration.recentBytes)

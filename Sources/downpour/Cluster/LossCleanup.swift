@@ -84,10 +84,14 @@ struct LossCleanup {
     /// - Returns: for each pool with quarantined units, its `id`, `family`, `units` and `resolution`.
     func resolvePools(_ units: Units) async throws -> [[String: Any]] {
         var found: [(id: String, isRain: Bool, units: Int64, isClosed: Bool)] = []
+        var silent: [String] = []
         for isRain in [true, false] {
             for id in try await names(isRain ? .rainList : .stockList) {
                 let call = try PoolCall(isRain ? .rainInfo : .stockInfo, ["id": id], options)
-                let info = try await persist("pool \(id)") { try await call.send() }
+                guard let info = try await briefly({ try await call.send() }) else {
+                    silent.append("\(isRain ? "rain" : "SKU") \(id)")
+                    continue
+                }
                 guard info.status != 404,
                     let count = try options.client.checked(info).integer("quarantined"), count > 0
                 else { continue }
@@ -96,6 +100,7 @@ struct LossCleanup {
             }
         }
         guard !found.isEmpty else {
+            try report(silent)
             say("no pool has quarantined units")
             return []
         }
@@ -104,7 +109,11 @@ struct LossCleanup {
         for pool in found {
             // A closed pool grants nothing, so its units can only be returned.
             let choice = !resolves ? Units.keep : pool.isClosed ? .return : units
-            if resolves { try await resolve(pool.id, isRain: pool.isRain, choice) }
+            if resolves {
+                let reply = try await resolve(pool.id, isRain: pool.isRain, choice)
+                _ = try options.client.checked(reply)
+                if choice == .return, !pool.isClosed { try await reopen(pool.id, pool.isRain) }
+            }
             results.append([
                 "id": pool.id, "family": pool.isRain ? "rain" : "stock", "units": pool.units,
                 "resolution": choice.rawValue,
@@ -114,15 +123,47 @@ struct LossCleanup {
             resolves
                 ? "resolved \(found.count) pools (\(units.rawValue))"
                 : "the units stay quarantined; see `downpour pool resolve`")
+        try report(silent)
         return results
     }
 
-    private func resolve(_ id: String, isRain: Bool, _ choice: Units) async throws {
+    /// One pool that does not reply must not keep the others quarantined.
+    ///
+    /// - Returns: nil if three tries got 503 or 504.
+    private func briefly(
+        _ request: () async throws -> AdminClient.Answer
+    ) async throws -> AdminClient.Answer? {
+        for _ in 0..<3 {
+            let reply = try await request()
+            if ![503, 504].contains(reply.status) { return reply }
+            try await Task.sleep(for: .milliseconds(500))
+        }
+        return nil
+    }
+
+    private func report(_ silent: [String]) throws {
+        guard !silent.isEmpty else { return }
+        Console.note(
+            "downpour: these pools do not reply, and were not resolved: "
+                + "\(silent.joined(separator: ", ")). Run this command again later")
+        throw Exit.tryLater
+    }
+
+    /// A return leaves the slices closed. A release after it brings them back empty, so that their
+    /// users are served from what the pool has left.
+    private func reopen(_ id: String, _ isRain: Bool) async throws {
+        guard try await resolve(id, isRain: isRain, .release).status >= 300 else { return }
+        say("the lost slices of \(isRain ? "rain" : "SKU") \(id) stay closed to their users")
+    }
+
+    private func resolve(
+        _ id: String, isRain: Bool, _ choice: Units
+    ) async throws -> AdminClient.Answer {
         let request = "resolve-\(UUID().uuidString.lowercased())"
         let call = try PoolCall(
             isRain ? .rainResolve : .stockResolve,
             ["id": id, "request": request, "resolution": choice.rawValue], options)
-        _ = try options.client.checked(try await persist("pool \(id)") { try await call.send() })
+        return try await persist("pool \(id)") { try await call.send() }
     }
 
     private func names(_ command: PoolCommand) async throws -> [String] {

@@ -104,8 +104,8 @@ struct NodeForgetCommand: AsyncParsableCommand {
             let time = Date(timeIntervalSince1970: Double(number(shard, "storedUntilMs")) / 1_000)
             let pools = (shard["pools"] as? [String] ?? []).joined(separator: " ")
             lines.append(
-                "  shard \(number(shard, "shard")): the store has \(number(shard, "storeEntries")) "
-                    + "entries, the last of \(time.ISO8601Format()); pools: "
+                "  shard \(number(shard, "shard")): the store has its entries until "
+                    + "\(time.ISO8601Format()); pools: "
                     + (pools.isEmpty ? "none known" : pools))
             if number(shard, "restorable") == 0 {
                 lines.append("    WARNING: rows of its log are missing, and it waits for them")

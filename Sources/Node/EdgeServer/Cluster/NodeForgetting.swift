@@ -80,8 +80,8 @@ package struct NodeForgetting {
         let wallMs = UInt64(clamping: SystemClock.now().wallMs)
         guard
             let plan = ForgetPlan(
-                forgetting: gone, nodes: nodes, running: Set(running), rows: news.configurations,
-                target: target, latestBoot: (wallMs << 16) | 0xffff)
+                forgetting: gone, nodes: nodes, running: takers(Set(running), target),
+                rows: news.configurations, target: target, latestBoot: (wallMs << 16) | 0xffff)
         else { throw Rejection.conflict("no running node of the topology would be left") }
         let live = news.configurations.filter { row in
             row.members.contains { gone.contains(UInt16($0.node)) && !facts.isForgotten($0) }
@@ -123,6 +123,14 @@ package struct NodeForgetting {
             throw Rejection.conflict("the topology has changed meanwhile; run the command again")
         }
         return after
+    }
+
+    /// The running nodes, and as many of the stopped ones as it takes to keep the number of copies.
+    private func takers(_ running: Set<UInt16>, _ target: PlacementTarget) -> Set<UInt16> {
+        let planned = Set(target.members.joined()).subtracting(gone)
+        let missing = target.members[0].count - planned.intersection(running).count
+        guard missing > 0, !planned.isDisjoint(with: running) else { return running }
+        return running.union(planned.subtracting(running).sorted().prefix(missing))
     }
 
     private func names(_ numbers: some Sequence<UInt16>) -> [String] {

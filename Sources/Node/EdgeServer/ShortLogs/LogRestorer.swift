@@ -13,13 +13,12 @@ extension StoredLog: StoredHistory {}
 
 /// Extends short logs with the store's entries. It blocks, and is used by one thread at a time.
 final class LogRestorer: @unchecked Sendable {
-    // SAFETY: `stored` is touched by one thread at a time.
+    // SAFETY: a loop's state is touched only on its event loop.
     private let store: StoreURL
     private let loops: [NodeLoop]
     private let directory: JournalDirectory
     private let losses: LossBook
     private let log: Logger
-    private var stored: StoredLog?
 
     /// Restoring pauses while this many bytes of the journal are not durable.
     private static let mostUnsyncedBytes: UInt64 = 16 << 20
@@ -40,8 +39,8 @@ final class LogRestorer: @unchecked Sendable {
     /// - Returns: the last entry of the log.
     func restore(_ shard: ShardID) throws -> EntryHeader {
         let loop = loops[Int(shard) % loops.count]
-        // After an error the next call connects anew.
-        let source = try stored.take() ?? StoredLog(store)
+        // A `StoredLog` ends where the store ended when it was opened, so none is used twice.
+        let source = try StoredLog(store)
         var end = try loop.eventLoop.submit { loop.core.standing(of: shard) }.wait()
         let first = end.sequence
         end = try takeCheckpoint(after: end, from: source, loop)
@@ -58,7 +57,6 @@ final class LogRestorer: @unchecked Sendable {
                 Thread.sleep(forTimeInterval: 0.005)
             }
         }
-        stored = source
         let facts: Logger.Metadata = [
             "shard": "\(shard)", "from": "\(first)", "to": "\(end.sequence)",
             "store": "\(source.ends[shard].sequence)",
