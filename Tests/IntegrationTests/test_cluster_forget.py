@@ -1,4 +1,4 @@
-"""Nodes that are down or gone: the cluster's facts outlast them, and `node forget` gives them up."""
+"""Nodes that are down or gone: the facts outlast them, and `node forget` gives them up."""
 
 import json
 import shutil
@@ -39,7 +39,8 @@ def pairs(reply):
 def lose_the_west(cluster, await_store):
     node = cluster.nodes["n1"]
     wallets.fund(node, 500, *USERS)
-    assert wallets.retried(node, [["RAIN.CREATE", "rain", "AMOUNT", 100_000, "COUNT", 1000, "SLICES", 8]]) == ["OK"]
+    create = ["RAIN.CREATE", "rain", "AMOUNT", 100_000, "COUNT", 1000, "SLICES", 8]
+    assert wallets.retried(node, [create]) == ["OK"]
     grabs = [["RAIN.GRAB", "rain", user] for user in range(1, 101)]
     wins = [reply[1:3] for reply in wallets.retried(node, grabs)]
     await_store(node)
@@ -117,11 +118,16 @@ def test_a_lost_region_is_rebuilt_from_mariadb(directory, make_node):
 
 
 def await_postings(node, count):
-    eventually(lambda: store_rows(node, "SELECT count(*) FROM v1_postings")[0][0] >= count, 60, "the postings")
+    query = "SELECT count(*) FROM v1_postings"
+    eventually(lambda: store_rows(node, query)[0][0] >= count, 60, "the postings")
+
+
+def copies(cluster):
+    return {one["name"]: one["copies"] for one in cluster.seen_by("n1")["nodes"]}
 
 
 def forget(node, *names):
-    eventually(lambda: admin(node, "node", "forget", *names, "--yes").returncode == 0, 90, "node forget")
+    eventually(lambda: admin(node, "node", "forget", *names, "--yes").returncode == 0, 90, "forget")
     assert node.alive()
 
 
@@ -144,7 +150,7 @@ def test_a_node_that_once_had_a_copy_rebuilds_the_shard(directory, make_node):
     node, second, third = cluster.nodes.values()
 
     def await_copies(expected):
-        eventually(lambda: sorted(one["copies"] for one in cluster.seen_by("n1")["nodes"]) == expected, 90, "copies")
+        eventually(lambda: sorted(copies(cluster).values()) == expected, 90, "the copies")
     wallets.fund(node, 500, *USERS)
     third.kill()
     await_copies([0, 8, 8])
@@ -167,11 +173,11 @@ def test_a_node_that_restarts_meanwhile_keeps_its_copies(directory, make_node):
     node, second, third = cluster.nodes.values()
     cluster.wait_settled()
     third.kill()
-    eventually(lambda: cluster.seen_by("n1")["nodes"][0]["copies"] == 8, 90, "all copies on n1")
+    eventually(lambda: copies(cluster)["n1"] == 8, 90, "all copies on n1")
     assert second.stop() == 0
     forget(node, "n3")
     second.start()
-    eventually(lambda: cluster.seen_by("n1")["nodes"][1]["copies"] == 8, 90, "all copies on n2")
+    eventually(lambda: copies(cluster)["n2"] == 8, 90, "all copies on n2")
 
 
 def test_a_running_node_is_not_forgotten_and_a_frozen_one_ends(directory, make_node):
