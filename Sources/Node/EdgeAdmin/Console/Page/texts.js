@@ -664,6 +664,8 @@ export const NAMES = {
   "user.ban seconds?": ["Such as 7d. Empty: for good.", "如 7天，留空为永久"],
   "room.ban seconds?": ["Such as 7d. Empty: for good.", "如 7天，留空为永久"],
   // States, outcomes, choices and kinds of error
+  "=on": ["on", "开启"],
+  "=off": ["off", "关闭"],
   "=ok": ["done", "已完成"],
   "=open": ["open", "进行中"],
   "=scheduled": ["scheduled", "未开始"],
