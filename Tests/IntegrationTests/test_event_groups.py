@@ -23,7 +23,7 @@ def fire(connection, *names):
 
 def read(connection, group, *options):
     """The subjects of the delivered events, by id."""
-    events = connection.call("EVENTS.READ", group, *options)
+    events = insist(connection, "EVENTS.READ", group, *options)
     assert all(json.loads(text)["id"] == key for key, text in events)
     return {key: json.loads(text)["subject"] for key, text in events}
 
