@@ -112,7 +112,7 @@ def test_a_lost_region_is_rebuilt_from_mariadb(directory, make_node):
     maria = MariaDB(directory / "maria", *free_ports(1), 1).start()
     try:
         lose_the_west(two_regions(directory, make_node, maria.url), lambda _: eventually(
-            lambda: int(maria.sql("SELECT count(*) FROM downpour.v1_claims")[0][0]) == 100))
+            lambda: int(maria.sql("SELECT count(*) FROM dp.v1_claims")[0][0]) == 100))
     finally:
         maria.kill()
 
