@@ -79,7 +79,8 @@ def lose_the_west(cluster, await_store):
     for name in cluster.names:
         assert admin(cluster.nodes[name], "loss", "dismiss").returncode == 0
     eventually(lambda: status(node).returncode == 0, 60, "a healthy cluster")
-    eventually(lambda: admin(node, "audit").returncode == 0, 60, "a clean audit")
+    audit = ["audit", "--store", cluster.env["DOWNPOUR_STORE_URL"]]
+    eventually(lambda: admin(node, *audit).returncode == 0, 60, "a clean audit")
     return grabs
 
 
