@@ -112,7 +112,7 @@ var targets: [Target] = [
         name: "Pools",
         dependencies: [
             "EdgeMachine", "EdgeCluster", "EdgeLedger", "EdgeWire", "EdgeMemory", "EdgeTypes",
-            "Quantities",
+            "Quantities", "JSON",
         ],
         exclude: ["EdgeLedger"], swiftSettings: strict),
     // What every domain builds on: the log, commands, state machines and the commit rule.
@@ -140,6 +140,7 @@ var targets: [Target] = [
         name: "EdgeReconciler",
         dependencies: [
             "Timers", "Rooms", "Inboxes", "Wallets", "EdgeMachine", "EdgeJournal", "EdgeLedger",
+            "Pools",
             "EdgeWire", "JSON", "EdgeMemory", "EdgeTypes",
         ],
         swiftSettings: strict),

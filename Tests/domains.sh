@@ -11,8 +11,8 @@ domains=(
 select_domain() {
     case $1 in
         pools)
-            domain_units=(PoolsTests EdgeLedgerTests 'EdgeCoreTests:Node|Pool|TextUser|Retirement')
-            domain_files=('conformance_*' 'archive*' quarantine 'retired*' text_users values)
+            domain_units=(PoolsTests EdgeLedgerTests 'EdgeCoreTests:Node|Pool|TextUser|Retirement|Draw|Group')
+            domain_files=('conformance_*' 'archive*' quarantine 'retired*' text_users values draws)
             ;;
         rains)
             domain_units=({Pools,EdgeCore}'Tests:Rain|RedPacket|Door|Rejection|Treasury')

@@ -11,7 +11,7 @@ import Testing
 struct CommandCoverageTests {
     /// Files in `simulator/scenarios/faults`. They get one seed after the other until nothing is missing.
     private static let scenarios = [
-        "access", "corrections", "interventions", "wallets", "rooms", "wallets-cashier",
+        "access", "corrections", "interventions", "wallets", "rooms", "wallets-cashier", "draws",
     ]
     private static let mostSeeds: UInt64 = 8
 

@@ -28,6 +28,7 @@ import Testing
         try await tour.cashier()
         try await tour.finance()
         try await tour.access()
+        try await tour.draws()
         let listed = try await tour.client.call(.raw(["COMMAND", "LIST"])).array()
         let expected = Set(try listed.map { try $0.text() }).subtracting(Self.forRedisClients)
         #expect(tour.names.symmetricDifference(expected) == [])
@@ -96,6 +97,24 @@ private final class Tour {
         try await until {
             try await run(.walletHistory("user:u", count: 9)).items.last?.memo == "红包"
         }
+    }
+
+    func draws() async throws {
+        let limits = GroupLimits(wins: 2, dailyInZone: "Asia/Shanghai")
+        try await run(.groupSet("day", limits))
+        #expect(try await run(.groupInfo("day"))?.limits == limits)
+        var options = PoolOptions()
+        (options.draw, options.group) = (Draw(round: .seconds(2)), "day")
+        let tiers = [RainTier(count: 1, fen: 5, prize: "cup")]
+        try await run(.rainCreate("bag", fen: 5, count: 1, tiers: tiers, options: options))
+        let grab = Command.rainGrab("bag", user: "ann")
+        #expect(try await run(grab).outcome == .entered)
+        try await until { try await run(.drawEntries(.rain("bag"))).items.first?.outcome == .won }
+        #expect(try await run(grab).prize == "cup")
+        #expect(try await run(.drawEntries(.stock("none"))).items.isEmpty)
+        try await run(.userBan("bot", releasingOrders: true))
+        try await run(.groupDrop("day"))
+        #expect(try await run(.groupInfo("day")) == nil)
     }
 
     func cashier() async throws {

@@ -59,7 +59,8 @@ struct SchemaTests {
             "rains", "rain_totals", "claims", "orders", "stock_totals", "users", "payments",
         ]
         let projected = [
-            "room_message_details", "inbox_message_details", "winner_names",
+            "room_message_details", "inbox_message_details", "winner_names", "draw_entries",
+            "rain_prizes",
             "timers", "rooms", "room_events", "room_messages", "inbox_messages", "follows",
             "wallets", "postings", "holds", "gifts", "provider_payments", "wallet_transit",
             "purchases", "transfers", "reversals", "frozen_wallets", "trades",

@@ -239,7 +239,7 @@ struct PoolCommandTests {
         case .seed: ["0", "f"].map { String(repeating: $0, count: 64) }
         case .regions: ["a=1", "b=1"]
         case .tiers: ["1x10", "1x20"]
-        case .tag, .room: ["a", "b"]
+        case .tag, .room, .excludedTag, .group: ["a", "b"]
         case .choice(let choice): Array(choice.words.suffix(2))
         }
     }
@@ -258,6 +258,11 @@ struct PoolCommandTests {
                     guard isNeeded || place == varied else { continue }
                     if argument.spec.hasKeyword { words.append(argument.spec.name) }
                     words.append(samples(argument)[place == varied ? sample : 0])
+                }
+                // These options are valid only with a draw.
+                let key = declared[varied].key
+                if key == "rounds" || (key == "seed" && command == .stockCreate) {
+                    words += ["draw", "5"]
                 }
                 return parse(words.joined(separator: " "))
             }

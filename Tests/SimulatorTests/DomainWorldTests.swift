@@ -4,7 +4,8 @@ import Testing
 @Suite("Locks, timers, rate limits and wallets in simulated worlds")
 struct DomainWorldTests {
     private func run(
-        _ domains: [String], faulty: String?, defect: WalletDefect? = nil, seed: UInt64 = 1
+        _ domains: [String], faulty: String?, defect: WalletDefect? = nil, seed: UInt64 = 1,
+        poolDefect: PoolDefect? = nil
     ) -> Failure? {
         var scenario = Scenario()
         scenario.isCluster = true
@@ -21,6 +22,7 @@ struct DomainWorldTests {
         let world = World(scenario, seed: seed)
         world.faultyDomain = faulty
         world.walletDefect = defect
+        world.poolDefect = poolDefect
         world.run()
         return world.failure
     }
@@ -30,6 +32,12 @@ struct DomainWorldTests {
 
     @Test("each oracle finds its domain's bug", arguments: DomainWorkloads.names)
     func finds(domain: String) { #expect(run([domain], faulty: domain)?.oracle == domain) }
+
+    @Test("the oracle of draws finds an entry that was acknowledged and dropped")
+    func findsDroppedEntry() throws {
+        let failure = try #require(run(["draws"], faulty: nil, poolDefect: .entriesDropped))
+        #expect(failure.detail.contains("should have won"), "\(failure.detail)")
+    }
 
     @Test(
         "the oracle of wallets finds money that is doubled or not paid",

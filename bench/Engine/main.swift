@@ -10,6 +10,7 @@ import Pools
 //     downpour-engine [users] [slices] [batch] [units] [runs]
 //     downpour-engine compact [orders]     see Compaction.swift
 //     downpour-engine copy [claims]        see RainCopy.swift
+//     downpour-engine draw KIND [size]     see Draws.swift
 //
 // Prints one JSON object. Every run does the same to a fresh node, so a run's step k is the same
 // work as another's. Grabs per second are those of the fastest run. The longest step is the
@@ -135,6 +136,10 @@ if CommandLine.arguments.dropFirst().first == "compact" {
 if CommandLine.arguments.dropFirst().first == "copy" {
     let claims = CommandLine.arguments.dropFirst(2).first.flatMap { Int($0) } ?? 1_000_000
     print(try RainCopy.measure(claims: max(1, claims)))
+    exit(0)
+}
+if CommandLine.arguments.dropFirst().first == "draw" {
+    print(DrawBench.measure(Array(CommandLine.arguments.dropFirst(2))))
     exit(0)
 }
 let load = Load(Array(CommandLine.arguments.dropFirst()))

@@ -4,13 +4,22 @@ public struct Eligibility: Hashable, Sendable {
     public var tag: String
     /// A room that the connection is subscribed to; empty if none is needed.
     public var room: String
+    /// A tag that keeps a token out; empty if none does.
+    public var excludedTag = ""
 
     public init(tag: String = "", room: String = "") {
         self.tag = tag
         self.room = room
     }
 
-    public var isRestricted: Bool { !tag.isEmpty || !room.isEmpty }
+    public var isRestricted: Bool { !tag.isEmpty || !room.isEmpty || !excludedTag.isEmpty }
+
+    /// True for at most 64 bytes of UTF-8 without spaces, commas or control characters.
+    public static func isTag(_ text: String) -> Bool {
+        text.utf8.count <= Text64.capacity
+            && text.utf8.allSatisfy { $0 > 0x20 && $0 != 0x2c && $0 != 0x7f }
+            && !text.unicodeScalars.contains("\u{fffd}")
+    }
 }
 
 extension Request {
@@ -21,4 +30,9 @@ extension Request {
         get { amountFen < -1 ? amountFen == -2 : nil }
         set { amountFen = newValue.map { $0 ? -2 : -3 } ?? -1 }
     }
+
+    /// True if `mayWin` is false only because of `EXCLUDE`, which a draw does not reveal.
+    @inlinable public var isExcluded: Bool { amountFen == -4 }
+
+    @inlinable public mutating func exclude() { amountFen = -4 }
 }

@@ -54,6 +54,13 @@ public enum Limits {
     public static let extensionsPerOrder = 16
     /// Most open orders of one shard whose hold was extended.
     public static let extendedOrdersPerShard = 16_384
+    /// Most entries of draws on one core.
+    public static let drawEntries = 50_000_000
+    /// Most groups with a slice on one shard, and most users that a group counts there.
+    public static let groupsPerShard = 10_000
+    public static let groupUsersPerShard = 20_000_000
+    /// Most slices that a group can ask for.
+    public static let groupSlices = 256
     /// Most regions of a pool.
     public static let regions = 16
     /// Most block ranges a slice or a treasury holds of one pool.

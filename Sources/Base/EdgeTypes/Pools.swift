@@ -108,12 +108,16 @@ public struct PoolDefinition: Hashable, Sendable {
     /// Times and limit as first given: what a repeated creation is compared with.
     public var initial: PoolTerms
     /// A rain's key for hashing text users, which unlike its seed is never revealed. nil: the seed
-    /// is the key, as for SKUs, whose seed stays secret, and for rains made before protocol 12.
+    /// is the key, as for plain SKUs, whose seed stays secret, and for rains made before protocol 12.
+    /// The pools of a group have the group's key.
     public var userSecret: Bits256?
     /// The wallet that pays for a rain. nil: its grants move no money.
     public var funder: WalletName?
     public var tiers: [Tier] = []
     public var eligibility = Eligibility()
+    /// nil: first come, first served.
+    public var draw: DrawRule?
+    public var group: GroupLink?
 
     public init(
         name: Text64, kind: PoolKind, units: Int64, amountFen: Fen, minFen: Fen, maxFen: Fen,
@@ -143,7 +147,18 @@ public struct PoolDefinition: Hashable, Sendable {
 
 extension PoolDefinition {
     /// True if only nodes with `ProtocolVersion.liveShop` can read it.
-    public var needsLiveShop: Bool { !tiers.isEmpty || eligibility.isRestricted }
+    public var needsLiveShop: Bool {
+        !tiers.isEmpty || !eligibility.tag.isEmpty || !eligibility.room.isEmpty
+    }
+
+    /// True if only nodes with `ProtocolVersion.draws` can read it.
+    public var needsDraws: Bool { hasRules || !eligibility.excludedTag.isEmpty }
+
+    /// True if a draw, a group or a named prize takes part in its grants.
+    public var hasRules: Bool { draw != nil || group != nil || tiers.hasNamedPrizes }
+
+    /// True if the pool has one slice, and that lies on the shard of its treasury.
+    public var liesAtHome: Bool { slices == 1 && group == nil }
 
     /// The region in the pool's name.
     public var homeRegion: HomeRegion? { HomeRegion(inID: name.bytes) }

@@ -19,6 +19,8 @@ public enum Outcome: UInt8, BitwiseCopyable, Sendable, CaseIterable {
     case returned
     /// The user is banned, or lacks what the pool requires.
     case denied
+    /// The user takes part in a draw, whose time the reply has.
+    case entered
 }
 
 /// Why a command was refused with an error.

@@ -58,7 +58,7 @@ public struct RetiredPool: Hashable, Sendable {
     /// The most slices of a SKU that retires. Its INFO visits them one after the other.
     public static let mostStockSlices: UInt32 = 32
 
-    /// Without its `userSecret`, which no store shows.
+    /// Without a rain's `userSecret`, which no store shows.
     public var definition: PoolDefinition
     public var terms: PoolTerms
     public var createdMs: UnixMs = 0
@@ -94,14 +94,17 @@ public struct RetiredPool: Hashable, Sendable {
 
 extension PoolDefinition {
     /// True for a rain with one slice. All of it lies on its home shard, so one entry can drop it.
-    public var isSingleRain: Bool { kind != .stock && slices == 1 }
+    public var isSingleRain: Bool { kind != .stock && liesAtHome }
 
     /// True for a pool that retires once each of its slices has reported that it is archived.
     public var retiresBySlice: Bool {
         let most = kind == .stock ? RetiredPool.mostStockSlices : RetiredPool.mostRainSlices
-        return !isSingleRain && slices <= most
+        // A request for a retired pool finds its slices by the name alone, which a group changes.
+        return !isSingleRain && slices <= most && group == nil
     }
 
     /// True for a rain that only the nodes of its home shard need to know.
-    public var isSmallRain: Bool { isSingleRain && units <= Limits.smallRainPackets }
+    public var isSmallRain: Bool {
+        isSingleRain && units <= Limits.smallRainPackets && draw == nil
+    }
 }

@@ -5,8 +5,11 @@ public struct Tier: Hashable, Sendable {
 
     public var count: Int64
     public var fen: Fen
+    /// The name of a prize that is not money, such as a coupon; empty if there is none.
+    public var prize: String
 
-    public init(count: Int64, fen: Fen) {
+    public init(count: Int64, fen: Fen, prize: String = "") {
+        self.prize = prize
         self.count = count
         self.fen = fen
     }
@@ -14,7 +17,12 @@ public struct Tier: Hashable, Sendable {
 
 extension [Tier] {
     /// As `TIERS` takes it: `1x202500,100x8800`.
-    public var spelled: String { map { "\($0.count)x\($0.fen)" }.joined(separator: ",") }
+    public var spelled: String {
+        map { "\($0.count)x\($0.fen)" + ($0.prize.isEmpty ? "" : "=" + $0.prize) }
+            .joined(separator: ",")
+    }
+
+    public var hasNamedPrizes: Bool { contains { !$0.prize.isEmpty } }
 
     /// Why a rain cannot hold these prizes; nil if it can.
     public func problem(packets: Int64, totalFen: Fen) -> String? {
@@ -28,7 +36,10 @@ extension [Tier] {
         }
         var leftFen = totalFen
         for tier in self {
-            guard tier.fen >= 1, tier.fen <= leftFen / tier.count else {
+            guard tier.prize.isEmpty || Eligibility.isTag(tier.prize) else {
+                return "a prize's name in TIERS has 1-64 bytes of UTF-8 without spaces or commas"
+            }
+            guard tier.fen >= (tier.prize.isEmpty ? 1 : 0), tier.fen <= leftFen / tier.count else {
                 return
                     "the prizes of TIERS must be at least 1 fen each, and fit AMOUNT of \(totalFen) fen"
             }

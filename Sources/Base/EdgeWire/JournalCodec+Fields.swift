@@ -287,8 +287,10 @@ extension JournalCodec {
     private static let userSecretFlag: UInt8 = 2
     /// Its `funder` follows that.
     private static let funderFlag: UInt8 = 4
-    /// Its `eligibility` and `tiers` come last.
+    /// Then come its `eligibility` and `tiers`.
     private static let liveShopFlag: UInt8 = 8
+    /// Its draw, group, excluded tag and prizes come last.
+    private static let drawsFlag: UInt8 = 16
 
     private static let pausedFlag: UInt8 = 1
     /// The control ends with its `offer`.
@@ -304,7 +306,8 @@ extension JournalCodec {
         let moneyFlag = definition.funder == nil ? 0 : funderFlag
         let shopFlag = definition.needsLiveShop ? liveShopFlag : 0
         let seedFlag = definition.seedWasGiven ? seedGivenFlag : 0
-        sink.integer(seedFlag | secretFlag | moneyFlag | shopFlag)
+        let rulesFlag = definition.needsDraws ? drawsFlag : 0
+        sink.integer(seedFlag | secretFlag | moneyFlag | shopFlag | rulesFlag)
         sink.integer(RegionsByte(definition).rawValue)
         for region in definition.regions {
             sink.text(region.name)
@@ -322,7 +325,13 @@ extension JournalCodec {
         write(definition.initial, to: &sink)
         if let secret = definition.userSecret { write(secret, to: &sink) }
         if let funder = definition.funder { sink.wallet(funder) }
-        guard definition.needsLiveShop else { return }
+        if definition.needsLiveShop { writeShopOptions(of: definition, to: &sink) }
+        if definition.needsDraws { writeRules(of: definition, to: &sink) }
+    }
+
+    private static func writeShopOptions(
+        of definition: PoolDefinition, to sink: inout some JournalFieldSink
+    ) {
         sink.text(Text64(definition.eligibility.tag))
         sink.text(Text64(definition.eligibility.room))
         sink.integer(UInt8(definition.tiers.count))
@@ -338,7 +347,9 @@ extension JournalCodec {
         let durability = Durability(rawValue: reader.integer())
         if kind == nil || durability == nil { reader.fail() }
         let flags = reader.integer(UInt8.self)
-        if flags > seedGivenFlag | userSecretFlag | funderFlag | liveShopFlag { reader.fail() }
+        if flags > seedGivenFlag | userSecretFlag | funderFlag | liveShopFlag | drawsFlag {
+            reader.fail()
+        }
         let seedWasGiven = flags & seedGivenFlag != 0
         let head = RegionsByte(rawValue: reader.integer())
         if head.count > Limits.regions { reader.fail() }
@@ -369,8 +380,8 @@ extension JournalCodec {
             hasBranches: head.hasBranches)
         if flags & userSecretFlag != 0 {
             definition.userSecret = readBits(&reader)
-            // A SKU's snapshot has no place for it.
-            if kind == .stock { reader.fail() }
+            // A plain SKU's snapshot has no place for it.
+            if kind == .stock, flags & drawsFlag == 0 { reader.fail() }
         }
         if flags & funderFlag != 0 {
             definition.funder = reader.wallet()
@@ -386,6 +397,7 @@ extension JournalCodec {
             if tag == nil || room == nil || !definition.needsLiveShop { reader.fail() }
             if kind == .stock, !definition.tiers.isEmpty { reader.fail() }
         }
+        if flags & drawsFlag != 0 { readRules(into: &definition, &reader) }
         if !definition.hasSoundSliceRegions { reader.fail() }
         return definition
     }

@@ -22,6 +22,9 @@ public struct PoolDraft: Hashable, Sendable {
     public var funder: WalletName?
     public var tiers: [Tier] = []
     public var eligibility = Eligibility()
+    public var draw: DrawRule?
+    /// Empty for a pool without a group.
+    public var groupName = ""
 
     public static let defaultHoldMs: Int64 = 1_800_000
 
@@ -42,6 +45,13 @@ public struct PoolDraft: Hashable, Sendable {
         holdMs = Self.defaultHoldMs
     }
 
+    /// Copies the options that need no decision into a definition.
+    public func addOptions(to definition: inout PoolDefinition) {
+        (definition.funder, definition.tiers) = (funder, tiers)
+        (definition.eligibility, definition.draw) = (eligibility, draw)
+        definition.group = groupName.isEmpty ? nil : GroupLink(name: groupName)
+    }
+
     /// Why the draft cannot be a pool; nil where it can.
     public var refusal: String? {
         guard Self.isID(name) else {
@@ -57,7 +67,8 @@ public struct PoolDraft: Hashable, Sendable {
         guard Int64(slices) <= min(units, Int64(Limits.slices)) else {
             return "SLICES \(slices) must not exceed \(countKeyword) \(units) or \(Limits.slices)"
         }
-        return timesRefusal ?? eligibilityRefusal ?? regionsRefusal
+        return timesRefusal ?? eligibilityRefusal ?? regionsRefusal ?? groupRefusal ?? draw?
+            .problem(units: units, durability: durability)
             ?? (kind == .stock ? stockRefusal : rainRefusal)
     }
 
@@ -84,17 +95,31 @@ public struct PoolDraft: Hashable, Sendable {
 
     private var eligibilityRefusal: String? {
         let (tag, room) = (eligibility.tag, eligibility.room)
-        guard tag.utf8.count <= Text64.capacity,
-            tag.utf8.allSatisfy({ $0 > 0x20 && $0 != 0x2c && $0 != 0x7f }),
-            !tag.unicodeScalars.contains("\u{fffd}")
-        else {
-            return "REQUIRE takes one tag of 1-64 bytes of UTF-8 without spaces or commas, "
+        for (option, tag) in [("REQUIRE", tag), ("EXCLUDE", eligibility.excludedTag)]
+        where !Eligibility.isTag(tag) {
+            return "\(option) takes one tag of 1-64 bytes of UTF-8 without spaces or commas, "
                 + "not \(QuantityError.quoted(tag))"
+        }
+        guard tag.isEmpty || tag != eligibility.excludedTag else {
+            return
+                "REQUIRE and EXCLUDE both name \(QuantityError.quoted(tag)), so no user could win"
         }
         guard room.isEmpty || Text64(room.utf8).map(Self.isID) == true else {
             return "ROOM \(QuantityError.quoted(room)) must be \(Self.nameRule)"
         }
         return nil
+    }
+
+    private var groupRefusal: String? {
+        guard !groupName.isEmpty else { return nil }
+        guard Text64(groupName.utf8).map(Self.isID) == true else {
+            return "GROUP \(QuantityError.quoted(groupName)) must be \(Self.nameRule)"
+        }
+        if let region = HomeRegion(inID: name.bytes), region != HomeRegion(inID: groupName.utf8) {
+            return "\(name) lives in \(region), so its GROUP needs a name that ends in @\(region)"
+        }
+        return durability == .memory
+            ? "a pool with GROUP needs DURABILITY journal or replicated" : nil
     }
 
     /// `MIN` and `MAX` apply to the packets that are not prizes.
@@ -168,6 +193,7 @@ public struct PoolDraft: Hashable, Sendable {
                 + "not \(holdMs / 1_000)"
         }
         guard durability != .memory else { return "a SKU needs DURABILITY journal or replicated" }
+        guard seed == nil || draw != nil else { return "a SKU's SEED needs DRAW" }
         return nil
     }
 

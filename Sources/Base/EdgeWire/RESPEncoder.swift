@@ -106,6 +106,7 @@ public enum RESPEncoder {
         case .insufficient: put("$12\r\ninsufficient\r\n", into: region, &at)
         case .returned: put("$8\r\nreturned\r\n", into: region, &at)
         case .denied: put("$6\r\ndenied\r\n", into: region, &at)
+        case .entered: put("$7\r\nentered\r\n", into: region, &at)
         }
     }
 
@@ -263,6 +264,7 @@ extension Outcome {
         case .insufficient: "insufficient"
         case .returned: "returned"
         case .denied: "denied"
+        case .entered: "entered"
         }
     }
 }

@@ -54,6 +54,12 @@ public struct PoolOptions: Sendable {
     public var requiredTag: String?
     /// Users need a connection that is subscribed to this room.
     public var room: String?
+    /// Users with this among their token's `tags` cannot win.
+    public var excludedTag: String?
+    /// Nil serves users in order of arrival.
+    public var draw: Draw?
+    /// The group whose limits the pool shares.
+    public var group: String?
 
     public init(
         opensMs: Int64? = nil, closesMs: Int64? = nil, limit: Int? = nil, slices: Int? = nil,
@@ -78,6 +84,8 @@ extension Request {
             .option("LIMIT", options.limit).option("SLICES", options.slices)
             .option("DURABILITY", options.durability?.rawValue).option("REGIONS", regions)
             .option("REQUIRE", options.requiredTag).option("ROOM", options.room)
+            .option("EXCLUDE", options.excludedTag).option("GROUP", options.group)
+            .option("DRAW", options.draw?.round.wholeSeconds).option("ROUNDS", options.draw?.rounds)
     }
 }
 

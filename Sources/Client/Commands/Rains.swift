@@ -7,7 +7,8 @@ extension Command<Void> {
         maxFen: Int64? = nil, seed: String? = nil, from wallet: String? = nil,
         tiers: [RainTier] = [], options: PoolOptions = PoolOptions()
     ) -> Self {
-        let prizes = tiers.map { "\($0.count)x\($0.fen)" }.joined(separator: ",")
+        let prizes = tiers.map { "\($0.count)x\($0.fen)" + ($0.prize.map { "=" + $0 } ?? "") }
+            .joined(separator: ",")
         let command = Request("RAIN.CREATE", .idempotent).with(id).option("AMOUNT", fen)
             .option("COUNT", count).option("KIND", kind?.rawValue).option("MIN", minFen)
             .option("MAX", maxFen).option("SEED", seed).option("FROM", wallet).options(options)
@@ -75,8 +76,11 @@ public struct Grab: Hashable, Sendable {
     public let fen: Int64
     /// Nil unless the user has won, now or earlier.
     public let packet: Int?
-    /// When the packet was granted, or with `early` when the rain opens.
+    /// When the packet was granted, with `early` when the rain opens, or with `entered` when the
+    /// draw is.
     public let timeMs: Int64?
+    /// The name of the packet's prize; nil if it holds only money.
+    public let prize: String?
 
     init(_ reply: Reply) throws {
         // The usual reply is read in one step, because each subscript retains the array.
@@ -85,12 +89,14 @@ public struct Grab: Hashable, Sendable {
             case .integer(let time) = items[3], time != 0
         {
             (outcome, fen, packet, timeMs) = (Word(word), amount, Int(clamping: number), time)
+            prize = items.count > 4 ? try items[4].optional?.text() : nil
             return
         }
         outcome = try reply[0].word()
         fen = try reply[1].integer()
         packet = try reply[2].optional?.count()
         timeMs = try reply[3].nonzero()
+        prize = try reply[4].optional?.text()
     }
 }
 
@@ -116,8 +122,11 @@ public struct Claim: Hashable, Sendable {
     public let packet: Int
     public let fen: Int64
     public let timeMs: Int64
+    /// The name of the packet's prize; nil if it holds only money.
+    public let prize: String?
 
     init(_ reply: Reply) throws {
+        prize = try reply[3].optional?.text()
         packet = try reply[0].count()
         fen = try reply[1].integer()
         timeMs = try reply[2].integer()

@@ -85,6 +85,7 @@ public struct Reservation: Hashable, Sendable {
     public let outcome: Outcome
     /// The order's id. With `limit`, the user's unpaid order if there is one.
     public let order: String?
+    /// With `entered`, the time of the draw.
     public let expiresMs: Int64?
 
     init(_ reply: Reply) throws {

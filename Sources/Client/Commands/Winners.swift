@@ -11,10 +11,17 @@ extension Command<[RainWinner]> {
 public struct RainTier: Hashable, Sendable {
     public var count: Int
     public var fen: Int64
+    /// The name of a prize that is not money, such as a coupon. `fen` may then be 0.
+    public var prize: String?
 
     public init(count: Int, fen: Int64) {
         self.count = count
         self.fen = fen
+    }
+
+    public init(count: Int, fen: Int64 = 0, prize: String) {
+        self.init(count: count, fen: fen)
+        self.prize = prize
     }
 }
 

@@ -59,6 +59,10 @@ public struct InboxMachine: ShardStateMachine {
     }
 
     public mutating func serve(_ call: any Sendable, _ step: inout ShardStep) {
+        if let notices = call as? RelayedNotices {
+            if step.mayGrow { commit(.relayed, &step, write: notices.write) }
+            return
+        }
         switch call as? InboxCall {
         case .send(let caller, let sender, let recipient, let request, let body, let details):
             send(body, details, from: sender, to: recipient, request: request, caller, &step)
@@ -276,6 +280,9 @@ public struct InboxMachine: ShardStateMachine {
                 Self.remove(from: slot, of: &inboxes) { !life.isAlive($0) }
             }
             if type == .swept { requests.forgetOld(step) }
+        case .relayed:
+            guard let notices = RelayedNotices(record) else { return false }
+            notices.send(&step)
         case .userErased:
             guard let erasure = Erasure(record) else { return false }
             apply(erasure, &step)

@@ -31,6 +31,8 @@ enum InboxRecord: UInt8 {
     case noticesSwept
     /// An `Erasure`.
     case userErased = 20
+    /// `RelayedNotices`. It needs `ProtocolVersion.draws`.
+    case relayed = 30
 
     /// A record for another shard.
     func make(_ write: (inout FieldWriter) -> Void) -> DomainRecord {

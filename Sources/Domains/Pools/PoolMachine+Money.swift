@@ -103,8 +103,10 @@ extension PoolMachine {
             return fail(request, .noOrder, &log, into: &effects)
         }
         let nowMs = max(log.now.wallMs, log.shards[local].timeMs)
+        let mayBeLate = mayPayLate(request.order, local, &log, into: &effects)
         switch books[local].decidePay(
-            order: request.order, payment: payment, amountFen: request.amountFen, nowMs: nowMs)
+            order: request.order, payment: payment, amountFen: request.amountFen, nowMs: nowMs,
+            mayBeLate: mayBeLate)
         {
         case .pay(let entry):
             guard let payer = wallet(of: buyer, request, &log, into: &effects) else { return }
@@ -200,6 +202,8 @@ extension PoolMachine {
         guard let escrow = pools[slices[slot].poolIndex].escrow else { return }
         let user = WalletName(user: text.map(UserName.text) ?? .number(user))
         exemptIfSpent(slot)
+        // A named prize may hold no money.
+        guard fen > 0 else { return }
         log.notify(.granted(escrow: escrow, user: user, fen), on: slices[slot].shard)
     }
 

@@ -7,6 +7,7 @@ import EdgeTypes
 extension PoolMachine {
     /// Starts a step. The caller must call this before any other entry point.
     package mutating func beginStep(_ log: borrowing ShardLog) {
+        draws.workLeft = Draws.workPerStep
         if winners.startedNs == 0 { winners.startedNs = max(1, log.now.monotonicNs) }
     }
 
@@ -60,6 +61,9 @@ extension PoolMachine {
         {
             return
         }
+        if log.spoken < ProtocolVersion.draws, rejectsRules(request, payload, into: &effects) {
+            return
+        }
         if log.spoken < ProtocolVersion.wallets, rejectsCorrection(request, into: &effects) {
             return
         }
@@ -86,6 +90,7 @@ extension PoolMachine {
         if log.now.wallMs >= deadlineMs { expire(&log, into: &effects) }
         effects.nextDeadlineMs = .max
         if !holdScans.isEmpty { shortenSomeHolds(&log, into: &effects) }
+        if log.now.wallMs >= rulesDueMs { tendRules(&log, into: &effects) }
         if waitsDueNs != .max { tendWaits(&log, into: &effects) }
         if winners.isBuilding {
             let ready = winners.buildSome(pools, slices, books, log)
@@ -96,7 +101,8 @@ extension PoolMachine {
         }
         // Requests from the wait queues may have made reservations.
         if holdsChanged { deadlineMs = earliestDeadlineMs(log) }
-        effects.nextDeadlineMs = min(effects.nextDeadlineMs, deadlineMs)
+        effects.nextDeadlineMs = min(
+            effects.nextDeadlineMs, deadlineMs, max(log.now.wallMs, rulesDueMs))
         if archive.dueNs != .max { tendArchive(isFull: log.isDiskFull, &log, into: &effects) }
         if messenger.unconfirmed.isPending { resend(&log, into: &effects) }
         if small.excess > 0 { packIdle(atMost: Self.packsPerStep) }

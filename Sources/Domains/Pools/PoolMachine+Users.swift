@@ -33,7 +33,7 @@ extension PoolMachine {
     public func shard(of user: UserID, in pool: PoolKey, region: UInt32) -> UserShard {
         guard let index = pools.find(pool) else { return .noPool }
         guard let slice = pools[index].map.slice(of: user, region: region) else { return .noRegion }
-        return .at(placement.shard(of: pool, slice: slice))
+        return .at(placement.shard(of: pool, slice: slice, pools))
     }
 
     /// True if another core or node serves the pool's home, which decides whether the pool exists.

@@ -10,7 +10,8 @@ import EdgeTypes
 /// applies it and replies.
 ///
 /// A grab is in `Rains/PoolMachine+Grab.swift`, a reservation in `Stock/PoolMachine+Orders.swift`,
-/// and operators' commands are in `Operators/`. Treasuries, wait queues, local rejection and the
+/// and operators' commands are in `Operators/`. `Draws/` and `Groups/` have the rules that some
+/// pools add to both. Treasuries, wait queues, local rejection and the
 /// archive are structs of their own, which never call the machine; it coordinates them.
 public struct PoolMachine: ~Copyable {
     // The fields that every grab reads come first.
@@ -51,6 +52,17 @@ public struct PoolMachine: ~Copyable {
     var archive: Archive
     var retired: RetiredPools
     var small: SmallRains
+    var draws = Draws()
+    /// By local shard.
+    var groups: [ShardGroups]
+    /// No group's period ends before this time.
+    var periodsDueMs = UnixMs.max
+    /// By local shard: the named prize whose record is in the log, while its claim is not.
+    var unclaimedPrizes: [PrizeGrant?]
+    /// The bans that a draw applies to its entrants. Nothing is drawn while it is nil.
+    package var bans: AccessList?
+    /// The notices of this step's winners of draws, for the caller to deliver.
+    package var notices: [WinnerNotice] = []
     private let passing = PassedByAddress()
 
     /// The number of grabs that are prefetched together before they are applied.
@@ -61,6 +73,7 @@ public struct PoolMachine: ~Copyable {
     package init(_ settings: PoolSettings, _ log: borrowing ShardLog) {
         let count = log.shards.count
         configuration = settings
+        bans = settings.awaitsBans ? nil : AccessList()
         placement = log.placement
         messenger = PoolMessenger(settings, log.placement)
         treasuries = Treasuries(settings, log.placement)
@@ -69,6 +82,8 @@ public struct PoolMachine: ~Copyable {
         winners = WinnersFilters(settings, log.placement)
         archive = Archive(settings, shards: count)
         retired = RetiredPools(shards: count)
+        groups = Array(repeating: ShardGroups(), count: count)
+        unclaimedPrizes = Array(repeating: nil, count: count)
         small = SmallRains(settings.smallRains, shards: count)
         for local in 0..<count {
             books.append(StockBook(shard: log.shards[local].id, touchLimit: settings.touchedOrders))

@@ -13,6 +13,9 @@ package struct PoolSettings: Sendable {
     package var livePools = Limits.pools
     package var touchedOrders = Limits.touchedOrders
     package var orderSalt: UInt64?
+    package var groupSecret = Bits256.zero
+    package var awaitsBans = false
+    package var zoneOffsetSeconds: @Sendable (String, UnixMs) -> Int? = { _, _ in nil }
     package var compactedRecords = Limits.compactedRecords
 
     var archivesOrders: Bool { archiveOrdersAfterMs != .max }

@@ -16,14 +16,21 @@ struct KnownPool: ~Copyable {
     let streamFlags: UInt8
     /// True if its grants are paid into wallets, from `escrow`.
     let isFunded: Bool
-    /// True if the pool has `REQUIRE` or `ROOM`.
+    /// True if the pool has `REQUIRE`, `EXCLUDE` or `ROOM`.
     let isRestricted: Bool
+    /// See `PoolDefinition.hasRules`.
+    let hasRules: Bool
     var isReplicated: Bool { definition.durability == .replicated }
     fileprivate(set) var isClosed = false
     /// True if a certificate in `soldOut` stands.
     private(set) var hasCertificate = false
 
     let key: PoolKey
+    /// See `PoolDefinition.placementKey`.
+    let placementKey: PoolKey
+    let draw: DrawRule?
+    /// The generation of its group; 0 if it has none.
+    let groupGeneration: Int64
     /// Hashes the ids of text users.
     let userKey: UserKey
     var control: PoolControl
@@ -91,7 +98,11 @@ struct KnownPool: ~Copyable {
         self.definition = definition
         self.key = key
         self.control = control
+        placementKey = definition.group?.key ?? key
         map = SliceMap(definition, pool: key)
+        hasRules = definition.hasRules
+        draw = definition.draw
+        groupGeneration = definition.group?.generation ?? 0
         userKey = UserKey(definition)
         amounts = PacketAmounts(definition)
         isFunded = definition.funder != nil
@@ -191,6 +202,8 @@ struct PoolTable: ~Copyable {
 
     private var free: [Int] = []
     private(set) var live = LivePools()
+    /// False until a pool with a draw, a group or a named prize has been added.
+    private(set) var hasRules = false
 
     var count: Int { pools.count - free.count }
     /// The upper bound of pool numbers. Some numbers below it are free.
@@ -314,6 +327,7 @@ struct PoolTable: ~Copyable {
     /// Returns the pool's number, adding the definition if it is new. A new definition replaces an
     /// unused one of the same name.
     mutating func add(_ definition: PoolDefinition, key: PoolKey, control: PoolControl) -> Int {
+        if definition.hasRules { hasRules = true }
         var unused = -1
         var last = -1
         var pool = find(key) ?? -1
@@ -328,7 +342,7 @@ struct PoolTable: ~Copyable {
             setExempt(unused, true)
             pools[unused] = KnownPool(definition, key: key, control: control)
             pools[unused].next = next
-            setExempt(unused, definition.slices == 1)
+            setExempt(unused, definition.liesAtHome)
             return unused
         }
         let index: Int
@@ -338,7 +352,7 @@ struct PoolTable: ~Copyable {
         } else {
             index = pools.append(KnownPool(definition, key: key, control: control))
         }
-        setExempt(index, definition.slices == 1)
+        setExempt(index, definition.liesAtHome)
         if last >= 0 {
             pools[last].next = index
             return index

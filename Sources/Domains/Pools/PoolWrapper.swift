@@ -21,7 +21,10 @@ extension PoolMachine {
             let slice = pools[pool].map.slice(of: request.user, region: request.region),
             pools[pool].slots[Int(slice)] >= 0
         else { return nil }
-        return (Int(pools[pool].slots[Int(slice)]), placement.shard(of: request.pool, slice: slice))
+        return (
+            Int(pools[pool].slots[Int(slice)]),
+            placement.shard(of: request.pool, slice: slice, pools)
+        )
     }
 
     package func definition(ofRain slot: Int) -> PoolDefinition {

@@ -56,6 +56,18 @@ public struct Placement: Sendable {
     public func shardCount(ofCore core: Int) -> Int { (shards - core + cores - 1) / cores }
 }
 
+extension GroupLink {
+    /// The key that places a group, as it would a pool. It never changes.
+    public static func key(of name: Text64) -> PoolKey { .of(.rain, name) }
+
+    public var key: PoolKey { Self.key(of: Text64(name)) }
+}
+
+extension PoolDefinition {
+    /// The key that places the pool's slices: its group's, or else its own.
+    public var placementKey: PoolKey { group?.key ?? .of(kind.family, name) }
+}
+
 /// The slices of one part of a pool, in ascending order.
 public struct PartSlices: RandomAccessCollection, Sendable {
     private let first: UInt32
@@ -111,7 +123,8 @@ public struct SliceMap: Sendable {
     }
 
     public init(_ definition: PoolDefinition, pool: PoolKey) {
-        salt = Hash64.keyed(pool.rawValue, salt: 3)
+        // The pools of a group send a user to the same slice.
+        salt = Hash64.keyed((definition.group?.key ?? pool).rawValue, salt: 3)
         sliceCount = definition.slices
         takesStrangers = definition.hasDefaultRegions || definition.regions.count == 1
         let slices: [PartSlices]

@@ -54,6 +54,8 @@ public struct CommandSpec: Sendable {
         public var help: String
         /// Nil if its value cannot name a region.
         public internal(set) var regionPlace: RegionPlace?
+        /// The cluster protocol that it needs, if that is later than its command's.
+        public var protocolVersion: UInt16?
 
         /// True if it may be left out, and its name comes before its value in RESP.
         public var isOption: Bool { form == .option }

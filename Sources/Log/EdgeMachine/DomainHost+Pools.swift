@@ -8,6 +8,14 @@ public struct ShardNotice: Sendable {
     let notice: PoolNotice
 }
 
+/// What a machine has passed to the pools: see `ShardStep.passToPools`.
+public struct PoolWork: Sendable {
+    public let shard: ShardID
+    /// `ShardStep.sequence` at that time.
+    public let sequence: UInt64
+    public let body: any Sendable
+}
+
 /// The exchange between the pools and the domain that holds money: see `Clearance`.
 ///
 /// Every entry point of the host takes the waiting notices first. So a machine sees notices and
@@ -86,6 +94,15 @@ extension DomainHost {
         }
     }
 
+    /// Removes what the machines have passed to the pools, oldest first.
+    public mutating func takePoolWork() -> [PoolWork] { Swift.exchange(&step.poolWork, with: []) }
+
+    /// False once half of a shard's outbox is in use. The rest is kept for records that must go.
+    public func hasSpareOutbox(_ local: Int) -> Bool {
+        outboxes[local].count < ShardOutbox.limit / 2
+    }
+
+    public var hasPoolWork: Bool { !step.poolWork.isEmpty }
     public var hasChecks: Bool { !step.checks.isEmpty }
     public var hasClearedRequests: Bool { !step.cleared.isEmpty }
 }

@@ -54,6 +54,7 @@ public struct ShardStep: Sendable {
     var signals: [TimedSignal] = []
     var cleared: [ClearedRequest] = []
     var checks: [ArchiveCheck] = []
+    var poolWork: [PoolWork] = []
 
     // Not tuples, which arrays copy and destroy through the runtime.
     struct Answer {
@@ -139,6 +140,11 @@ public struct ShardStep: Sendable {
 
     /// Has the pools check orders. If any pass, the machine is served them before the step ends.
     public mutating func check(_ orders: ArchiveCheck) { checks.append(orders) }
+
+    /// Has the pools take something right after this call. From `apply`, that is so on every replica.
+    public mutating func passToPools(_ body: some Sendable) {
+        poolWork.append(PoolWork(shard: shard, sequence: sequence, body: body))
+    }
 
     public mutating func fail(_ ticket: Ticket, _ code: ErrorCode, _ text: String) {
         replies.append(Answer(ticket: ticket, error: code, body: .text(text)))

@@ -165,7 +165,9 @@ enum MetricsText {
                 let grabs = counters.grabs[Int(outcome.rawValue)]
                 let orders = counters.orders[Int(outcome.rawValue)]
                 let name = "\(outcome)".lowercased()
-                if outcome.rawValue <= Outcome.lost.rawValue || outcome == .denied {
+                if outcome.rawValue <= Outcome.lost.rawValue
+                    || [.denied, .entered].contains(outcome)
+                {
                     text.add(
                         "downpour_grabs_total", "counter", "Grabs by outcome.",
                         "\(label),outcome=\"\(name)\"", Double(grabs))

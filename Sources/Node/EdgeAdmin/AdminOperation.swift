@@ -123,7 +123,7 @@ struct AdminOperation {
         switch argument.type {
         case .pool, .order, .user, .region, .request, .refundID, .payment, .wallet, .feeWallet,
             .seed, .cursor,
-            .tiers, .tag, .room:
+            .tiers, .tag, .room, .excludedTag, .group:
             "type: string, "
         case .count, .fen, .seconds, .opens, .closes, .slices:
             "oneOf: [{type: integer}, {type: string}], "

@@ -96,9 +96,9 @@ struct AdminPoolRequest {
             case .count(let field, _, let range):
                 try fields.integer(key, in: range).map { given.set(field, to: $0) }
             case .fen(let field, _): try fields.money(key).map { given.set(field, to: $0) }
-            case .seconds:
+            case .seconds(let field):
                 try fields.seconds(key, in: 1...(Limits.holdMs / 1_000))
-                    .map { given.set(.holdMs, to: $0 * 1_000) }
+                    .map { given.set(field, to: $0 * 1_000) }
             case .opens: try fields.time(key, as: .opening).map { given.set(.opensMs, to: $0) }
             case .closes: try fields.time(key, as: .closing).map { given.set(.closesMs, to: $0) }
             case .slices: try slices(key).map { given.set(.slices, to: $0) }
@@ -107,6 +107,8 @@ struct AdminPoolRequest {
             case .tiers: try tiers(key).map { given.tiers = $0 }
             case .tag: try filled(key).map { given.eligibility.tag = $0 }
             case .room: try filled(key).map { given.eligibility.room = $0 }
+            case .excludedTag: try filled(key).map { given.eligibility.excludedTag = $0 }
+            case .group: try filled(key).map { given.groupName = $0 }
             case .cursor: try cursor(key).map { given.cursor = $0 }
             case .choice(let choice):
                 try index(of: argument, in: choice.words).map { given.choose(choice, at: $0) }

@@ -20,6 +20,7 @@ extension Domain {
             .rateLimits,
             .access,
             .winners,
+            .draws,
             .rooms,
             .inboxes(hasStore: hasStore),
             .wallets(wallets, hasStore: hasStore),

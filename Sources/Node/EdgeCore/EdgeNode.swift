@@ -76,6 +76,7 @@ public struct EdgeNode: ~Copyable {
         for message in batch.frames {
             if case .outbox(let records) = message {
                 domains.receive(records, &log, into: &effects)
+                if domains.hasPoolWork { passWorkToPools(into: &effects) }
             } else {
                 pools.receive(message, &log, into: &effects)
                 pools.settle(&log, into: &effects)
@@ -95,6 +96,7 @@ public struct EdgeNode: ~Copyable {
         for call in batch.localCalls { domains.serve(call, &log, into: &effects) }
         while true {
             pools.tick(&log, into: &effects)
+            if !pools.notices.isEmpty { tellWinners(into: &effects) }
             if domains.isInUse || !log.notices.isEmpty { domains.tick(&log, into: &effects) }
             if log.hasWallets, domains.hasChecks {
                 domains.serveChecks(&log, into: &effects) { pools.isArchived($0, stored: $1) }
@@ -114,6 +116,7 @@ public struct EdgeNode: ~Copyable {
             if batch.requests[index].operation == .domain {
                 let request = batch.requests[index]
                 domains.execute(request, batch.commands[Int(request.payload)], &log, into: &effects)
+                if domains.hasPoolWork { passWorkToPools(into: &effects) }
                 index += 1
             } else if let wrapper {
                 index = wrapper.execute(batch, from: index, on: &pools, &log, into: &effects)

@@ -1,6 +1,7 @@
 import EdgeMachine
 public import EdgeTypes
 import Pools
+public import Timers
 
 /// What a core is told when it is made.
 public struct NodeConfiguration: Sendable {
@@ -31,6 +32,12 @@ public struct NodeConfiguration: Sendable {
     public var touchedOrders = Limits.touchedOrders
     /// Random bits from which a shard's first order number is drawn; nil: orders count from 0.
     public var orderSalt: UInt64?
+    /// Random bits from which a new group's key for text users is drawn.
+    public var groupSecret = Bits256.zero
+    /// True if draws wait for the first call of `EdgeNode.setBans`.
+    public var awaitsBans = false
+    /// The zones in which groups count their days.
+    public var timeZones: any TimeZoneRules = OnlyUTC()
     /// Orders and payments that a compaction reads in a step, of which there is at most one a millisecond.
     public var compactedRecords = Limits.compactedRecords
     /// Bytes of entries that are kept for followers whose connection broke. Whoever misses more is sent
@@ -69,6 +76,8 @@ public struct NodeConfiguration: Sendable {
         settings.livePools = livePools
         settings.touchedOrders = touchedOrders
         settings.orderSalt = orderSalt
+        (settings.groupSecret, settings.awaitsBans) = (groupSecret, awaitsBans)
+        settings.zoneOffsetSeconds = { [timeZones] in timeZones.offsetSeconds(in: $0, atMs: $1) }
         settings.compactedRecords = compactedRecords
         return settings
     }

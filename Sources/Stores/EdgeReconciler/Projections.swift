@@ -2,6 +2,7 @@ public import EdgeLedger
 public import EdgeMachine
 public import EdgeTypes
 import Inboxes
+import Pools
 import Rooms
 import Timers
 import Wallets
@@ -14,6 +15,7 @@ extension Projection {
         .inboxes,
         .winners,
         .wallets,
+        .draws,
     ]
 
     /// What a record makes in the store; nil if its domain has no projection.

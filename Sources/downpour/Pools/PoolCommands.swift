@@ -26,7 +26,9 @@ enum PoolCommands {
     private struct Stock: AsyncParsableCommand {
         static let configuration = CommandConfiguration(
             commandName: "stock", abstract: "Stock of flash sales.",
-            subcommands: declared(in: "stock"))
+            subcommands: declared(in: "stock") + DeclaredCommands.subcommands(of: "stock") + [
+                StockVerify.self
+            ])
     }
 
     private struct Order: AsyncParsableCommand {

@@ -99,7 +99,8 @@ private struct PoolFlag {
         guard readsValue else { return text }
         if case .count = argument.type { return "\(try FlagValue.count64(text))" }
         if case .fen = argument.type { return "\(try FlagValue.fen(text))" }
-        return argument.type == .seconds ? "\(try FlagValue.seconds(text))s" : text
+        if case .seconds = argument.type { return "\(try FlagValue.seconds(text))s" }
+        return text
     }
 }
 

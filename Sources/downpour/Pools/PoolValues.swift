@@ -31,12 +31,14 @@ struct PoolValues {
         case .closes: try setTime(key, text, as: .closing)
         case .regions: setRegions(key, try Counts.weights(text))
         case .tiers:
-            let prizes = Tier.list(text)?.map { "\($0.count) of \(Money.text($0.fen))" }
+            let prizes = Tier.list(text)?.map {
+                "\($0.count) of \(Money.text($0.fen))"
+                    + ($0.prize.isEmpty ? "" : " with \($0.prize)")
+            }
             add(key, text, prizes?.joined(separator: " and ") ?? text)
         case .pool, .seed: body[key] = text
         case .order, .user, .region, .request, .refundID, .payment, .wallet, .feeWallet, .cursor,
-            .choice, .tag,
-            .room:
+            .choice, .tag, .room, .excludedTag, .group:
             add(key, text, text)
         }
     }

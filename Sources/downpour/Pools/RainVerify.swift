@@ -17,16 +17,20 @@ struct RainVerify: AsyncParsableCommand {
     struct Verdict {
         var claims: Int64 = 0
         var fen: Fen = 0
+        var draw: DrawCheck?
         var problem: String?
     }
 
     func run() async throws {
         let verdict = try await Self.verify(id, options.client)
         if options.json {
-            let document: [String: Any] = [
+            var document: [String: Any] = [
                 "holds": verdict.problem == nil, "claims": verdict.claims, "fen": verdict.fen,
                 "problem": verdict.problem as Any? ?? NSNull(),
             ]
+            if let draw = verdict.draw {
+                (document["entries"], document["winners"]) = (draw.entries, draw.winners)
+            }
             let data = try JSONSerialization.data(withJSONObject: document)
             Console.say(String(decoding: data, as: UTF8.self))
         } else if let problem = verdict.problem {
@@ -34,7 +38,8 @@ struct RainVerify: AsyncParsableCommand {
         } else {
             Console.say(
                 "\(id): verified: the seed matches its commitment, and all \(verdict.claims) "
-                    + "amounts (\(verdict.fen) fen) follow from it")
+                    + "amounts (\(verdict.fen) fen) follow from it"
+                    + (verdict.draw.map { "; " + $0.summary } ?? ""))
         }
         if verdict.problem != nil { throw Exit.failed }
     }
@@ -57,12 +62,18 @@ struct RainVerify: AsyncParsableCommand {
         }
         let amounts = PacketAmounts(definition)
         var seen = [Bool](repeating: false, count: Int(definition.units))
+        let lastDrawMs = DrawCheck.lastDrawMs(info)
+        var holders: [String: (claims: Int, early: Int)] = [:]
         var cursor: Int64? = 0
         while let after = cursor {
             let page = try await client.require("GET", path + "/claims?cursor=\(after)")
             for row in page["claims"] as? [[Any]] ?? [] {
                 verdict.problem = check(row, amounts, &seen, &verdict)
                 if verdict.problem != nil { return verdict }
+                guard let lastDrawMs, let user = row[0] as? String else { continue }
+                let isEarly = (row[3] as? NSNumber)?.int64Value ?? 0 < lastDrawMs
+                let known = holders[user] ?? (0, 0)
+                holders[user] = (known.claims + 1, known.early + (isEarly ? 1 : 0))
             }
             cursor = page.integer("cursor")
         }
@@ -73,7 +84,24 @@ struct RainVerify: AsyncParsableCommand {
                 "the node granted \(granted) packets of \(grantedFen) fen, but published "
                 + "\(verdict.claims) of \(verdict.fen) fen"
         }
+        guard lastDrawMs != nil, verdict.problem == nil else { return verdict }
+        let draw = try await DrawCheck(path, seed: seed, client)
+        (verdict.draw, verdict.problem) = (draw, draw.problem ?? check(holders, against: draw))
         return verdict
+    }
+
+    /// - Parameter holders: each user's packets, and those of them from before the last draw.
+    private static func check(
+        _ holders: [String: (claims: Int, early: Int)], against draw: DrawCheck
+    ) -> String? {
+        for user in Set(holders.keys).union(draw.wins.keys).sorted() {
+            let (wins, held) = (draw.wins[user] ?? 0, holders[user] ?? (claims: 0, early: 0))
+            if held.claims < wins { return "user \(user.debugDescription) won, but has no packet" }
+            guard held.early > wins else { continue }
+            return "user \(user.debugDescription) got a packet during the draw without winning, "
+                + "or the store has deleted the draw's entries"
+        }
+        return nil
     }
 
     private static func check(

@@ -56,7 +56,8 @@ struct DomainCall {
         case .walletReverse:
             let cashier = SimulatedProvider.cashier(world)
             work = .procedure { try TransferReverse(arguments, cashier: cashier).flow }
-        case .walletHistory, .walletStatement, .walletFrozen, .eventsRead, .eventsAck, .eventsDrop:
+        case .rainEntries, .stockEntries, .walletHistory, .walletStatement, .walletFrozen,
+            .eventsRead, .eventsAck, .eventsDrop:
             preconditionFailure("\(words[0]) is not simulated")
         }
     }
@@ -95,10 +96,14 @@ enum CallResult {
             case .body(let body): .value(body)
             case .ok: .value(.array([.text("OK")]))
             case .outcome(let outcome): .value(.array([.text("\(outcome)")]))
-            case .grab(let outcome, let fen, _, _):
-                .value(.array([.text("\(outcome)"), .integer(fen)]))
-            case .reserve(let outcome, let order, _):
-                .value(.array([.text("\(outcome)"), order.map { .text($0.text) } ?? .null]))
+            case .grab(let outcome, let fen, _, let timeMs):
+                .value(.array([.text("\(outcome)"), .integer(fen), .integer(timeMs)]))
+            case .reserve(let outcome, let order, let timeMs):
+                .value(
+                    .array([
+                        .text("\(outcome)"), order.map { .text($0.text) } ?? .null,
+                        .integer(timeMs),
+                    ]))
             case .error(let code, let text): .error(code, text)
             }
     }

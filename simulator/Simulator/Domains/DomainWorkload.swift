@@ -34,6 +34,7 @@ public enum DomainWorkloads {
         RateWorkload.self,
         AccessWorkload.self,
         WalletWorkload.self,
+        DrawWorkload.self,
     ]
 
     public static var names: [String] { all.map { $0.name } }

@@ -20,6 +20,8 @@ public enum PoolDefect: Sendable, CaseIterable {
     case relativeTimeLate
     /// The pools use the newest protocol although a node has not been upgraded.
     case upgradeNotAwaited
+    /// A draw acknowledges the entries of every other second, and keeps none of them.
+    case entriesDropped
 }
 
 struct DefectivePools: PoolWrapper {
@@ -32,6 +34,11 @@ struct DefectivePools: PoolWrapper {
         var request = batch.requests[start]
         var payload = batch.payload(of: request)
         distort(&request, &payload)
+        if defect == .entriesDropped, request.operation == .grab, (log.now.wallMs / 1_000) % 2 == 1,
+            request.pool == .of(.rain, "wide")
+        {
+            request.exclude()
+        }
         var single = RequestBatch(capacity: 1)
         single.storageIsFull = batch.storageIsFull
         if let payload {

@@ -44,6 +44,9 @@ extension SimulatedNode {
                 hasTag: { $0 == own?.tag }, isSubscribed: { $0 == own?.room })
             return askAgain(reply, request, payload)
         }
+        if let creation = GroupedCreation(body, reply.ticket) {
+            return askAgain(reply, creation.request, creation.payload)
+        }
         guard let question = AskedStore.Question(body) else {
             return world.fail("archive", "a question that is none: \(body)")
         }
@@ -83,7 +86,7 @@ extension SimulatedNode {
         case .archived(.claims(let question)):
             let claims = store.claims(question)
             if !claims.isEmpty { world.probe(.archivedWinnerAnswered) }
-            let (answer, body) = question.answer(reply, claims)
+            let (answer, body) = question.answerWithPrizes(reply, claims)
             self.answer(answer, body)
         case .archived(.orders(let question)):
             let orders = store.orders(question)

@@ -131,6 +131,7 @@ extension SimulatedNode {
         shell.batch.laneEnd = shell.submitted
         prepareTime(shell)
         shell.access?.denyBanned(in: &shell.batch, nowMs: now.wallMs)
+        if let access = shell.access { shell.node.setBans(access) }
         shell.node.step(shell.batch, now: now, into: &shell.effects)
         if shell.node.counters.doorRefusals > 0 { world.probe(.refusedAtDoor) }
         shell.batch.removeAll()

@@ -1,4 +1,5 @@
 import EdgeTypes
+import Pools
 
 /// No node writes a domain's record, a correction, a settlement or a text user while another runs a
 /// release that could not read it.
@@ -17,6 +18,8 @@ final class UpgradeOracle: Oracle {
         switch entry {
         case .record where entry.setsTimeBack: ProtocolVersion.clocks
         case .orderExtended(let extended) where extended.requestHash == 0: ProtocolVersion.clocks
+        case .record(let record) where record.domain == PoolRecord.domain: ProtocolVersion.draws
+        case .poolCreated(let definition, _) where definition.needsDraws: ProtocolVersion.draws
         case .record: ProtocolVersion.envelopes
         case .stockWithdrawn, .orderExtended: ProtocolVersion.wallets
         case .poolControlled(_, let control, _, _, _) where control.offer != nil:

@@ -19,8 +19,7 @@ extension World {
             slices: draft.slices, regions: draft.regions, seed: seed,
             seedWasGiven: draft.seed != nil, commitment: PoolPlan.commitment(to: seed),
             durability: draft.durability ?? .journal, initial: draft.terms)
-        definition.funder = draft.funder
-        (definition.tiers, definition.eligibility) = (draft.tiers, draft.eligibility)
+        draft.addOptions(to: &definition)
         if scenario.has(.textUsers), draft.kind != .stock {
             definition.userSecret = PoolPlan.commitment(to: definition.commitment)
         }

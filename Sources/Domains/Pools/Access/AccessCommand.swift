@@ -27,6 +27,10 @@ public enum AccessCommand: UInt8, CaseIterable, Sendable {
     private var declaration: CommandSpec {
         let user = CommandSpec.Argument("user", .user, help: "The user's id.")
         let version = CommandSpec.Argument.Kind.number(0...(1 << 62))
+        var release = CommandSpec.Argument(
+            "release", .choice(["yes", "no"]), .option,
+            help: "yes also cancels the user's unpaid orders.")
+        release.protocolVersion = ProtocolVersion.draws
         return switch self {
         case .revoke:
             CommandSpec(
@@ -50,6 +54,7 @@ public enum AccessCommand: UInt8, CaseIterable, Sendable {
                     .init(
                         "seconds", .number(0...Self.mostSeconds), .option, value: "n",
                         help: "How long; 0 is for ever."),
+                    release,
                 ],
                 role: .operator, reply: .ok, route: .post("/v1/users/{user}/ban"), effect: .keyed,
                 help: "Shuts a user out of all rooms, pools and wallet calls.", replyHelp: "`OK`")

@@ -89,6 +89,13 @@ public struct AccessList: Sendable {
 
     public var isEmpty: Bool { current.revoked.count == 0 && current.banned.count == 0 }
 
+    /// The list without its revocations. It shares the tables until one of them changes.
+    public var onlyBans: AccessList {
+        var list = AccessList()
+        list.current.banned = current.banned
+        return list
+    }
+
     public mutating func apply(_ update: AccessUpdate) {
         current.put(update.changed)
         if update.beginsReload { loading = Tables() }

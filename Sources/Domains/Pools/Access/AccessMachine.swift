@@ -6,7 +6,7 @@ import EdgeTypes
 /// Rows that have ended are dropped once a day. That changes the `generation`, and copies then
 /// load the list again, so no deletion has to be remembered for a node that is away.
 public struct AccessMachine: ShardStateMachine, ~Copyable {
-    private enum Record: UInt8 { case changed, dropped }
+    private enum Record: UInt8 { case changed, dropped, released }
 
     private static let userLimit = 5_000_000
     /// Users' own sign-outs stop here, so that they cannot crowd out bans.
@@ -55,9 +55,14 @@ public struct AccessMachine: ShardStateMachine, ~Copyable {
             guard case (var row, let user)? = find(command, limit: Self.userLimit, &step) else {
                 return
             }
+            let releases = command.arguments.text("release")?.lowercased() == "yes"
+            guard step.maySend || !releases else {
+                return step.fail(command.ticket, .tryAgain, "too many releases are under way")
+            }
             (row.id, row.bannedMs, row.bannedUntilMs) = (user.idBytes, step.timeMs, AccessRow.never)
             if let lengthMs, lengthMs > 0 { row.bannedUntilMs = step.timeMs + lengthMs }
             commit(row, &step)
+            if releases { commit(Record.released.rawValue, &step) { $0.put(user: user) } }
             step.reply(whenDelivered: ok)
         case .unban:
             // It is written even without a ban, which a copy may hold after the log has lost it.
@@ -172,6 +177,11 @@ public struct AccessMachine: ShardStateMachine, ~Copyable {
                 rows.remove(slot)
             }
             generation += 1
+        case .released:
+            guard let user = reader.userName(), reader.isComplete else { return false }
+            // Any shard may have orders of the user.
+            let release = PoolRecord.released(user).record
+            for shard in 0..<step.shards { step.send(release, to: ShardID(shard)) }
         case nil: return false
         }
         return true

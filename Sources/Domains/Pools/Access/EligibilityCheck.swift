@@ -8,7 +8,7 @@ import EdgeTypes
 public struct EligibilityCheck: Sendable {
     private static let marker = Value.text("eligibility")
 
-    private let needed: Eligibility
+    private var needed: Eligibility
     private var request: Request
     private let user: UserText?
     private var trace: TraceContext?
@@ -31,7 +31,8 @@ public struct EligibilityCheck: Sendable {
         let head: [Value] = [
             Self.marker, .text(needed.tag), .text(needed.room), .text(user?.description ?? ""),
         ]
-        return .array(head + words.map { .integer(Int64(bitPattern: $0)) })
+        let tail: [Value] = needed.excludedTag.isEmpty ? [] : [.text(needed.excludedTag)]
+        return .array(head + words.map { Value.integer(Int64(bitPattern: $0)) } + tail)
     }
 
     /// Nil if the body of the reply is something else.
@@ -49,6 +50,7 @@ public struct EligibilityCheck: Sendable {
         }
         let isRain = word(0) == PoolFamily.rain.rawValue
         needed = Eligibility(tag: tag, room: room)
+        if case .text(let excluded)? = items.last { needed.excludedTag = excluded }
         user = UserText(name)
         request = Request(
             ticket: ticket, operation: isRain ? .grab : .reserve, family: isRain ? .rain : .stock,
@@ -56,7 +58,7 @@ public struct EligibilityCheck: Sendable {
             region: UInt32(truncatingIfNeeded: word(3)),
             quantity: Int64(bitPattern: word(4)), order: OrderID(rawValue: word(5)),
             requestHash: word(6), ownOnly: true)
-        guard items.count == 15, !isRain else { return }
+        guard items.count >= 15, !isRain else { return }
         trace = TraceContext(
             traceHigh: word(7), traceLow: word(8), parent: word(9),
             flags: UInt8(truncatingIfNeeded: word(10)))
@@ -70,6 +72,9 @@ public struct EligibilityCheck: Sendable {
         request.mayWin =
             (needed.tag.isEmpty || hasTag(needed.tag))
             && (needed.room.isEmpty || isSubscribed(needed.room))
+        if request.mayWin == true, !needed.excludedTag.isEmpty, hasTag(needed.excludedTag) {
+            request.exclude()
+        }
         if let user { return (request, .user(user, trace)) }
         return (request, trace.map(Payload.trace))
     }

@@ -79,12 +79,13 @@ extension PoolMachine {
         let shard = slices[slot].shard
         let newest = log.shards[slices[slot].localShard].sequence
         let last = slices[slot].isSealed ? slices[slot].sealedAt : newest
-        let question = ArchivedQuestion(
+        var question = ArchivedQuestion(
             pool: pools[slices[slot].poolIndex].definition.name, user: request.user,
             isGrab: isGrab, requestHash: request.requestHash,
             limit: slices[slot].control.terms.limit,
             first: EntryID.of(shard: shard, sequence: slices[slot].openedAt),
             last: EntryID.of(shard: shard, sequence: last), userText: payload?.userText)
+        question.prizes = NamedPrizes(pools[slices[slot].poolIndex].definition)?.value
         effects.replies.append(
             Reply(
                 ticket: request.ticket, shape: .archived, outcome: outcome,

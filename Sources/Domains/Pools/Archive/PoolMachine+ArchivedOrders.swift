@@ -137,7 +137,7 @@ extension PoolMachine {
         guard let (pool, slot) = pools.find(key, slice: slice),
             pools[pool].definition.kind == .stock
         else { return nil }
-        let shard = placement.shard(of: key, slice: slice)
+        let shard = placement.shard(of: key, slice: slice, pools)
         guard placement.core(of: shard) == configuration.core else { return nil }
         let local = placement.localIndex(of: shard)
         return (books[local].orders(slot: slot), books[local].isArchived(slot: slot))

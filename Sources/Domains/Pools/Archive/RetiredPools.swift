@@ -160,7 +160,8 @@ extension RetiredPool {
     /// The part of the record that the home's treasury has.
     init(_ treasury: Treasury) {
         self.init(treasury.definition, terms: treasury.control.terms)
-        definition.userSecret = nil
+        // A SKU's orders are found through its key, which for a plain SKU is the seed.
+        if definition.kind != .stock { definition.userSecret = nil }
         createdMs = treasury.createdMs
         funded = treasury.funded
         offer = treasury.control.offer

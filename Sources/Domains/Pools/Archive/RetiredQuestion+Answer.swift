@@ -117,7 +117,8 @@ extension RetiredQuestion {
         let refusal = Reply(
             ticket: ticket, shape: .archived, outcome: isLost ? .lost : .closed,
             waitsForJournal: false, timeMs: isLost ? 0 : record.terms.closesMs)
-        let (reply, body) = question.answer(refusal, claims)
+        question.prizes = NamedPrizes(record.definition)?.value
+        let (reply, body) = question.answerWithPrizes(refusal, claims)
         return .reply(reply, body)
     }
 

@@ -24,7 +24,7 @@ public struct PoolArgument: Sendable {
         /// An amount of money. The admin API leaves `least` to the draft.
         case fen(PoolArguments.Number, least: Int64 = 0)
         /// A duration of whole seconds, up to the longest hold.
-        case seconds
+        case seconds(PoolArguments.Number)
         case opens, closes
         /// A count, or `auto`.
         case slices
@@ -33,8 +33,9 @@ public struct PoolArgument: Sendable {
         case regions
         case cursor
         case tiers
-        /// The two parts of an `Eligibility`.
-        case tag, room
+        /// The parts of an `Eligibility`.
+        case tag, room, excludedTag
+        case group
         case choice(PoolArguments.Choice)
     }
 
@@ -62,8 +63,8 @@ public struct PoolArgument: Sendable {
 
     private static func kind(of type: ValueType) -> CommandSpec.Argument.Kind {
         switch type {
-        case .pool, .region, .room: .id
-        case .tiers, .tag: .text
+        case .pool, .region, .room, .group: .id
+        case .tiers, .tag, .excludedTag: .text
         case .user: .user
         case .request, .refundID: .request
         case .count(_, let range, _): .number(UInt64(range.lowerBound)...UInt64(range.upperBound))
@@ -109,10 +110,10 @@ extension PoolArgument {
 extension PoolArgument {
     private static let units = ValueType.count(.count, 1...Limits.unitsPerPool)
 
-    static let rainCreation: [Self] = ownOfRain + terms + layout(durability) + eligibility
+    static let rainCreation: [Self] = ownOfRain + terms + layout(durability) + eligibility + sharing
     static let stockCreation: [Self] =
         ownOfStock + terms + layout(durability.shown(as: .choice(["journal", "replicated"])))
-        + eligibility
+        + eligibility + sharing + [drawSeed]
 
     private static let eligibility: [Self] = [
         Self(
@@ -121,7 +122,28 @@ extension PoolArgument {
         Self(
             "room", .room, .option, help: "A room that users must be subscribed to.",
             manual: ("none", "A room that users [must be subscribed to](Access.md#who-may-win).")),
+        Self(
+            "exclude", .excludedTag, .option, value: "tag", help: "A tag that keeps a token out.",
+            manual: ("none", "A tag that [keeps a token out](Draws.md#keep-risky-accounts-out).")),
     ]
+
+    private static let sharing: [Self] = [
+        Self(
+            "draw", .seconds(.roundMs), .option, value: "seconds",
+            help: "Give the units away by lot, in rounds of this length: 30s, or seconds.",
+            manual: ("none", "The length of each round of a [draw](Draws.md).")),
+        Self(
+            "rounds", .count(.rounds, 1...DrawRule.mostRounds), .option, value: "n",
+            help: "The number of rounds of the draw.", manual: ("1", "The rounds of the draw.")),
+        Self(
+            "group", .group, .option, value: "name", help: "The group whose limits it shares.",
+            manual: ("none", "The [group](Draws.md#groups) whose limits it shares.")),
+    ]
+
+    private static let drawSeed = Self(
+        "seed", .seed, .option, value: "hex",
+        help: "The draw's seed: 64 hexadecimal digits; random by default.",
+        manual: ("random", "The draw's seed. Anyone who knows it knows every user's rank."))
 
     private static let ownOfRain: [Self] = [
         .rain,
@@ -160,7 +182,7 @@ extension PoolArgument {
             help: "The price of one unit: whole fen, or yuan such as ¥199.00.",
             manual: ("0", "The price of a unit.")),
         Self(
-            "hold", .seconds, .option, value: "seconds",
+            "hold", .seconds(.holdMs), .option, value: "seconds",
             help: "How long a reservation holds its units: 15m, or seconds.",
             manual: ("1800", "How long an unpaid order holds its units.")),
     ]
@@ -186,7 +208,7 @@ extension PoolArgument {
             help: "The price of one unit in new orders: whole fen, or yuan such as ¥199.00.",
             manual: ("unchanged", "The price of a unit in new orders.")),
         Self(
-            "hold", .seconds, .option, value: "seconds",
+            "hold", .seconds(.holdMs), .option, value: "seconds",
             help: "How long new orders hold their units: 15m, or seconds.",
             manual: ("unchanged", "How long new orders hold their units.")),
     ]
@@ -238,7 +260,8 @@ extension PoolArgument {
     static let feePoints = Self(
         "points", .count(.count, WalletFee.pointsRange, inAdminAPI: WalletFee.pointsRange), .second,
         value: "basis-points", help: "The fee, in 10,000ths of the amount.")
-    static let addedSeconds = Self("seconds", .seconds, help: "The time to add: 5m, or seconds.")
+    static let addedSeconds = Self(
+        "seconds", .seconds(.holdMs), help: "The time to add: 5m, or seconds.")
     static let refundID = Self("request", .refundID, help: "Recognises a retry.")
     static let refundedFen = Self(
         "fen", .fen(.fen), help: "The amount: whole fen, or yuan such as ¥19.90.")

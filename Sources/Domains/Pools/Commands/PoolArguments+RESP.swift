@@ -27,7 +27,7 @@ extension PoolArguments {
         case .count(let field, let bounds, _):
             set(field, to: try RESPRequests.integer(bytes, range, bounds, word.label))
         case .fen(let field, let least): set(field, to: try word.fen(bytes, least: least))
-        case .seconds: set(.holdMs, to: try word.holdMs(bytes))
+        case .seconds(let field): set(field, to: try word.holdMs(bytes))
         case .opens: set(.opensMs, to: try word.time(bytes, .opening))
         case .closes: set(.closesMs, to: try word.time(bytes, .closing))
         case .slices:
@@ -47,6 +47,10 @@ extension PoolArguments {
         case .tag:
             guard !range.isEmpty else { throw .argument("REQUIRE is empty; give a tag") }
             eligibility.tag = word.string(bytes)
+        case .excludedTag:
+            guard !range.isEmpty else { throw .argument("EXCLUDE is empty; give a tag") }
+            eligibility.excludedTag = word.string(bytes)
+        case .group: groupName = try RESPRequests.name(bytes, range).description
         case .room: eligibility.room = try RESPRequests.name(bytes, range).description
         case .cursor:
             guard let text = RESPRequests.text(bytes, range), !text.isEmpty else {

@@ -14,6 +14,8 @@ public struct PoolArguments: Sendable {
         case minFen, maxFen, holdMs
         /// A Unix time, 0, or a `RelativeTime`.
         case opensMs, closesMs
+        /// Of a draw.
+        case roundMs, rounds
     }
 
     /// The fields that hold one of a few words.
@@ -44,6 +46,7 @@ public struct PoolArguments: Sendable {
     public var regions: [RegionShare] = []
     public var tiers: [Tier] = []
     public var eligibility = Eligibility()
+    public var groupName = ""
     /// The last name of the previous page; empty for the first page.
     public var cursor = Text64()
     private(set) var kind: PoolKind?

@@ -92,7 +92,6 @@ extension PoolArguments {
         draft.kind = kind ?? draft.kind
         draft.minFen = self[.minFen] ?? draft.minFen
         draft.maxFen = self[.maxFen] ?? draft.maxFen
-        draft.seed = seed
         draft.funder = wallet
         draft.tiers = tiers
         return completed(draft)
@@ -114,6 +113,11 @@ extension PoolArguments {
         draft.durability = durability
         draft.regions = regions
         draft.eligibility = eligibility
+        draft.seed = seed
+        draft.groupName = groupName
+        if self[.roundMs] != nil || self[.rounds] != nil {
+            draft.draw = DrawRule(roundMs: self[.roundMs] ?? 0, rounds: self[.rounds] ?? 1)
+        }
         return draft
     }
 

@@ -21,6 +21,8 @@ public struct ArchivedQuestion: Hashable, Sendable {
     /// second before it is believed.
     public var first: Int64
     public var last: Int64
+    /// What `NamedPrizes` needs to name the prizes in the reply; nil if the rain has none.
+    public var prizes: Value?
 
     public init(
         pool: Text64, user: UserID, isGrab: Bool, requestHash: UInt64, limit: UInt32,
@@ -40,16 +42,17 @@ public struct ArchivedQuestion: Hashable, Sendable {
 
     /// As it travels with a reply.
     public var value: Value {
-        .array([
-            .text(pool.description), UserName.value(user, userText),
-            .integer(isGrab ? 1 : 0), .integer(Int64(bitPattern: requestHash)),
-            .integer(Int64(limit)), .integer(first), .integer(last),
-        ])
+        .array(
+            [
+                .text(pool.description), UserName.value(user, userText),
+                .integer(isGrab ? 1 : 0), .integer(Int64(bitPattern: requestHash)),
+                .integer(Int64(limit)), .integer(first), .integer(last),
+            ] + (prizes.map { [$0] } ?? []))
     }
 
     /// nil where the value is none.
     public init?(_ value: Value) {
-        guard case .array(let items) = value, items.count == 7,
+        guard case .array(let items) = value, (7...8).contains(items.count),
             case .text(let name) = items[0], let pool = Text64(name.utf8),
             let user = UserName(value: items[1]), case .integer(let kind) = items[2],
             case .integer(let hash) = items[3], case .integer(let most) = items[4],
@@ -60,6 +63,7 @@ public struct ArchivedQuestion: Hashable, Sendable {
             pool: pool, user: user.storedNumber, isGrab: kind == 1,
             requestHash: UInt64(bitPattern: hash), limit: limit, first: first, last: last,
             userText: user.text)
+        if items.count == 8 { prizes = items[7] }
     }
 
     // MARK: The answer

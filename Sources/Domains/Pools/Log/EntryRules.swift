@@ -52,7 +52,9 @@ extension PoolMachine {
         _ shard: ShardID
     ) -> String? {
         if let problem = EntryRules.problem(definition, control) { return problem }
-        guard slice < definition.slices, placement.shard(of: key, slice: slice) == shard else {
+        guard slice < definition.slices,
+            placement.shard(of: definition.placementKey, slice: slice) == shard
+        else {
             return "a slice of another shard"
         }
         if pools.find(key, slice: slice) != nil || clashes(definition, key) {

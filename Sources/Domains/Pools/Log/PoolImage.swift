@@ -12,6 +12,7 @@ package struct PoolImage: ~Copyable {
     var rains: SlotArray<RainSlice>
     let definitions: [PoolDefinition]
     var book: StockBook
+    let rules: RulesImage
 
     /// Reads the rest of a snapshot. Complexity: O(bytes).
     package init(
@@ -19,6 +20,9 @@ package struct PoolImage: ~Copyable {
         touchedOrders: Int
     ) throws {
         let (shard, sequence) = (header.shard, header.sequence)
+        let rules =
+            version >= SnapshotVersion.draws
+            ? try RulesImage(reading: &reader, shard) : RulesImage()
         let retired = try RetiredShard(reading: &reader, version: version, sequence: sequence)
         var treasuries: [Treasury] = []
         for _ in 0..<(try reader.count(limit: Limits.heldPools, itemBytes: 64)) {
@@ -51,6 +55,7 @@ package struct PoolImage: ~Copyable {
         try book.loadSnapshot(reader.slice(reader.remaining), sequence: sequence)
         book.retired.hasDropped = !retired.others.isEmpty
         self.retired = retired
+        self.rules = rules
         self.treasuries = treasuries
         self.rains = rains
         self.definitions = definitions

@@ -35,7 +35,7 @@ extension PoolMachine {
             let (key, definition) = (pools[pool].key, pools[pool].definition)
             let first = PoolControl(version: 1, terms: definition.initial)
             for slice in 0..<definition.slices
-            where placement.shard(of: key, slice: slice) == shard
+            where placement.shard(of: pools[pool].placementKey, slice: slice) == shard
                 && openingProblem(definition, key, slice, first, shard) == nil
             {
                 append(.sliceOpened(definition, slice: slice, first), shard, &log, into: &effects)
@@ -54,11 +54,11 @@ extension PoolMachine {
         return remade
     }
 
-    /// The announced pools that have several slices and are not closed.
+    /// The announced pools that lie on several shards and are not closed.
     private func sharedOpenPools() -> [Int] {
         (0..<pools.places).filter { pool in
             !pools[pool].isFree && pools[pool].isAnnounced && !pools[pool].isClosed
-                && pools[pool].definition.slices > 1 && pools.find(pools[pool].key) == pool
+                && !pools[pool].definition.liesAtHome && pools.find(pools[pool].key) == pool
         }
     }
 

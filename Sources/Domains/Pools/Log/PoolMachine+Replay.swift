@@ -24,7 +24,7 @@ extension PoolMachine {
         }
         guard let (pool, slot) = pools.find(claim.pool, slice: claim.slice),
             pools[pool].definition.kind != .stock,
-            placement.shard(of: claim.pool, slice: claim.slice) == header.shard
+            placement.shard(of: claim.pool, slice: claim.slice, pools) == header.shard
         else { throw ReplayError(header: header, reason: "a claim on an unknown slice") }
         guard slices[slot].accepts(packet: claim.packet) else {
             throw ReplayError(header: header, reason: "packet \(claim.packet) is not the next")
@@ -38,6 +38,7 @@ extension PoolMachine {
             claim.user, hash: hash,
             requestHash: has(.replayForgetsRequests) ? 0 : claim.requestHash,
             packet: claim.packet, amountFen: claim.amountFen, timeMs: header.timeMs)
+        if pools[pool].hasRules { observeGrant(slot, claim.user, claim.amountFen) }
         if pools[pool].isFunded {
             notifyGranted(slot, claim.user, claim.userText, claim.amountFen, &log)
         }
@@ -59,6 +60,7 @@ extension PoolMachine {
             guard apply(entry, header, ofBook: local, log) else {
                 throw ReplayError(header: header, reason: "an order entry does not follow")
             }
+            if pools.hasRules { observe(entry, local) }
             if log.hasWallets { notify(of: entry, &log) }
         case .poolCreated(let definition, _):
             let key = PoolKey.of(definition.kind.family, definition.name)
@@ -151,7 +153,7 @@ extension PoolMachine {
         _ log: inout ShardLog
     ) throws(ReplayError) {
         guard let (pool, slot) = pools.find(key, slice: slice),
-            placement.shard(of: key, slice: slice) == header.shard
+            placement.shard(of: key, slice: slice, pools) == header.shard
         else { throw ReplayError(header: header, reason: "an unknown slice") }
         if pools[pool].definition.kind == .stock {
             let held = books[local].orders(slot: slot)

@@ -60,6 +60,7 @@ extension PoolMachine {
             if log.isLocal(log.shards[local].id) {
                 skipOrdersAfterRestore(local, &log, into: &effects)
                 pullHoldsBack(local, log)
+                resumeRules(local, &log, into: &effects)
             }
             sealWhatCloses(local, &log, into: &effects)
         }
@@ -68,7 +69,7 @@ extension PoolMachine {
         // Set the timer now, because no request may arrive before the first deadline.
         deadlineMs = earliestDeadlineMs(log)
         effects.nextDeadlineMs = has(.restartSleeps) ? .max : deadlineMs
-        if archive.hasRemains || !holdScans.isEmpty {
+        if archive.hasRemains || !holdScans.isEmpty || rulesDueMs != .max {
             effects.nextDeadlineMs = min(effects.nextDeadlineMs, log.now.wallMs)
         }
     }

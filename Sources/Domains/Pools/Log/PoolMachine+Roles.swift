@@ -34,7 +34,12 @@ extension PoolMachine {
         }
         let placement = placement
         closings.removeAll { placement.home(of: $0.pool) == shard }
-        messenger.unconfirmed.forget { placement.shard(of: $0.pool, slice: $0.slice) == shard }
+        let returning = Set(
+            messenger.unconfirmed.returning().map { SliceName(pool: $0.pool, slice: $0.slice) }
+                .filter { placement.shard(of: $0.pool, slice: $0.slice, pools) == shard })
+        messenger.unconfirmed.forget {
+            returning.contains(SliceName(pool: $0.pool, slice: $0.slice))
+        }
         messenger.unconfirmed.isStale = true
         holdsChanged = true
         releaseAll(local, &log, into: &effects)
@@ -55,6 +60,7 @@ extension PoolMachine {
             freeSlices.append(slot)
         }
         queues.removeAll(local)
+        discardRules(local)
         discardSmallRains(local, log)
         var book = StockBook(shard: shard, touchLimit: configuration.touchedOrders)
         swap(&books[local], &book)
@@ -64,7 +70,7 @@ extension PoolMachine {
             let (key, seat) = (treasuries[treasury].pool, treasuries[treasury].seat)
             if let (pool, _) = pools.treasury(key, seat: seat) {
                 pools[pool][seat: seat] = -1
-                pools.setExempt(pool, pools[pool].definition.slices == 1)
+                pools.setExempt(pool, pools[pool].definition.liesAtHome)
             }
             if let pool = pools.unseen(key) { show(pool, log) }
             treasuries.remove(treasury)
@@ -113,6 +119,7 @@ extension PoolMachine {
             let key = PoolKey.of(pool.kind.family, pool.name)
             closeByItself(key, at: pool.initial.closesMs, &log, into: &effects)
         }
+        resumeRules(local, &log, into: &effects)
         denyWhatStands(local, log, into: &effects)
         commands.skipInquiryIDs(nowMs: log.now.wallMs)
         sealWhatCloses(local, &log, into: &effects)

@@ -14,7 +14,7 @@ extension PoolMachine {
         unpack(claim.pool, log)
         guard let known = pools.find(claim.pool) else { return nil }
         for slice in 0..<pools[known].definition.slices
-        where placement.shard(of: claim.pool, slice: slice) == shard {
+        where placement.shard(of: claim.pool, slice: slice, pools) == shard {
             guard let (pool, slot) = pools.find(claim.pool, slice: slice),
                 pools[pool].definition.kind != .stock, slices[slot].accepts(packet: claim.packet)
             else { continue }

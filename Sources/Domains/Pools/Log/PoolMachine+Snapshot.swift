@@ -20,7 +20,17 @@ extension PoolMachine {
     /// The oldest snapshot format that can represent the shard. O(pools and slices of the core).
     private func version(of shard: ShardID, homes: [Int], isPlain: Bool) -> UInt32 {
         let local = placement.localIndex(of: shard)
-        if needsLiveShop(local, homes: homes) { return SnapshotVersion.liveShop }
+        let packed = small.packed.sorted[local].lazy.map(Int.init)
+        if !groups[local].isEmpty || holds(local, homes: homes, where: \.needsDraws)
+            || packed.contains(where: { small.packed.items[$0].needsDraws })
+        {
+            return SnapshotVersion.draws
+        }
+        if holds(local, homes: homes, where: \.needsLiveShop)
+            || packed.contains(where: { small.packed.items[$0].needsLiveShop })
+        {
+            return SnapshotVersion.liveShop
+        }
         if !retired.shards[local].others.isEmpty { return SnapshotVersion.lifecycle }
         if books[local].hasCorrections || homes.contains(where: { treasuries[$0].hasCorrections }) {
             return SnapshotVersion.corrections
@@ -38,13 +48,14 @@ extension PoolMachine {
         return isPlain ? SnapshotVersion.plain : SnapshotVersion.archivedOrders
     }
 
-    private func needsLiveShop(_ local: Int, homes: [Int]) -> Bool {
+    /// True if an unpacked pool with a part on the shard matches.
+    private func holds(_ local: Int, homes: [Int], where matches: (PoolDefinition) -> Bool) -> Bool
+    {
         for slot in 0..<slices.count where slices[slot].localShard == local {
-            if pools[slices[slot].poolIndex].definition.needsLiveShop { return true }
+            if matches(pools[slices[slot].poolIndex].definition) { return true }
         }
-        return homes.contains { treasuries[$0].definition.needsLiveShop }
-            || small.packed.sorted[local].contains { small.packed.items[Int($0)].needsLiveShop }
-            || books[local].definitions.joined().contains { $0.needsLiveShop }
+        return homes.contains { matches(treasuries[$0].definition) }
+            || books[local].definitions.joined().contains(where: matches)
     }
 
     /// The approximate size in bytes of the pools of all served shards in snapshots.
@@ -83,6 +94,8 @@ extension PoolMachine {
             homes.append(index)
         }
         let version = max(oldest, version(of: shard, homes: homes, isPlain: isPlain))
+        let rules = version >= SnapshotVersion.draws ? beginRulesSnapshot(local) : nil
+        if rules != nil { parts.append(.rules) }
         retired.shards[local].write(version: version, into: &sink)
         let packed = small.packed.sorted[local].map(Int.init)
         sink.append(integer: UInt32(homes.count + packed.count))
@@ -119,7 +132,8 @@ extension PoolMachine {
         parts += [.fixed(end: sink.count), .book]
         let book = books[local].beginCopy(
             isPlain: isPlain, forgetsArchive: has(.archivedOrdersForgotten))
-        return PoolSnapshot(local: local, version: version, fixed: sink, parts: parts, book: book)
+        return PoolSnapshot(
+            local: local, version: version, fixed: sink, parts: parts, book: book, rules: rules)
     }
 
     /// Copies the next piece of a snapshot. Entries applied since it began are not included.
@@ -132,6 +146,7 @@ extension PoolMachine {
         var room = bytes
         while room > 0, snapshot.part < snapshot.parts.count {
             switch snapshot.parts[snapshot.part] {
+            case .rules: room -= snapshot.copyRules(bytes: room, into: &content)
             case .fixed(let end):
                 let count = min(room, end - snapshot.fixedDone)
                 snapshot.copyFixed(count, into: &content)
@@ -202,6 +217,7 @@ extension PoolMachine {
         swap(&books[local], &image.book)
         try adoptBook(local, log)
         if has(.snapshotForgetsHolds) { books[local].forgetHolds() }
+        try adopt(image.rules, local, shard)
         packIdle(atMost: .max)
     }
 

@@ -31,7 +31,7 @@ extension PoolMachine {
             guard let pool = pools.find(request.pool),
                 let slice = pools[pool].map.slice(of: request.user, region: request.region)
             else { return CommitStream.disk }
-            let shard = placement.shard(of: request.pool, slice: slice)
+            let shard = placement.shard(of: request.pool, slice: slice, pools)
             guard placement.core(of: shard) == configuration.core else { return CommitStream.disk }
             let local = placement.localIndex(of: shard)
             return log.shards[local].stream | log.shards[local].givenFlag | pools[pool].streamFlags

@@ -1,3 +1,4 @@
+import EdgeMachine
 import EdgeMemory
 import EdgeTypes
 
@@ -11,6 +12,7 @@ package struct PoolSnapshot: ~Copyable, Sendable {
     let parts: [Part]
     private let fixed: ByteSink
     private var book: StockCopy
+    private var rules: (any SnapshotSection)?
     /// The index of the part being copied. `offset` is the progress within it.
     var part = 0
     var offset = 0
@@ -20,6 +22,8 @@ package struct PoolSnapshot: ~Copyable, Sendable {
     private(set) var fixedDone = 0
 
     enum Part: Sendable {
+        /// The state of draws and groups, which comes first.
+        case rules
         /// Bytes of `fixed` up to `end`.
         case fixed(end: Int)
         /// The first `count` elements of a rain slice's log.
@@ -35,11 +39,14 @@ package struct PoolSnapshot: ~Copyable, Sendable {
 
     init(
         local: Int, version: UInt32, fixed: consuming ByteSink, parts: [Part],
-        book: consuming StockCopy
+        book: consuming StockCopy, rules: (any SnapshotSection)?
     ) {
         self.local = local
         self.version = version
-        totalBytes = parts.reduce(fixed.count + book.totalBytes) { $0 + $1.logBytes }
+        self.rules = rules
+        totalBytes = parts.reduce(fixed.count + book.totalBytes + (rules?.totalBytes ?? 0)) {
+            $0 + $1.logBytes
+        }
         self.parts = parts
         self.fixed = fixed
         self.book = book
@@ -55,6 +62,13 @@ package struct PoolSnapshot: ~Copyable, Sendable {
         case .whole: part += 1
         case .broken: isBroken = true
         }
+    }
+
+    /// - Returns: the number of bytes that it has appended.
+    mutating func copyRules(bytes: Int, into content: inout ByteSink) -> Int {
+        let start = content.count
+        if rules?.copy(bytes: bytes, into: &content) != false { (rules, part) = (nil, part + 1) }
+        return content.count - start
     }
 
     mutating func copyFixed(_ count: Int, into content: inout ByteSink) {

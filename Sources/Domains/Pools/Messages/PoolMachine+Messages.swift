@@ -18,7 +18,7 @@ extension PoolMachine {
         // This core does not serve the message's shard. The sender will resend the message.
         if let shard = messenger.shard(of: frame, pools), !log.isLocal(shard) { return }
         if small.packed.count > 0 { unpack(frame.poolKey, log) }
-        if case .open(_, let holder, _) = frame,
+        if case .open(let definition, let holder, _) = frame, definition.group == nil,
             !mayOpen(frame.poolKey, holder, log, into: &effects)
         {
             return
@@ -93,7 +93,7 @@ extension PoolMachine {
         guard let pool = pools.find(key), Int(slice) < pools[pool].slots.count else { return nil }
         let slot = Int(pools[pool].slots[Int(slice)])
         guard slot >= 0 else { return nil }
-        let local = placement.localIndex(of: placement.shard(of: key, slice: slice))
+        let local = placement.localIndex(of: placement.shard(of: key, slice: slice, pools))
         return SlicePlace(
             pool: pool, local: local, slot: slot,
             isStock: pools[pool].definition.kind == .stock)
@@ -110,7 +110,7 @@ extension PoolMachine {
             guard pools[held.pool].definition == definition else { return log.rejectFrame() }
             show(held.pool, log)
         } else {
-            let shard = placement.shard(of: key, slice: slice)
+            let shard = placement.shard(of: definition.placementKey, slice: slice)
             guard openingProblem(definition, key, slice, control, shard) == nil else {
                 return log.rejectFrame()
             }
@@ -168,7 +168,7 @@ extension PoolMachine {
         into effects: inout EffectBuffer
     ) {
         guard let place = place(key, slice, log) else { return }
-        let shard = placement.shard(of: key, slice: slice)
+        let shard = placement.shard(of: key, slice: slice, pools)
         let known =
             place.isStock
             ? books[place.local].control(slot: place.slot) : slices[place.slot].control
@@ -204,7 +204,7 @@ extension PoolMachine {
         _ transfer: UnitTransfer, _ log: inout ShardLog, into effects: inout EffectBuffer
     ) {
         guard let place = place(transfer.pool, transfer.slice, log) else { return }
-        let shard = placement.shard(of: transfer.pool, slice: transfer.slice)
+        let shard = placement.shard(of: transfer.pool, slice: transfer.slice, pools)
         if place.isStock {
             switch books[place.local].decideCredit(slot: place.slot, transfer) {
             case .take:
@@ -255,7 +255,7 @@ extension PoolMachine {
     mutating func sealRain(
         _ slot: Int, _ log: inout ShardLog, into effects: inout EffectBuffer
     ) {
-        if slices[slot].canSeal {
+        if slices[slot].canSeal, !awaitsDraw(slices[slot].pool, slices[slot].slice) {
             let transfer = slices[slot].finalReturn
             let header = log.append(
                 .sliceReturned(transfer), to: slices[slot].shard, into: &effects)
@@ -269,7 +269,9 @@ extension PoolMachine {
     mutating func sealStock(
         _ local: Int, _ slot: Int, _ log: inout ShardLog, into effects: inout EffectBuffer
     ) {
-        if let transfer = books[local].sealing(slot: slot) {
+        if let transfer = books[local].sealing(slot: slot),
+            !awaitsDraw(transfer.pool, transfer.slice)
+        {
             let entry = Entry.sliceReturned(transfer)
             let header = log.append(entry, to: log.shards[local].id, into: &effects)
             let applied = books[local].apply(entry, header)
@@ -298,7 +300,7 @@ extension PoolMachine {
         into effects: inout EffectBuffer
     ) {
         // Without the lease, another node may serve the shard, so the state here may be stale.
-        guard log.isLeased(placement.shard(of: key, slice: slice)) else { return }
+        guard log.isLeased(placement.shard(of: key, slice: slice, pools)) else { return }
         guard let place = place(key, slice, log) else { return }
         let totals =
             place.isStock

@@ -31,13 +31,14 @@ struct PoolMessenger: ~Copyable {
     /// Sends a recall once to each other node, and to each core of this node, that has one of the
     /// slices.
     mutating func send(
-        _ recall: Recall, to slices: PartSlices, from home: ShardID, _ log: borrowing ShardLog,
+        _ recall: Recall, to slices: PartSlices, from home: ShardID, _ pools: borrowing PoolTable,
+        _ log: borrowing ShardLog,
         into effects: inout EffectBuffer
     ) {
         var hasNode = Array(repeating: false, count: Limits.nodes)
         var hasCore = Array(repeating: false, count: settings.cores)
         for slice in slices {
-            let shard = placement.shard(of: recall.pool, slice: slice)
+            let shard = placement.shard(of: recall.pool, slice: slice, pools)
             guard let route = log.route(to: shard) else { continue }
             if route.isCore {
                 if hasCore[route.core] { continue }
@@ -100,7 +101,7 @@ struct PoolMessenger: ~Copyable {
         _ frame: ShardMessage, to shard: ShardID, _ pools: borrowing PoolTable,
         _ log: borrowing ShardLog, into effects: inout EffectBuffer
     ) {
-        send(frame, from: source(of: frame), to: shard, pools, log, into: &effects)
+        send(frame, from: source(of: frame, pools), to: shard, pools, log, into: &effects)
     }
 
     private mutating func send(
@@ -169,7 +170,7 @@ struct PoolMessenger: ~Copyable {
     ///
     /// Broadcasts count as sent by the pool's home. So do a branch's messages to its slices,
     /// although they come from the branch's shard.
-    private func source(of frame: ShardMessage) -> ShardID? {
+    private func source(of frame: ShardMessage, _ pools: borrowing PoolTable) -> ShardID? {
         switch frame {
         case .open(let definition, _, _), .announce(let definition, _, _):
             return placement.home(of: .of(definition.kind.family, definition.name))
@@ -183,15 +184,15 @@ struct PoolMessenger: ~Copyable {
             return placement.shard(of: key, slice: message.isForHome ? holder : 0)
         case .swept, .askWinners, .renew: return nil
         case .winners(let winners):
-            return placement.shard(of: winners.pool, slice: winners.slice)
-        case .ask(let asked): return placement.shard(of: asked.pool, slice: asked.slice)
+            return placement.shard(of: winners.pool, slice: winners.slice, pools)
+        case .ask(let asked): return placement.shard(of: asked.pool, slice: asked.slice, pools)
         case .allotment(let transfer): return placement.home(of: transfer.pool)
         case .opened(let key, let slice), .controlled(let key, let slice, _),
             .allotmentTaken(let key, let slice, _), .freed(let key, let slice, _),
             .report(let key, let slice, _, _, _), .resolved(let key, let slice, _):
-            return placement.shard(of: key, slice: slice)
+            return placement.shard(of: key, slice: slice, pools)
         case .returned(let transfer):
-            return placement.shard(of: transfer.pool, slice: transfer.slice)
+            return placement.shard(of: transfer.pool, slice: transfer.slice, pools)
         }
     }
 
@@ -199,13 +200,12 @@ struct PoolMessenger: ~Copyable {
     func shard(of frame: ShardMessage, _ pools: borrowing PoolTable) -> ShardID? {
         switch frame {
         case .open(let definition, let slice, _):
-            let key = PoolKey.of(definition.kind.family, definition.name)
-            return placement.shard(of: key, slice: slice)
+            return placement.shard(of: definition.placementKey, slice: slice)
         case .control(let key, let slice, _), .returnTaken(let key, let slice, _),
             .inquire(let key, let slice, _), .resolve(let key, let slice, _):
-            return placement.shard(of: key, slice: slice)
+            return placement.shard(of: key, slice: slice, pools)
         case .allotment(let transfer):
-            return placement.shard(of: transfer.pool, slice: transfer.slice)
+            return placement.shard(of: transfer.pool, slice: transfer.slice, pools)
         case .recallBranch(let recall, let branch, _):
             return placement.shard(of: recall.pool, slice: branch)
         case .opened(let key, let slice), .controlled(let key, let slice, _),
@@ -219,7 +219,7 @@ struct PoolMessenger: ~Copyable {
             return placement.home(of: key)
         case .renew(let key, _): return placement.home(of: key)
         case .askWinners(let asked):
-            return placement.shard(of: asked.pool, slice: asked.slice)
+            return placement.shard(of: asked.pool, slice: asked.slice, pools)
         case .outbox(let batch): return batch.to
         case .retirement(_, _, .forget): return nil
         case .retirement(let key, let holder, let message):

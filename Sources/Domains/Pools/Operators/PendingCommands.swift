@@ -131,7 +131,7 @@ struct PendingCommands: ~Copyable {
         for slice in slices.filter({ !inquiry.has($0) }) + inquiry.branches {
             messenger.send(
                 .inquire(key, slice: slice, inquiry: inquiry.id),
-                to: log.placement.shard(of: key, slice: slice), pools, log, into: &effects)
+                to: log.placement.shard(of: key, slice: slice, pools), pools, log, into: &effects)
         }
     }
 
@@ -185,7 +185,8 @@ struct PendingCommands: ~Copyable {
                 resolution: pending.decision.resolution, actor: pending.decision.actor)
             messenger.send(
                 .resolve(key, slice: target.slice, told),
-                to: log.placement.shard(of: key, slice: target.slice), pools, log, into: &effects)
+                to: log.placement.shard(of: key, slice: target.slice, pools), pools, log,
+                into: &effects)
         }
     }
 
@@ -245,7 +246,7 @@ struct PendingCommands: ~Copyable {
         let lacking = pending.progress.wanted - pending.progress.taken
         let units = min(lacking, treasuries[treasury].unallotted)
         let isDone =
-            units == lacking || treasuries[treasury].definition.slices == 1
+            units == lacking || treasuries[treasury].definition.liesAtHome
             || treasuries[treasury].areSlicesEmpty
         // The first step is journaled even without units, so that it claims the request id.
         guard units > 0 || isDone || treasuries[treasury].request(pending.requestHash) == nil

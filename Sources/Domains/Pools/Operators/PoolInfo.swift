@@ -1,7 +1,9 @@
 import EdgeCluster
 import EdgeLedger
+import EdgeMachine
 import EdgeMemory
 import EdgeTypes
+import Quantities
 
 /// Validates the definition and terms of a pool of any kind.
 enum PoolRules {
@@ -24,8 +26,42 @@ enum PoolRules {
         guard hasReplicas || definition.durability != .replicated else {
             return "durability replicated needs a cluster with `arbiter: store`"
         }
+        if let draw = definition.draw,
+            let problem = draw.problem(units: definition.units, durability: definition.durability)
+                ?? problem(definition.initial, draw: draw)
+        {
+            return problem
+        }
+        if let group = definition.group, group.generation <= 0 || definition.hasBranches {
+            return "a pool lacks the slices of its group"
+        }
         return definition.kind == .stock
             ? stockProblem(definition) : AmountRules.problem(definition)
+    }
+
+    static func problem(_ terms: PoolTerms, draw: DrawRule) -> String? {
+        guard terms.opensMs <= EntryHeader.latestMs else { return "OPENS is too far ahead" }
+        let lastMs = draw.lastDrawMs(startMs: draw.startMs(terms))
+        guard terms.closesMs != 0, terms.closesMs < lastMs else { return nil }
+        return "the last draw is at \(Timestamps.text(lastMs)), after CLOSES at "
+            + "\(Timestamps.text(terms.closesMs)); close later, or shorten DRAW or ROUNDS"
+    }
+
+    /// Why a new pool's slices do not suit its draw; nil if they do.
+    static func drawSlicesProblem(_ definition: PoolDefinition) -> String? {
+        guard let draw = definition.draw else { return nil }
+        let (slices, units) = (Int64(definition.slices), definition.units / draw.rounds)
+        let most = max(draw.mostSlices(units: definition.units), Int64(definition.regions.count))
+        // Slices that a group has outside its regions serve no users.
+        let idle = definition.sliceRegions.count { Int($0) == definition.regions.count }
+        guard slices - Int64(idle) <= most else {
+            return "a draw has at most one slice for each \(DrawRule.unitsPerSlice) units of a "
+                + "round, which makes \(most) and not \(slices); use "
+                + (definition.group == nil ? "fewer SLICES" : "a group with fewer SLICES")
+        }
+        guard units / slices > DrawRule.mostUnitsPerSlice else { return nil }
+        return "a slice draws at most \(DrawRule.mostUnitsPerSlice) units in a round; "
+            + "use more SLICES or ROUNDS"
     }
 
     private static func stockProblem(_ definition: PoolDefinition) -> String? {
@@ -68,6 +104,7 @@ enum PoolInfo {
         let unallotted: Int64
         let returned: Int64
         var offer: Offer?
+        var nowMs: UnixMs = 0
     }
 
     /// - Parameter books: the store's totals of a SKU's slices; if empty, those of the record count.
@@ -157,10 +194,21 @@ enum PoolInfo {
             .init("durability", .text("\(definition.durability)")),
             .init("created", .integer(treasury.createdMs)),
         ]
-        if definition.kind != .stock {
+        if definition.kind != .stock || definition.draw != nil {
             fields.append(.init("commitment", .text(definition.commitment.hex)))
             fields.append(
                 .init("seed", state == .closed ? .text(definition.seed.hex) : .null))
+        }
+        if let draw = definition.draw {
+            let startMs = draw.startMs(terms)
+            let round = draw.round(atMs: treasury.nowMs, startMs: startMs)
+            let isOver = round == draw.rounds || state == .closing || state == .closed
+            fields += [
+                .init("draw", .integer(draw.roundMs / 1_000)),
+                .init("rounds", .integer(draw.rounds)),
+                .init(
+                    "draws_at", isOver ? .null : .integer(draw.drawMs(of: round, startMs: startMs))),
+            ]
         }
         if let funder = definition.funder {
             fields.append(.init("from", .text(funder.description)))
@@ -175,7 +223,10 @@ enum PoolInfo {
 extension PoolDefinition {
     /// The text of an option that was left out is empty.
     var shopOptions: [(key: String, text: String)] {
-        [("tiers", tiers.spelled), ("require", eligibility.tag), ("room", eligibility.room)]
+        [
+            ("tiers", tiers.spelled), ("require", eligibility.tag), ("room", eligibility.room),
+            ("exclude", eligibility.excludedTag), ("group", group?.name ?? ""),
+        ]
     }
 }
 
@@ -185,7 +236,7 @@ extension PoolInfo.Home {
             definition: treasury.definition, state: treasury.state(nowMs: nowMs),
             terms: treasury.control.terms, createdMs: treasury.createdMs, funded: treasury.funded,
             unallotted: treasury.unallotted, returned: treasury.returned,
-            offer: treasury.control.offer)
+            offer: treasury.control.offer, nowMs: nowMs)
     }
 }
 

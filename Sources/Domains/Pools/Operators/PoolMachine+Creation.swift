@@ -36,14 +36,17 @@ extension PoolMachine {
         if let problem = capacityProblem(wanted, home: placement.home(of: request.pool)) {
             return effects.fail(request.ticket, .full, problem)
         }
-        definition.initial = wanted.initial.resolved(
-            from: nextEntryTimeMs(placement.home(of: request.pool), log))
+        let createdMs = nextEntryTimeMs(placement.home(of: request.pool), log)
+        definition.initial = wanted.initial.resolved(from: createdMs)
+        definition.draw?.createdMs = createdMs
         if definition.slices == 0 { definition.slices = automaticSlices(definition, log) }
         if let problem = problem(definition, log) {
             return effects.fail(request.ticket, .badArgument, problem)
         }
         do {
-            definition = try shareAmongRegions(definition, request.pool, &log)
+            if definition.group == nil {
+                definition = try shareAmongRegions(definition, request.pool, &log)
+            }
         } catch { return effects.fail(request.ticket, .tryAgain, error.text) }
         guard isFunded(wanted, actor, request, &log, into: &effects) else { return }
         let home = placement.home(of: request.pool)
@@ -62,7 +65,7 @@ extension PoolMachine {
     /// The reason why a definition is invalid; nil if it is valid.
     private func problem(_ definition: PoolDefinition, _ log: borrowing ShardLog) -> String? {
         PoolRules.problem(definition, hasReplicas: configuration.isReplicated)
-            ?? unknownRegion(definition, log)
+            ?? unknownRegion(definition, log) ?? PoolRules.drawSlicesProblem(definition)
     }
 
     /// Chooses a slice count by the pool's size: at most four per node, and at least one per
@@ -72,7 +75,9 @@ extension PoolMachine {
         // Only the first slice lies on the home shard, and so in the name's region.
         if definition.homeRegion != nil { return 1 }
         let most = min(4 * log.nodes, Limits.slices)
-        let bySize = definition.units / Self.unitsPerSlice
+        let bySize = min(
+            definition.units / Self.unitsPerSlice,
+            definition.draw?.mostSlices(units: definition.units) ?? .max)
         return UInt32(max(1, definition.regions.count, Int(min(Int64(most), bySize))))
     }
 
@@ -170,6 +175,7 @@ extension PoolDefinition {
             wanted.seedWasGiven = seedWasGiven
         }
         wanted.userSecret = userSecret
+        wanted.draw?.createdMs = draw?.createdMs ?? 0
         return wanted == self
     }
 }

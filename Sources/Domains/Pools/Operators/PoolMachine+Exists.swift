@@ -40,6 +40,7 @@ extension PoolMachine {
         let optional = pool.shopOptions.map { key, text in
             text.isEmpty ? "no \(key.uppercased())" : "\(key.uppercased()) \(text)"
         }
-        return own + shared + optional
+        let draw = pool.draw.map { "DRAW \($0.roundMs / 1_000) ROUNDS \($0.rounds)" } ?? "no DRAW"
+        return own + [draw] + shared + optional
     }
 }

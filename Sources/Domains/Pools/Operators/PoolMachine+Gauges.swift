@@ -31,7 +31,7 @@ extension PoolMachine {
         for slice in pools[pool].localSlices {
             let slot = Int(pools[pool].slots[Int(slice)])
             guard slot >= 0 else { continue }
-            let local = placement.localIndex(of: placement.shard(of: key, slice: slice))
+            let local = placement.localIndex(of: placement.shard(of: key, slice: slice, pools))
             let totals = family == .stock ? books[local].totals(slot: slot) : slices[slot].books
             gauges.granted += totals.granted
             gauges.pending += totals.pending

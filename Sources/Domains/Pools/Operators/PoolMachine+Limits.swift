@@ -37,6 +37,9 @@ extension PoolMachine {
             refunds = max(refunds, books[local].refusedCount + books[local].refundCount)
             extended = max(extended, books[local].extensions.count)
         }
+        use.note("draw_entries", draws.entryCount, of: Limits.drawEntries)
+        use.note("shard_groups", groups.map(\.count).max() ?? 0, of: Limits.groupsPerShard)
+        use.note("group_users", groups.map(\.mostUsers).max() ?? 0, of: Limits.groupUsersPerShard)
         use.note("shard_skus", usage.saleSlices, of: usage.saleSliceLimit)
         use.note("shard_orders", orders, of: Limits.ordersPerShard)
         use.note("shard_refunds", refunds, of: Limits.paymentsPerShard - Limits.ordersPerShard)

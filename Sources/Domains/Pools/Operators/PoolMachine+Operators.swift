@@ -17,6 +17,10 @@ extension PoolMachine {
         if let visit = SliceVisit(request) {
             return serve(visit, request, payload, &log, into: &effects)
         }
+        if case .definition(let definition, let actor) = payload, definition.group?.generation == 0
+        {
+            return joinGroup(request, definition, actor, &log, into: &effects)
+        }
         let home = placement.home(of: request.pool)
         guard log.isLocal(home) else {
             return log.forward(request, payload, to: home, into: &effects)

@@ -151,7 +151,7 @@ extension PoolMachine {
     ) {
         guard let place = place(key, slice, log) else { return }
         if canResolve(place, told) {
-            let shard = placement.shard(of: key, slice: slice)
+            let shard = placement.shard(of: key, slice: slice, pools)
             let entry = Entry.sliceResolved(
                 key, slice: slice, told.resolution, actor: told.actor)
             if !has(.resolutionNotJournaled) || place.isStock {

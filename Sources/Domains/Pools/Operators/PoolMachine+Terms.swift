@@ -37,6 +37,9 @@ extension PoolMachine {
             {
                 return effects.fail(request.ticket, .badArgument, problem)
             }
+            if let problem = alterDraw(&control.terms, treasury, log) {
+                return effects.fail(request.ticket, .badArgument, problem)
+            }
             if request.altersOffer {
                 guard let offer = offer(after: request, treasury) else {
                     return effects.fail(request.ticket, .badArgument, PoolTexts.badOffer)
@@ -48,7 +51,14 @@ extension PoolMachine {
             }
         case .poolPause: control.paused = true
         case .poolResume: control.paused = false
-        default: control.closing = true
+        default:
+            control.closing = true
+            if treasuries[treasury].definition.draw != nil {
+                // Every slice then cancels the same rounds, whatever its own clock says.
+                let nowMs = max(log.now.wallMs, control.terms.opensMs + 1)
+                let closesMs = control.terms.closesMs
+                control.terms.closesMs = closesMs == 0 ? nowMs : min(closesMs, nowMs)
+            }
         }
         if treasuries[treasury].control.closing {
             if request.operation == .poolClose {
@@ -83,6 +93,24 @@ extension PoolMachine {
         let hash = Hash64.keyed(
             UInt64(bitPattern: request.amountFen), salt: UInt64(bitPattern: terms))
         return Int64(bitPattern: Hash64.keyed(UInt64(bitPattern: request.quantity), salt: hash))
+    }
+
+    /// Fits altered terms to the pool's draw, if it has one.
+    ///
+    /// - Returns: why the draw does not allow them; nil if it does.
+    private func alterDraw(_ terms: inout PoolTerms, _ treasury: Int, _ log: borrowing ShardLog)
+        -> String?
+    {
+        let control = treasuries[treasury].control
+        guard let draw = treasuries[treasury].definition.draw, !control.closing else { return nil }
+        if terms.opensMs != control.terms.opensMs {
+            guard log.now.wallMs < draw.startMs(control.terms) else {
+                return "the draw of '\(treasuries.name(of: treasury))' has begun, so OPENS cannot "
+                    + "change; close the pool and create another"
+            }
+            terms.opensMs = max(terms.opensMs, log.now.wallMs)
+        }
+        return PoolRules.problem(terms, draw: draw)
     }
 
     /// A SKU's price and hold after an ALTER; nil if they are invalid or the pool is a rain.

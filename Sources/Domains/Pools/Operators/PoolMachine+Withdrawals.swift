@@ -51,7 +51,7 @@ extension PoolMachine {
         if progress.isDone || (isKnown && treasuries[treasury].control.closing) {
             return effects.answer(request.ticket, .integer(progress.taken), stream: commands.stream)
         }
-        if let (code, detail) = withdrawalProblem(treasury, isKnown: isKnown) {
+        if let (code, detail) = withdrawalProblem(treasury, isKnown: isKnown, log) {
             return effects.fail(request.ticket, code, detail)
         }
         var actor = Text64()
@@ -62,16 +62,28 @@ extension PoolMachine {
                 requestHash: request.requestHash, actor: actor, progress: progress))
         // Only rounds that begin after the request can show that no units are left.
         for part in treasuries[treasury].parts.indices { treasuries[treasury].stir(part) }
-        if treasuries[treasury].definition.slices == 1 {
+        if treasuries[treasury].definition.liesAtHome {
             recallFromOnlySlice(
                 progress.wanted - progress.taken, request.pool, &log, into: &effects)
         }
         commands.advanceWithdrawal(treasury, &treasuries, pools, &messenger, &log, into: &effects)
     }
 
-    private func withdrawalProblem(_ treasury: Int, isKnown: Bool) -> (ErrorCode, String)? {
+    private func withdrawalProblem(_ treasury: Int, isKnown: Bool, _ log: borrowing ShardLog) -> (
+        ErrorCode, String
+    )? {
         let name = treasuries.name(of: treasury)
         if treasuries[treasury].control.closing { return (.badArgument, PoolTexts.closed(name)) }
+        let (definition, terms) = (
+            treasuries[treasury].definition, treasuries[treasury].control.terms
+        )
+        if let draw = definition.draw, !definition.liesAtHome,
+            log.now.wallMs < draw.lastDrawMs(startMs: draw.startMs(terms))
+        {
+            return (
+                .badArgument, "the slices of SKU '\(name)' keep their units until its last draw"
+            )
+        }
         if commands.isWithdrawing(from: treasury) {
             return (.tryAgain, "a WITHDRAW from SKU '\(name)' is under way; try again")
         }

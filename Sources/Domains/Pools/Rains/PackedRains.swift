@@ -23,6 +23,7 @@ struct PackedRain: Sendable {
     let hasQuarantined: Bool
     let hasSecret: Bool
     let needsLiveShop: Bool
+    let needsDraws: Bool
     /// See `KnownPool.isLive`.
     let isLive: Bool
     let claimCount: Int32
@@ -53,6 +54,7 @@ struct PackedRain: Sendable {
         hasQuarantined = slice.books.quarantined > 0
         hasSecret = treasury.definition.userSecret != nil
         needsLiveShop = treasury.definition.needsLiveShop
+        needsDraws = treasury.definition.needsDraws
         claimCount = Int32(slice.claimCount)
         sender = treasury.definition.sender
         isLive = !treasury.isClosed && !treasury.definition.isSpent(granted: slice.books.granted)

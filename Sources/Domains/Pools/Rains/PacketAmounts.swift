@@ -64,6 +64,11 @@ public enum PacketAmounts: Sendable {
 }
 
 extension PacketAmounts {
+    /// The name of a packet's prize; nil if it has none.
+    public func prize(_ packet: Int64) -> String? {
+        if case .tiered(let amounts) = self { amounts.prize(packet) } else { nil }
+    }
+
     /// The total amount of a range of packets. O(packets).
     public func sum(_ packets: Range<Int64>) -> Fen {
         var sum: Fen = 0

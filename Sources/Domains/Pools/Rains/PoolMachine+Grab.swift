@@ -28,6 +28,8 @@ struct GrabPlan {
 }
 
 extension PoolMachine {
+    static let needsRequestText = "a request id is required where LIMIT > 1"
+
     /// Executes the run of grabs that begins at `start`. It first prefetches the cache lines that
     /// the grabs will read, then applies the grabs one by one.
     ///
@@ -99,7 +101,7 @@ extension PoolMachine {
         }
         let slot = pools[lastPoolIndex].slots[Int(slice)]
         if slot < 0 {
-            let shard = placement.shard(of: pool, slice: slice)
+            let shard = placement.shard(of: pool, slice: slice, pools)
             return GrabPlan(
                 slot: log.isLocal(shard) ? GrabPlan.Miss.notOpened : GrabPlan.Miss.elsewhere,
                 hash: UInt64(shard), user: user)
@@ -132,6 +134,11 @@ extension PoolMachine {
         let waits = !pools[poolIndex].isMemory || givenFlag != 0
         if log.now.monotonicNs >= log.shards[local].leaseUntilNs {
             return log.refuseUnleased(batch.requests[index].ticket, into: &effects)
+        }
+        if pools[poolIndex].hasRules,
+            grabUnderRules(batch, index, plan, requestHash: requestHash, &log, into: &effects)
+        {
+            return
         }
         if batch.requests[index].mayWin == false,
             denies(batch.requests[index], plan, requestHash: requestHash, &log, into: &effects)
@@ -217,7 +224,7 @@ extension PoolMachine {
             log.counters.errors &+= 1
             effects.fail(
                 batch.requests[index].ticket, .badArgument,
-                "a request id is required where LIMIT > 1", waits: waits, stream: stream)
+                Self.needsRequestText, waits: waits, stream: stream)
         }
     }
 
@@ -334,11 +341,12 @@ extension PoolMachine {
         var rows: [Value] = []
         for position in slices[slot].claims(of: request.user) {
             let packet = slices[slot].packet(of: position)
-            rows.append(
-                .array([
-                    .integer(packet), .integer(pools[pool].amounts.amount(packet)),
-                    .integer(slices[slot].timeMs(of: position)),
-                ]))
+            var row: [Value] = [
+                .integer(packet), .integer(pools[pool].amounts.amount(packet)),
+                .integer(slices[slot].timeMs(of: position)),
+            ]
+            if let prize = pools[pool].amounts.prize(packet) { row.append(.text(prize)) }
+            rows.append(.array(row))
         }
         effects.answer(
             request.ticket, .array(rows),

@@ -30,7 +30,7 @@ extension PoolMachine {
         }
         guard let slice = pools[lastPoolIndex].map.slice(of: user, region: 0) else { return }
         if link == .slot {
-            log.owners.prefetch(Int(placement.shard(of: pool, slice: slice)))
+            log.owners.prefetch(Int(placement.shard(of: pool, slice: slice, pools)))
             return pools[lastPoolIndex].slots.prefetch(Int(slice))
         }
         let slot = Int(pools[lastPoolIndex].slots[Int(slice)])

@@ -19,7 +19,7 @@ extension PoolMachine {
     /// True if the pool is announced only once it has a sold-out certificate.
     private func staysHome(_ definition: PoolDefinition) -> Bool {
         definition.kind == .stock
-            ? small.includesSales && definition.slices == 1 : small.isOn && definition.isSmallRain
+            ? small.includesSales && definition.liesAtHome : small.isOn && definition.isSmallRain
     }
 
     /// True if the pool is announced to every node.
@@ -45,7 +45,7 @@ extension PoolMachine {
         }
         for treasury in treasuries.indices
         where treasuries.isServedHere(treasury, pools, log)
-            && treasuries[treasury].definition.slices == 1
+            && treasuries[treasury].definition.liesAtHome
             && (treasuries[treasury].definition.kind == .stock ? sharesSales : sharesRains)
         {
             announce(treasury, log, into: &effects)
@@ -86,7 +86,7 @@ extension PoolMachine {
 
     /// True for a pool of one slice of which this core holds nothing but the definition.
     func isOnlyKnown(_ pool: Int) -> Bool {
-        pools[pool].definition.slices == 1 && pools[pool].treasury < 0 && !pools[pool].hasSlices
+        pools[pool].definition.liesAtHome && pools[pool].treasury < 0 && !pools[pool].hasSlices
             && (small.includesSales || pools[pool].definition.kind != .stock)
     }
 

@@ -7,19 +7,30 @@ import Quantities
 /// packet. The other packets, in order, have the amounts of a rain of the remaining total and count.
 public struct TieredAmounts: Sendable {
     /// By packet.
-    private let prizes: [(packet: Int64, fen: Fen)]
+    private let prizes: [(packet: Int64, fen: Fen, tier: Int)]
+    /// By tier; empty for a prize that is only money.
+    private let names: [String]
     private let others: PacketAmounts
     private let otherCount: Int64
 
     /// - Precondition: `AmountRules.problem` returned nil. O(prizes · log prizes + √count).
     init(_ definition: PoolDefinition) {
-        let place = IndexPermutation(count: definition.units, key: definition.seed.key(7))
-        let amounts = definition.tiers.flatMap { repeatElement($0.fen, count: Int($0.count)) }
-        prizes = amounts.indices.map { (packet: place(Int64($0)), fen: amounts[$0]) }
-            .sorted { $0.packet < $1.packet }
+        let place = Self.places(packets: definition.units, seed: definition.seed)
+        let tiers = definition.tiers
+        let numbers = tiers.indices.flatMap { repeatElement($0, count: Int(tiers[$0].count)) }
+        names = tiers.map(\.prize)
+        prizes = numbers.enumerated().map {
+            (packet: place(Int64($0)), fen: tiers[$1].fen, tier: $1)
+        }
+        .sorted { $0.packet < $1.packet }
         let rest = definition.withoutPrizes
         otherCount = rest.units
         others = otherCount == 0 ? .equal(mean: 0, remainder: 0) : PacketAmounts(rest)
+    }
+
+    /// Gives each prize, by its number, its packet.
+    static func places(packets: Int64, seed: Bits256) -> IndexPermutation {
+        IndexPermutation(count: packets, key: seed.key(7))
     }
 
     /// O(log prizes).
@@ -27,6 +38,13 @@ public struct TieredAmounts: Sendable {
         let next = prizeCount(before: packet)
         if next < prizes.count, prizes[next].packet == packet { return prizes[next].fen }
         return others.amount(packet - Int64(next))
+    }
+
+    /// The name of a packet's prize; nil if it has none. O(log prizes).
+    public func prize(_ packet: Int64) -> String? {
+        let next = prizeCount(before: packet)
+        guard next < prizes.count, prizes[next].packet == packet else { return nil }
+        return names[prizes[next].tier].isEmpty ? nil : names[prizes[next].tier]
     }
 
     /// As `PacketAmounts.run`.
@@ -69,13 +87,22 @@ extension PoolDefinition {
 
 extension Tier {
     /// What `list` accepts, for error messages.
-    public static let rule = "COUNTxAMOUNT,… such as 1x202500,100x8800 or 1x¥2025,100x¥88"
+    public static let rule =
+        "COUNTxAMOUNT,… such as 1x202500,100x8800 or 1x¥2025,100x¥88, or 5x0=coupon"
 
     /// Reads the value of `TIERS`, also with Chinese punctuation; nil if it is malformed.
     public static func list(_ text: String) -> [Tier]? {
         var tiers: [Tier] = []
         for item in text.split(omittingEmptySubsequences: false, whereSeparator: ",，、".contains) {
-            let parts = item.split(
+            let sides = item.split(
+                maxSplits: 1, omittingEmptySubsequences: false, whereSeparator: "=＝".contains)
+            let prize = sides.dropFirst().joined(separator: "").split(
+                whereSeparator: \.isWhitespace
+            ).map {
+                String($0)
+            }
+            guard prize.count == sides.count - 1 else { return nil }
+            let parts = sides[0].split(
                 omittingEmptySubsequences: false, whereSeparator: "xX×*".contains
             )
             .map { $0.split(whereSeparator: \.isWhitespace).joined(separator: " ") }
@@ -84,7 +111,7 @@ extension Tier {
                 count >= 1,
                 let fen = try? Money.fen(parts[1])
             else { return nil }
-            tiers.append(Tier(count: count, fen: fen))
+            tiers.append(Tier(count: count, fen: fen, prize: prize.first ?? ""))
         }
         return tiers
     }

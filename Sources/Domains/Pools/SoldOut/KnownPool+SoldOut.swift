@@ -20,13 +20,14 @@ extension KnownPool {
             return false
         }
         // A pool's only slice holds all of the pool's units once it has received an allotment.
-        return definition.slices > 1 || !hasCredit
+        return !definition.liesAtHome || !hasCredit
     }
 
     /// True if the certificate allows local rejection: no units are left, and any units that can
     /// come back are held until the filters expire.
     func allowsLocalRejection(_ soldOut: SoldOut, _ settings: PoolSettings) -> Bool {
-        soldOut.stands && soldOut.left == 0
+        // A unit that comes back to a draw goes to an entrant, whom no filter of winners has.
+        soldOut.stands && soldOut.left == 0 && (draw == nil || soldOut.isFinal)
             && (soldOut.isFinal || definition.kind == .stock
                 || settings.has(.doorsOfQuarantined))
     }

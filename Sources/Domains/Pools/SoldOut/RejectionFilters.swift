@@ -138,7 +138,7 @@ struct RejectionFilters: ~Copyable {
         _ log: borrowing ShardLog
     ) -> Bool {
         guard let pool = pools.find(key), Int(slice) < pools[pool].doors.count,
-            !log.isLocal(placement.shard(of: key, slice: slice)), !pools[pool].isClosed,
+            !log.isLocal(placement.shard(of: key, slice: slice, pools)), !pools[pool].isClosed,
             pools[pool].control.state(nowMs: now.wallMs) == .open
         else { return false }
         let part = pools[pool].part(of: slice)
@@ -223,7 +223,7 @@ struct RejectionFilters: ~Copyable {
         _ log: borrowing ShardLog
     ) -> Bool {
         guard let door = list[index], let told = door.told else { return false }
-        let shard = placement.shard(of: door.name.pool, slice: door.name.slice)
+        let shard = placement.shard(of: door.name.pool, slice: door.name.slice, pools)
         let isCurrent =
             nowNs < door.validUntilNs && told.epoch == soldOut.epoch
             && told.generation == soldOut.generation
@@ -249,7 +249,7 @@ struct RejectionFilters: ~Copyable {
             door.number != 0 && door.epoch == soldOut.epoch
             && door.generation == soldOut.generation
         if isOpen, nowNs &- door.sentNs < Self.askAgainNs { return }
-        let shard = placement.shard(of: door.name.pool, slice: door.name.slice)
+        let shard = placement.shard(of: door.name.pool, slice: door.name.slice, pools)
         guard let route = log.route(to: shard) else { return }
         // A reply may belong to the first transmission, so validity counts from then. If such a
         // reply would already have expired, start a new query.

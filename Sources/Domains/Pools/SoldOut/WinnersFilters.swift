@@ -139,7 +139,7 @@ struct WinnersFilters: ~Copyable {
         let known = filters.firstIndex { $0.pool == pool && $0.slice == slice }
         if let known, isExact(filters[known], pools, slices, books, log) { return known }
         if known != nil { drop { $0.pool == pool && $0.slice == slice } }
-        let shard = placement.shard(of: pools[pool].key, slice: slice)
+        let shard = placement.shard(of: pools[pool].key, slice: slice, pools)
         let slot = Int(pools[pool].slots[Int(slice)])
         guard slot >= 0, log.isLocal(shard) else { return nil }
         let local = placement.localIndex(of: shard)

@@ -15,6 +15,9 @@ extension PoolMachine {
         let payload = log.spoken >= ProtocolVersion.traces ? payload : nil
         guard let place = stockPlace(request, payload, &log, into: &effects) else { return }
         let (local, slot) = place
+        if pools.hasRules, reserveUnderRules(request, payload, local, slot, &log, into: &effects) {
+            return
+        }
         let nowMs = max(log.now.wallMs, log.shards[local].timeMs)
         let decision = books[local].decideReserve(
             slot: slot, user: request.user, quantity: request.quantity,
@@ -58,7 +61,7 @@ extension PoolMachine {
 
     /// The id of a shard's first order; nil if orders count from 0. Replicas learn it from the
     /// entry.
-    private func firstOrder(_ local: Int, nowMs: UnixMs, _ log: borrowing ShardLog) -> OrderID? {
+    func firstOrder(_ local: Int, nowMs: UnixMs, _ log: borrowing ShardLog) -> OrderID? {
         guard let salt = configuration.orderSalt, log.spoken >= ProtocolVersion.randomOrderNumbers
         else { return nil }
         let ofShard = Hash64.keyed(UInt64(log.shards[local].id), salt: salt)
@@ -92,7 +95,7 @@ extension PoolMachine {
             effects.fail(request.ticket, .badArgument, "no such region")
             return nil
         }
-        let shard = placement.shard(of: request.pool, slice: slice)
+        let shard = placement.shard(of: request.pool, slice: slice, pools)
         guard log.isLocal(shard) else {
             if isRejectedLocally(request, &log, into: &effects) { return nil }
             if asksAtHome(request, payload, &log, into: &effects) { return nil }
@@ -160,10 +163,11 @@ extension PoolMachine {
     ) {
         let nowMs = max(log.now.wallMs, log.shards[local].timeMs)
         let isDry = !mayGetMore(of: request.order, local, log)
+        let mayBeLate = mayPayLate(request.order, local, &log, into: &effects)
         var decision = books[local].decidePay(
             order: request.order, payment: payment,
             amountFen: has(.mismatchPaid) ? -1 : request.amountFen, nowMs: nowMs,
-            treasuryIsDry: isDry)
+            treasuryIsDry: isDry, mayBeLate: mayBeLate)
         if configuration.mutant != .none {
             decision = mutated(
                 decision, isPaid: books[local].info(request.order)?.state == .paid)
@@ -317,7 +321,7 @@ extension PoolMachine {
     }
 
     /// Offers the units that an order has freed to the slice's wait queue.
-    private mutating func freed(
+    mutating func freed(
         _ order: OrderID, _ local: Int, _ log: inout ShardLog, into effects: inout EffectBuffer
     ) {
         guard let slot = books[local].slot(of: order) else { return }
@@ -331,6 +335,7 @@ extension PoolMachine {
         let applied = books[local].apply(entry, header)
         holdsChanged = true
         precondition(applied, "an entry that was just decided does not apply")
+        if pools.hasRules { observe(entry, local) }
         if log.hasWallets { notify(of: entry, &log) }
     }
 

@@ -177,6 +177,20 @@ struct StockLoader: ~Copyable {
         return string
     }
 
+    private mutating func rules(of definition: inout PoolDefinition) throws(StockSnapshotError) {
+        definition.eligibility.excludedTag = try string()
+        let group = try string()
+        if !group.isEmpty {
+            definition.group = GroupLink(name: group, generation: try integer(Int64.self))
+        }
+        if try integer(UInt8.self) != 0 {
+            var draw = DrawRule(roundMs: try integer(Int64.self), rounds: try integer(Int64.self))
+            draw.createdMs = try integer(Int64.self)
+            definition.draw = draw
+        }
+        if try integer(UInt8.self) != 0 { definition.userSecret = try bits() }
+    }
+
     mutating func definition() throws(StockSnapshotError) -> PoolDefinition {
         var definition = PoolDefinition(
             name: try text(), kind: .stock, units: try integer(Int64.self),
@@ -202,10 +216,11 @@ struct StockLoader: ~Copyable {
         guard definition.hasSoundSliceRegions else { throw .inconsistent("regions") }
         definition.seed = try bits()
         let flags = try integer(UInt8.self)
-        guard flags < 8 else { throw .inconsistent("flag") }
+        guard flags < 16 else { throw .inconsistent("flag") }
         definition.seedWasGiven = flags & 1 != 0
         if flags & StockSnapshot.tagFlag != 0 { definition.eligibility.tag = try string() }
         if flags & StockSnapshot.roomFlag != 0 { definition.eligibility.room = try string() }
+        if flags & StockSnapshot.rulesFlag != 0 { try rules(of: &definition) }
         definition.commitment = try bits()
         guard let durability = Durability(rawValue: try integer(UInt8.self)) else {
             throw .inconsistent("durability")

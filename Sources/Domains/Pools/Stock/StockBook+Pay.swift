@@ -19,11 +19,13 @@ extension StockBook {
     ///     quantity × price is a `mismatch`, including that of a repeated payment.
     ///   - treasuryIsDry: true if the slice cannot get more units. Otherwise a late payment that
     ///     lacks units asks for them first.
+    ///   - mayBeLate: false if the SKU's group allows the user no more units.
     /// - Returns: the decision. Its errors are `noOrder`, `mismatch`, `badArgument` (an empty
     ///   payment id) and `full` (too many refused payments and refunds on this shard).
     @inlinable
     public func decidePay(
-        order: OrderID, payment: Text64, amountFen: Fen, nowMs: UnixMs, treasuryIsDry: Bool = true
+        order: OrderID, payment: Text64, amountFen: Fen, nowMs: UnixMs, treasuryIsDry: Bool = true,
+        mayBeLate: Bool = true
     ) -> PayDecision {
         guard let number = position(order) else { return .error(.noOrder) }
         guard !payment.isEmpty else { return .error(.badArgument) }
@@ -38,7 +40,7 @@ extension StockBook {
         case .expired:
             let units = Int64(orders[number].quantity)
             let slot = Int(orders[number].slot)
-            if permitsLate(number) {
+            if mayBeLate, permitsLate(number) {
                 if slices[slot].held >= units {
                     return .pay(
                         OrderPaid(order: order, payment: payment, amountFen: total, late: true))

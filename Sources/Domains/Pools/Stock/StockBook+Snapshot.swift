@@ -145,14 +145,30 @@ extension StockBook {
         var flags: UInt8 = definition.seedWasGiven ? 1 : 0
         if !tag.isEmpty { flags |= StockSnapshot.tagFlag }
         if !room.isEmpty { flags |= StockSnapshot.roomFlag }
+        if definition.needsDraws { flags |= StockSnapshot.rulesFlag }
         sink.append(integer: flags)
         if !tag.isEmpty { write(Text64(tag), into: &sink) }
         if !room.isEmpty { write(Text64(room), into: &sink) }
+        if definition.needsDraws { writeRules(of: definition, into: &sink) }
         write(definition.commitment, into: &sink)
         sink.append(integer: definition.durability.rawValue)
         sink.append(integer: definition.initial.opensMs)
         sink.append(integer: definition.initial.closesMs)
         sink.append(integer: definition.initial.limit)
+    }
+
+    private static func writeRules(of definition: PoolDefinition, into sink: inout ByteSink) {
+        write(Text64(definition.eligibility.excludedTag), into: &sink)
+        write(Text64(definition.group?.name ?? ""), into: &sink)
+        if let group = definition.group { sink.append(integer: group.generation) }
+        sink.append(integer: UInt8(definition.draw == nil ? 0 : 1))
+        if let draw = definition.draw {
+            for number in [draw.roundMs, draw.rounds, draw.createdMs] {
+                sink.append(integer: number)
+            }
+        }
+        sink.append(integer: UInt8(definition.userSecret == nil ? 0 : 1))
+        if let secret = definition.userSecret { write(secret, into: &sink) }
     }
 
     private static func write(_ bits: Bits256, into sink: inout ByteSink) {
@@ -209,4 +225,6 @@ extension StockSnapshot {
     /// Beside a definition's `seedWasGiven`: the texts of its `Eligibility` that follow.
     static let tagFlag: UInt8 = 2
     static let roomFlag: UInt8 = 4
+    /// Its excluded tag, group, draw and `userSecret` follow those.
+    static let rulesFlag: UInt8 = 8
 }

@@ -240,7 +240,8 @@ extension PoolMachine {
             // The slice has missed the current certificate or withdrawal.
             let pool = treasuries[treasury].pool
             messenger.send(
-                .soldOut(pool, soldOut), to: placement.shard(of: pool, slice: slice), pools, log,
+                .soldOut(pool, soldOut), to: placement.shard(of: pool, slice: slice, pools), pools,
+                log,
                 into: &effects)
         }
     }

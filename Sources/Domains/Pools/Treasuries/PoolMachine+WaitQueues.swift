@@ -156,6 +156,7 @@ extension PoolMachine {
     /// Retries a slice's waiting requests in order, after the slice has received units.
     mutating func serve(_ name: SliceName, _ log: inout ShardLog, into effects: inout EffectBuffer)
     {
+        draws.wake(name)
         guard let tail = queues.find(name) else { return }
         serve(tail, &log, into: &effects)
     }
@@ -206,6 +207,7 @@ extension PoolMachine {
     mutating func release(
         _ name: SliceName, _ log: inout ShardLog, into effects: inout EffectBuffer
     ) {
+        draws.wake(name)
         guard let tail = queues.find(name), queues[tail].count > 0 else { return }
         let all = queues.take(tail, beyond: nil)
         again(all, &log, into: &effects)
@@ -275,7 +277,7 @@ extension PoolMachine {
         let soldOut = pools[pool].soldOut[pools[pool].part(of: slice)]
         guard soldOut.stands else { return }
         let slot = Int(pools[pool].slots[Int(slice)])
-        let shard = placement.shard(of: pools[pool].key, slice: slice)
+        let shard = placement.shard(of: pools[pool].key, slice: slice, pools)
         guard slot >= 0, log.isLocal(shard) else { return }
         let local = placement.localIndex(of: shard)
         let isStock = pools[pool].definition.kind == .stock
@@ -304,14 +306,15 @@ extension PoolMachine {
         let isStock = pools[pool].definition.kind == .stock
         var answers: [SweptSlice] = []
         for slice in pools[pool].localSlices where part.contains(slice) {
-            let shard = placement.shard(of: recall.pool, slice: slice)
+            let shard = placement.shard(of: recall.pool, slice: slice, pools)
             let slot = Int(pools[pool].slots[Int(slice)])
             guard slot >= 0, log.isLocal(shard), log.isLeased(shard) else { continue }
             let local = placement.localIndex(of: shard)
             // A pool's only slice keeps its units, since the treasury would just send them back.
-            let isAlone = pools[pool].definition.slices == 1
+            // So does a slice that has yet to draw them.
+            let keeps = pools[pool].definition.liesAtHome || hasDrawsLeft(pool, slice, local, log)
             let transfer =
-                isAlone
+                keeps
                 ? nil
                 : isStock ? books[local].returning(slot: slot) : slices[slot].partialReturn
             let isForgotten = has(.recallForgetsSlice) && slice == part.last

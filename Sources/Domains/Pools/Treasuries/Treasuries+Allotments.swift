@@ -116,7 +116,8 @@ extension Treasuries {
         if list[treasury].parts[part].branch != nil { return !holders.isEmpty }
         for slice in holders {
             messenger.send(
-                .soldOut(pool, soldOut), to: placement.shard(of: pool, slice: slice), pools, log,
+                .soldOut(pool, soldOut), to: placement.shard(of: pool, slice: slice, pools), pools,
+                log,
                 into: &effects)
         }
         return false

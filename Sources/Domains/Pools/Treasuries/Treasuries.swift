@@ -171,7 +171,7 @@ struct Treasuries: ~Copyable {
         let part = list[treasury].parts[Int(recall.part)]
         guard let branch = part.branch else {
             return messenger.send(
-                recall, to: part.holders, from: shard(of: treasury), log, into: &effects)
+                recall, to: part.holders, from: shard(of: treasury), pools, log, into: &effects)
         }
         let frame = ShardMessage.recallBranch(recall, branch, wanted: list[treasury].wanted)
         messenger.tellHolder(frame, from: shard(of: treasury), pools, log, into: &effects)

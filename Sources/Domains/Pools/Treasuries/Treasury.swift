@@ -419,7 +419,9 @@ public struct Treasury: Sendable {
         return parts.enumerated().flatMap { number, part -> [UnitTransfer] in
             let units = part.unallotted.count
             let isHere = definition.sliceRegions.isEmpty || number == ownPart
-            let kept = isHere ? Self.kept(units, slices: part.holders.count) : 0
+            // Each slice of a draw needs its whole share before the first round.
+            let keeps = isHere && definition.draw == nil
+            let kept = keeps ? Self.kept(units, slices: part.holders.count) : 0
             // If a branch's share was empty, its first credit is not its initial share. Those units
             // are allotted only on demand.
             guard units == firstShares[number].count, part.unallotted.all.count == 1,

@@ -13,6 +13,9 @@ extension ServerLoop {
     ///
     /// - Parameter body: the question, as the core made it.
     final func askStore(_ reply: Reply, _ body: Value?) {
+        if let body, let creation = GroupedCreation(body, reply.ticket) {
+            return askAgain(creation.request, creation.payload)
+        }
         if let body, let check = EligibilityCheck(body, reply.ticket) {
             return decide(check, reply.ticket)
         }
@@ -34,7 +37,7 @@ extension ServerLoop {
         // What was read is committed: it waits for nothing.
         switch (found, question) {
         case (.claims(let claims), .claims(let question)?):
-            let (answer, body) = question.answer(reply, claims)
+            let (answer, body) = question.answerWithPrizes(reply, claims)
             deliver(answer, body: body, needs: .now)
         case (.orders(let orders, let asOf), .orders(let question)?):
             switch question.answer(reply, orders, asOf: asOf) {

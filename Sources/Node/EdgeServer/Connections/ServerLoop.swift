@@ -125,7 +125,9 @@ public class ServerLoop: @unchecked Sendable {
     final lazy var rainBuckets = UserBuckets(RainSend.rate, users: 65_536)
     final let httpTexts: HTTPTexts
 
-    final var access = AccessList()
+    final var access = AccessList() {
+        didSet { (self as? NodeLoop)?.core.setBans(access) }
+    }
     final var accessStanding = AccessStanding.current
     /// Counts the updates that have changed `access`.
     final var accessChanges = 0

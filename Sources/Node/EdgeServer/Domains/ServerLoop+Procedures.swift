@@ -4,6 +4,7 @@ import EdgeMachine
 import EdgeStores
 import EdgeTypes
 import NIOCore
+import Pools
 import Rooms
 import Wallets
 
@@ -29,6 +30,10 @@ extension ServerLoop {
                 ask(request, payload: .command(payload), then: then)
             case .rainTop:
                 winners.top(of: given.name("id"), count: given.number("count") ?? 10, then: then)
+            case .rainEntries, .stockEntries:
+                let entries = EntriesQuery(
+                    given, command.inListener == .rainEntries ? .rain : .stock)
+                read(entries.query, reply: { .body(entries.reply($0)) }, then: then)
             case .giftSend where isBanned(given["user"]):
                 then(.error(.noPermission, TokenFailure.banned.rawValue))
             case .cashier:

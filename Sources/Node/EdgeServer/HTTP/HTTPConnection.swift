@@ -282,7 +282,7 @@ final class HTTPConnection: ClientConnection, ChannelInboundHandler, RemovableCh
         }
         let exchange = exchanges[nextOut]
         if exchange.authorization != nil {
-            loop.nameWinner(reply, of: exchange.pool) {
+            loop.nameWinner(reply, body, of: exchange.pool) {
                 token(at: nextOut)?.userAndInfo.map {
                     ($0.user, loop.rooms.core.publicInfo($0.info))
                 }

@@ -2,6 +2,7 @@ import EdgeMemory
 import EdgeTypes
 import EdgeWire
 import JSON
+import Pools
 
 /// The JSON of the pools' replies. HTTP and a viewer's rpc send the same.
 extension ServerLoop {
@@ -21,14 +22,19 @@ extension ServerLoop {
                 return HTTPProblem(reply.error, reply.error.detail)
             }
             return HTTPProblem(reply.error, text)
-        case .body: writeBody(value ?? .null, shape)
+        case .body:
+            if shape == .grab, let won = PrizeReply(value, reply.ticket) {
+                writeGrab(won.reply, prize: won.prize)
+            } else {
+                writeBody(value ?? .null, shape)
+            }
         case .archived: return HTTPProblem(.tryAgain, RESPEncoder.archivedDetail)
         }
         return nil
     }
 
     /// `{"outcome":"granted","amount":1234,"packet":17,"at":ms,"now":ms}`
-    private func writeGrab(_ reply: Reply) {
+    private func writeGrab(_ reply: Reply, prize: String? = nil) {
         switch reply.outcome {
         case .granted, .repeat:
             body.append("{\"outcome\":\"granted\",\"amount\":")
@@ -37,6 +43,10 @@ extension ServerLoop {
             body.append(decimal: reply.packet)
             body.append(",\"at\":")
             body.append(decimal: reply.timeMs)
+            if let prize {
+                body.append(",\"prize\":")
+                JSONWriter.append(.text(prize), to: &body)
+            }
             writeNow(isReplay: reply.outcome == .repeat)
         default: writeMissed(reply)
         }
@@ -64,6 +74,9 @@ extension ServerLoop {
         if reply.outcome == .early {
             body.append(",\"opensAt\":")
             body.append(decimal: reply.timeMs)
+        } else if reply.outcome == .entered {
+            body.append(",\"drawsAt\":")
+            body.append(decimal: reply.timeMs)
         }
         writeNow(isReplay: false)
     }
@@ -85,7 +98,7 @@ extension ServerLoop {
         switch (shape, value) {
         case (.claims, _):
             body.append("{\"claims\":")
-            JSONWriter.append(rows: value, keys: ["packet", "amount", "at"], to: &body)
+            JSONWriter.append(rows: value, keys: ["packet", "amount", "at", "prize"], to: &body)
         case (.orders, _):
             body.append("{\"orders\":")
             JSONWriter.append(

@@ -268,7 +268,7 @@ final class ViewerConnection: ClientConnection, ChannelInboundHandler {
         let (id, method, pool) = calls[reply.ticket.position]
         let rooms = loop.rooms
         if pass?.hasInfo == true {
-            loop.nameWinner(reply, of: pool) {
+            loop.nameWinner(reply, body, of: pool) {
                 rooms.core.identity(slot: slot).map { ($0.user.bytes, $0.info) }
             }
         }

@@ -74,7 +74,8 @@ extension NodeRunner {
         shared.accessStanding.withLock { $0 = monitor.standing }
         for loop in loops {
             try await loop.eventLoop.submit {
-                if let saved { loop.access = saved }
+                // Draws wait for this, even if the list is empty.
+                loop.access = saved ?? AccessList()
                 loop.accessStanding = monitor.standing
             }.get()
         }

@@ -17,6 +17,9 @@ public enum PoolSeed {
         var durability = draft.durability ?? profile.durability
         // The node may run without a journal; what is sold is never held in memory alone.
         if draft.kind == .stock, durability == .memory { durability = .journal }
+        if draft.draw != nil || !draft.groupName.isEmpty, durability == .memory {
+            durability = .journal
+        }
         if draft.funder != nil { durability = .journal }
         if durability == .replicated, !profile.replicates {
             return .failure(
@@ -29,9 +32,9 @@ public enum PoolSeed {
             holdMs: draft.holdMs, slices: draft.slices, regions: draft.regions, seed: seed,
             seedWasGiven: draft.seed != nil, commitment: commitment(to: seed),
             durability: durability, initial: draft.terms)
-        if draft.kind != .stock { definition.userSecret = random() }
-        definition.funder = draft.funder
-        (definition.tiers, definition.eligibility) = (draft.tiers, draft.eligibility)
+        // The seed of these is revealed in the end.
+        if draft.kind != .stock || draft.draw != nil { definition.userSecret = random() }
+        draft.addOptions(to: &definition)
         return .success(definition)
     }
 

@@ -83,9 +83,12 @@ extension ServerLoop {
 
     /// Has the store keep a winner's `info`, if the win may be among the rain's largest.
     final func nameWinner(
-        _ reply: Reply, of rain: PoolKey, winner: () -> (user: [UInt8], info: [UInt8])?
+        _ reply: Reply, _ body: Value?, of rain: PoolKey,
+        winner: () -> (user: [UInt8], info: [UInt8])?
     ) {
-        guard reply.shape == .grab, reply.outcome == .granted, shared.settings.archive != nil,
+        let reply = PrizeReply(body, reply.ticket)?.reply ?? reply
+        guard reply.shape == .grab, reply.outcome == .granted || reply.mayBeNews,
+            shared.settings.archive != nil,
             largestWins.admit(reply.fen, of: rain), let (user, info) = winner(), !info.isEmpty
         else { return }
         let given = [

@@ -107,8 +107,10 @@ final class NodeStart: RecoveryHost {
                 openRedPackets: options.openRedPackets),
             orderSalt: PoolSeed.random().words.0,
             configure: { [wallets, cron] in
+                ($0.timeZones, $0.groupSecret) = (SystemTimeZones(), PoolSeed.random())
+                $0.awaitsBans = true
                 $0.domains = Domain.all(
-                    timeZones: SystemTimeZones(), hasStore: $0.hasStore, wallets: wallets,
+                    timeZones: $0.timeZones, hasStore: $0.hasStore, wallets: wallets,
                     ambiguousCron: cron)
             })
     }

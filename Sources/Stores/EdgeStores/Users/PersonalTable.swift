@@ -18,6 +18,8 @@ struct PersonalTable: Sendable {
         Self("room_messages", .deleted, .user, ["sender"]),
         Self("inbox_messages", .deleted, .user, ["recipient", "sender"]),
         Self("winner_names", .deleted, .user, ["winner"]),
+        Self("draw_entries", .deleted, .user, ["entrant"]),
+        Self("rain_prizes", .renamed, .user, ["winner"]),
         Self("room_message_details", .deleted, .user, ["sender"]),
         Self("inbox_message_details", .deleted, .user, ["recipient", "sender"]),
         Self("follows", .deleted, .user, ["follower", "host"]),

@@ -12,7 +12,7 @@ const dialog = document.querySelector("dialog");
 /** Outcomes of a command that has changed nothing. */
 const REJECTIONS = ["insufficient", "busy", "lost", "limited", "closed", "denied", "already"];
 /** Arguments that few people need. */
-const ADVANCED = ["seed", "slices", "durability", "regions", "region", "wallet_region", "host_region", "details", "cursor"];
+const ADVANCED = ["exclude", "seed", "slices", "durability", "regions", "region", "wallet_region", "host_region", "details", "cursor"];
 const UNANSWERED_KEY = "downpour-unanswered";
 const UNANSWERED_MS = 3_600_000;
 

@@ -67,7 +67,8 @@ export function operationsPage() {
           [label("name"), userText, ".name"],
           buttons((name) => [action("timer.info", { name }, { text: t("Details"), atOnce: true }), action("timer.cancel", { name })]),
         ]),
-        card(t("Locks"), [action("lock.info"), action("lock.break")], note(t("A lock is found by its name.")))),
+        card(t("Locks"), [action("lock.info"), action("lock.break")], note(t("A lock is found by its name."))),
+        card(t("Groups of pools"), ["group.set", "group.info", "group.drop"].map((name) => action(name)), note(t("A group is found by its name.")))),
       lossesCard(losses),
     ],
   };

@@ -42,7 +42,9 @@ function amountsCard(pool, amounts) {
 
 function termsCard(pool, ...own) {
   return card(t("Terms"), null, facts(
-    ...own, ...["from", "tiers", "require", "room"].map((key) => pool[key] && [label(key), value(key, pool[key])]),
+    ...own, ...["from", "tiers", "require", "exclude", "room"].map((key) => pool[key] && [label(key), value(key, pool[key])]),
+    pool.group && [label("rain.create group"), value("group", pool.group)],
+    pool.draw && [label("draw"), `${format.duration(pool.draw)} × ${format.count(pool.rounds)}`], pool.drawsAt && [label("drawsAt"), format.time(pool.drawsAt)],
     [label("limit"), format.count(pool.limit)],
     [label("opens"), pool.opensAt ? format.time(pool.opensAt) : t("at once")], [label("closes"), pool.closesAt ? format.time(pool.closesAt) : t("never")],
     [label("created"), format.time(pool.created)], [label("durability"), word(pool.durability)], [label("slices"), format.count(pool.slices)],

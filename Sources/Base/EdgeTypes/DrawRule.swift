@@ -1,0 +1,66 @@
+/// How a pool gives its units away by lot: in rounds of equal length, from its opening.
+public struct DrawRule: BitwiseCopyable, Hashable, Sendable {
+    public static let mostRounds: Int64 = 10_000
+    /// A draw has at most one slice for each so many units of a round, so that chances are even.
+    public static let unitsPerSlice: Int64 = 100
+    /// The most units that one slice draws in a round.
+    public static let mostUnitsPerSlice: Int64 = 10_000_000
+
+    public var roundMs: Int64
+    public var rounds: Int64
+    /// The time of the pool's creation, which its home sets. No round begins before it.
+    public var createdMs: UnixMs = 0
+
+    public init(roundMs: Int64, rounds: Int64 = 1) {
+        self.roundMs = roundMs
+        self.rounds = rounds
+    }
+
+    /// When the first round begins.
+    public func startMs(_ terms: PoolTerms) -> UnixMs { max(terms.opensMs, createdMs) }
+
+    /// When a round ends and is drawn. Rounds count from 0.
+    public func drawMs(of round: Int64, startMs: UnixMs) -> UnixMs {
+        startMs + (round + 1) * roundMs
+    }
+
+    public func lastDrawMs(startMs: UnixMs) -> UnixMs { startMs + rounds * roundMs }
+
+    /// The round that is open at a time; `rounds` after the last one.
+    public func round(atMs timeMs: UnixMs, startMs: UnixMs) -> Int64 {
+        min(rounds, max(0, timeMs - startMs) / roundMs)
+    }
+
+    /// How many of a slice's units are kept for the rounds after this one.
+    public func kept(of units: Int64, after round: Int64) -> Int64 {
+        units - units * (round + 1) / rounds
+    }
+
+    public func mostSlices(units: Int64) -> Int64 { max(1, units / rounds / Self.unitsPerSlice) }
+
+    /// Why a pool of so many units cannot have this draw; nil if it can.
+    public func problem(units: Int64, durability: Durability?) -> String? {
+        guard roundMs != 0 else { return "ROUNDS needs DRAW, the length of a round" }
+        guard (1_000...Limits.holdMs).contains(roundMs) else {
+            return "DRAW must be 1 to \(Limits.holdMs / 1_000) seconds"
+        }
+        guard rounds >= 1, rounds <= min(units, Self.mostRounds) else {
+            return "ROUNDS must be 1 to \(min(units, Self.mostRounds)), not \(rounds); "
+                + "each round needs a unit"
+        }
+        guard durability != .memory else { return "a draw needs DURABILITY journal or replicated" }
+        return (0...(1 << 53)).contains(createdMs) ? nil : "a draw has an impossible time"
+    }
+}
+
+/// The group whose limits and slices a pool shares.
+public struct GroupLink: Hashable, Sendable {
+    public var name: String
+    /// Tells the group from an earlier one of its name; 0 until the group's home has filled it in.
+    public var generation: Int64
+
+    public init(name: String, generation: Int64 = 0) {
+        self.name = name
+        self.generation = generation
+    }
+}

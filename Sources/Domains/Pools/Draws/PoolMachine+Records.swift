@@ -1,0 +1,174 @@
+import EdgeCluster
+import EdgeMachine
+import EdgeMemory
+import EdgeTypes
+
+/// Applies `PoolRecord`s, and what claims and orders mean for draws and groups. All of it runs alike
+/// on the primary, on backups and at a restart.
+extension PoolMachine {
+    /// Takes what `PoolRelay` has passed on in a step of the primary.
+    ///
+    /// - Returns: a call that the caller must serve at once; nil if there is none.
+    package mutating func perform(
+        _ work: PoolWork, _ log: inout ShardLog, into effects: inout EffectBuffer
+    ) -> LocalCall? {
+        let local = placement.localIndex(of: work.shard)
+        if let call = work.body as? PoolRelay.Call {
+            guard let record = execute(call, local, &log, into: &effects) else { return nil }
+            let change = PoolRelay.Change(record: record, ticket: call.command.ticket)
+            return LocalCall(shard: work.shard, domain: PoolRecord.domain, body: change)
+        }
+        guard let record = work.body as? PoolRecord else { preconditionFailure("not the relay's") }
+        let isApplied = apply(record, local, sequence: work.sequence)
+        precondition(isApplied, "records from other shards always apply")
+        if case .released(let user) = record { cancelOrders(of: user, local, &log, into: &effects) }
+        return nil
+    }
+
+    /// Takes the records that `PoolRelay` has passed on while an entry was replayed.
+    package mutating func replay(_ works: [PoolWork], _ header: EntryHeader) throws(ReplayError) {
+        for work in works {
+            guard let record = work.body as? PoolRecord,
+                apply(record, placement.localIndex(of: work.shard), sequence: work.sequence)
+            else { throw ReplayError(header: header, reason: "a draw's record does not follow") }
+        }
+    }
+
+    /// Journals and applies a record that goes to no other shard.
+    mutating func commit(
+        _ record: PoolRecord, _ local: Int, _ log: inout ShardLog, into effects: inout EffectBuffer
+    ) {
+        let header = log.append(.record(record.record), to: log.shards[local].id, into: &effects)
+        let isApplied = apply(record, local, sequence: header.sequence)
+        precondition(isApplied, "a record that was just decided does not apply")
+    }
+
+    /// - Returns: false if the record cannot follow the present state.
+    private mutating func apply(_ record: PoolRecord, _ local: Int, sequence: UInt64) -> Bool {
+        switch record {
+        case .entered(let round, let startMs, let capacity, var entrant):
+            guard let (pool, _) = pools.find(round.pool, slice: round.slice),
+                let rule = pools[pool].draw, round.number < rule.rounds
+            else { return false }
+            let order = DrawOrder(seed: pools[pool].definition.seed, round: round.number)
+            (entrant.rank, entrant.sequence) = (order.rank(of: entrant.name), sequence)
+            let index =
+                draws.find(round.sliceName)
+                ?? draws.add(SliceDraw(name: round.sliceName, startMs: startMs, local: local))
+            let drawMs = rule.drawMs(of: round.number, startMs: draws.items[index].startMs)
+            return draws.enter(
+                entrant, index, round: round.number, capacity: capacity, order, drawMs: drawMs)
+        case .drawn(let round, let entrant, let hasWon):
+            guard let index = draw(beginningWith: round),
+                draws.items[index].rounds[0].entrants.best?.user == entrant.user
+            else { return false }
+            draws.beginDrawing(index)
+            if !hasWon { draws.removeBest(index) }
+        case .roundEnded(let round):
+            guard let index = draw(beginningWith: round) else { return false }
+            draws.endFirstRound(index)
+        case .drawClosed(let pool, let slice):
+            guard let index = draws.find(SliceName(pool: pool, slice: slice)) else { return false }
+            draws.remove(index)
+        case .prize(let grant): unclaimedPrizes[local] = grant
+        case .groupSet(let group):
+            groups[local].set(group, home: placement.home(of: group.key))
+            if group.zone != nil { periodsDueMs = 0 }
+        case .groupDropped(let group): groups[local].drop(group.key)
+        case .periodSet(let group, let endMs, let resets):
+            let firstOrder = resets ? books[local].nextNumber : nil
+            return groups[local].setPeriod(of: group, endMs: endMs, firstOrder: firstOrder)
+        case .released: break
+        }
+        return true
+    }
+
+    private func draw(beginningWith round: RoundName) -> Int? {
+        guard let index = draws.find(round.sliceName) else { return nil }
+        return draws.items[index].rounds.first?.number == round.number ? index : nil
+    }
+
+    // MARK: Claims and orders
+
+    /// Call it after a claim on a pool with rules has been applied.
+    @inline(never)
+    mutating func observeGrant(_ slot: Int, _ user: UserID, _ fen: Fen) {
+        let (pool, local) = (slices[slot].poolIndex, slices[slot].localShard)
+        unclaimedPrizes[local] = nil
+        observeWin(of: user, SliceName(pool: slices[slot].pool, slice: slices[slot].slice))
+        guard pools[pool].groupGeneration != 0 else { return }
+        groups[local].count(.granted(fen), of: user, in: pools[pool].membership)
+    }
+
+    /// Call it after an entry of a stock book has been applied.
+    @inline(never)
+    mutating func observe(_ entry: Entry, _ local: Int) {
+        let order: OrderID
+        switch entry {
+        case .orderReserved(let reserved): order = reserved.order
+        case .orderPaid(let paid): order = paid.order
+        case .orderCancelled(let ended), .orderExpired(let ended): order = ended
+        case .orderRefunded(let refund): order = refund.order
+        default: return
+        }
+        guard let slot = books[local].slot(of: order),
+            let pool = pools.find(stock: slot, local, books), pools[pool].hasRules,
+            let info = books[local].info(order)
+        else { return }
+        let (name, units) = (SliceName(pool: info.pool, slice: info.slice), Int64(info.quantity))
+        var change: GroupUse.Change?
+        switch entry {
+        case .orderReserved:
+            observeWin(of: info.user, name)
+            change = .reserved(units)
+        case .orderPaid(let paid):
+            // Spare entrants are kept only while an order is unpaid.
+            if books[local].openOrders(slot: slot) == 0 { draws.wake(name) }
+            change = paid.late ? .paidLate(units) : nil
+        case .orderRefunded(let refund): change = .restocked(Int64(refund.restock), order)
+        default: change = .endedUnpaid(units, order)
+        }
+        guard let change, pools[pool].groupGeneration != 0 else { return }
+        groups[local].count(change, of: info.user, in: pools[pool].membership)
+    }
+
+    private mutating func observeWin(of user: UserID, _ name: SliceName) {
+        guard let index = draws.find(name),
+            draws.items[index].rounds.first?.entrants.best?.user == user
+        else { return }
+        draws.removeBest(index)
+    }
+
+    // MARK: Roles and time
+
+    /// Resumes the draws, periods and prizes of a shard that this core has begun to serve.
+    mutating func resumeRules(_ local: Int, _ log: inout ShardLog, into effects: inout EffectBuffer)
+    {
+        completePrize(local, &log, into: &effects)
+        for index in draws.items.indices where draws.items[index].local == local {
+            draws.wake(index, atMs: 0)
+        }
+        if groups[local].count > 0 { periodsDueMs = 0 }
+    }
+
+    mutating func discardRules(_ local: Int) {
+        for index in draws.items.indices where draws.items[index].local == local {
+            draws.remove(index)
+        }
+        (groups[local], unclaimedPrizes[local]) = (ShardGroups(), nil)
+    }
+
+    /// When draws or groups next have work.
+    @inline(__always)
+    var rulesDueMs: UnixMs { min(draws.dueMs, periodsDueMs) }
+
+    @inline(never)
+    mutating func tendRules(_ log: inout ShardLog, into effects: inout EffectBuffer) {
+        if log.now.wallMs >= periodsDueMs { renewPeriods(&log, into: &effects) }
+        draws.freeSome()
+        while draws.workLeft > 0, let index = draws.nextDue(nowMs: log.now.wallMs) {
+            advanceDraw(index, &log, into: &effects)
+        }
+        settle(&log, into: &effects)
+    }
+}

@@ -1,0 +1,170 @@
+import EdgeMachine
+import EdgeTypes
+
+/// The log's records of draws, named prizes and groups. They need `ProtocolVersion.draws`.
+///
+/// A win itself is an ordinary claim or order. Its record comes first and changes nothing that the
+/// claim does not, so a new primary that finds only the record completes the win.
+public enum PoolRecord: Sendable {
+    /// A user is among the best of a round.
+    case entered(RoundName, startMs: UnixMs, capacity: Int, Entrant)
+    /// The best entrant of the first round has won, or is passed over.
+    case drawn(RoundName, Entrant, hasWon: Bool)
+    /// The first round's remaining entrants have lost.
+    case roundEnded(RoundName)
+    /// A closing slice has no rounds left, and may seal.
+    case drawClosed(PoolKey, slice: UInt32)
+    case prize(PrizeGrant)
+    /// On the group's home shard, which sends these two on to the shards of its other slices.
+    case groupSet(GroupDefinition)
+    case groupDropped(GroupDefinition)
+    /// A group counts until `endMs` on this shard; from zero if `resets` is true.
+    case periodSet(group: PoolKey, endMs: UnixMs, resets: Bool)
+    /// From the list of bans to every shard: the user's unpaid orders are to be cancelled.
+    case released(UserName)
+
+    public static let domain = DomainID(rawValue: 11)
+
+    /// Numbers are never reused.
+    private enum Kind: UInt8 {
+        case entered = 1
+        case drawn, roundEnded, drawClosed, prize, groupSet, groupDropped, periodSet, released
+    }
+
+    public var record: DomainRecord {
+        var fields = FieldWriter(capacity: 128)
+        let kind = write(to: &fields)
+        return DomainRecord(domain: Self.domain, type: kind.rawValue, bytes: fields.bytes)
+    }
+
+    private func write(to fields: inout FieldWriter) -> Kind {
+        switch self {
+        case .entered(let round, let startMs, let capacity, let entrant):
+            round.write(to: &fields)
+            fields.put(startMs)
+            fields.put(Int64(capacity))
+            entrant.write(to: &fields)
+            return .entered
+        case .drawn(let round, let entrant, let hasWon):
+            round.write(to: &fields)
+            entrant.write(to: &fields)
+            fields.put(flag: hasWon)
+            return .drawn
+        case .roundEnded(let round):
+            round.write(to: &fields)
+            return .roundEnded
+        case .drawClosed(let pool, let slice):
+            RoundName(pool: pool, slice: slice, number: 0).write(to: &fields)
+            return .drawClosed
+        case .prize(let grant):
+            grant.write(to: &fields)
+            return .prize
+        case .groupSet(let group):
+            group.write(to: &fields)
+            return .groupSet
+        case .groupDropped(let group):
+            group.write(to: &fields)
+            return .groupDropped
+        case .periodSet(let group, let endMs, let resets):
+            fields.put(bits: group.rawValue)
+            fields.put(endMs)
+            fields.put(flag: resets)
+            return .periodSet
+        case .released(let user):
+            fields.put(user: user)
+            return .released
+        }
+    }
+
+    /// Nil if the record is malformed, or of another domain.
+    public init?(_ record: DomainRecord) {
+        guard record.domain == Self.domain, let kind = Kind(rawValue: record.type) else {
+            return nil
+        }
+        var reader = FieldReader(record.bytes)
+        let times = 0...EntryHeader.latestMs
+        switch kind {
+        case .entered:
+            self = .entered(
+                RoundName(reading: &reader), startMs: reader.integer(in: times),
+                capacity: Int(reader.integer(in: 1...(1 << 32))), Entrant(reading: &reader))
+        case .drawn:
+            self = .drawn(
+                RoundName(reading: &reader), Entrant(reading: &reader), hasWon: reader.flag())
+        case .roundEnded: self = .roundEnded(RoundName(reading: &reader))
+        case .drawClosed:
+            let name = RoundName(reading: &reader)
+            self = .drawClosed(name.pool, slice: name.slice)
+        case .prize: self = .prize(PrizeGrant(reading: &reader))
+        case .groupSet: self = .groupSet(GroupDefinition(reading: &reader))
+        case .groupDropped: self = .groupDropped(GroupDefinition(reading: &reader))
+        case .periodSet:
+            self = .periodSet(
+                group: PoolKey(rawValue: reader.bits()), endMs: reader.integer(in: times),
+                resets: reader.flag())
+        case .released:
+            guard let user = reader.userName() else { return nil }
+            self = .released(user)
+        }
+        guard reader.isComplete else { return nil }
+    }
+}
+
+/// One round of one slice.
+public struct RoundName: Hashable, Sendable {
+    public let pool: PoolKey
+    public let slice: UInt32
+    /// Counts from 0.
+    public let number: Int64
+
+    var sliceName: SliceName { SliceName(pool: pool, slice: slice) }
+
+    func write(to fields: inout FieldWriter) {
+        fields.put(bits: pool.rawValue)
+        fields.put(Int64(slice))
+        fields.put(number)
+    }
+}
+
+extension RoundName {
+    init(reading reader: inout FieldReader) {
+        self.init(
+            pool: PoolKey(rawValue: reader.bits()),
+            slice: UInt32(reader.integer(in: 0...Int64(Limits.slices))),
+            number: reader.integer(in: 0...DrawRule.mostRounds))
+    }
+}
+
+/// A packet with a named prize, and its winner.
+public struct PrizeGrant: Sendable {
+    public let rain: Text64
+    public let slice: UInt32
+    public let packet: Int64
+    public let fen: Fen
+    public let prize: String
+    public let winner: Entrant
+
+    func write(to fields: inout FieldWriter) {
+        fields.put(rain)
+        for number in [Int64(slice), packet, fen] { fields.put(number) }
+        fields.put(Text64(prize))
+        winner.write(to: &fields)
+    }
+}
+
+extension PrizeGrant {
+    init(reading reader: inout FieldReader) {
+        self.init(
+            rain: reader.text(), slice: UInt32(reader.integer(in: 0...Int64(Limits.slices))),
+            packet: reader.integer(), fen: reader.integer(), prize: reader.text().description,
+            winner: Entrant(reading: &reader))
+    }
+}
+
+extension FieldWriter {
+    mutating func put(user: UserName) { put(blob: user.idBytes) }
+}
+
+extension FieldReader {
+    mutating func userName() -> UserName? { blob().withUnsafeBytes { UserName($0) } }
+}

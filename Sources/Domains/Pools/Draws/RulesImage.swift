@@ -1,0 +1,125 @@
+import EdgeCluster
+import EdgeMachine
+import EdgeMemory
+import EdgeTypes
+
+/// The draws, groups and unclaimed prize of a snapshot: read, but not part of a core yet.
+///
+/// The format is a length of 8 bytes, the prize behind a flag, the groups, and the draws behind their
+/// count. Ranks are not stored, since they follow from the seed.
+struct RulesImage {
+    fileprivate var prize: PrizeGrant?
+    fileprivate var groups = ShardGroups()
+    fileprivate var draws: [SliceDraw] = []
+
+    init() {}
+
+    init(reading snapshot: inout SnapshotReader, _ shard: ShardID) throws {
+        let length = Int(clamping: try snapshot.integer(UInt64.self))
+        var reader = FieldReader(Array(try snapshot.slice(length)))
+        if reader.flag() { prize = PrizeGrant(reading: &reader) }
+        groups = ShardGroups(reading: &reader)
+        for _ in 0..<reader.integer(in: 0...Int64(length)) where reader.isIntact {
+            draws.append(Self.draw(&reader))
+        }
+        guard reader.isComplete, Set(draws.map(\.name)).count == draws.count else {
+            throw SnapshotError(shard: shard, reason: "its draws or groups are malformed")
+        }
+    }
+
+    private static func draw(_ reader: inout FieldReader) -> SliceDraw {
+        let first = RoundName(reading: &reader)
+        var draw = SliceDraw(
+            name: first.sliceName, startMs: reader.integer(in: 0...EntryHeader.latestMs), local: -1)
+        draw.firstOpenRound = first.number
+        let seed = Bits256(reader.bits(), reader.bits(), reader.bits(), reader.bits())
+        for _ in 0..<reader.integer(in: 0...DrawRule.mostRounds) {
+            let least = (draw.rounds.last?.number ?? -1) + 1
+            var round = DrawRound(
+                number: reader.integer(in: least...max(least, DrawRule.mostRounds)),
+                capacity: Int(reader.integer(in: 1...(1 << 32))))
+            let order = DrawOrder(seed: seed, round: round.number)
+            for _ in 0..<reader.integer(in: 0...Int64(round.capacity)) {
+                var entrant = Entrant(reading: &reader)
+                guard reader.isIntact else { return draw }
+                entrant.rank = order.rank(of: entrant.name)
+                round.entrants.insert(entrant)
+            }
+            draw.rounds.append(round)
+        }
+        return draw
+    }
+}
+
+extension PoolMachine {
+    /// Begins the section that `RulesImage` reads. O(draws and groups of the core).
+    func beginRulesSnapshot(_ local: Int) -> any SnapshotSection {
+        var head = FieldWriter()
+        head.put(flag: unclaimedPrizes[local] != nil)
+        unclaimedPrizes[local]?.write(to: &head)
+        var sections: [any SnapshotSection] = [ByteSection(bytes: head.bytes)]
+        sections += groups[local].beginSnapshot()
+        let own = draws.items.filter { $0.local == local }
+            .sorted {
+                ($0.name.pool.rawValue, $0.name.slice) < ($1.name.pool.rawValue, $1.name.slice)
+            }
+        sections.append(Self.section(Int64(own.count)))
+        for draw in own {
+            let name = draw.name
+            let pool = pools.find(name.pool, slice: name.slice)?.pool
+            let seed = pool.map { pools[$0].definition.seed } ?? .zero
+            head.removeAll()
+            RoundName(pool: name.pool, slice: name.slice, number: draw.firstOpenRound).write(
+                to: &head)
+            head.put(draw.startMs)
+            for word in [seed.words.0, seed.words.1, seed.words.2, seed.words.3] {
+                head.put(bits: word)
+            }
+            head.put(Int64(draw.rounds.count))
+            sections.append(ByteSection(bytes: head.bytes))
+            for round in draw.rounds {
+                sections.append(
+                    Self.section(round.number, Int64(round.capacity), Int64(round.entrants.count)))
+                sections.append(
+                    EntrantsSection(
+                        totalBytes: round.entrants.encodedBytes, pages: round.entrants.pages[...]))
+            }
+        }
+        let length = sections.reduce(0) { $0 + $1.totalBytes }
+        return JoinedSections([Self.section(Int64(length))] + sections)
+    }
+
+    private static func section(_ numbers: Int64...) -> any SnapshotSection {
+        var fields = FieldWriter(capacity: 24)
+        for number in numbers { fields.put(number) }
+        return ByteSection(bytes: fields.bytes)
+    }
+
+    /// Installs an image, once the shard's slices are in place.
+    mutating func adopt(_ image: RulesImage, _ local: Int, _ shard: ShardID) throws(SnapshotError) {
+        (groups[local], unclaimedPrizes[local]) = (image.groups, image.prize)
+        for var draw in image.draws {
+            guard let (pool, _) = pools.find(draw.name.pool, slice: draw.name.slice),
+                pools[pool].draw != nil, draws.find(draw.name) == nil
+            else { throw SnapshotError(shard: shard, reason: "a draw of an unknown slice") }
+            draw.local = local
+            _ = draws.add(draw)
+        }
+    }
+}
+
+private struct EntrantsSection: SnapshotSection {
+    let totalBytes: Int
+    var pages: ArraySlice<[Entrant]>
+
+    mutating func copy(bytes: Int, into sink: inout ByteSink) -> Bool {
+        let start = sink.count
+        var fields = FieldWriter(capacity: 8_192)
+        while sink.count - start < bytes, let page = pages.popFirst() {
+            fields.removeAll()
+            for entrant in page { entrant.write(to: &fields) }
+            fields.bytes.withUnsafeBytes { sink.append($0) }
+        }
+        return pages.isEmpty
+    }
+}

@@ -1,0 +1,156 @@
+import EdgeCluster
+import EdgeMachine
+import EdgeMemory
+import EdgeTypes
+import EdgeWire
+import Quantities
+
+/// The commands that run on a group's home shard, which is the shard of its first slice.
+extension PoolMachine {
+    private struct GroupError: Error {
+        var code = ErrorCode.badArgument
+        let text: String
+    }
+
+    /// - Returns: the record to commit, after which the command gets `OK`; nil if it has its reply.
+    mutating func execute(
+        _ call: PoolRelay.Call, _ local: Int, _ log: inout ShardLog,
+        into effects: inout EffectBuffer
+    ) -> PoolRecord? {
+        let (ticket, given) = (call.command.ticket, call.command.arguments)
+        let known = groups[local].definition(GroupLink.key(of: given.name("name")))
+        let stream = log.shards[local].stream | CommitStream.andDisk
+        do throws(GroupError) {
+            let verb = GroupCommand(rawValue: call.command.verb)
+            guard verb == .info || (call.maySend && !log.isDiskFull) else {
+                throw GroupError(code: .tryAgain, text: "the disk or the shard's outbox is full")
+            }
+            switch verb {
+            case .set: return .groupSet(try decideSet(given, known, local, &log))
+            case .drop:
+                if let known { return .groupDropped(known) }
+                effects.replies.append(Reply(ticket: ticket, shape: .ok, stream: stream))
+            case .info: effects.answer(ticket, known.map(Self.info) ?? .null, stream: stream)
+            case nil: throw GroupError(text: "only a listener runs this command")
+            }
+        } catch {
+            log.counters.errors &+= 1
+            effects.fail(ticket, error.code, error.text, waits: false)
+        }
+        return nil
+    }
+
+    private static func info(_ group: GroupDefinition) -> Value {
+        .map([
+            .init("name", .text(group.name.description)),
+            .init("wins", group.wins.map(Value.integer) ?? .null),
+            .init("fen", group.fen.map(Value.integer) ?? .null),
+            .init("unpaid", group.unpaid.map(Value.integer) ?? .null),
+            .init("per", group.zone == nil ? .null : .text("day")),
+            .init("zone", group.zone.map(Value.text) ?? .null),
+            .init("slices", .integer(Int64(group.slices))),
+            .init("regions", group.regions.isEmpty ? .null : .text(group.spelledRegions)),
+        ])
+    }
+
+    private func decideSet(
+        _ given: CommandArguments, _ known: GroupDefinition?, _ local: Int, _ log: inout ShardLog
+    ) throws(GroupError) -> GroupDefinition {
+        // A pool's rules for slices and regions apply.
+        var draft = PoolDraft(stock: given.name("name"), units: Limits.unitsPerPool)
+        draft.slices = UInt32(given.number("slices") ?? 0)
+        if let text = given.text("regions") { draft.regions = try Self.regions(text) }
+        if let text = draft.refusal { throw GroupError(text: text) }
+        var group: GroupDefinition
+        if let known {
+            guard
+                known.agrees(slices: draft.slices, regions: draft.regions, shards: placement.shards)
+            else { throw GroupError(text: known.layoutError) }
+            group = known
+        } else {
+            group = try newGroup(draft, local, &log)
+        }
+        group.wins = given.number("wins").map { Int64($0) }
+        group.fen = given.number("fen").map { Int64($0) }
+        group.unpaid = given.number("unpaid").map { Int64($0) }
+        group.zone = given["per"] == nil ? nil : given.text("zone") ?? "UTC"
+        guard given["zone"] == nil || group.zone != nil else {
+            throw GroupError(text: "ZONE needs PER day")
+        }
+        if let zone = group.zone, configuration.zoneOffsetSeconds(zone, log.now.wallMs) == nil {
+            throw GroupError(
+                text: "time zone \(QuantityError.quoted(zone)) is unknown; "
+                    + "use a name such as Asia/Shanghai")
+        }
+        return group
+    }
+
+    private static func regions(_ text: String) throws(GroupError) -> [RegionShare] {
+        let weights: [(name: String, weight: Int64)]
+        do { weights = try Counts.weights(text) } catch {
+            throw GroupError(text: "REGIONS: \(error)")
+        }
+        var shares: [RegionShare] = []
+        for (text, weight) in weights {
+            guard let name = Text64(text.utf8) else {
+                throw GroupError(text: PoolDraft.badRegion(text))
+            }
+            shares.append(RegionShare(name: name, weight: UInt32(clamping: weight)))
+        }
+        return shares
+    }
+
+    private func newGroup(_ draft: PoolDraft, _ local: Int, _ log: inout ShardLog)
+        throws(GroupError) -> GroupDefinition
+    {
+        guard groups[local].count < Limits.groupsPerShard, !log.isStorageFull else {
+            throw GroupError(
+                code: .full,
+                text: "memory is full, or the shard has \(Limits.groupsPerShard) groups; drop some")
+        }
+        var group = GroupDefinition(name: draft.name)
+        (group.slices, group.regions) = (
+            max(1, draft.slices, UInt32(draft.regions.count)), draft.regions
+        )
+        if let text = unknownRegion(group.layout, log) { throw GroupError(text: text) }
+        let layout: PoolDefinition
+        do { layout = try shareAmongRegions(group.layout, group.key, &log) } catch {
+            throw GroupError(code: .tryAgain, text: error.text)
+        }
+        (group.slices, group.sliceRegions) = (layout.slices, layout.sliceRegions)
+        (group.regions, group.hasDefaultRegions) = (layout.regions, layout.hasDefaultRegions)
+        // Generations follow the time, so that they also grow after the log has lost its end.
+        let latest = groups[local].latestGeneration(of: log.shards[local].id)
+        group.generation = max(latest + 1, log.now.wallMs)
+        let random = configuration.groupSecret.key(group.key.rawValue ^ UInt64(group.generation))
+        group.userSecret = Bits256(random(0), random(1), random(2), random(3))
+        return group
+    }
+
+    /// Gives a new pool the slices of its group, and has the listener send the creation again.
+    mutating func joinGroup(
+        _ request: Request, _ wanted: PoolDefinition, _ actor: Text64, _ log: inout ShardLog,
+        into effects: inout EffectBuffer
+    ) {
+        let (name, home) = (wanted.group?.name ?? "", placement.home(of: wanted.placementKey))
+        guard log.isLocal(home) else {
+            return log.forward(request, .definition(wanted, actor: actor), to: home, into: &effects)
+        }
+        guard log.isLeased(home) else { return log.refuseUnleased(request.ticket, into: &effects) }
+        guard let group = groups[placement.localIndex(of: home)].definition(wanted.placementKey)
+        else {
+            let text = "group '\(name)' does not exist; create it with GROUP.SET"
+            return effects.fail(request.ticket, .badArgument, text, waits: false)
+        }
+        guard group.agrees(slices: wanted.slices, regions: wanted.regions, shards: placement.shards)
+        else { return effects.fail(request.ticket, .badArgument, group.layoutError, waits: false) }
+        var definition = wanted
+        (definition.slices, definition.sliceRegions) = (group.slices, group.sliceRegions)
+        (definition.regions, definition.hasDefaultRegions) = (
+            group.regions, group.hasDefaultRegions
+        )
+        definition.userSecret = group.userSecret
+        definition.group?.generation = group.generation
+        effects.passToShell(request.ticket, GroupedCreation.value(definition, actor: actor))
+    }
+}

@@ -1,0 +1,105 @@
+import EdgeCore
+import EdgeMachine
+import EdgeMemory
+import EdgeTypes
+import EdgeWire
+import Pools
+import Testing
+
+/// Commands of pools as a client writes them, with what a listener adds.
+extension DomainCore {
+    static let seed = Bits256(1, 2, 3, 4)
+
+    /// - Parameter tag: makes it a user's own request, with a token that has this tag.
+    @discardableResult
+    func pool(_ line: String, tag: String? = nil) throws -> CoreAnswer {
+        var (request, payload) = try Self.parse(line)
+        request.ownOnly = tag != nil
+        while true {
+            let number = send(request, payload)
+            let body = replies[number] ?? .null
+            if let creation = GroupedCreation(body, .unassigned) {
+                (request, payload) = (creation.request, creation.payload)
+            } else if let check = EligibilityCheck(body, .unassigned) {
+                (request, payload) = check.decide(
+                    hasTag: { $0 == tag }, isSubscribed: { _ in false })
+            } else {
+                return try #require(answers[number], "\(line) has no reply")
+            }
+        }
+    }
+
+    /// The outcome of a command, `ok`, or the code of its error.
+    func word(_ line: String, tag: String? = nil) throws -> String {
+        switch try pool(line, tag: tag) {
+        case .grab(let outcome, _, _, _), .reserve(let outcome, _, _), .outcome(let outcome):
+            outcome.text
+        case .ok: "ok"
+        case .error(let code, _): "\(code)"
+        case .body(let value): "\(value.parts.count) items"
+        }
+    }
+
+    /// The order of a reservation that has succeeded, now or earlier.
+    func order(_ line: String) throws -> String {
+        guard case .reserve(_, let order?, _) = try pool(line) else { return "none" }
+        return order.text
+    }
+
+    /// Runs a domain's command, and delivers what it sends to other shards.
+    @discardableResult
+    func delivered(_ line: String) throws -> Value {
+        let number = try send(line)
+        deliver()
+        return try #require(replies[number])
+    }
+
+    func deliver() {
+        while !messages.isEmpty {
+            let frames = exchange(&messages, with: [])
+            step { for frame in frames { $0.frames.append(frame) } }
+        }
+    }
+
+    /// The users who have got a packet or an order from a pool, in the order of the journal.
+    func winners(_ id: String) -> [String] {
+        let keys = [PoolKey.of(.rain, Text64(id)), .of(.stock, Text64(id))]
+        return journal.compactMap {
+            switch $0.entry {
+            case .claim(let claim) where keys.contains(claim.pool):
+                claim.userText?.description ?? "\(claim.user)"
+            case .orderReserved(let order) where keys.contains(order.pool):
+                order.userText?.description ?? "\(order.user)"
+            default: nil
+            }
+        }
+    }
+
+    func info(_ line: String, _ key: String) throws -> Value? {
+        guard case .body(.map(let fields)) = try pool(line) else { return nil }
+        return fields.first { $0.key == key }?.value
+    }
+
+    private static func parse(_ line: String) throws -> (Request, Payload?) {
+        let words = line.split(separator: " ")
+        let text = "*\(words.count)\r\n" + words.map { "$\($0.utf8.count)\r\n\($0)\r\n" }.joined()
+        let bytes = Array(text.utf8)
+        var arguments = RESPArguments()
+        _ = RESPDecoder().decode(bytes.span.bytes, from: 0, into: &arguments)
+        let named = PoolCommand.named(bytes.span.bytes, arguments)
+        let command = try #require(named)
+        switch command.parse(bytes.span.bytes, arguments, ticket: .unassigned, actor: "test") {
+        case .request(let request): return (request, nil)
+        case .payload(let request, let payload): return (request, payload)
+        case .refused(let refusal): throw refusal
+        case .create(let request, let draft):
+            var definition = PoolDefinition(
+                name: draft.name, kind: draft.kind, units: draft.units, amountFen: draft.amountFen,
+                minFen: draft.minFen, maxFen: draft.maxFen, holdMs: draft.holdMs,
+                slices: draft.slices, regions: draft.regions, seed: seed, seedWasGiven: true,
+                commitment: .zero, durability: .journal, initial: draft.terms)
+            draft.addOptions(to: &definition)
+            return (request, .definition(definition, actor: "test"))
+        }
+    }
+}

@@ -1,0 +1,121 @@
+"""Draws, groups, EXCLUDE, releases and named prizes, through each entrance of real nodes."""
+
+import contextlib
+import json
+import sqlite3
+
+import rooms
+import tokens
+import wallets
+from node import downpour, eventually
+from rooms import command
+from viewer import insisting
+
+
+def cli(node, *words):
+    result = downpour(*words, "--admin", node.ready["admin"])
+    assert result.returncode == 0, result.stdout + result.stderr
+    return result.stdout
+
+
+def test_a_lucky_bag_tells_its_winners_and_keeps_tagged_tokens_out(trio, join, room):
+    ann = join(trio[1], f"{room}-ann", claims={"info": {"name": "安"}})
+    bot = join(trio[2], f"{room}-bot", claims={"tags": ["risk"]})
+    bo = tokens.bearer(rooms.token(f"{room}-bo"))
+    create = ["RAIN.CREATE", room, "AMOUNT", 300, "COUNT", 3, "TIERS", "3x100=优惠券"]
+    command(trio[0], *create, "DRAW", 3, "EXCLUDE", "risk")
+    draws_at = command(trio[1], "RAIN.INFO", room)["draws_at"]
+    replies = [insisting(viewer.rpc, "rain.grab", id=room) for viewer in (ann, bot)]
+    replies.append(trio[0].request("POST", f"/v1/rains/{room}/grab", bo).json())
+    assert {(reply["outcome"], reply["drawsAt"]) for reply in replies} == {("entered", draws_at)}
+
+    notice = ann.await_inbox(1)[0]["data"]
+    won = insisting(ann.rpc, "rain.grab", id=room)
+    assert notice == {"type": "won", "rain": room, "round": 1} | {
+        key: won[key] for key in ("amount", "packet", "prize")
+    }
+    assert (won["outcome"], won["prize"], won["replayed"]) == ("granted", "优惠券", True)
+    [claim] = trio[2].request("GET", f"/v1/rains/{room}/claims", bo).json()["claims"]
+    assert claim["prize"] == "优惠券"
+    assert insisting(bot.rpc, "rain.grab", id=room)["outcome"] == "soldout"
+    rooms.wait_for(
+        lambda: {"name": "安"} in [win["info"] for win in ann.rpc("rain.top", id=room)["top"]],
+        True,
+        "the winner's name",
+    )
+
+
+def test_a_group_limits_a_user_on_every_node_and_a_ban_releases_orders(trio, room):
+    cli(trio[0], "group", "set", room, "--wins", "1", "--slices", "3", "--per", "day")
+    assert command(trio[1], "GROUP.INFO", room)["zone"] == "UTC"
+    sizes = [f"{room}-{size}" for size in "sml"]
+    for node, sku in zip(trio, sizes):
+        command(node, "STOCK.CREATE", sku, "UNITS", 90, "GROUP", room)
+    users = [f"{room}-{number}" for number in range(9)]
+    for user in users:
+        outcomes = [
+            command(node, "STOCK.RESERVE", sku, user, 1, "k")[0] for node, sku in zip(trio, sizes)
+        ]
+        assert outcomes == ["reserved", "limit", "limit"]
+    command(trio[2], "USER.BAN", users[0], "SECONDS", 5, "RELEASE", "yes")
+    rooms.wait_for(lambda: command(trio[1], "STOCK.INFO", sizes[0])["pending"], 8, "the release")
+    command(trio[1], "GROUP.DROP", room)
+    again = ["STOCK.RESERVE", sizes[1], users[1], 1, "k"]
+    eventually(lambda: command(trio[2], *again)[0] == "reserved")
+
+
+def test_draws_outlast_a_crash_and_verify_checks_their_winners(start_node, directory):
+    node = start_node()
+    pools = directory / "pools.yaml"
+    pools.write_text(
+        "rains:\n"
+        "  - {id: r, amount: 900, count: 6, draw: 3s, closes: +3s, from: 'merchant:shop',\n"
+        "     tiers: 2x0=coupon}\n"
+        "stock:\n"
+        "  - {sku: s, units: 4, draw: 3, hold: 1s, closes: +3s}\n"
+    )
+    wallets.fund(node, 900, "merchant:shop")
+    cli(node, "pool", "apply", pools)
+    users = [f"fan-{number}" if number % 2 else str(number) for number in range(60)]
+    entries = [["RAIN.GRAB", "r", user] for user in users]
+    entries += [["STOCK.RESERVE", "s", user, 1, "k"] for user in users]
+    assert {reply[0] for reply in wallets.retried(node, entries)} == {"entered"}
+    node.kill()
+    node.start()
+    eventually(lambda: command(node, "STOCK.INFO", "s")["state"] == "closed")
+    assert "the 6 winners of the draw" in eventually(lambda: cli(node, "rain", "verify", "r"))
+    assert "the 4 winners of the draw" in cli(node, "stock", "verify", "s")
+
+    wins = {user: command(node, "RAIN.GRAB", "r", user) for user in users}
+    coupons = sorted(user for user, win in wins.items() if win[4:] == ["coupon"])
+    rows = wallets.store_rows(node, "SELECT winner FROM v1_rain_prizes WHERE prize = 'coupon'")
+    events = wallets.store_rows(node, "SELECT data FROM v1_events WHERE type = 'rain.prize'")
+    assert len(coupons) == 2 and sorted(row[0] for row in rows) == coupons
+    assert sorted(json.loads(row[0])["user"] for row in events) == coupons
+    eventually(lambda: cli(node, "audit"))
+
+    # A winner and a loser change places in the store.
+    _, listed = command(node, "STOCK.ENTRIES", "s")
+    loser = next(entry["user"] for entry in listed if entry["outcome"] == "entered")
+    store = sqlite3.connect(node.data / "store.sqlite", timeout=20)
+    with contextlib.closing(store), store:
+        store.execute(
+            "UPDATE draw_entries SET outcome = CASE entrant WHEN ? THEN 'won' ELSE 'entered' END",
+            (loser,),
+        )
+    result = downpour("stock", "verify", "s", "--admin", node.ready["admin"])
+    assert result.returncode == 1 and "ranks before" in result.stdout
+
+
+def test_a_prize_keeps_its_name_after_the_rain_has_left_memory(start_node):
+    node = start_node("--archive-after", "1s")
+    command(node, "GROUP.SET", "g")
+    # A group's rain is archived, and the other one retires.
+    for rain, options in (("archived", ["GROUP", "g"]), ("retired", [])):
+        command(node, "RAIN.CREATE", rain, "AMOUNT", 5, "COUNT", 1, "TIERS", "1x5=cup", *options)
+        assert command(node, "RAIN.GRAB", rain, "ann")[4] == "cup"
+        command(node, "RAIN.CLOSE", rain)
+    for rain in ("archived", "retired"):
+        eventually(lambda rain=rain: command(node, "RAIN.INFO", rain)["archived"] == 1)
+        assert command(node, "RAIN.GRAB", rain, "ann")[::4] == ["repeat", "cup"]
+        assert command(node, "RAIN.CLAIMS", rain, "ann")[0][3] == "cup"

@@ -1,0 +1,169 @@
+import EdgeMachine
+import EdgeTypes
+import Pools
+
+/// A crowd that enters draws and takes from the pools of a group. `DrawsOracle` judges the results.
+final class DrawWorkload: DomainWorkload {
+    static let name = "draws"
+
+    static func faulty(_ domain: Domain) -> Domain { domain.with { ForgetfulRelay() } }
+
+    private struct Pool {
+        let family: PoolFamily
+        let id: String
+        let options: String
+
+        var prefix: String { family == .rain ? "RAIN" : "STOCK" }
+    }
+
+    private static let crowd: UInt64 = 36
+    /// The users of the group, who come again and again.
+    private static let regulars: UInt64 = 6
+    /// How long the crowd of a pool keeps coming.
+    private static let visitsMs: UInt64 = 6_500
+    private static let riskTag = "risk"
+
+    private unowned let driver: DomainDriver
+    private let oracle: DrawsOracle
+    private var openPools = 0
+    private var hasBegun = false
+
+    var isFinished: Bool { hasBegun && openPools == 0 }
+
+    init(_ driver: DomainDriver) {
+        self.driver = driver
+        guard let oracle = driver.world.oracles.lazy.compactMap({ $0 as? DrawsOracle }).first else {
+            preconditionFailure("the world has no oracle of draws")
+        }
+        self.oracle = oracle
+        driver.after(ms: driver.below(500)) { [unowned self] in begin() }
+    }
+
+    func ended() { oracle.checkWinners(driver.world) }
+
+    private static func words(_ line: String) -> [String] {
+        line.split(separator: " ").map(String.init)
+    }
+
+    private func begin() {
+        let pools = [
+            Pool(
+                family: .rain, id: "waves",
+                options: "AMOUNT 600 COUNT 6 LIMIT 2 DRAW 2 ROUNDS 3 CLOSES +6s "
+                    + "TIERS 2x0=coupon EXCLUDE \(Self.riskTag)"),
+            Pool(family: .rain, id: "wide", options: "AMOUNT 900 COUNT 200 DRAW 3 SLICES 2"),
+            Pool(family: .stock, id: "lot", options: "UNITS 4 PRICE 5 HOLD 2 DRAW 2 ROUNDS 2"),
+            Pool(family: .rain, id: "day-1", options: "AMOUNT 4000 COUNT 40 LIMIT 9 GROUP day"),
+            Pool(family: .stock, id: "day-2", options: "UNITS 30 HOLD 1 LIMIT 9 GROUP day"),
+            Pool(family: .stock, id: "size-s", options: "UNITS 2 HOLD 1 DRAW 2 GROUP dress"),
+            Pool(family: .stock, id: "size-m", options: "UNITS 3 HOLD 1 GROUP dress"),
+        ]
+        (openPools, hasBegun) = (pools.count, true)
+        oracle.expect(group: "day", wins: 3, fen: 250, unpaid: 2)
+        oracle.expect(group: "dress", wins: 1, fen: nil, unpaid: nil)
+        let groups = [
+            "group.set day wins 3 fen 250 unpaid 2 slices \(2 + driver.below(2))",
+            "group.set dress wins 1", "group.set spare wins 1 per day", "group.drop spare",
+        ]
+        run(groups[...]) { [unowned self] in for pool in pools { open(pool) } }
+    }
+
+    private func run(_ lines: ArraySlice<String>, then: @escaping () -> Void) {
+        guard let line = lines.first else { return then() }
+        insist(line) { [unowned self] _ in run(lines.dropFirst(), then: then) }
+    }
+
+    /// Sends a command until it has a reply. After a loss of entries, a rejection ends it too.
+    private func insist(_ line: String, then: @escaping (Value) -> Void) {
+        driver.send(DomainCall(Self.words(line), driver.world), watcher: nil) {
+            [unowned self] result in
+            if let value = result?.value { return then(value) }
+            if driver.world.shortLogs.hasLostEntries { return then(.null) }
+            driver.after(ms: 50 + driver.below(200)) { [unowned self] in insist(line, then: then) }
+        }
+    }
+
+    private func open(_ pool: Pool) {
+        insist("\(pool.prefix).CREATE \(pool.id) \(pool.options)") { [unowned self] _ in
+            let isGrouped = pool.options.contains("GROUP")
+            for visit in 0..<(isGrouped ? Self.crowd : 2 * Self.crowd) {
+                let number = driver.below(isGrouped ? Self.regulars : Self.crowd)
+                driver.after(ms: driver.below(Self.visitsMs)) { [unowned self] in
+                    take(from: pool, user: number, request: "r\(visit)")
+                }
+            }
+            driver.after(ms: Self.visitsMs + 500) { [unowned self] in close(pool) }
+        }
+    }
+
+    private func take(from pool: Pool, user number: UInt64, request: String) {
+        let user = number % 2 == 0 ? "\(7_000 + number)" : "guest-\(number)"
+        let words =
+            pool.family == .rain
+            ? ["RAIN.GRAB", pool.id, user, request]
+            : ["STOCK.RESERVE", pool.id, user, "1", request]
+        var call = DomainCall(words, driver.world)
+        let isExcluded = pool.options.contains("EXCLUDE") && number % 9 == 0
+        if isExcluded { call.profile = Eligibility(tag: Self.riskTag) }
+        oracle.asked(pool.family, pool.id, user: user, isExcluded: isExcluded)
+        driver.send(call, watcher: nil) { [unowned self] result in
+            guard let reply = result?.value else { return }
+            if reply[0] == .text("entered"), !isExcluded, let drawMs = reply[2].number {
+                oracle.entered(pool.family, pool.id, user: user, drawMs: drawMs)
+            }
+            guard reply[0] == .text("reserved"), let order = reply[1].text else { return }
+            // Some pay in time, some late, some cancel, and some are banned.
+            let lines = [
+                "ORDER.PAY \(order) pay-\(order)", "ORDER.PAY \(order) pay-\(order)",
+                "ORDER.CANCEL \(order)", "user.ban \(user) seconds 1 release yes",
+            ]
+            let line = lines[Int(driver.below(UInt64(lines.count)))]
+            driver.after(ms: driver.below(1_800)) { [unowned self] in
+                driver.call(Self.words(line)) { _ in }
+            }
+        }
+    }
+
+    private func close(_ pool: Pool) {
+        insist("\(pool.prefix).CLOSE \(pool.id)") { [unowned self] _ in awaitClosed(pool) }
+    }
+
+    private func awaitClosed(_ pool: Pool) {
+        insist("\(pool.prefix).INFO \(pool.id)") { [unowned self] info in
+            // A wrong clock may have made a hold very long.
+            let mayStayOpen = driver.world.shortLogs.hasLostEntries || driver.world.trueTime != nil
+            if info["state"] == .text("closed") {
+                oracle.closed(pool.family, pool.id)
+            } else if !mayStayOpen {
+                return driver.after(ms: 300) { [unowned self] in awaitClosed(pool) }
+            }
+            openPools -= 1
+        }
+    }
+}
+
+/// A bug for the oracle to find: a group's limits do not reach its other slices.
+private struct ForgetfulRelay: ShardStateMachine, ~Copyable {
+    private var inner = PoolRelay()
+
+    var status: MachineStatus { inner.status }
+
+    mutating func apply(_ record: DomainRecord, _ step: inout ShardStep) -> Bool {
+        guard let origin = record.origin, case .groupSet(var group)? = PoolRecord(record) else {
+            return inner.apply(record, &step)
+        }
+        (group.wins, group.fen, group.unpaid) = (nil, nil, nil)
+        var changed = PoolRecord.groupSet(group).record
+        changed.origin = origin
+        return inner.apply(changed, &step)
+    }
+
+    mutating func execute(_ command: Command, _ step: inout ShardStep) {
+        inner.execute(command, &step)
+    }
+    mutating func serve(_ call: any Sendable, _ step: inout ShardStep) { inner.serve(call, &step) }
+    mutating func tick(_ step: inout ShardStep) {}
+    mutating func roleChanged(to role: ShardRole, _ step: inout ShardStep) {}
+    func beginSnapshot() -> (any SnapshotSection)? { nil }
+    mutating func load(_ reader: inout FieldReader) -> Bool { false }
+}

@@ -1,0 +1,17 @@
+# Draws and groups wait for the end of a rolling upgrade from cluster protocol 19.
+kind: faults
+name: draws-upgrade
+nodes: 3
+cluster: true
+replicas: 2
+cores: 2
+shards: 8
+users: 4
+pools: 1
+opens: 1s
+crowd: 10s
+patience: 120s
+domains: [draws]
+upgrade: 19
+snapshots: 2500ms
+faults: {from: 1ms, until: 10s, most: 1}
