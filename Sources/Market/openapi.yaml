@@ -2000,6 +2000,7 @@ components:
         product: {type: integer, minimum: 1, maximum: 9007199254740991, nullable: true}
         listing: {type: integer, minimum: 1, maximum: 9007199254740991, nullable: true}
         units: {type: integer, minimum: 1, maximum: 1000000}
+        draw: {type: integer, minimum: 5, maximum: 3600, description: "Only in a show. Sells by a draw, so many seconds after the opening.", nullable: true}
         price: {type: integer, minimum: 1, maximum: 10000000000, description: "At most, and by default, the item's price.", nullable: true}
         limit: {type: integer, minimum: 1, maximum: 1000, description: "For one buyer; 1 by default.", nullable: true}
     ShowDraft:
@@ -2016,6 +2017,8 @@ components:
       additionalProperties: false
       required: [amount, count]
       properties:
+        draw: {type: integer, minimum: 5, maximum: 600, description: "The seconds of each round of a draw, in place of `seconds`.", nullable: true}
+        rounds: {type: integer, minimum: 1, maximum: 10, description: "With `draw`. 1, the default, is a lucky bag; more are waves.", nullable: true}
         amount: {type: integer, minimum: 1, maximum: 100000000}
         count: {type: integer, minimum: 1, maximum: 100000}
         limit: {type: integer, minimum: 1, maximum: 10, default: 1, nullable: true}
@@ -2215,6 +2218,7 @@ components:
       properties:
         id: {type: integer}
         sku: {type: string, description: "Reserve it on the edge."}
+        draw: {type: integer, description: "The seconds from the opening to the draw, if the sale has one."}
         seller: {type: integer}
         title: {type: string}
         price: {type: integer}

@@ -36,6 +36,10 @@ def demo(*options):
     assert sum(one["grants"] for one in report["shares"]) == report["granted"]
     assert sum(one["fen"] for one in report["shares"]) == report["fen"]
     assert report["audit"]["claims"] == report["granted"]
+    contest = report["contest"]
+    assert [sum(contest[sale].values()) for sale in ("firstCome", "draw")] == [50, 50]
+    # With 60 of 660 entries, 25 wins have a chance far below one in a billion.
+    assert contest["draw"]["script"] < 25
     wallets = report["wallets"]
     assert (wallets["credited"], wallets["paidFen"]) == (report["granted"], report["fen"])
     assert wallets["paidFen"] + wallets["returnedFen"] == 1000000

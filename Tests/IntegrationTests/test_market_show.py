@@ -109,8 +109,8 @@ def line(page, text):
     return page.locator("#chat li", has_text=text)
 
 
-def become_host(demo, host, desk):
-    register(host, "茶姑娘阿青", "qing@example.com")
+def become_host(demo, host, desk, email="qing@example.com"):
+    register(host, "茶姑娘阿青", email)
     expect(region(host, "正在直播")).to_contain_text("小林严选")
     look(host, "home")
     menu(host, "主播中心")
@@ -128,7 +128,7 @@ def become_host(demo, host, desk):
     expect(fact(host, "可用余额")).to_have_text("¥1.2万")
 
 
-def prepare_show(demo, host, stream):
+def prepare_show(demo, host, stream, draw=""):
     menu(host, "商品管理")
     press(host, "发布商品")
     fill(host, {"商品名称": PRODUCT, "价格（元）": "268", "库存": "50"})
@@ -149,6 +149,7 @@ def prepare_show(demo, host, stream):
     fill(host, {"直播标题": TITLE, "播放地址": stream})
     press(host, "创建直播")
     fill(host, {"直播价（元）": "99", "数量": "1"})
+    host.get_by_label("抢购方式").select_option(draw)
     press(host, "上架到直播间")
     expect(region(host, "直播商品")).to_contain_text("待开抢")
 
@@ -307,6 +308,45 @@ def test_the_demos_own_show_has_a_rain_and_goods(demo, phone):
     page.go_back()
     say(page, "抢到了")
     expect(line(page, "抢到了")).to_have_count(1)
+
+
+@pytest.mark.long
+def test_a_host_offers_a_lucky_bag_waves_and_a_sale_by_draw(demo, phone):
+    host, ann, desk = map(phone, ["register", "register", "manage/hosts"])
+    become_host(demo, host, desk, "bo@example.com")
+    prepare_show(demo, host, "", draw="10")
+    expect(region(host, "直播商品")).to_contain_text("抽签购")
+    confirm(host, "开始直播")
+    register(ann, "小满", "man@example.com")
+    ann.goto(host.url.replace("studio", "shows"))
+    expect(ann.locator("#status")).to_have_attribute("data-status", "live")
+
+    def rain(mode, amount, count):
+        fill(host, {"总金额（元）": amount, "红包个数": count})
+        region(host, "红包雨").get_by_label("倒计时").select_option("0")
+        region(host, "红包雨").get_by_label("玩法").select_option(label=mode)
+        confirm(host, "发红包雨")
+
+    rain("福袋，10 秒后开奖", "8.88", "1")
+    look(host, "studio-draws")
+    ann.locator("#lucky-bag").tap()
+    press(ann, "参与抽奖")
+    expect(ann.locator("#bag-status")).to_have_text("恭喜，抽中 ¥8.88")
+    expect(ann.locator("#bag-winners")).to_have_text("小满¥8.88")
+    press(ann, "关闭")
+
+    rain("分 3 波抽奖，每波 5 秒", "3", "3")
+    ann.locator(".packet").last.dispatch_event("pointerdown")
+    expect(ann.locator("#won")).to_contain_text("抢到")
+    look(ann, "shop-waves")
+
+    region(host, "直播商品").get_by_label("倒计时").select_option("0")
+    press(host, "开始秒杀")
+    press(ann, "报名抽签")
+    expect(ann.locator("#sale")).to_contain_text("已报名")
+    look(ann, "shop-sale")
+    expect(fact(ann, "总价")).to_have_text("¥99")
+    confirm(host, "结束直播")
 
 
 def test_a_show_from_registration_to_delivery_and_withdrawal(demo, phone):

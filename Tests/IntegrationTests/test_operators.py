@@ -355,7 +355,7 @@ def test_the_demo_kills_one_of_three_nodes_and_holds():
     assert rate["peak"] == int(rate["trial"]["grants"] / rate["trial"]["seconds"]) > 0
     half, spread = (rate["peak"] // 200 + 1) * 100, round(20000 / 1.8)
     assert (rate["chosen"], rate["reason"]) == min((half, "measured"), (spread, "smallCrowd"))
-    assert (report["audit"]["pools"], report["audit"]["settledRains"]) == (2, 1)
+    assert (report["audit"]["pools"], report["audit"]["settledRains"]) == (4, 1)
 
 
 @pytest.mark.long

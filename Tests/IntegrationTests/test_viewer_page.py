@@ -246,6 +246,94 @@ def test_a_tapped_packet_shows_the_amount_that_the_node_granted(demo, open_tab):
     )
 
 
+def look(tab, name):
+    """With DOWNPOUR_SCREENSHOTS set to a directory, saves a picture there."""
+    assert tab.evaluate("document.documentElement.scrollWidth") == 390, f"{name} is too wide"
+    if folder := os.environ.get("DOWNPOUR_SCREENSHOTS"):
+        tab.screenshot(path=Path(folder) / f"{name}.png")
+
+
+def show_rain(demo, room, name, options):
+    with demo.resp() as back_end:
+        back_end.call(f"RAIN.CREATE {name} {options}")
+        back_end.call("ROOM.ATTACH", room, "RAIN", name)
+
+
+@pytest.mark.parametrize("open_tab", ["zh-CN"], indirect=True)
+def test_a_lucky_bag_counts_down_and_names_its_winner(demo, open_tab):
+    tabs = [open_tab(demo, "?room=bag") for _ in range(2)]
+    show_rain(demo, "bag", "lucky", "AMOUNT 888 COUNT 1 DRAW 10")
+    for tab in tabs:
+        expect(tab.locator("#lucky-bag")).to_have_text(re.compile(r"福袋 0:\d\d"))
+        tab.locator("#lucky-bag").tap()
+        tab.get_by_role("button", name="参与抽奖").tap()
+        expect(tab.locator("#bag-status")).to_have_text("已参与，等待开奖")
+    look(tabs[0], "bag-entered")
+    tabs[1].reload()
+    tabs[1].locator("#lucky-bag").tap()
+    for tab in tabs:
+        expect(tab.locator("#bag-status")).to_have_text(re.compile("抽中"))
+        assert tab.locator(".packet").count() == 0
+
+    def fates():
+        return sorted((tab.locator("#bag-status").text_content(), place)
+                      for place, tab in enumerate(tabs))
+
+    expected = ["很遗憾，这次没抽中", "恭喜，抽中 ¥8.88"]
+    eventually(lambda: [text for text, _ in fates()] == expected, 60)
+    loser, winner = (tabs[place] for _, place in fates())
+    expect(loser.locator("#bag-winners li")).to_have_text([re.compile(r"^[一-鿿]{4}\d+¥8.88$")])
+    expect(winner.locator("#bag-winners .own")).to_have_count(1)
+    look(winner, "bag-won")
+
+
+def test_a_bag_that_is_closed_before_its_draw_says_so(demo, open_tab):
+    tab = open_tab(demo, "?room=called-off")
+    show_rain(demo, "called-off", "never", "AMOUNT 888 COUNT 1 DRAW 600")
+    tab.locator("#lucky-bag").tap()
+    with demo.resp() as back_end:
+        back_end.call("RAIN.CLOSE never")
+    expect(tab.locator("#bag-status")).to_have_text("The host has called this bag off")
+    tab.get_by_role("button", name="Close").tap()
+    expect(tab.locator("#lucky-bag")).to_be_hidden()
+
+
+def test_a_rain_in_waves_takes_one_entry_in_each(demo, open_tab):
+    tab = open_tab(demo, "?room=waves")
+    show_rain(demo, "waves", "waves", "AMOUNT 10000 COUNT 100 LIMIT 2 KIND equal DRAW 3 ROUNDS 100")
+    for won in ("¥1.00", "¥2.00"):
+        tab.locator(".packet:not(.caught)").last.dispatch_event("pointerdown")
+        expect(tab.locator("#hint")).to_have_text(re.compile(r"Wave \d+/100: you are in, draw in"))
+        look(tab, "waves")
+        expect(tab.locator("#won")).to_have_text(f"You won {won}")
+    tab.locator(".packet:not(.caught)").last.dispatch_event("pointerdown")
+    expect(tab.locator("#toast")).to_have_text("You have had your share")
+
+
+def test_a_sale_by_draw_gives_its_winner_a_reservation(demo, open_tab):
+    tab = open_tab(demo)
+    tab.get_by_role("button", name="Products").tap()
+    box = tab.locator("#products").get_by_label("Mystery box")
+    expect(box).to_contain_text("Draw in 0:0")
+    box.get_by_role("button", name="Enter", exact=True).tap()
+    look(tab, "sale-entered")
+    expect(box).to_contain_text("Reserved for")
+    order = demo.admin("/v1/orders/" + box.get_attribute("data-order"))
+    assert (order["state"], order["user"]) == ("reserved", user_of(tab))
+
+
+def test_the_host_shields_the_viewers(demo, open_tab):
+    tab = open_tab(demo, "?room=shielded&moderator")
+    tab.locator("#open-slow").tap()
+    tab.locator("#shield").check()
+    look(tab, "shield")
+    expect(tab.locator("#shield")).to_be_enabled()
+    tab.reload()
+    expect_status(tab, "live")
+    tab.locator("#open-slow").tap()
+    expect(tab.locator("#shield")).to_be_checked()
+
+
 def test_gifts_are_paid_once_shown_as_text_and_ranked(demo, open_tab):
     markup = "<img src=x onerror=alert(1)>"
     giver, reader = open_tab(demo, "?room=tea-house"), open_tab(demo, "?room=tea-house")
@@ -313,7 +401,7 @@ def test_in_chinese_a_late_viewer_sees_names_and_the_pin_and_pays_for_a_product(
     expect(tab.locator("#pin")).to_be_hidden()
 
     tab.get_by_role("button", name="全部商品").tap()
-    expect(tab.locator("#products section")).to_have_count(3)
+    expect(tab.locator("#products section")).to_have_count(4)
     lantern = tab.locator("#products").get_by_label("手工花灯")
     lantern.get_by_role("button", name="马上抢").tap()
     lantern.get_by_role("button", name="去付款").tap()
@@ -478,7 +566,7 @@ def test_a_moderator_deletes_slows_mutes_and_bans(demo, open_tab):
         lines(moderator, line).get_by_role("button").tap()
         moderator.get_by_role("button", name=button, exact=True).tap()
 
-    moderator.get_by_role("button", name="Slow mode").tap()
+    moderator.get_by_role("button", name="Chat rules").tap()
     moderator.get_by_role("button", name="30 s").tap()
     expect(lines(viewer, "one message every 30 s")).to_have_count(1)
     say(viewer, "Rude words")

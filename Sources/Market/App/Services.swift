@@ -19,6 +19,7 @@ enum Services {
         CatalogSchema.migration,
         .shows,
         .earnings,
+        .draws,
     ]
 
     static func register(in registry: inout Registry, isDemo: Bool = false) async throws {

@@ -25,6 +25,8 @@ struct Sale: Encodable, Sendable {
     let units: Int64
     /// The most units for one buyer.
     let limit: Int64
+    /// The seconds from the opening to the draw; nil for first come, first served.
+    let draw: Int64?
     let state: State
     let opensAt: Int64?
     let closesAt: Int64?
@@ -40,7 +42,7 @@ struct Sale: Encodable, Sendable {
 
     private enum CodingKeys: CodingKey {
         case id, sku, seller, product, listing, offer, room, title, photo, price, listPrice, deposit
-        case units, limit, state, opensAt, closesAt, reserved, paid, revenue
+        case units, limit, draw, state, opensAt, closesAt, reserved, paid, revenue
     }
 
     init(_ row: Row) {
@@ -59,6 +61,7 @@ struct Sale: Encodable, Sendable {
         deposit = row.integer("deposit")
         units = row.integer("units")
         limit = row.integer("per_buyer")
+        draw = row.optionalInteger("draw_seconds")
         state = State(rawValue: row.text("state")) ?? .ended
         opensAt = row.optionalInteger("opens_ms")
         closesAt = row.optionalInteger("closes_ms")
@@ -111,7 +114,8 @@ struct Sale: Encodable, Sendable {
     @discardableResult
     static func add(
         _ id: Item.ID, units: Int64, price: Int64? = nil, limit: Int64 = 1, room: String? = nil,
-        opensMs: Int64? = nil, closesMs: Int64? = nil, offer: Int64? = nil, _ platform: Platform,
+        opensMs: Int64? = nil, closesMs: Int64? = nil, offer: Int64? = nil,
+        drawSeconds: Int64? = nil, _ platform: Platform,
         in db: any Connection
     ) throws -> Sale {
         let item = try Item.find(id, locking: true, in: db)
@@ -137,10 +141,11 @@ struct Sale: Encodable, Sendable {
             """
             INSERT INTO market_sales (seller_id, product_id, listing_id, item_version, offer_id, room,
               title, photo, price, list_price, deposit, units, per_buyer, state, opens_ms, closes_ms,
-              created_ms)
+              draw_seconds, created_ms)
             VALUES (\(item.seller), \(id.product), \(id.listing), \(item.version), \(offer), \(room),
               \(item.title), \(item.photo), \(price), \(item.price), \(min(item.deposit, price)),
-              \(units), \(limit), \(state), \(opensMs), \(closesMs), \(platform.clock.nowMs))
+              \(units), \(limit), \(state), \(opensMs), \(closesMs), \(drawSeconds),
+              \(platform.clock.nowMs))
             """)
         try Jobs.add("sale", key: String(sale), in: db)
         if let listing = id.listing { try DetailInvalidations.add(listing, in: db) }

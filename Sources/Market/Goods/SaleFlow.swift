@@ -27,12 +27,14 @@ struct SaleFlow: Sendable {
 
     private func create(_ sale: Sale) async throws {
         let hold = Duration.seconds(try OrderRules(platform).holdSeconds)
-        let options = PoolOptions(opensMs: Self.neverMs, limit: Int(sale.limit), room: sale.room)
+        var options = PoolOptions(opensMs: Self.neverMs, limit: Int(sale.limit), room: sale.room)
+        if let seconds = sale.draw { options.draw = Draw(round: .seconds(seconds)) }
         do {
             try await platform.edge.call(
                 .stockCreate(sale.sku, units: Int(sale.units), hold: hold, options: options))
-        } catch  where error.code == .exists {
-            // A copy with another time to pay created it first.
+        } catch {
+            // A copy with another time to pay may have created it first.
+            guard error.code == .exists else { throw error }
         }
     }
 

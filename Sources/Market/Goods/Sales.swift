@@ -29,7 +29,7 @@ struct Sales: Sendable {
 
     /// - Parameter room: where the sale is announced. The caller checks that the seller hosts it.
     func create(_ call: Call, seller: Int64, room: String? = nil) async throws -> Response {
-        let body = try await call.body("product", "listing", "units", "price", "limit")
+        let body = try await call.body("product", "listing", "units", "price", "limit", "draw")
         guard (body["product"].optional == nil) != (body["listing"].optional == nil) else {
             throw Problem.invalid("product", "or listing is required, and not both")
         }
@@ -39,13 +39,18 @@ struct Sales: Sendable {
         let units = try body["units"].integer(1...Sale.maxUnits)
         let price = try body["price"].optional?.integer(1...Submission.maxPrice)
         let limit = try body["limit"].optional?.integer(1...1_000) ?? 1
+        let drawSeconds = try body["draw"].optional?.integer(5...3_600)
+        guard drawSeconds == nil || room != nil else {
+            throw Problem.invalid("draw", "is only for the sales of a show")
+        }
         try await call.limit("sale", by: String(seller), to: 60, per: .seconds(60))
         let sale = try await platform.database.write { db in
             guard try Item.find(item, in: db).seller == seller else {
                 throw Problem.forbidden("\(item.name) belongs to another seller")
             }
             return try Sale.add(
-                item, units: units, price: price, limit: limit, room: room, platform, in: db)
+                item, units: units, price: price, limit: limit, room: room,
+                drawSeconds: drawSeconds, platform, in: db)
         }
         return try .json(sale, status: .created)
     }

@@ -40,4 +40,7 @@ extension Migration {
             .index("market_support_account", on: "market_support_messages", "account_id, id"),
             .index("market_support_waiting", on: "market_support_messages", "is_waiting, id"),
         ])
+
+    /// Sales by draw.
+    static let draws = Migration(19, [.column("draw_seconds", on: "market_sales", "BIGINT")])
 }

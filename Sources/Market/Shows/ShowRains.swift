@@ -8,7 +8,10 @@ struct ShowRains: Sendable {
         let count: Int64
         let limit: Int64
         let countdownSeconds: Int64
+        /// How long it is open.
         let seconds: Int64
+        /// The rounds of its draw, which share `seconds`; nil for first come, first served.
+        var rounds: Int64?
     }
 
     private static let closeJob = "show-rain-close"
@@ -34,13 +37,24 @@ struct ShowRains: Sendable {
     private func create(_ call: Call) async throws -> Response {
         let show = try await call.ownShow()
         let key = try call.header("Idempotency-Key").text(1...64)
-        let body = try await call.body("amount", "count", "limit", "countdown", "seconds")
+        let body = try await call.body(
+            "amount", "count", "limit", "countdown", "seconds", "draw", "rounds")
+        let seconds = try body["seconds"].optional?.integer(5...300) ?? 30
+        let drawSeconds = try body["draw"].optional?.integer(5...600)
+        let rounds = try body["rounds"].optional?.integer(1...10) ?? 1
+        guard body[drawSeconds == nil ? "rounds" : "seconds"].optional == nil else {
+            throw Problem.invalid("draw", "is needed with rounds, and replaces seconds")
+        }
         let terms = Terms(
             fen: try body["amount"].integer(1...Self.maxFen),
             count: try body["count"].integer(1...Self.maxPackets),
             limit: try body["limit"].optional?.integer(1...10) ?? 1,
             countdownSeconds: try body["countdown"].optional?.integer(0...300) ?? 10,
-            seconds: try body["seconds"].optional?.integer(5...300) ?? 30)
+            seconds: drawSeconds.map { $0 * rounds } ?? seconds,
+            rounds: drawSeconds == nil ? nil : rounds)
+        guard terms.count >= rounds else {
+            throw Problem.invalid("count", "must be at least 1 for each of the \(rounds) rounds")
+        }
         guard terms.fen >= terms.count else {
             throw Problem.invalid("amount", "must be at least 1 fen for each packet")
         }
@@ -66,6 +80,11 @@ struct ShowRains: Sendable {
             opensMs: nowMs + terms.countdownSeconds * 1_000, closesMs: nowMs + lengthMs,
             limit: Int(terms.limit))
         options.room = show.room
+        if let rounds = terms.rounds {
+            options.draw = Draw(round: .seconds(terms.seconds / rounds), rounds: Int(rounds))
+            // The rounds begin when the edge has the rain, which may be later. The job closes it.
+            options.closesMs = nil
+        }
         do {
             _ = try await platform.edge.call(
                 .rainCreate(

@@ -19,10 +19,11 @@ struct DemoCommand: AsyncParsableCommand {
             With several nodes, each shard has two copies; one node is killed with kill -9 in the \
             middle of the rain, and the others take over. Some of the users are viewers in a live room: they \
             chat, see the rain announced, grab over their WebSocket, and reconnect after the crash. The \
-            rain is paid from a sponsor's wallet into the winners' wallets.
+            rain is paid from a sponsor's wallet into the winners' wallets. Before that, a script with \
+            many accounts plays against people, in a plain sale and in a sale by draw.
 
             With --serve there is no crowd and no audit. The nodes keep running until Ctrl-C, and a \
-            web page shows the room with its chat, gifts, a sale and a new rain at intervals.
+            web page shows the room with its chat, gifts, sales, and rains and lucky bags at intervals.
             """)
 
     @Option(help: "Nodes, one cluster where there are several: 1 to 9.") var nodes = 3
@@ -203,6 +204,7 @@ struct DemoCommand: AsyncParsableCommand {
 
     private func play(_ cluster: DemoCluster, at pace: DemoPace) async throws -> DemoResult {
         let first = cluster.nodes[0].client
+        let contest = try await DemoContest.play(on: cluster)
         let sponsor = amount <= DemoSponsor.limitFen ? DemoSponsor.main : nil
         try await sponsor?.fund(amount, first)
         let slices = try await cluster.createRain(
@@ -249,7 +251,7 @@ struct DemoCommand: AsyncParsableCommand {
             pace: pace, wanted: wanted(slices, crowd: users - watching), load: load, rain: rain,
             sale: sale,
             verdict: verdict, payout: payout,
-            shares: shares, crash: crashed, room: seen)
+            shares: shares, crash: crashed, room: seen, contest: contest)
     }
 
     /// Packets for which somebody came: a user draws from the slice that their id leads to.

@@ -32,6 +32,7 @@ struct DemoResult {
     let crash: String?
     /// nil if there were no viewers. Their grabs are part of the rain's outcomes and totals.
     let room: DemoRoomResult?
+    let contest: DemoContest
     /// Of all journals against the store, after the nodes' end.
     var audit: AuditReport?
 
@@ -50,7 +51,9 @@ struct DemoResult {
     private var wrongRetries: Int { load["wrongRetries"] as? Int ?? -1 }
 
     /// Everything that must be so.
-    var checks: [(name: String, holds: Bool)] { poolChecks + walletChecks + (room?.checks ?? []) }
+    var checks: [(name: String, holds: Bool)] {
+        poolChecks + walletChecks + contest.checks + (room?.checks ?? [])
+    }
 
     private var walletChecks: [(name: String, holds: Bool)] {
         guard let payout else { return [] }
@@ -112,7 +115,7 @@ struct DemoResult {
             "wallets": payout.map {
                 ["credited": $0.wallets, "paidFen": $0.paidFen, "returnedFen": $0.returnedFen]
             } ?? NSNull(),
-            "room": room?.document ?? NSNull(), "rate": pace.document,
+            "room": room?.document ?? NSNull(), "rate": pace.document, "contest": contest.document,
             "checks": Dictionary(uniqueKeysWithValues: checks.map { ($0.name, $0.holds) }),
         ]
     }
@@ -138,6 +141,7 @@ struct DemoResult {
         lines.append(
             "  sold \(sale.integer("sold") ?? -1), on hold \(sale.integer("pending") ?? -1), "
                 + "available \(sale.integer("available") ?? -1)")
+        lines += contest.lines
         lines += shareLines
         lines += crashLines
         lines += room?.lines ?? []

@@ -1,8 +1,8 @@
 import ChildNodes
 import Foundation
 
-/// Keeps the room of `demo --serve` alive: sales, a rain at intervals, and viewers who chat and
-/// send gifts. It opens that room and a quiet second one, so that the live list offers a choice.
+/// Keeps the room of `demo --serve` alive: sales, rains and lucky bags at intervals, and viewers who
+/// chat and send gifts. It opens that room and a quiet second one, so that the live list offers a choice.
 /// It also restarts a node that has ended, so that a failover can be tried more than once.
 struct DemoShow {
     /// The edge knows only a sale's SKU, so the page gets the rest from the back end.
@@ -25,6 +25,9 @@ struct DemoShow {
         Product(
             sku: "roses", english: "A dozen roses", chinese: "云南玫瑰 12 枝", picture: "rose",
             priceFen: 3_990),
+        Product(
+            sku: drawnSKU, english: "Mystery box", chinese: "新春盲盒", picture: "box",
+            priceFen: 990),
     ]
 
     private let cluster: DemoCluster
@@ -33,10 +36,12 @@ struct DemoShow {
     private let intervalMs: Int64
     private let audience: DemoAudience
     private var rains = 0
+    private var lastBag: String?
     /// When each node that is down was first seen down, by name.
     private var downSince: [String: ContinuousClock.Instant] = [:]
 
     private static let sku = "tea-set"
+    private static let drawnSKU = "mystery-box"
     private static let restartDelay = Duration.seconds(10)
     private static let roomPath = "/v1/rooms/\(DemoRoom.id)"
 
@@ -139,12 +144,17 @@ struct DemoShow {
     }
 
     /// Announces the next rain: a countdown for a quarter of the interval, then open for half.
+    /// Every third rain comes in waves, and a lucky bag comes with every second.
     private mutating func startRain() async -> Bool {
         for product in Self.products {
-            let sale: [String: Any] = [
+            var sale: [String: Any] = [
                 "sku": product.sku, "units": units, "price": product.priceFen, "limit": 1,
                 "hold": 120,
             ]
+            if product.sku == Self.drawnSKU {
+                // Two units are drawn twice in each interval, for as long as a draw can last.
+                sale.merge(["draw": intervalMs / 2_000, "rounds": 10_000, "units": 20_000]) { $1 }
+            }
             // Both are idempotent. A room forgets its pools when its last viewer leaves.
             guard await send("POST", "/v1/stock", sale) != nil,
                 await send("POST", Self.roomPath + "/attach", ["kind": "stock", "id": product.sku])
@@ -156,11 +166,33 @@ struct DemoShow {
         let id = "rain-\(rains)"
         let opensMs = Int64(Date().timeIntervalSince1970 * 1_000) + intervalMs / 4
         let packets = 100 + audience.viewers.count
-        let rain: [String: Any] = [
+        var rain: [String: Any] = [
             "id": id, "count": packets, "amount": packets * 888, "limit": 5, "slices": 1,
             "opens": opensMs, "closes": opensMs + intervalMs / 2, "from": DemoSponsor.main.wallet,
             "durability": "journal", "tiers": "2x8800",
         ]
+        if rains % 3 == 0 {
+            rain.merge(["draw": max(1, intervalMs / 6_000), "rounds": 3]) { $1 }
+            // It stays open until the next rain, since its last draw may be later than planned.
+            rain["closes"] = nil
+        }
+        if rains % 2 == 1 { await startLuckyBag() }
+        return await show(rain, id: id)
+    }
+
+    /// The bag is drawn after one interval, and its winners are shown for another.
+    private mutating func startLuckyBag() async {
+        if let lastBag { await send("POST", "/v1/rains/\(lastBag)/close") }
+        let id = "bag-\(rains)"
+        let bag: [String: Any] = [
+            "id": id, "count": 5, "amount": 8_888, "draw": intervalMs / 1_000,
+            "from": DemoSponsor.main.wallet, "durability": "journal",
+        ]
+        lastBag = id
+        _ = await show(bag, id: id)
+    }
+
+    private func show(_ rain: [String: Any], id: String) async -> Bool {
         guard await send("POST", "/v1/rains", rain) != nil else { return false }
         return await send("POST", Self.roomPath + "/attach", ["kind": "rain", "id": id]) != nil
     }

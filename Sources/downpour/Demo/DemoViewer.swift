@@ -124,6 +124,9 @@ actor DemoViewer {
             for pool in subscription.data?.pools ?? [] { see(pool) }
         }
         if let id = message.id { finish(id, with: message) }
+        if let seq = message.push?.pub?.data?.seq, message.push?.channel == "inbox" {
+            Task { _ = await call("rpc", ["method": "inbox.ack", "data": ["seq": seq]]) }
+        }
         guard let push = message.push, push.channel == channel else { return }
         if let event = push.pub?.data { see(event) }
         guard let code = push.unsubscribe?.code else { return }
@@ -174,6 +177,10 @@ actor DemoViewer {
             if event.state == "open" { Task { await open(redPacket: id) } }
             return
         }
+        if let id = event.id, let seconds = event.draw, let rounds = event.rounds {
+            if event.state == "open" { Task { await enter(id, seconds: seconds, rounds: rounds) } }
+            return
+        }
         if event.id != state.rain {
             (state.rain, state.grab, state.repeatedGrab) = (event.id, nil, nil)
         }
@@ -190,6 +197,15 @@ actor DemoViewer {
         try? await Task.sleep(for: delay)
         let result = await requestGrab(rain)
         if state.rain == rain { state.grab = result }
+    }
+
+    /// Enters each round of a draw, until the viewer has won.
+    private func enter(_ rain: String, seconds: Int, rounds: Int) async {
+        try? await Task.sleep(for: .milliseconds(Int.random(in: 0..<(500 * seconds))))
+        for _ in 0..<rounds {
+            guard await requestGrab(rain)?.outcome == "entered" else { return }
+            try? await Task.sleep(for: .seconds(seconds))
+        }
     }
 
     /// Grabs from a visitor's red packet, late enough for other visitors to come first.

@@ -21,6 +21,11 @@ struct ViewerMessage: Decodable, Sendable {
         let type: String?
         let id: String?
         let state: String?
+        /// The seconds of a round, and their number, if the pool has a draw.
+        let draw: Int?
+        let rounds: Int?
+        /// Of a message in the inbox.
+        let seq: Int64?
     }
 
     struct Pools: Decodable, Sendable {

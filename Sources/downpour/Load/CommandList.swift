@@ -1,13 +1,16 @@
 import NIOCore
 
-/// Inline RESP commands that are all due at once. They may be applied in any order.
+/// Inline RESP commands that are due at once, or at given times. They may be applied in any order.
 final class CommandList: Workload {
     let startNs = LoadDriver.now()
     /// The reply to each command; nil if it got none.
     private(set) var replies: [LoadReply?]
     private let commands: [String]
+    private let dueNs: (Int) -> UInt64
 
-    init(_ commands: [String]) {
+    /// - Parameter dueNs: each command's time from the start, by its place. It must not fall.
+    init(_ commands: [String], dueNs: @escaping (Int) -> UInt64 = { _ in 0 }) {
+        self.dueNs = dueNs
         self.commands = commands
         replies = commands.map { _ in nil }
     }
@@ -15,7 +18,7 @@ final class CommandList: Workload {
     var count: Int { commands.count }
     var readsFields: Bool { true }
 
-    func sendNs(at place: Int) -> UInt64 { 0 }
+    func sendNs(at place: Int) -> UInt64 { dueNs(place) }
 
     func write(_ job: LoadJob, to output: inout ByteBuffer) {
         output.writeString(commands[Int(job.number)])

@@ -7,6 +7,7 @@ import { toast } from "./dom.js";
 import { BUSY, describe } from "./feedback.js";
 import { Room } from "./room.js";
 import { t } from "./text.js";
+import { prizeOf } from "./ui.js";
 
 const MAX_KEPT = 500;
 const RETRY_MS = 5000;
@@ -61,6 +62,10 @@ function arrive(message) {
   events.dispatchEvent(new CustomEvent("arrival", { detail: message }));
 }
 
+const describeWin = (win) => (win.sku
+  ? { link: `#/reservations/${win.order}`, text: t("You were drawn in a sale. Pay in time to keep it.", "恭喜中签，请及时付款") }
+  : { link: "#/wallet", text: t(`You won ${prizeOf(win)} in a draw.`, `恭喜，你抽中了 ${prizeOf(win)}`) });
+
 // Other applications on the same edge may have notices and rooms of their own.
 async function receive({ type, id, from, text, at = Date.now(), data, room, host }) {
   const notice = { id, at, peer: "notices", isUnread: true };
@@ -71,6 +76,9 @@ async function receive({ type, id, from, text, at = Date.now(), data, room, host
   } else if (type === "live" && show) {
     const [own, name] = [key, await nameOf(host)];
     if (own === key) arrive({ ...notice, type, link: `#/shows/${show}`, text: t(`${name} is live now.`, `你关注的 ${name} 开播了`) });
+  } else if (data?.type === "won" && (data.sku?.startsWith("market:sale:") || data.rain?.startsWith("show-"))) {
+    if (kept().some((known) => known.id === id)) return;
+    arrive({ ...notice, type: "won", win: data, ...describeWin(data) });
   } else if (typeof data?.text === "string") {
     arrive({ ...notice, type: data.type, link: data.link, text: data.text });
   }

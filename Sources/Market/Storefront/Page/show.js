@@ -2,7 +2,7 @@
 
 import { everyPage, get, getPublic, me, put, remove, signInLink } from "./api.js";
 import { explain, fill, go, h, poll, shield, t, time, toast, yuan } from "./dom.js";
-import { connection } from "./inbox.js";
+import { connection, events } from "./inbox.js";
 import { photoURL } from "./photos.js";
 import { addPlayer } from "./player.js";
 import { Stage } from "./stage.js";
@@ -84,6 +84,7 @@ export async function showStage(show, read, signal) {
   if (stage.room) {
     addChat(stage, { write: (user) => go(`#/messages/${encodeURIComponent(user)}`) });
     addRains(stage);
+    events.addEventListener("arrival", ({ detail }) => detail.win && stage.emit(":won", detail.win), { signal });
     addGifts(stage, { topUp: () => go("#/wallet") });
   } else {
     stage.composer.prepend(h("input", { id: "text", type: "button", value: t("Sign in to chat and grab", "登录后聊天、抢红包"), onclick: signIn }));

@@ -17,6 +17,22 @@ const countdownField = () => field(t("Countdown", "倒计时"), "countdown", {
   value: 10, options: [[0, t("None", "立即开始")], ...[5, 10, 30, 60, 300].map((seconds) => [seconds, t(`${seconds} s`, `${seconds} 秒`)])],
 });
 
+// A draw gives every viewer who enters in time the same chance, so a script gains nothing by its speed.
+const length = (seconds) => (seconds < 60 ? t(`${seconds} s`, `${seconds} 秒`) : t(`${seconds / 60} min`, `${seconds / 60} 分钟`));
+const DRAW_SECONDS = [10, 60, 300];
+const FIRST_COME = ["", t("First come, first served", "先到先得")];
+
+const saleModeField = () => field(t("Who gets it", "抢购方式"), "draw", {
+  options: [FIRST_COME, ...DRAW_SECONDS.map((seconds) => [seconds, t(`A draw after ${length(seconds)}`, `抽签购，报名 ${length(seconds)}`)])],
+});
+
+// A value is the seconds of a round and the number of rounds.
+const rainModeField = () => field(t("Who wins", "玩法"), "mode", {
+  options: [FIRST_COME,
+    ...DRAW_SECONDS.map((seconds) => [`${seconds} 1`, t(`Lucky bag, drawn after ${length(seconds)}`, `福袋，${length(seconds)}后开奖`)]),
+    ...[[5, 3], [10, 6]].map(([seconds, waves]) => [`${seconds} ${waves}`, t(`${waves} waves of ${seconds} s, each drawn`, `分 ${waves} 波抽奖，每波 ${seconds} 秒`)])],
+});
+
 function saleControls(sale, show, update) {
   const path = `/v1/sales/${sale.id}`;
   const start = ({ countdown }) => post(`${path}/start`, { countdown: Number(countdown) }).then(update);
@@ -36,9 +52,9 @@ function saleList(show, update) {
     h("div.media", photo(sale.photo, ""), h("div", h("h3", sale.title), h("p.price", h("strong", yuan(sale.price))), totals.get(sale.id))),
     saleControls(sale, show, update));
   return [list, (sales) => {
-    for (const { id, state, units, reserved = 0, paid = 0 } of sales) {
+    for (const { id, state, draw, units, reserved = 0, paid = 0 } of sales) {
       totals.set(id, fill(totals.get(id) ?? h("small"), { ready: t("Not started", "待开抢"), started: t("On sale", "抢购中"), ended: t("Ended", "已结束") }[state],
-        t(` · ${units} units · ${reserved} unpaid · ${paid} paid`, ` · 共 ${units} 件 · 待付款 ${reserved} · 已付款 ${paid}`)));
+        draw ? t(" · by draw", " · 抽签购") : "", t(` · ${units} units · ${reserved} unpaid · ${paid} paid`, ` · 共 ${units} 件 · 待付款 ${reserved} · 已付款 ${paid}`)));
     }
     // The controls stay while only the totals change, since the host may be using them.
     const next = sales.map(({ id, state }) => id + state).join();
@@ -53,15 +69,16 @@ async function newSale(show, update) {
   const options = [...choices("product", products), ...choices("listing", cars)];
   const link = h("a", { href: "#/my-products" }, t("Add a product", "去添加商品"));
   if (!options.length) return empty(link);
-  const submit = async ({ item, units, price, limit }, element) => {
+  const submit = async ({ item, units, price, limit, draw }, element) => {
     const [kind, id] = item.split(" ");
-    await post(`/v1/shows/${show.id}/sales`, { [kind]: Number(id), units: integer(units), price: fen(price), limit: integer(limit) });
+    await post(`/v1/shows/${show.id}/sales`, { [kind]: Number(id), units: integer(units), price: fen(price), limit: integer(limit), draw: Number(draw) || undefined });
     element.reset();
     await update();
   };
   return form("form.stack", submit, field(t("Product or car", "商品或车源"), "item", { options }),
     h("div.triple", moneyField(t("Show price (¥)", "直播价（元）"), "price", { placeholder: t("Full price", "原价") }),
       numberField(t("Units", "数量"), "units", { required: true }), numberField(t("Per viewer", "每人限购"), "limit", { placeholder: 1 })),
+    saleModeField(),
     h("div.spread", h("button", t("Put it up", "上架到直播间")), link));
 }
 
@@ -80,13 +97,18 @@ function rain(show, update) {
   };
   const submit = async (values) => {
     const terms = { amount: fen(values.amount), count: integer(values.count), countdown: Number(values.countdown) };
+    const [draw, rounds] = values.mode.split(" ").map(Number);
+    if (draw) Object.assign(terms, { draw, rounds, limit: rounds });
     const amount = yuan(terms.amount);
-    const text = t(`${amount} leaves your wallet. What is not grabbed within 30 seconds comes back.`, `将从钱包余额扣除 ${amount}，30 秒内没被抢走的会自动退回。`);
+    const text = draw
+      ? t(`${amount} leaves your wallet. What nobody wins comes back.`, `将从钱包余额扣除 ${amount}，没被抽走的会自动退回。`)
+      : t(`${amount} leaves your wallet. What is not grabbed within 30 seconds comes back.`, `将从钱包余额扣除 ${amount}，30 秒内没被抢走的会自动退回。`);
     if (await confirmDialog(t("Start a rain", "发红包雨"), text, t("Confirm", "确定"), () => send(terms))) await update();
   };
   return form("form.stack", submit,
     h("div.triple", moneyField(t("Total (¥)", "总金额（元）"), "amount", { required: true }),
       numberField(t("Packets", "红包个数"), "count", { required: true }), countdownField()),
+    rainModeField(),
     h("div.spread", h("button", t("Start a rain", "发红包雨")), h("a", { href: "#/wallet" }, t("Top up or withdraw", "充值 / 提现"))));
 }
 

@@ -69,7 +69,10 @@ inbox.addEventListener("message", ({ detail: message }) => {
   switch (message.type) {
     case "dm": keepMessage({ ...message, to: session.user, name: nameOf({ user: message.from, info: message.info }) }); break;
     case "live": showGoLive(message); break;
-    case "notice": stage.emit(":note", message.data?.text ?? JSON.stringify(message.data)); break;
+    case "notice":
+      if (message.data?.type === "won") stage.emit(":won", message.data);
+      else stage.emit(":note", message.data?.text ?? JSON.stringify(message.data));
+      break;
   }
   save();
 });

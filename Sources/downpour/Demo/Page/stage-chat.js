@@ -161,21 +161,27 @@ function addPin(stage) {
 // While it is on, muted and banned users cannot send direct messages to the room's viewers.
 function shieldSwitch(stage) {
   const box = make("input", { id: "shield", type: "checkbox" });
-  const load = () => stage.call("room.info").then(({ shield }) => (box.checked = shield)).catch(stage.showError);
-  box.onchange = () => stage.call("room.shield", { on: box.checked }).catch(stage.showError).then(load);
+  // The box is locked until it shows what the room has.
+  async function load(change) {
+    box.disabled = true;
+    await change?.catch(stage.showError);
+    await stage.call("room.info").then(({ shield }) => (box.checked = shield), stage.showError);
+    box.disabled = false;
+  }
+  box.onchange = () => load(stage.call("room.shield", { on: box.checked }));
   const label = t("Muted and banned users cannot message viewers", "被禁言或移出的用户不能私信观众");
   return { element: make("label", { className: "switch" }, box, label), load };
 }
 
 function addSlowMode(stage) {
   const shield = shieldSwitch(stage);
-  const sheet = stage.sheet(t("Time between messages", "发言间隔"), make("div", { className: "choices" }, [0, 5, 30].map((seconds) =>
+  const sheet = stage.sheet(t("Chat rules", "发言管理"), make("p", {}, t("Time between messages", "发言间隔")), make("div", { className: "choices" }, [0, 5, 30].map((seconds) =>
     moderation(stage, seconds ? t(`${seconds} s`, `${seconds} 秒`) : t("Off", "不限"), "room.slow", { ms: seconds * 1000 }))), shield.element);
   const onclick = () => {
     stage.open(sheet);
     shield.load();
   };
-  stage.nav.append(button({ id: "open-slow", className: "pill moderation", onclick }, t("Slow mode", "慢速发言")));
+  stage.nav.append(button({ id: "open-slow", className: "pill moderation", onclick }, t("Chat rules", "发言管理")));
   let knownMs = 0;
   function show(ms = 0) {
     if (ms === knownMs) return;

@@ -1,14 +1,16 @@
-// Rains of red packets, the packets that viewers send, and their winners.
+// Rains of red packets, at once or in waves, the packets that viewers send, and their winners.
 
+import { addLuckyBags, isLuckyBag } from "./stage-bag.js";
+import { enter, keepWin, roundOf } from "./stage-draws.js";
 import { t } from "./text.js";
-import { button, make, money, picture, randomKey, rankingRow, spawn } from "./ui.js";
+import { button, make, money, picture, prizeOf, randomKey, rankingRow, spawn } from "./ui.js";
 
 const FALLING_PACKETS = 24;
 const WINNER_ROWS = 10;
 const WINNERS_MS = 2000;
 const OUTCOMES = {
   limit: t("You have had your share", "你已经抢过啦"), early: t("Not yet", "还没开始"),
-  denied: t("This one is not open to you", "你不符合领取条件"),
+  entered: t("You are in this wave's draw", "已参与本波抽奖"), denied: t("This one is not open to you", "你不符合领取条件"),
 };
 
 const isViewersPacket = ({ id }) => id.startsWith("rp-");
@@ -16,15 +18,33 @@ const isViewersPacket = ({ id }) => id.startsWith("rp-");
 export function addRains(stage) {
   addFallingRain(stage);
   addViewersPackets(stage);
+  addLuckyBags(stage, (result) => showOutcome(stage, result));
   addWinners(stage);
+  stage.on(":won", (win) => {
+    if (!win.rain) return;
+    keepWin(stage, win);
+    stage.emit(":credited");
+    showOutcome(stage, { ...win, outcome: "granted" });
+  });
 }
 
-async function grab(stage, id) {
-  const result = await stage.room.rpc("rain.grab", { id, key: randomKey() });
-  stage.emit(":grabbed", id);
-  if (result.outcome === "granted") stage.toast(`+${money(result.amount)}`, "win");
+function showOutcome(stage, result) {
+  if (result.outcome === "granted") stage.toast(`+${prizeOf(result)}`, "win");
   else stage.toast(OUTCOMES[result.outcome] ?? t("All gone", "手慢了，红包抢完了"));
+}
+
+async function grab(stage, rain) {
+  const { id } = rain;
+  const result = await (roundOf(stage, rain) ? enter(stage, rain, "rain.grab", { id }) : stage.room.rpc("rain.grab", { id, key: randomKey() }));
+  stage.emit(":grabbed", id);
+  showOutcome(stage, result);
   return result;
+}
+
+function describeWave({ number, leftMs, hasEntered }, { rounds }) {
+  const seconds = Math.ceil(leftMs / 1000);
+  const step = hasEntered ? t("you are in", "已参与") : t("tap a packet", "点红包参与");
+  return t(`Wave ${number}/${rounds}: ${step}, draw in ${seconds} s`, `第 ${number}/${rounds} 波 · ${step} · ${seconds} 秒后开奖`);
 }
 
 function addFallingRain(stage) {
@@ -35,33 +55,39 @@ function addFallingRain(stage) {
   const packets = make("div", { id: "packets" });
   stage.shelf.before(banner, countdown, packets);
 
-  let rain; // The latest announcement, plus this viewer's `wonFen` and `isDone`.
+  let rain; // The latest announcement, plus this viewer's `won` (fen by packet) and `isDone`.
   let column = 0; // Where the last packet fell, from 0 to 1. The next one keeps its distance.
 
   stage.on("rain", (event) => {
-    if (isViewersPacket(event)) return;
+    if (isViewersPacket(event) || isLuckyBag(event)) return;
     stage.setClock(event.now);
     if (event.id === rain?.id) Object.assign(rain, event);
-    else if (!rain || event.opensAt >= rain.opensAt) rain = { ...event, wonFen: 0, isDone: false };
+    else if (!rain || event.opensAt >= rain.opensAt) rain = { ...event, won: new Map(), isDone: false };
   });
   stage.on(":state", ({ pools }) => {
     if (rain && !pools.some(({ id }) => id === rain.id)) rain.state = "closed";
   });
 
+  stage.on(":won", (win) => rain && win.rain === rain.id && rain.won.set(win.packet, win.amount));
+
   async function catchPacket(from) {
-    const { outcome, amount } = await grab(stage, from.id);
-    if (outcome === "granted") from.wonFen += amount;
+    const { outcome, amount, packet } = await grab(stage, from);
+    if (outcome === "granted") from.won.set(packet, amount);
     else if (outcome === "limit" || outcome === "denied") from.isDone = true;
   }
 
   stage.every(300, () => {
     if (!rain) return;
-    const isFalling = rain.state === "open" && !rain.isDone;
+    const isOn = rain.state === "open" && !rain.isDone;
+    const wave = isOn && roundOf(stage, rain);
+    // One entry in a wave is all that counts, so the packets stop until the next.
+    const isFalling = isOn && !wave?.hasEntered;
+    const wonFen = [...rain.won.values()].reduce((sum, fen) => sum + fen, 0);
     countdown.hidden = rain.state !== "early";
     seconds.textContent = Math.max(Math.ceil((rain.opensAt - stage.now()) / 1000), 1);
-    banner.hidden = !isFalling && !rain.wonFen;
-    hint.textContent = isFalling ? t("Tap the packets!", "快点红包！") : t("In your wallet", "已存入钱包");
-    won.textContent = rain.wonFen ? t(`You won ${money(rain.wonFen)}`, `抢到 ${money(rain.wonFen)}`) : "";
+    banner.hidden = !isOn && !wonFen;
+    hint.textContent = wave ? describeWave(wave, rain) : isOn ? t("Tap the packets!", "快点红包！") : t("In your wallet", "已存入钱包");
+    won.textContent = wonFen ? t(`You won ${money(wonFen)}`, `抢到 ${money(wonFen)}`) : "";
     if (!isFalling) return packets.replaceChildren();
     if (document.hidden || packets.children.length >= FALLING_PACKETS) return;
     column = (column + 0.3 + 0.2 * Math.random()) % 1;
@@ -90,7 +116,7 @@ function addViewersPackets(stage) {
     const id = next();
     tried.set(id, true);
     draw();
-    grab(stage, id).catch((error) => {
+    grab(stage, { id }).catch((error) => {
       if (error.temporary && tried.has(id)) tried.set(id, false);
       draw();
       stage.showError(error);
@@ -112,7 +138,7 @@ function addWinners(stage) {
   const list = make("ol", { id: "winners", className: "ranking", empty: t("No winners yet.", "还没有人抢到红包") });
   const sheet = stage.sheet(t("The luckiest grabs", "红包手气榜"), list);
   let id;
-  stage.on("rain", (event) => (!id || (event.state === "open" && !sheet.open)) && (id = event.id));
+  stage.on("rain", (event) => !isLuckyBag(event) && (!id || (event.state === "open" && !sheet.open)) && (id = event.id));
   stage.on(":grabbed", (grabbed) => (id = grabbed));
   // The list comes from the store, which lags, so it is read again while it is shown.
   async function load() {

@@ -1,23 +1,21 @@
 // The products that are on sale in the room: one on a card, and all of them on a sheet.
 
+import { enter, fateOf, keepWin, roundOf } from "./stage-draws.js";
 import { t, yuan } from "./text.js";
-import { button, make, picture, randomKey } from "./ui.js";
+import { button, make, minutes, picture, randomKey, setText } from "./ui.js";
 
 const RELOAD_MS = 700;
 const OUTCOMES = {
   limit: t("You have reached this sale's limit", "已达到限购数量"), early: t("Not yet", "还没开始"),
+  entered: t("You are in the draw", "已报名，等待抽签"),
   soldout: t("Sold out", "手慢了，已抢光"), denied: t("This sale is not open to you", "你不符合购买条件"),
 };
-
-function minutes(ms) {
-  const seconds = Math.ceil(ms / 1000);
-  return `${Math.floor(seconds / 60)}:${String(seconds % 60).padStart(2, "0")}`;
-}
 
 // The edge knows only SKUs, so `shop` supplies the rest:
 // shop.products() resolves to [{sku, title, price, limit, picture()}], optionally with `listPrice`,
 // `note` and `link`. The first one that is on sale gets the card.
 // shop.onReserved(product, {order, expiresAt}) gets a reservation, and shop.signIn() a guest's tap.
+// The product of a reservation that was won in a draw may have only its `sku`.
 // A shop without an order page also has reservationOf(product), pay(product) and cancel(product).
 export function addSales(stage, shop) {
   const pools = new Map(); // The latest announcement of each SKU.
@@ -58,6 +56,12 @@ export function addSales(stage, shop) {
     draw();
   });
   stage.on(":state", () => pools.clear());
+  stage.on(":won", (win) => {
+    if (!win.sku || win.expiresAt <= stage.now()) return;
+    keepWin(stage, win);
+    stage.toast(t("You were drawn. Pay in time to keep it!", "恭喜中签，请及时付款"));
+    shop.onReserved({ sku: win.sku }, win);
+  });
   stage.every(100, draw);
   stage.every(RELOAD_MS, () => {
     if (!isStale) return;
@@ -79,7 +83,8 @@ function row(stage, shop, pools, product, properties, termsProperties = {}) {
 
   async function reserve() {
     if (!stage.room) return shop.signIn();
-    const result = await stage.room.rpc("stock.reserve", { sku: product.sku, qty: 1, key: randomKey() });
+    const [pool, data] = [pools.get(product.sku), { sku: product.sku, qty: 1 }];
+    const result = await (roundOf(stage, pool) ? enter(stage, pool, "stock.reserve", data) : stage.room.rpc("stock.reserve", { ...data, key: randomKey() }));
     // The outcome "limit" names the order that this viewer holds already, if there is one.
     if (result.order) await shop.onReserved(product, result);
     else stage.toast(OUTCOMES[result.outcome] ?? t("Not available", "暂时无法购买"));
@@ -99,8 +104,21 @@ function row(stage, shop, pools, product, properties, termsProperties = {}) {
     const { state, opensAt } = stage.room ? pools.get(product.sku) ?? {} : { state: "open" };
     const waitMs = opensAt - stage.now();
     if (state === "early" && waitMs > 0) return [t(`In ${minutes(waitMs)}`, `${minutes(waitMs)} 开抢`)];
+    const round = roundOf(stage, pools.get(product.sku));
+    if (round) return round.hasEntered ? [t("Entered", "已报名")] : [t("Enter", "报名抽签"), true];
+    if (fateOf(stage, product.sku) === "drawing") return [t("Drawing…", "抽签中…")];
     if (state === "early" || state === "open") return [t("Reserve", "马上抢"), true];
     return [{ soldout: t("Sold out", "已抢光"), closed: t("Ended", "已结束") }[state] ?? t("Soon", "即将开抢")];
+  }
+
+  // How the product's draw stands; undefined if there is nothing to say.
+  function drawNote() {
+    const pool = pools.get(product.sku);
+    const [round, hasLost] = [roundOf(stage, pool), fateOf(stage, product.sku) === "lost"];
+    const time = round && minutes(round.leftMs);
+    if (round) return hasLost ? t(`Not drawn. Next draw in ${time}`, `未中签，${time} 后再抽`) : t(`Draw in ${time}`, `${time} 后抽签`);
+    if (hasLost) return t("You were not drawn", "很遗憾，未中签");
+    return pool?.draw && pool.state === "early" ? t("Sold by draw", "抽签购，不拼手速") : undefined;
   }
 
   function draw() {
@@ -109,9 +127,8 @@ function row(stage, shop, pools, product, properties, termsProperties = {}) {
     const left = held?.isPaid === false && minutes(held.expiresAt - stage.now());
     const limit = t(`${product.limit > 1 ? product.limit : "One"} per viewer`, `每人限购 ${product.limit} 件`);
     element.dataset.order = held?.order ?? "";
-    for (const [target, text] of [[buy, label], [terms, left ? t(`Reserved for ${left}`, `为你保留 ${left}`) : product.note || limit]]) {
-      if (target.textContent !== text) target.textContent = text;
-    }
+    setText(buy, label);
+    setText(terms, left ? t(`Reserved for ${left}`, `为你保留 ${left}`) : (!held && drawNote()) || product.note || limit);
     buy.disabled = cancel.disabled = isBusy || !isEnabled;
     cancel.hidden = !left;
   }

@@ -30,7 +30,7 @@ export function watchBalance(stage, elements) {
   }
 
   stage.on(":subscribed", read);
-  stage.on(":grabbed", expectCredit);
+  for (const type of [":grabbed", ":credited"]) stage.on(type, expectCredit);
   stage.every(FAST_MS, () => !document.hidden && (Date.now() < fastUntil || Date.now() - readAt >= SLOW_MS) && read());
   return { show, read };
 }

@@ -3,6 +3,14 @@
 export const money = (fen) => `¥${(fen / 100).toFixed(2)}`;
 export const randomKey = () => crypto.getRandomValues(new Uint32Array(4)).join("-").padEnd(16, "-");
 
+export function minutes(ms) {
+  const seconds = Math.ceil(ms / 1000);
+  return `${Math.floor(seconds / 60)}:${String(seconds % 60).padStart(2, "0")}`;
+}
+
+// What a packet holds: money, a named prize, or both.
+export const prizeOf = ({ amount, prize }) => [(amount > 0 || !prize) && money(amount), prize].filter(Boolean).join(" + ");
+
 // The name from the user's token, or else the id.
 export const nameOf = ({ user, info }) => (typeof info?.name === "string" && info.name) || user;
 
@@ -13,6 +21,9 @@ export function make(tag, { empty, ...properties }, ...children) {
   element.append(...children.flat().filter(Boolean));
   return element;
 }
+
+// Leaves the same text alone, so that a screen reader does not repeat it.
+export const setText = (element, text) => element.textContent === text || (element.textContent = text);
 
 export const button = (properties, ...children) => make("button", { type: "button", ...properties }, ...children);
 export const picture = (id) => make("img", { src: new URL(`gifts.svg#${id}`, import.meta.url), alt: "" });
@@ -25,4 +36,4 @@ export function spawn(element, parent, properties) {
 }
 
 export const rankingRow = (entry, fen, ownUser) =>
-  make("li", { className: entry.user === ownUser ? "own" : "" }, make("bdi", {}, nameOf(entry)), make("b", {}, money(fen)));
+  make("li", { className: entry.user === ownUser ? "own" : "" }, make("bdi", {}, nameOf(entry)), make("b", {}, prizeOf({ amount: fen, prize: entry.prize })));
