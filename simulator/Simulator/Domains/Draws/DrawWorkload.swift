@@ -78,7 +78,7 @@ final class DrawWorkload: DomainWorkload {
         driver.send(DomainCall(Self.words(line), driver.world), watcher: nil) {
             [unowned self] result in
             if let value = result?.value { return then(value) }
-            if driver.world.shortLogs.hasLostEntries { return then(.null) }
+            if driver.world.lost.lastNs != nil { return then(.null) }
             driver.after(ms: 50 + driver.below(200)) { [unowned self] in insist(line, then: then) }
         }
     }
@@ -131,7 +131,7 @@ final class DrawWorkload: DomainWorkload {
     private func awaitClosed(_ pool: Pool) {
         insist("\(pool.prefix).INFO \(pool.id)") { [unowned self] info in
             // A wrong clock may have made a hold very long.
-            let mayStayOpen = driver.world.shortLogs.hasLostEntries || driver.world.trueTime != nil
+            let mayStayOpen = driver.world.lost.lastNs != nil || driver.world.trueTime != nil
             if info["state"] == .text("closed") {
                 oracle.closed(pool.family, pool.id)
             } else if !mayStayOpen {

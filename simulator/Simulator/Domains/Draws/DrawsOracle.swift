@@ -231,6 +231,6 @@ final class DrawsOracle: Oracle {
     }
 
     private func fail(_ world: World, _ text: String) {
-        if !world.shortLogs.hasLostEntries { world.fail(name, text) }
+        if world.lost.lastNs == nil { world.fail(name, text) }
     }
 }
