@@ -178,10 +178,9 @@ struct StockLoader: ~Copyable {
     }
 
     private mutating func rules(of definition: inout PoolDefinition) throws(StockSnapshotError) {
-        definition.eligibility.excludedTag = try string()
-        let group = try string()
-        if !group.isEmpty {
-            definition.group = GroupLink(name: group, generation: try integer(Int64.self))
+        if try integer(UInt8.self) != 0 { definition.eligibility.excludedTag = try string() }
+        if try integer(UInt8.self) != 0 {
+            definition.group = GroupLink(name: try string(), generation: try integer(Int64.self))
         }
         if try integer(UInt8.self) != 0 {
             var draw = DrawRule(roundMs: try integer(Int64.self), rounds: try integer(Int64.self))

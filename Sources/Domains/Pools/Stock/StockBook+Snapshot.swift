@@ -158,8 +158,10 @@ extension StockBook {
     }
 
     private static func writeRules(of definition: PoolDefinition, into sink: inout ByteSink) {
-        write(Text64(definition.eligibility.excludedTag), into: &sink)
-        write(Text64(definition.group?.name ?? ""), into: &sink)
+        for text in [definition.eligibility.excludedTag, definition.group?.name ?? ""] {
+            sink.append(integer: UInt8(text.isEmpty ? 0 : 1))
+            if !text.isEmpty { write(Text64(text), into: &sink) }
+        }
         if let group = definition.group { sink.append(integer: group.generation) }
         sink.append(integer: UInt8(definition.draw == nil ? 0 : 1))
         if let draw = definition.draw {
