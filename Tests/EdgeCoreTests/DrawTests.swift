@@ -169,6 +169,7 @@ struct DrawTests {
             ("STOCK.ALTER s a OPENS +1h", "has begun"),
             ("STOCK.ALTER s b CLOSES +4s", "after CLOSES"),
             ("STOCK.RESERVE s 1 2 k", "qty must be 1"),
+            ("STOCK.REFILL s 190 c", "until its last draw"),
         ])
     func rejections(line: String, reason: String) throws {
         try core.pool("STOCK.CREATE s UNITS 9 LIMIT 2 DRAW 5")
@@ -177,6 +178,17 @@ struct DrawTests {
             if case .error(_, let detail) = try core.pool(line) { text = detail }
         } catch let refusal as RESPRefusal { text = refusal.text }
         #expect(text.contains(reason), "\(text)")
+    }
+
+    @Test(
+        "a SKU with any one of the options comes back from a snapshot",
+        arguments: ["DRAW 5", "GROUP g", "EXCLUDE risk"])
+    func snapshots(option: String) throws {
+        try core.delivered("group.set g")
+        #expect(try core.word("STOCK.CREATE s UNITS 9 \(option)") == "ok")
+        try core.restart(fromSnapshots: true)
+        #expect(try core.word("STOCK.CREATE s UNITS 9 \(option)") == "ok")
+        #expect(try core.word("STOCK.CREATE s UNITS 9") == "exists")
     }
 
     @Test("draws, groups and releases wait for every node's upgrade")

@@ -182,6 +182,16 @@ extension PoolMachine {
             return effects.fail(
                 request.ticket, .badArgument, PoolTexts.closed(treasuries.name(of: treasury)))
         }
+        if let draw = definition.draw {
+            // An open round keeps too few entrants for more units, which would go to the fastest.
+            let startMs = draw.startMs(treasuries[treasury].control.terms)
+            guard !(startMs..<draw.lastDrawMs(startMs: startMs)).contains(log.now.wallMs) else {
+                return effects.fail(
+                    request.ticket, .badArgument,
+                    "SKU '\(definition.name)' cannot be refilled until its last draw; "
+                        + "create another with a draw of its own")
+            }
+        }
         guard request.quantity >= 1,
             request.quantity <= Limits.unitsPerPool - treasuries[treasury].funded
         else {
