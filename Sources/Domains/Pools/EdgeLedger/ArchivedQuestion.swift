@@ -63,7 +63,10 @@ public struct ArchivedQuestion: Hashable, Sendable {
             pool: pool, user: user.storedNumber, isGrab: kind == 1,
             requestHash: UInt64(bitPattern: hash), limit: limit, first: first, last: last,
             userText: user.text)
-        if items.count == 8 { prizes = items[7] }
+        guard items.count == 8 else { return }
+        // The query for a retired pool can also have eight items.
+        guard case .array = items[7] else { return nil }
+        prizes = items[7]
     }
 
     // MARK: The answer

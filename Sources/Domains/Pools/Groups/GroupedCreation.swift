@@ -13,23 +13,15 @@ public struct GroupedCreation: Sendable {
     public let payload: Payload
 
     static func value(_ definition: PoolDefinition, actor: Text64) -> Value {
-        var sink = ByteSink()
-        let header = EntryHeader(shard: 0, epoch: 0, sequence: 0, timeMs: 0)
-        JournalCodec.encode(.poolCreated(definition, actor: actor), header: header, into: &sink)
-        // An entry's length is a multiple of eight.
-        let words = stride(from: 0, to: sink.count, by: 8).map {
-            Value.integer(sink.bytes.loadUnaligned(fromByteOffset: $0, as: Int64.self).littleEndian)
-        }
-        return .array([marker] + words)
+        .array([marker, .text(JournalCodec.text(of: .poolCreated(definition, actor: actor)))])
     }
 
     /// Nil if the body of the reply is something else.
     public init?(_ value: Value, _ ticket: Ticket) {
-        guard case .array(let items) = value, items.first == Self.marker else { return nil }
-        var words: [Int64] = []
-        for case .integer(let word) in items { words.append(word.littleEndian) }
-        let entry = words.withUnsafeBytes { try? JournalFrame.parse($0).entry() }
-        guard case .poolCreated(let definition, let actor)? = entry else { return nil }
+        guard case .array(let items) = value, items.count == 2, items[0] == Self.marker,
+            case .text(let text) = items[1],
+            case .poolCreated(let definition, let actor)? = JournalCodec.entry(text: text)
+        else { return nil }
         let family = definition.kind.family
         request = Request(
             ticket: ticket, operation: .poolCreate, family: family,
