@@ -96,14 +96,12 @@ enum CallResult {
             case .body(let body): .value(body)
             case .ok: .value(.array([.text("OK")]))
             case .outcome(let outcome): .value(.array([.text("\(outcome)")]))
-            case .grab(let outcome, let fen, _, let timeMs):
-                .value(.array([.text("\(outcome)"), .integer(fen), .integer(timeMs)]))
-            case .reserve(let outcome, let order, let timeMs):
-                .value(
-                    .array([
-                        .text("\(outcome)"), order.map { .text($0.text) } ?? .null,
-                        .integer(timeMs),
-                    ]))
+            case .grab(.entered, _, _, let drawMs), .reserve(.entered, _, let drawMs):
+                .value(.array([.text("entered"), .null, .integer(drawMs)]))
+            case .grab(let outcome, let fen, _, _):
+                .value(.array([.text("\(outcome)"), .integer(fen)]))
+            case .reserve(let outcome, let order, _):
+                .value(.array([.text("\(outcome)"), order.map { .text($0.text) } ?? .null]))
             case .error(let code, let text): .error(code, text)
             }
     }

@@ -114,7 +114,9 @@ final class RefusalsOracle: Oracle {
         case .expired:
             let user = NodeBooks.UserKey(pool: order.key.pool, user: order.user)
             let units = history.live.units[user] ?? 0
-            if !slice.isOver, slice.totals.held >= order.quantity,
+            let draws = world.oracles.lazy.compactMap { $0 as? DrawsOracle }.first
+            let room = draws?.room(of: user, in: history.live) ?? .max
+            if !slice.isOver, slice.totals.held >= order.quantity, order.quantity <= room,
                 units + order.quantity <= Int64(slice.control.terms.limit)
             {
                 fail("\(slice.totals.held) units are there, the user has \(units)")

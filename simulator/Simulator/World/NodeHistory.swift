@@ -446,7 +446,7 @@ final class NodeHistory {
 
     /// The shard of a slice; nil as long as the pool is not known.
     func shard(of pool: PoolKey, slice: UInt32) -> ShardID? {
-        live.definitions[pool].map { _ in placement.shard(of: pool, slice: slice) }
+        live.definitions[pool].map { placement.shard(of: $0.placementKey, slice: slice) }
     }
 
     /// An order as it is now, by the number that its user knows.

@@ -79,6 +79,9 @@ final class DrawWorkload: DomainWorkload {
             [unowned self] result in
             if let value = result?.value { return then(value) }
             if driver.world.lost.lastNs != nil { return then(.null) }
+            // An upgrade may leave a node behind for good, and then there are no draws.
+            let isOld = driver.world.nodes.contains { $0.newestVersion < ProtocolVersion.draws }
+            if isOld, !driver.isBusy { return openPools = 0 }
             driver.after(ms: 50 + driver.below(200)) { [unowned self] in insist(line, then: then) }
         }
     }

@@ -73,6 +73,16 @@ final class DrawsOracle: Oracle {
         pools[.of(family, Text64(id))]?.isClosed = true
     }
 
+    /// How many more units the group of a pool allows a user; nil for a pool without a group.
+    func room(of user: NodeBooks.UserKey, in books: NodeBooks) -> Int64? {
+        guard let group = books.definitions[user.pool]?.group, let limit = limits[group.name] else {
+            return nil
+        }
+        return books.definitions.filter { $0.value.group == group }.keys.reduce(limit.wins) {
+            $0 - (books.units[NodeBooks.UserKey(pool: $1, user: user.user)] ?? 0)
+        }
+    }
+
     // MARK: What is committed
 
     func wrote(_ world: World, _ node: Int, _ header: EntryHeader, _ entry: Entry) {
