@@ -69,10 +69,10 @@ def test_draws_outlast_a_crash_and_verify_checks_their_winners(start_node, direc
     pools = directory / "pools.yaml"
     pools.write_text(
         "rains:\n"
-        "  - {id: r, amount: 900, count: 6, draw: 3s, closes: +3s, from: 'merchant:shop',\n"
+        "  - {id: r, amount: 900, count: 6, draw: 5s, closes: +5s, from: 'merchant:shop',\n"
         "     tiers: 2x0=coupon}\n"
         "stock:\n"
-        "  - {sku: s, units: 4, draw: 3, hold: 1s, closes: +3s}\n"
+        "  - {sku: s, units: 4, draw: 5, hold: 1s, closes: +5s}\n"
     )
     wallets.fund(node, 900, "merchant:shop")
     cli(node, "pool", "apply", pools)
@@ -89,7 +89,7 @@ def test_draws_outlast_a_crash_and_verify_checks_their_winners(start_node, direc
     wins = {user: command(node, "RAIN.GRAB", "r", user) for user in users}
     coupons = sorted(user for user, win in wins.items() if win[4:] == ["coupon"])
     rows = wallets.store_rows(node, "SELECT winner FROM v1_rain_prizes WHERE prize = 'coupon'")
-    events = wallets.store_rows(node, "SELECT data FROM v1_events WHERE type = 'rain.prize'")
+    events = wallets.store_rows(node, "SELECT data FROM outbox WHERE type = 'rain.prize'")
     assert len(coupons) == 2 and sorted(row[0] for row in rows) == coupons
     assert sorted(json.loads(row[0])["user"] for row in events) == coupons
     eventually(lambda: cli(node, "audit"))

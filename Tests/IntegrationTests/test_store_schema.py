@@ -16,7 +16,7 @@ from node import eventually
 from servers import ORACLE, MariaDB
 
 RELEASED = Path(__file__).with_name("released_schemas")
-NEWEST = 16
+NEWEST = 17
 ADDED_INDEXES = {"rains_by_age", "rains_by_amount", "stock_by_age", "stock_by_price",
                  "payments_by_id"}
 MARIADB_FACTS = (

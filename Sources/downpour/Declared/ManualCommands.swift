@@ -20,7 +20,8 @@ struct ManualCommands: ParsableCommand {
     private static let end = "<!-- end of generated table -->"
     /// The page's tables, each with the groups of commands that it lists.
     private static let tables = [
-        ["rain"], ["stock"], ["order"], ["room", "user"], ["wallet", "gift", "payment", "payout"],
+        ["rain"], ["stock"], ["order"], ["group"], ["room", "user"],
+        ["wallet", "gift", "payment", "payout"],
         ["lock", "timer", "rate"], ["events"], ["cluster"],
         ["transactions"],
         ["connection", "server"],
