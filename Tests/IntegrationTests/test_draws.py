@@ -119,3 +119,12 @@ def test_a_prize_keeps_its_name_after_the_rain_has_left_memory(start_node):
         eventually(lambda rain=rain: command(node, "RAIN.INFO", rain)["archived"] == 1)
         assert command(node, "RAIN.GRAB", rain, "ann")[::4] == ["repeat", "cup"]
         assert command(node, "RAIN.CLAIMS", rain, "ann")[0][3] == "cup"
+
+
+def test_an_entrant_is_not_erased_while_the_draw_is_open(start_node):
+    node = start_node()
+    command(node, "RAIN.CREATE", "bag", "AMOUNT", 5, "COUNT", 1, "DRAW", 600)
+    assert command(node, "RAIN.GRAB", "bag", "ann")[0] == "entered"
+    eventually(lambda: command(node, "RAIN.ENTRIES", "bag")[1])
+    result = downpour("user", "erase", "ann", "--admin", node.ready["admin"])
+    assert result.returncode != 0 and "the draw of bag is not closed" in result.stderr

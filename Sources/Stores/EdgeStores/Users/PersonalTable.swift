@@ -18,7 +18,7 @@ struct PersonalTable: Sendable {
         Self("room_messages", .deleted, .user, ["sender"]),
         Self("inbox_messages", .deleted, .user, ["recipient", "sender"]),
         Self("winner_names", .deleted, .user, ["winner"]),
-        Self("draw_entries", .deleted, .user, ["entrant"]),
+        drawEntries,
         Self("rain_prizes", .renamed, .user, ["winner"]),
         Self("room_message_details", .deleted, .user, ["sender"]),
         Self("inbox_message_details", .deleted, .user, ["recipient", "sender"]),
@@ -44,6 +44,7 @@ struct PersonalTable: Sendable {
         Self("operator_actions", .renamed, .event, ["data"]),
         wallets,
     ]
+    static let drawEntries = Self("draw_entries", .deleted, .user, ["entrant"])
     static let wallets = Self(
         "wallets", .deleted, .wallet, ["wallet"], only: "balance = 0 AND held = 0")
 

@@ -82,7 +82,21 @@ public final class StoreErasure {
                 }
             }
         }
+        found.obstacles += try openDraws().map { "the draw of \($0) is not closed" }
         return found
+    }
+
+    /// The pools that the user has entered and may still win in, which would store the id again.
+    private func openDraws() throws -> [String] {
+        var keys = Set<Int64>()
+        try source.scan(.drawEntries) { keys.formUnion($0.compactMap { $0[0].number }) }
+        var names: [String] = []
+        for key in keys {
+            try engine.read(
+                "SELECT name FROM pools WHERE `key` = ? AND closed = 0", [.integer(key)]
+            ) { names.append($0.text(0)) }
+        }
+        return names.sorted()
     }
 
     private enum PoolStage { case open, closed, gone }
