@@ -172,6 +172,15 @@ struct AbuseTests {
         #expect(reaches("u2"))
     }
 
+    @Test("a winner who repeats a win keeps no smaller win from being named")
+    func repeatedWins() {
+        var wins = LargestWins()
+        let rain = PoolKey(rawValue: 1)
+        let repeats = (0..<200).count { _ in wins.admit(500, id: 1, of: rain) }
+        let others = (2...200).count { wins.admit(100, id: UInt64($0), of: rain) }
+        #expect([repeats, others] == [1, WinnerCommand.topLimit - 1])
+    }
+
     @Test("small red packets displace each other, and never a larger one")
     func redPackets() {
         let cluster = show()

@@ -14,7 +14,7 @@ struct WinnerNames: ShardStateMachine, ~Copyable {
         let given = command.arguments
         if let pool = given.number("pool"), let user = RoomUser(given["user"] ?? []),
             let info = given["info"], info.count <= 2 * RoomLimits.infoBytes, !step.isDiskFull,
-            largest.admit(Fen(given.number("fen") ?? 0), of: PoolKey(rawValue: pool))
+            largest.admit(Fen(given.number("fen") ?? 0), id: user.key, of: PoolKey(rawValue: pool))
         {
             commit(0, &step) {
                 $0.put(bits: pool)

@@ -89,7 +89,8 @@ extension ServerLoop {
         let reply = PrizeReply(body, reply.ticket)?.reply ?? reply
         guard reply.shape == .grab, reply.outcome == .granted || reply.mayBeNews,
             shared.settings.archive != nil,
-            largestWins.admit(reply.fen, of: rain), let (user, info) = winner(), !info.isEmpty
+            largestWins.admit(reply.fen, id: UInt64(truncatingIfNeeded: reply.packet), of: rain),
+            let (user, info) = winner(), !info.isEmpty
         else { return }
         let given = [
             "pool": Array(String(rain.rawValue).utf8), "user": user,
