@@ -37,10 +37,16 @@ def test_the_store_shows_its_new_schema_only_with_the_new_protocol(directory, st
     assert (versions(node, directory / "before"), shown()) == ((1, 14), 14)
     succeeds("backup", "verify", directory / "before")
     assert node.stop() == 0
-    del node.options[-2:]
+    node.options[-1] = 19
     node.start()
     eventually(lambda: shown() == 16)
-    assert versions(node, directory / "after") == (2, 16)
+    assert versions(node, directory / "between") == (2, 16)
+    succeeds("backup", "verify", directory / "between")
+    assert node.stop() == 0
+    del node.options[-2:]
+    node.start()
+    eventually(lambda: shown() == 17)
+    assert versions(node, directory / "after") == (2, 17)
 
 
 @pytest.mark.long
@@ -73,4 +79,4 @@ def test_each_release_reads_the_others_backup_around_a_rollback(
     restored.directory.mkdir()
     succeeds("restore", directory / "old-1", "--data", restored.data, env=env)
     backups.check_restored(restored.start(), [], env=env)
-    assert versions(restored, directory / "after") == (2, 16)
+    assert versions(restored, directory / "after") == (2, 17)

@@ -83,7 +83,7 @@ public final class StoreDump: @unchecked Sendable {
         _ part: StorePart, _ engine: StoreEngine, _ version: [String], at place: String
     ) throws -> Int {
         let (found, known) = (version.first.flatMap { Int($0) } ?? 0, part.version(engine))
-        if part == .store, found == DeferredSchema.earlier { return found }
+        if part == .store, DeferredSchema.mayHide(behind: found) { return found }
         if found > known { throw StoreError.newerSchema(found: found, known: known, path: place) }
         if found < known { throw StoreError.olderSchema(found: found, known: known, path: place) }
         return found
@@ -104,9 +104,7 @@ public final class StoreDump: @unchecked Sendable {
                 try source.connection.execute("SELECT count(*) FROM schema_migrations")
             }
         }
-        if schema == DeferredSchema.earlier {
-            try DeferredSchema.requireUnused(sources[0].connection)
-        }
+        try DeferredSchema.requireUnused(after: schema, sources[0].connection)
         guard let arbiter = sources.first(where: { $0.part == .arbiter })?.connection else {
             return []
         }

@@ -100,7 +100,7 @@ struct MySQLSchema: Sendable {
             }
             pipeline.query(
                 """
-                SELECT coalesce(max(abs(number)), 0),
+                SELECT coalesce(max(\(DeferredSchema.version)), 0),
                     coalesce(sum(number > \(migrations.count) AND name LIKE '+%'), 0)
                 FROM `\(ledger)`
                 """

@@ -192,8 +192,9 @@ enum SQLiteFile {
     /// The last migration that the file has, even if its number is deferred.
     private static func applied(_ database: Database) throws -> Int {
         let version = try Int.fetchOne(database, sql: "PRAGMA user_version") ?? 0
-        guard version == DeferredSchema.earlier else { return version }
-        return try Int.fetchOne(database, sql: "SELECT max(abs(number)) FROM schema_migrations")
+        guard DeferredSchema.mayHide(behind: version) else { return version }
+        return try Int.fetchOne(
+            database, sql: "SELECT max(\(DeferredSchema.version)) FROM schema_migrations")
             ?? version
     }
 
