@@ -3,7 +3,8 @@
 /// `archiveOrders` on where orders may leave memory, or 7 where they hold what `textUsers` added, or 8
 /// where they hold what protocol 13 added, or 9 where a domain has state on the shard, or 10
 /// where they hold corrections of sales, or 11 where they hold what `repairs` added, or 12 where they
-/// hold what protocol 18 added, or 13 where they hold what `liveShop` added, or 14 for `shields`.
+/// hold what protocol 18 added, or 13 where they hold what `liveShop` added, or 14 for `shields`
+/// and `draws`.
 ///
 /// A node reads all versions that it knows. It writes what came with a version only once every node of
 /// its cluster has said that it knows that version: until then any of them may go back to the
@@ -72,6 +73,8 @@ public enum ProtocolVersion {
     public static let liveShop: UInt16 = 19
     /// The shields of rooms, and the terms of their pools.
     public static let shields: UInt16 = 20
+    /// Draws, groups, excluded tags and named prizes.
+    public static let draws: UInt16 = 20
     /// Nodes keep `ClusterFacts` in the arbiter, and rebuild the shards of forgotten nodes.
     public static let facts: UInt16 = 20
     /// A node that restarts continues its own logs: `LogVouch` and `ReplicaMessage.kept`.

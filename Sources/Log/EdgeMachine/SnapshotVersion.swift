@@ -23,6 +23,8 @@ public enum SnapshotVersion {
     public static let liveShop: UInt32 = 13
     /// Adds the state of cluster protocol 20: the shields of rooms, and the terms of their pools.
     public static let shields: UInt32 = 14
+    /// Draws, groups, excluded tags and named prizes.
+    public static let draws: UInt32 = 14
 
     public static let newest = shields
 }
