@@ -164,8 +164,10 @@ public struct PoolDraft: Hashable, Sendable {
             return "a luck rain holds at most \(Limits.luckPackets) packets, not \(units); "
                 + "use KIND spread"
         }
-        guard amountFen >= 1, amountFen <= Limits.amountFen else {
-            return "AMOUNT must be between 1 and \(Limits.amountFen) fen, not \(amountFen)"
+        let leastFen: Fen = tiers.hasNamedPrizes && funder == nil ? 0 : 1
+        guard amountFen >= leastFen, amountFen <= Limits.amountFen else {
+            return
+                "AMOUNT must be between \(leastFen) and \(Limits.amountFen) fen, not \(amountFen)"
         }
         guard minFen >= 1 else { return "MIN must be at least 1 fen, not \(minFen)" }
         guard tiers.isEmpty else { return tiersRefusal }

@@ -148,7 +148,7 @@ extension PoolArgument {
     private static let ownOfRain: [Self] = [
         .rain,
         Self(
-            "amount", .fen(.fen, least: 1), .keyword, value: "fen",
+            "amount", .fen(.fen), .keyword, value: "fen",
             help: "The total: whole fen, or yuan such as ¥1,000.00 or 1000元."),
         Self("count", units, .keyword, value: "n", help: "The number of packets."),
         Self(

@@ -91,8 +91,9 @@ public enum AmountRules {
         guard count >= 1 && count <= Limits.unitsPerPool else {
             return "COUNT must be 1 to \(Limits.unitsPerPool)"
         }
-        guard total >= 1 && total <= Limits.amountFen else {
-            return "AMOUNT must be 1 to \(Limits.amountFen) fen"
+        let least: Fen = definition.tiers.hasNamedPrizes && definition.funder == nil ? 0 : 1
+        guard total >= least && total <= Limits.amountFen else {
+            return "AMOUNT must be \(least) to \(Limits.amountFen) fen"
         }
         if definition.kind == .luck && count > Limits.luckPackets {
             return "a luck rain has at most \(Limits.luckPackets) packets; use KIND spread"
