@@ -124,7 +124,7 @@ extension Command<Void> {
                 .option("REGIONS", shares))
     }
 
-    /// `GROUP.DROP`: ends a group's limits. Its pools go on.
+    /// `GROUP.DROP`: removes a group. It fails while one of the group's pools is open.
     public static func groupDrop(_ name: String) -> Self {
         Self(Request("GROUP.DROP", .idempotent).with(name))
     }

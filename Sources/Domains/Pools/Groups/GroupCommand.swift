@@ -35,7 +35,7 @@ public enum GroupCommand: UInt8, CaseIterable, Sendable {
             CommandSpec(
                 "group.drop", [name], role: .operator, reply: .ok,
                 route: .post("/v1/groups/{name}/drop"),
-                help: "Ends a group's limits and frees its counts. Its pools go on.",
+                help: "Removes a group whose pools are closed, and frees its counts.",
                 replyHelp: "`OK`, also if there is no such group.")
         }
     }

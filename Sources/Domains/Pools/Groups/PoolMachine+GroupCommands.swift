@@ -28,7 +28,7 @@ extension PoolMachine {
             switch verb {
             case .set: return .groupSet(try decideSet(given, known, local, &log))
             case .drop:
-                if let known { return .groupDropped(known) }
+                if let known { return .groupDropped(try decideDrop(known, log)) }
                 effects.replies.append(Reply(ticket: ticket, shape: .ok, stream: stream))
             case .info: effects.answer(ticket, known.map(Self.info) ?? .null, stream: stream)
             case nil: throw GroupError(text: "only a listener runs this command")
@@ -81,6 +81,23 @@ extension PoolMachine {
             throw GroupError(
                 text: "time zone \(QuantityError.quoted(zone)) is unknown; "
                     + "use a name such as Asia/Shanghai")
+        }
+        return group
+    }
+
+    /// The group's home has the first slice of each of its pools. O(pools of the core).
+    private func decideDrop(_ group: GroupDefinition, _ log: borrowing ShardLog) throws(GroupError)
+        -> GroupDefinition
+    {
+        let key = group.key
+        for pool in 0..<pools.places
+        where pools[pool].groupGeneration == group.generation && pools[pool].placementKey == key {
+            guard let place = place(pools[pool].key, 0, log), place.pool == pool,
+                !drawUnits(of: place).control.closing
+            else { continue }
+            throw GroupError(
+                text: "\(place.isStock ? "SKU" : "rain") '\(pools[pool].definition.name)' of group "
+                    + "'\(group.name)' is not closed; close it, or lift the limits with GROUP.SET")
         }
         return group
     }

@@ -463,7 +463,7 @@ export const NAMES = {
   "session.end": ["Sign out", "退出登录"],
   // What a command does, if it moves money or cannot be undone
   "rain.create!": ["Users can win the total once the rain opens. A paying wallet is charged for it now.", "红包雨开始后，用户即可抢走这笔金额。如果填写了出资钱包，会立即扣款。"],
-  "group.drop!": ["Its pools go on without shared limits, and its counts are lost. This cannot be undone.", "组内活动照常进行，但不再合并限量，已有计数会被清除。操作无法撤销。"],
+  "group.drop!": ["Its pools must be closed first. Its counts are lost. This cannot be undone.", "须先关闭组内所有活动，已有计数会被清除。操作无法撤销。"],
   "rain.close!": ["No further packet can be won. This cannot be undone.", "结束后不能再抢，也无法重新开启。"],
   "stock.close!": ["No further unit can be reserved. This cannot be undone.", "结束后不能再下单，也无法重新开启。"],
   "rain.resolve!": ["Released packets may be won a second time; returned ones leave the rain for good.", "重新放出的红包可能被重复领取；退回的红包不再发放。"],
