@@ -149,6 +149,29 @@ struct DrawTests {
         #expect(try core.word("RAIN.GRAB r bot", tag: "risk") == "soldout")
     }
 
+    @Test("a refill after a draw with losers is drawn too, by CLOSES at the latest")
+    func extraRoundBeforeClosing() throws {
+        try core.pool("STOCK.CREATE s UNITS 1 DRAW 5 CLOSES +7s")
+        for user in crowd[..<3] { try core.pool("STOCK.RESERVE s \(user) 1 k") }
+        core.pass(ms: 5_000)
+        try core.pool(
+            "ORDER.PAY " + core.order("STOCK.RESERVE s \(core.winners("s")[0]) 1 k") + " p")
+        try core.pool("STOCK.REFILL s 1 more")
+        let entered = CoreAnswer.reserve(.entered, nil, timeMs: DomainCore.startMs + 7_000)
+        #expect(try core.pool("STOCK.RESERVE s late 1 k") == entered)
+        core.pass(ms: 2_100)
+        #expect(core.winners("s").dropFirst() == ["late"])
+    }
+
+    @Test("a rain may hold nothing but named prizes")
+    func onlyPrizes() throws {
+        #expect(try core.word("RAIN.CREATE r AMOUNT 0 COUNT 2 TIERS 2x0=cup DRAW 1") == "ok")
+        for user in crowd[..<3] { try core.pool("RAIN.GRAB r \(user)") }
+        try core.restart(fromSnapshots: true)
+        core.pass(ms: 1_000)
+        #expect(core.winners("r").count == 2)
+    }
+
     @Test("each slice draws its own share, and keeps it while another has run out")
     func slices() throws {
         try core.pool("RAIN.CREATE r AMOUNT 2000 COUNT 200 DRAW 1 SLICES 2")
@@ -165,6 +188,8 @@ struct DrawTests {
             ("RAIN.CREATE x AMOUNT 9 COUNT 9 DRAW 5 ROUNDS 10", "each round needs a unit"),
             ("RAIN.CREATE x AMOUNT 9 COUNT 9 DRAW 5 DURABILITY memory", "journal or replicated"),
             ("RAIN.CREATE x AMOUNT 999 COUNT 199 DRAW 5 SLICES 2", "fewer SLICES"),
+            ("RAIN.CREATE x AMOUNT 0 COUNT 3 TIERS 2x0=cup", "leaves 0 fen for 1 other"),
+            ("RAIN.CREATE x AMOUNT 0 COUNT 2 TIERS 2x0=cup FROM merchant:m", "between 1 and"),
             ("STOCK.CREATE s UNITS 9 LIMIT 2 DRAW 6", "DRAW 5 ROUNDS 1"),
             ("STOCK.ALTER s a OPENS +1h", "has begun"),
             ("STOCK.ALTER s b CLOSES +4s", "after CLOSES"),

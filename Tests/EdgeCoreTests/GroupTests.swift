@@ -1,6 +1,7 @@
 import EdgeCore
 import EdgeMachine
 import EdgeTypes
+import Pools
 import Testing
 import Timers
 
@@ -75,7 +76,39 @@ struct GroupTests {
         #expect(core.winners("a") + core.winners("b") == ["7"])
     }
 
-    @Test("SET replaces the limits of open pools, and DROP ends them")
+    @Test(
+        "units for which too many entrants are passed over go to an extra round",
+        arguments: [false, true])
+    func extraRound(fromSnapshots: Bool) throws {
+        try core.delivered("group.set g wins 1")
+        try core.pool("STOCK.CREATE s UNITS 2 DRAW 30 GROUP g")
+        try core.pool("STOCK.CREATE other UNITS 90 GROUP g")
+        let order = DrawOrder(seed: DomainCore.seed, round: 0)
+        let crowd = (UInt64(1)...40).sorted {
+            order.rank(of: .number($0)) < order.rank(of: .number($1))
+        }
+        for user in crowd { try core.pool("STOCK.RESERVE s \(user) 1 k") }
+        for user in crowd[..<18] { try core.pool("STOCK.RESERVE other \(user) 1 k") }
+        core.pass(ms: 33_000)
+        try core.restart(fromSnapshots: fromSnapshots)
+        let entered = CoreAnswer.reserve(.entered, nil, timeMs: core.now.wallMs + 10_000)
+        #expect(try core.pool("STOCK.RESERVE s 99 1 k") == entered)
+        core.pass(ms: 9_000)
+        try core.restart(fromSnapshots: fromSnapshots)
+        for user in crowd[18...] {
+            #expect(try core.pool("STOCK.RESERVE s \(user) 1 k") == entered)
+        }
+        #expect(core.winners("s").isEmpty)
+        core.pass(ms: 1_000)
+        let extra = DrawOrder(seed: DomainCore.seed, round: 1)
+        let best = (crowd[18...] + [99]).sorted {
+            extra.rank(of: .number($0)) < extra.rank(of: .number($1))
+        }
+        #expect(core.winners("s") == best.prefix(2).map { "\($0)" })
+        #expect(try core.word("STOCK.RESERVE s 100 1 k") == "soldout")
+    }
+
+    @Test("SET replaces the limits of open pools, and DROP waits for them to close")
     func changes() throws {
         try core.delivered("group.set g wins 1 slices 4")
         try core.pool("RAIN.CREATE r AMOUNT 900 COUNT 900 LIMIT 9 GROUP g")
@@ -87,9 +120,12 @@ struct GroupTests {
         #expect(try [grabs("b"), grabs("c")] == [["granted"], ["limit"]])
         #expect(try core.delivered("group.set g slices 3") == .text("badArgument"))
         #expect(try core.word("RAIN.CREATE x AMOUNT 9 COUNT 9 SLICES 3 GROUP g") == "badArgument")
+        #expect(try core.delivered("group.drop g") == .text("badArgument"))
+        try core.delivered("group.set g")
+        #expect(try grabs("c") == ["granted"])
+        try core.pool("RAIN.CLOSE r")
         try core.delivered("group.drop g")
         #expect(try core.delivered("group.info g") == .null)
-        #expect(try grabs("c") == ["granted"])
         #expect(try core.word("RAIN.CREATE x AMOUNT 9 COUNT 9 GROUP g") == "badArgument")
     }
 
@@ -105,8 +141,10 @@ struct GroupTests {
         #expect(try core.info("STOCK.INFO s", "state") == .text("closed"))
     }
 
-    @Test("a ban with RELEASE cancels the user's unpaid orders on every shard, and no others")
-    func release() throws {
+    @Test(
+        "a ban with RELEASE cancels the user's unpaid orders and no others, also after a crash",
+        arguments: [nil, false, true] as [Bool?])
+    func release(fromSnapshots: Bool?) throws {
         let ids = (1...6).map { "s\($0)" }
         for id in ids {
             try core.pool("STOCK.CREATE \(id) UNITS 9")
@@ -114,7 +152,9 @@ struct GroupTests {
         }
         try core.pool("ORDER.PAY " + core.order("STOCK.RESERVE s1 bot 1 k") + " p")
         #expect(try core.delivered("user.ban bot release yes") == .text("ok"))
-        try core.restart(fromSnapshots: false)
+        #expect(try core.info("STOCK.INFO s2", "pending") == .integer(2))
+        if let fromSnapshots { try core.restart(fromSnapshots: fromSnapshots) }
+        core.pass(ms: 400)
         for id in ids { #expect(try core.info("STOCK.INFO \(id)", "pending") == .integer(1)) }
         #expect(try core.info("STOCK.INFO s1", "sold") == .integer(1))
     }

@@ -45,6 +45,26 @@ def test_a_lucky_bag_tells_its_winners_and_keeps_tagged_tokens_out(trio, join, r
     )
 
 
+def test_a_ban_from_the_room_takes_a_user_out_of_its_draw(trio, join, room):
+    users = {name: f"{room}-{name}" for name in ("ann", "bot", "pardoned")}
+    viewers = [join(node, user) for node, user in zip(trio, users.values())]
+    create = ["RAIN.CREATE", room, "AMOUNT", 0, "COUNT", 3, "TIERS", "3x0=cup", "ROOM", room]
+    command(trio[0], *create, "DRAW", 3)
+    command(trio[0], "ROOM.ATTACH", room, "RAIN", room)
+    for viewer in viewers:
+        assert insisting(viewer.rpc, "rain.grab", id=room)["outcome"] == "entered"
+    for verb, name in (("BAN", "bot"), ("BAN", "pardoned"), ("UNBAN", "pardoned")):
+        command(trio[1], f"ROOM.{verb}", room, users[name])
+
+    def outcomes():
+        return {row["user"]: row["outcome"] for row in command(trio[2], "RAIN.ENTRIES", room)[1]}
+
+    expected = dict(zip(users.values(), ("won", "passed", "won")))
+    rooms.wait_for(outcomes, expected, "the draw")
+    command(trio[0], "RAIN.CLOSE", room)
+    assert "the 2 winners of the draw" in cli(trio[0], "rain", "verify", room)
+
+
 def test_a_group_limits_a_user_on_every_node_and_a_ban_releases_orders(trio, room):
     cli(trio[0], "group", "set", room, "--wins", "1", "--slices", "3", "--per", "day")
     assert command(trio[1], "GROUP.INFO", room)["zone"] == "UTC"
@@ -59,7 +79,9 @@ def test_a_group_limits_a_user_on_every_node_and_a_ban_releases_orders(trio, roo
         assert outcomes == ["reserved", "limit", "limit"]
     command(trio[2], "USER.BAN", users[0], "SECONDS", 5, "RELEASE", "yes")
     rooms.wait_for(lambda: command(trio[1], "STOCK.INFO", sizes[0])["pending"], 8, "the release")
-    command(trio[1], "GROUP.DROP", room)
+    refused = downpour("group", "drop", room, "--admin", trio[1].ready["admin"])
+    assert refused.returncode != 0 and "is not closed" in refused.stderr
+    command(trio[1], "GROUP.SET", room)
     again = ["STOCK.RESERVE", sizes[1], users[1], 1, "k"]
     eventually(lambda: command(trio[2], *again)[0] == "reserved")
 

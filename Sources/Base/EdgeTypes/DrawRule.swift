@@ -1,6 +1,11 @@
 /// How a pool gives its units away by lot: in rounds of equal length, from its opening.
+///
+/// Units that are free after the last round, although it had losers, go to an extra round. That
+/// begins with the first request for one of them, and counts as the last round afterwards.
 public struct DrawRule: BitwiseCopyable, Hashable, Sendable {
     public static let mostRounds: Int64 = 10_000
+    /// No round has this number, so extra rounds end.
+    public static let roundLimit: Int64 = 1_000_000
     /// A draw has at most one slice for each so many units of a round, so that chances are even.
     public static let unitsPerSlice: Int64 = 100
     /// The most units that one slice draws in a round.
@@ -26,6 +31,11 @@ public struct DrawRule: BitwiseCopyable, Hashable, Sendable {
 
     public func lastDrawMs(startMs: UnixMs) -> UnixMs { startMs + rounds * roundMs }
 
+    /// When an extra round that begins at a time is drawn. That is not after the pool closes.
+    public func extraDrawMs(from timeMs: UnixMs, _ terms: PoolTerms) -> UnixMs {
+        min(timeMs + min(roundMs, 10_000), terms.closesMs == 0 ? .max : terms.closesMs)
+    }
+
     /// The round that is open at a time; `rounds` after the last one.
     public func round(atMs timeMs: UnixMs, startMs: UnixMs) -> Int64 {
         min(rounds, max(0, timeMs - startMs) / roundMs)
@@ -33,7 +43,7 @@ public struct DrawRule: BitwiseCopyable, Hashable, Sendable {
 
     /// How many of a slice's units are kept for the rounds after this one.
     public func kept(of units: Int64, after round: Int64) -> Int64 {
-        units - units * (round + 1) / rounds
+        units - units * min(round + 1, rounds) / rounds
     }
 
     public func mostSlices(units: Int64) -> Int64 { max(1, units / rounds / Self.unitsPerSlice) }

@@ -59,6 +59,10 @@ public struct PoolMachine: ~Copyable {
     var periodsDueMs = UnixMs.max
     /// By local shard: the named prize whose record is in the log, while its claim is not.
     var unclaimedPrizes: [PrizeGrant?]
+    /// By local shard. Some of the orders may have ended.
+    var releases: [[ReleasedOrder]]
+    /// No released order is due before this time.
+    var releasesDueMs = UnixMs.max
     /// The bans that a draw applies to its entrants. Nothing is drawn while it is nil.
     package var bans: AccessList?
     /// The notices of this step's winners of draws, for the caller to deliver.
@@ -83,6 +87,7 @@ public struct PoolMachine: ~Copyable {
         archive = Archive(settings, shards: count)
         retired = RetiredPools(shards: count)
         groups = Array(repeating: ShardGroups(), count: count)
+        releases = Array(repeating: [], count: count)
         unclaimedPrizes = Array(repeating: nil, count: count)
         small = SmallRains(settings.smallRains, shards: count)
         for local in 0..<count {

@@ -72,26 +72,3 @@ extension PoolMachine {
         return true
     }
 }
-
-extension PoolMachine {
-    /// Cancels a banned user's unpaid orders on a served shard. O(slices of the shard).
-    mutating func cancelOrders(
-        of user: UserName, _ local: Int, _ log: inout ShardLog, into effects: inout EffectBuffer
-    ) {
-        for slot in 0..<books[local].sliceCount where books[local].openOrders(slot: slot) > 0 {
-            guard let pool = pools.find(stock: slot, local, books) else { continue }
-            let number =
-                switch user {
-                case .number(let number): number
-                case .text(let text): pools[pool].userKey.number(of: text)
-                }
-            for row in books[local].orders(slot: slot, user: number, limit: .max)
-            where books[local].state(of: row.order) == .reserved {
-                apply(.orderCancelled(row.order), local, &log, into: &effects)
-                sealIfDone(local, row.order, &log, into: &effects)
-                freed(row.order, local, &log, into: &effects)
-            }
-        }
-        settle(&log, into: &effects)
-    }
-}

@@ -26,12 +26,13 @@ extension Projection {
 
     private static func projectDraw(_ record: DomainRecord, _ header: EntryHeader) -> Output? {
         switch PoolRecord(record) {
-        case .entered(let round, _, _, let entrant):
+        case .entered(let round, _, _, _, let entrant):
             entry(round, entrant, sequence: header.sequence, "entered", header)
         case .drawn(let round, let entrant, let hasWon):
             entry(round, entrant, sequence: entrant.sequence, hasWon ? "won" : "passed", header)
         case .prize(let grant): prize(grant, header)
-        case .roundEnded, .drawClosed, .groupSet, .groupDropped, .periodSet, .released: Output()
+        case .roundEnded, .drawClosed, .groupSet, .groupDropped, .periodSet, .released, .roomBan:
+            Output()
         case nil: nil
         }
     }

@@ -56,7 +56,7 @@ struct Draws: ~Copyable {
         let newest = items[index].rounds.last?.number ?? -1
         guard round >= max(newest, items[index].firstOpenRound) else { return false }
         if round > newest {
-            items[index].rounds.append(DrawRound(number: round, capacity: capacity))
+            items[index].rounds.append(DrawRound(number: round, drawMs: drawMs, capacity: capacity))
         }
         let last = items[index].rounds.count - 1
         guard items[index].rounds[last].admits(entrant.rank),
@@ -74,8 +74,23 @@ struct Draws: ~Copyable {
 
     /// Stops the first round from taking entries.
     mutating func beginDrawing(_ index: Int) {
+        if items[index].firstOpenRound <= items[index].rounds[0].number {
+            items[index].hadLosers =
+                items[index].rounds[0].entrants.count == items[index].rounds[0].capacity
+        }
         items[index].firstOpenRound = items[index].rounds[0].number + 1
         if items[index].rounds.count == 1 { items[index].bar = nil }
+    }
+
+    /// Keeps a user from winning until a time, in each round that the user has entered.
+    mutating func ban(
+        _ name: UserName, number user: UserID, untilMs: UnixMs, _ index: Int, seed: Bits256
+    ) {
+        for place in items[index].rounds.indices {
+            let order = DrawOrder(seed: seed, round: items[index].rounds[place].number)
+            items[index].rounds[place].entrants.ban(
+                rank: order.rank(of: name), user: user, untilMs: untilMs)
+        }
     }
 
     mutating func removeBest(_ index: Int) {
@@ -87,6 +102,7 @@ struct Draws: ~Copyable {
         beginDrawing(index)
         let entrants = items[index].rounds.removeFirst().entrants
         entryCount -= entrants.count
+        if entrants.count > 0 { items[index].hadLosers = true }
         if entrants.pages.count > Self.pagesFreedPerStep { remains.append(entrants.pages) }
     }
 

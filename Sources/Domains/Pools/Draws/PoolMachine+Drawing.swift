@@ -106,7 +106,7 @@ extension PoolMachine {
         let (control, count) = (units.control, draws.items[index].rounds.count)
         guard count > 0 else { return control.closing ? .close : .wait(untilMs: .max) }
         let round = draws.items[index].rounds[0].number
-        let drawMs = rule.drawMs(of: round, startMs: startMs)
+        let drawMs = draws.items[index].rounds[0].drawMs
         let hasBegun = round < draws.items[index].firstOpenRound
         if control.closing {
             // A round that ended before the pool closed is still drawn, however late that is.
@@ -123,8 +123,8 @@ extension PoolMachine {
         // round with entrants is drawn.
         guard place.isStock, !control.closing, books[place.local].openOrders(slot: place.slot) > 0
         else { return .endRound }
-        let next = count > 1 ? draws.items[index].rounds[1].number : rule.rounds - 1
-        let nextMs = rule.drawMs(of: next, startMs: startMs)
+        let nextMs =
+            count > 1 ? draws.items[index].rounds[1].drawMs : rule.lastDrawMs(startMs: startMs)
         if nowMs < nextMs { return .wait(untilMs: nextMs) }
         if count > 1 { return .endRound }
         return units.held > 0 ? .drawBest : .wait(untilMs: .max)
@@ -145,6 +145,7 @@ extension PoolMachine {
         var hasWon =
             groupVerdict(wish, entrant.user, place.pool, local, &log, into: &effects) == .allowed
         if let bans, !bans.isEmpty, bans.isBanned(AccessKey(user), nowMs: nowMs) { hasWon = false }
+        if nowMs < entrant.bannedUntilMs { hasWon = false }
         if hasWon, place.isStock {
             order = books[local].decideAward(slot: slot, entrant, nowMs: nowMs)
             hasWon = order != nil

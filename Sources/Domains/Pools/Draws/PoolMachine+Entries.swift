@@ -185,10 +185,18 @@ extension PoolMachine {
         let round =
             index.map { draws.items[$0].openRound(rule, nowMs: nowMs) }
             ?? rule.round(atMs: nowMs, startMs: startMs)
-        guard round < rule.rounds else {
-            if let index, !draws.items[index].rounds.isEmpty, units.held > 0 {
-                return .fail(.tryAgain, "the draw is under way; retry the same")
-            }
+        let drawMs: UnixMs
+        if round < rule.rounds {
+            drawMs = rule.drawMs(of: round, startMs: startMs)
+        } else if let index, let last = draws.items[index].rounds.last, last.number == round,
+            nowMs < last.drawMs
+        {
+            drawMs = last.drawMs
+        } else if let index, units.held > 0, draws.items[index].needsExtraRound(rule) {
+            drawMs = rule.extraDrawMs(from: nowMs, units.control.terms)
+        } else if let index, units.held > 0, !draws.items[index].rounds.isEmpty {
+            return .fail(.tryAgain, "the draw is under way; retry the same")
+        } else {
             return request.isExcluded ? .reply(.soldOut, timeMs: 0) : .proceed
         }
         guard !place.isStock || request.quantity == 1 else {
@@ -201,7 +209,6 @@ extension PoolMachine {
             let text = "no room for new entries; nothing was applied"
             return .fail(.full, log.lacksOnlyMemory ? ShardLog.memoryFull : text)
         }
-        let drawMs = rule.drawMs(of: round, startMs: startMs)
         let entered = Ruling.reply(.entered, timeMs: drawMs)
         if request.isExcluded { return entered }
         var capacity = DrawRound.capacity(units: max(0, units.drawable(in: round, rule)))
@@ -224,8 +231,8 @@ extension PoolMachine {
         }
         let named = RoundName(pool: name.pool, slice: name.slice, number: round)
         commit(
-            .entered(named, startMs: startMs, capacity: capacity, entrant), place.local, &log,
-            into: &effects)
+            .entered(named, startMs: startMs, drawMs: drawMs, capacity: capacity, entrant),
+            place.local, &log, into: &effects)
         if let index = draws.find(name) { draws.wake(index, atMs: drawMs) }
         return entered
     }

@@ -19,9 +19,9 @@ extension PoolMachine {
             return LocalCall(shard: work.shard, domain: PoolRecord.domain, body: change)
         }
         guard let record = work.body as? PoolRecord else { preconditionFailure("not the relay's") }
-        let isApplied = apply(record, local, sequence: work.sequence)
+        let isApplied = apply(record, local, sequence: work.sequence, timeMs: log.now.wallMs)
         precondition(isApplied, "records from other shards always apply")
-        if case .released(let user) = record { cancelOrders(of: user, local, &log, into: &effects) }
+        releasesDueMs = min(releasesDueMs, releases[local].first?.dueMs ?? .max)
         return nil
     }
 
@@ -29,7 +29,9 @@ extension PoolMachine {
     package mutating func replay(_ works: [PoolWork], _ header: EntryHeader) throws(ReplayError) {
         for work in works {
             guard let record = work.body as? PoolRecord,
-                apply(record, placement.localIndex(of: work.shard), sequence: work.sequence)
+                apply(
+                    record, placement.localIndex(of: work.shard), sequence: work.sequence,
+                    timeMs: header.timeMs)
             else { throw ReplayError(header: header, reason: "a draw's record does not follow") }
         }
     }
@@ -39,23 +41,24 @@ extension PoolMachine {
         _ record: PoolRecord, _ local: Int, _ log: inout ShardLog, into effects: inout EffectBuffer
     ) {
         let header = log.append(.record(record.record), to: log.shards[local].id, into: &effects)
-        let isApplied = apply(record, local, sequence: header.sequence)
+        let isApplied = apply(record, local, sequence: header.sequence, timeMs: header.timeMs)
         precondition(isApplied, "a record that was just decided does not apply")
     }
 
     /// - Returns: false if the record cannot follow the present state.
-    private mutating func apply(_ record: PoolRecord, _ local: Int, sequence: UInt64) -> Bool {
+    private mutating func apply(
+        _ record: PoolRecord, _ local: Int, sequence: UInt64, timeMs: UnixMs
+    ) -> Bool {
         switch record {
-        case .entered(let round, let startMs, let capacity, var entrant):
+        case .entered(let round, let startMs, let drawMs, let capacity, var entrant):
             guard let (pool, _) = pools.find(round.pool, slice: round.slice),
-                let rule = pools[pool].draw, round.number < rule.rounds
+                pools[pool].draw != nil
             else { return false }
             let order = DrawOrder(seed: pools[pool].definition.seed, round: round.number)
             (entrant.rank, entrant.sequence) = (order.rank(of: entrant.name), sequence)
             let index =
                 draws.find(round.sliceName)
                 ?? draws.add(SliceDraw(name: round.sliceName, startMs: startMs, local: local))
-            let drawMs = rule.drawMs(of: round.number, startMs: draws.items[index].startMs)
             return draws.enter(
                 entrant, index, round: round.number, capacity: capacity, order, drawMs: drawMs)
         case .drawn(let round, let entrant, let hasWon):
@@ -78,9 +81,24 @@ extension PoolMachine {
         case .periodSet(let group, let endMs, let resets):
             let firstOrder = resets ? books[local].nextNumber : nil
             return groups[local].setPeriod(of: group, endMs: endMs, firstOrder: firstOrder)
-        case .released: break
+        case .released(let user): noteRelease(of: user, local, timeMs: timeMs)
+        case .roomBan(let ban): apply(ban, local)
         }
         return true
+    }
+
+    /// O(draws of the core).
+    private mutating func apply(_ ban: RoomBan, _ local: Int) {
+        let room = ban.room.description
+        for index in draws.items.indices where draws.items[index].local == local {
+            let name = draws.items[index].name
+            guard let (pool, _) = pools.find(name.pool, slice: name.slice),
+                pools[pool].definition.eligibility.room == room
+            else { continue }
+            draws.ban(
+                ban.user, number: pools[pool].number(of: ban.user), untilMs: ban.untilMs, index,
+                seed: pools[pool].definition.seed)
+        }
     }
 
     private func draw(beginningWith round: RoundName) -> Int? {
@@ -141,7 +159,7 @@ extension PoolMachine {
 
     // MARK: Roles and time
 
-    /// Resumes the draws, periods and prizes of a shard that this core has begun to serve.
+    /// Resumes the draws, periods, prizes and releases of a shard that this core has begun to serve.
     mutating func resumeRules(_ local: Int, _ log: inout ShardLog, into effects: inout EffectBuffer)
     {
         completePrize(local, &log, into: &effects)
@@ -149,22 +167,24 @@ extension PoolMachine {
             draws.wake(index, atMs: 0)
         }
         if groups[local].count > 0 { periodsDueMs = 0 }
+        if !releases[local].isEmpty { releasesDueMs = 0 }
     }
 
     mutating func discardRules(_ local: Int) {
         for index in draws.items.indices where draws.items[index].local == local {
             draws.remove(index)
         }
-        (groups[local], unclaimedPrizes[local]) = (ShardGroups(), nil)
+        (groups[local], unclaimedPrizes[local], releases[local]) = (ShardGroups(), nil, [])
     }
 
-    /// When draws or groups next have work.
+    /// When draws, groups or releases next have work.
     @inline(__always)
-    var rulesDueMs: UnixMs { min(draws.dueMs, periodsDueMs) }
+    var rulesDueMs: UnixMs { min(draws.dueMs, periodsDueMs, releasesDueMs) }
 
     @inline(never)
     mutating func tendRules(_ log: inout ShardLog, into effects: inout EffectBuffer) {
         if log.now.wallMs >= periodsDueMs { renewPeriods(&log, into: &effects) }
+        if log.now.wallMs >= releasesDueMs { cancelReleasedOrders(&log, into: &effects) }
         draws.freeSome()
         while draws.workLeft > 0, let index = draws.nextDue(nowMs: log.now.wallMs) {
             advanceDraw(index, &log, into: &effects)

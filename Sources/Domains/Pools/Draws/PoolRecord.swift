@@ -6,8 +6,8 @@ import EdgeTypes
 /// A win itself is an ordinary claim or order. Its record comes first and changes nothing that the
 /// claim does not, so a new primary that finds only the record completes the win.
 public enum PoolRecord: Sendable {
-    /// A user is among the best of a round.
-    case entered(RoundName, startMs: UnixMs, capacity: Int, Entrant)
+    /// A user is among the best of a round. `startMs` is when the slice's first round began.
+    case entered(RoundName, startMs: UnixMs, drawMs: UnixMs, capacity: Int, Entrant)
     /// The best entrant of the first round has won, or is passed over.
     case drawn(RoundName, Entrant, hasWon: Bool)
     /// The first round's remaining entrants have lost.
@@ -22,13 +22,16 @@ public enum PoolRecord: Sendable {
     case periodSet(group: PoolKey, endMs: UnixMs, resets: Bool)
     /// From the list of bans to every shard: the user's unpaid orders are to be cancelled.
     case released(UserName)
+    case roomBan(RoomBan)
 
-    public static let domain = DomainID(rawValue: 11)
+    public static let domain = RoomBan.domain
 
     /// Numbers are never reused.
     private enum Kind: UInt8 {
         case entered = 1
         case drawn, roundEnded, drawClosed, prize, groupSet, groupDropped, periodSet, released
+        /// It is `RoomBan.recordType`.
+        case roomBan = 10
     }
 
     public var record: DomainRecord {
@@ -39,9 +42,13 @@ public enum PoolRecord: Sendable {
 
     private func write(to fields: inout FieldWriter) -> Kind {
         switch self {
-        case .entered(let round, let startMs, let capacity, let entrant):
+        case .roomBan(let ban):
+            ban.write(to: &fields)
+            return .roomBan
+        case .entered(let round, let startMs, let drawMs, let capacity, let entrant):
             round.write(to: &fields)
             fields.put(startMs)
+            fields.put(drawMs)
             fields.put(Int64(capacity))
             entrant.write(to: &fields)
             return .entered
@@ -87,7 +94,8 @@ public enum PoolRecord: Sendable {
         case .entered:
             self = .entered(
                 RoundName(reading: &reader), startMs: reader.integer(in: times),
-                capacity: Int(reader.integer(in: 1...(1 << 32))), Entrant(reading: &reader))
+                drawMs: reader.integer(), capacity: Int(reader.integer(in: 1...(1 << 32))),
+                Entrant(reading: &reader))
         case .drawn:
             self = .drawn(
                 RoundName(reading: &reader), Entrant(reading: &reader), hasWon: reader.flag())
@@ -105,6 +113,9 @@ public enum PoolRecord: Sendable {
         case .released:
             guard let user = reader.userName() else { return nil }
             self = .released(user)
+        case .roomBan:
+            guard let ban = RoomBan(reading: &reader) else { return nil }
+            self = .roomBan(ban)
         }
         guard reader.isComplete else { return nil }
     }
@@ -131,7 +142,7 @@ extension RoundName {
         self.init(
             pool: PoolKey(rawValue: reader.bits()),
             slice: UInt32(reader.integer(in: 0...Int64(Limits.slices))),
-            number: reader.integer(in: 0...DrawRule.mostRounds))
+            number: reader.integer(in: 0...DrawRule.roundLimit))
     }
 }
 

@@ -43,7 +43,8 @@ public struct PoolRelay: ShardStateMachine, ~Copyable {
             let placement = Placement(shards: step.shards, cores: 1)
             let shards = Set((0..<group.slices).map { placement.shard(of: group.key, slice: $0) })
             for shard in shards.sorted() where shard != step.shard { step.send(record, to: shard) }
-        case .entered, .drawn, .roundEnded, .drawClosed, .prize, .periodSet, .released: break
+        case .entered, .drawn, .roundEnded, .drawClosed, .prize, .periodSet, .released, .roomBan:
+            break
         }
         step.passToPools(parsed)
         return true

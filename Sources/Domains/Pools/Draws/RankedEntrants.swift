@@ -11,6 +11,8 @@ public struct Entrant: Sendable {
     public var requestHash: UInt64
     /// The sequence of the entry's record, which names its row in the store.
     var sequence: UInt64 = 0
+    /// The end of a ban from the pool's `ROOM` that came after the entry; 0 without one.
+    var bannedUntilMs: UnixMs = 0
     /// See `Request.walletRegion`.
     var walletRegion: UInt32
     /// Empty for a numeric user.
@@ -24,16 +26,18 @@ public struct Entrant: Sendable {
     var userText: UserText? { text.isEmpty ? nil : text.withUnsafeBytes { UserText($0) } }
     public var name: UserName { userText.map(UserName.text) ?? .number(user) }
 
-    var encodedBytes: Int { 34 + text.count }
+    var encodedBytes: Int { 42 + text.count }
 
     func write(to fields: inout FieldWriter) {
         for bits in [user, requestHash, sequence, UInt64(walletRegion)] { fields.put(bits: bits) }
+        fields.put(bannedUntilMs)
         fields.put(blob: text)
     }
 
     init(reading reader: inout FieldReader) {
         (user, requestHash, sequence) = (reader.bits(), reader.bits(), reader.bits())
         walletRegion = UInt32(reader.integer(in: 0...Int64(UInt32.max)))
+        bannedUntilMs = reader.integer(in: 0...Int64.max)
         text = reader.blob()
         if !text.isEmpty, userText == nil { reader.fail() }
     }
@@ -55,9 +59,11 @@ struct RankedEntrants: Sendable {
     var worstRank: UInt64? { pages.first?.first?.rank }
 
     /// O(log entrants).
-    func contains(rank: UInt64, user: UserID) -> Bool {
-        guard let (page, index) = place(rank, user), index < pages[page].count else { return false }
-        return pages[page][index].rank == rank && pages[page][index].user == user
+    func contains(rank: UInt64, user: UserID) -> Bool { find(rank, user) != nil }
+
+    /// It does nothing if the user is not among the entrants.
+    mutating func ban(rank: UInt64, user: UserID, untilMs: UnixMs) {
+        if let (page, index) = find(rank, user) { pages[page][index].bannedUntilMs = untilMs }
     }
 
     /// - Precondition: the user is not among the entrants.
@@ -86,6 +92,13 @@ struct RankedEntrants: Sendable {
         encodedBytes -= pages[0].removeFirst().encodedBytes
         count -= 1
         if pages[0].isEmpty { pages.removeFirst() }
+    }
+
+    private func find(_ rank: UInt64, _ user: UserID) -> (page: Int, index: Int)? {
+        guard let (page, index) = place(rank, user), index < pages[page].count,
+            pages[page][index].rank == rank, pages[page][index].user == user
+        else { return nil }
+        return (page, index)
     }
 
     /// Where an entrant is or belongs; nil if there are no pages.

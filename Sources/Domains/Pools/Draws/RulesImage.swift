@@ -3,12 +3,13 @@ import EdgeMachine
 import EdgeMemory
 import EdgeTypes
 
-/// The draws, groups and unclaimed prize of a snapshot: read, but not part of a core yet.
+/// The draws, groups, releases and unclaimed prize of a snapshot: read, but not part of a core yet.
 ///
-/// The format is a length of 8 bytes, the prize behind a flag, the groups, and the draws behind their
-/// count. Ranks are not stored, since they follow from the seed.
+/// The format is a length of 8 bytes, the prize behind a flag, the released orders behind their
+/// count, the groups, and the draws behind their count. Ranks follow from the seed.
 struct RulesImage {
     fileprivate var prize: PrizeGrant?
+    fileprivate var releases: [ReleasedOrder] = []
     fileprivate var groups = ShardGroups()
     fileprivate var draws: [SliceDraw] = []
 
@@ -18,6 +19,9 @@ struct RulesImage {
         let length = Int(clamping: try snapshot.integer(UInt64.self))
         var reader = FieldReader(Array(try snapshot.slice(length)))
         if reader.flag() { prize = PrizeGrant(reading: &reader) }
+        for _ in 0..<reader.integer(in: 0...Int64(length)) where reader.isIntact {
+            releases.append(ReleasedOrder(order: OrderID(rawValue: reader.bits())))
+        }
         groups = ShardGroups(reading: &reader)
         for _ in 0..<reader.integer(in: 0...Int64(length)) where reader.isIntact {
             draws.append(Self.draw(&reader))
@@ -32,12 +36,13 @@ struct RulesImage {
         var draw = SliceDraw(
             name: first.sliceName, startMs: reader.integer(in: 0...EntryHeader.latestMs), local: -1)
         draw.firstOpenRound = first.number
+        draw.hadLosers = reader.flag()
         let seed = Bits256(reader.bits(), reader.bits(), reader.bits(), reader.bits())
         for _ in 0..<reader.integer(in: 0...DrawRule.mostRounds) {
             let least = (draw.rounds.last?.number ?? -1) + 1
             var round = DrawRound(
-                number: reader.integer(in: least...max(least, DrawRule.mostRounds)),
-                capacity: Int(reader.integer(in: 1...(1 << 32))))
+                number: reader.integer(in: least...max(least, DrawRule.roundLimit)),
+                drawMs: reader.integer(), capacity: Int(reader.integer(in: 1...(1 << 32))))
             let order = DrawOrder(seed: seed, round: round.number)
             for _ in 0..<reader.integer(in: 0...Int64(round.capacity)) {
                 var entrant = Entrant(reading: &reader)
@@ -57,6 +62,9 @@ extension PoolMachine {
         var head = FieldWriter()
         head.put(flag: unclaimedPrizes[local] != nil)
         unclaimedPrizes[local]?.write(to: &head)
+        let released = openReleases(local)
+        head.put(Int64(released.count))
+        for release in released { head.put(bits: release.order.rawValue) }
         var sections: [any SnapshotSection] = [ByteSection(bytes: head.bytes)]
         sections += groups[local].beginSnapshot()
         let own = draws.items.filter { $0.local == local }
@@ -72,14 +80,15 @@ extension PoolMachine {
             RoundName(pool: name.pool, slice: name.slice, number: draw.firstOpenRound).write(
                 to: &head)
             head.put(draw.startMs)
+            head.put(flag: draw.hadLosers)
             for word in [seed.words.0, seed.words.1, seed.words.2, seed.words.3] {
                 head.put(bits: word)
             }
             head.put(Int64(draw.rounds.count))
             sections.append(ByteSection(bytes: head.bytes))
             for round in draw.rounds {
-                sections.append(
-                    Self.section(round.number, Int64(round.capacity), Int64(round.entrants.count)))
+                let (capacity, count) = (Int64(round.capacity), Int64(round.entrants.count))
+                sections.append(Self.section(round.number, round.drawMs, capacity, count))
                 sections.append(
                     EntrantsSection(
                         totalBytes: round.entrants.encodedBytes, pages: round.entrants.pages[...]))
@@ -90,7 +99,7 @@ extension PoolMachine {
     }
 
     private static func section(_ numbers: Int64...) -> any SnapshotSection {
-        var fields = FieldWriter(capacity: 24)
+        var fields = FieldWriter(capacity: 32)
         for number in numbers { fields.put(number) }
         return ByteSection(bytes: fields.bytes)
     }
@@ -98,6 +107,7 @@ extension PoolMachine {
     /// Installs an image, once the shard's slices are in place.
     mutating func adopt(_ image: RulesImage, _ local: Int, _ shard: ShardID) throws(SnapshotError) {
         (groups[local], unclaimedPrizes[local]) = (image.groups, image.prize)
+        releases[local] = image.releases
         for var draw in image.draws {
             guard let (pool, _) = pools.find(draw.name.pool, slice: draw.name.slice),
                 pools[pool].draw != nil, draws.find(draw.name) == nil

@@ -4,6 +4,7 @@ import EdgeTypes
 /// One round of a slice's draw. It exists from its first entry until its entrants can win no more.
 struct DrawRound: Sendable {
     let number: Int64
+    let drawMs: UnixMs
     /// How many entrants are kept. It never changes, so that the bar for an entry only rises, and a
     /// late entry cannot get in where an early one with a better rank was turned away.
     let capacity: Int
@@ -34,6 +35,8 @@ struct SliceDraw: Sendable {
     let startMs: UnixMs
     /// Earlier rounds are being drawn, or have ended.
     var firstOpenRound: Int64 = 0
+    /// True if the last round to be drawn may have turned users away, or has ended with entrants.
+    var hadLosers = false
     /// In ascending order. There are several while a draw is late, or a sale keeps spare entrants.
     var rounds: [DrawRound] = []
 
@@ -44,10 +47,15 @@ struct SliceDraw: Sendable {
     /// When the primary next has to look at it.
     var dueMs = UnixMs.max
 
-    /// The round that takes entries at a time; `rule.rounds` if none does. It never goes back, even
-    /// if the shard's time does.
+    /// The round that takes entries at a time; at least `rule.rounds` after the last regular one.
+    /// It never goes back, even if the shard's time does.
     func openRound(_ rule: DrawRule, nowMs: UnixMs) -> Int64 {
         max(rule.round(atMs: nowMs, startMs: startMs), firstOpenRound, rounds.last?.number ?? 0)
+    }
+
+    /// True if a free unit goes to an extra round, and not to the first user who asks.
+    func needsExtraRound(_ rule: DrawRule) -> Bool {
+        hadLosers && rounds.isEmpty && (rule.rounds..<DrawRule.roundLimit).contains(firstOpenRound)
     }
 
     var entryCount: Int { rounds.reduce(0) { $0 + $1.entrants.count } }

@@ -192,6 +192,8 @@ struct Decision {
         }
         let nowMs = step.timeMs
         switch edit {
+        case .ban where room.hasDraw && !step.maySend, .unban where room.hasDraw && !step.maySend:
+            return .failure(.tryAgain, "too many bans are on their way to the room's draws")
         case .open(let host, let title, let cover, let region):
             return open(
                 Broadcast(

@@ -353,6 +353,11 @@ public struct RoomMachine: ShardStateMachine, ~Copyable {
             step.send(RoomRecordType.unlisted.make { $0.put(record.room) }, to: LiveList.shard)
             tellHost(.closed, record.room, broadcast.host, &step)
             gifts.settle(record.room, step)
+        case .banned(let user, let untilMs, _) where rooms[slot].hasDraw:
+            guard let name = user.bytes.withUnsafeBytes({ UserName($0) }) else { return false }
+            // The room does not know which shards have the slices of its pools.
+            let ban = RoomBan(room: Text64(record.room.name), user: name, untilMs: untilMs).record
+            for shard in 0..<step.shards { step.send(ban, to: ShardID(shard)) }
         case .giftsShown where !rooms[slot].isLive: gifts.settle(record.room, step)
         case .idled:
             guard !rooms[slot].isKept else { return true }

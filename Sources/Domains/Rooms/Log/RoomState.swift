@@ -54,6 +54,9 @@ struct RoomState: NamedRow {
     /// The same for `SnapshotVersion.shields`. O(pools).
     var needsShields: Bool { isShielded || pools.contains { !$0.terms.isEmpty } }
 
+    /// True while a pool with a draw is attached.
+    var hasDraw: Bool { pools.contains { $0.terms.rounds > 0 && $0.state != .closed } }
+
     func isHost(_ user: RoomUser) -> Bool { isLive && broadcast?.host == user }
 
     mutating func apply(_ record: RoomRecord, timeMs: UnixMs, sequence: Int64) {

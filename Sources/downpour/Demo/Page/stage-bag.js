@@ -1,6 +1,6 @@
 // Lucky bags: rains with one draw. A viewer enters with one tap, and speed does not matter.
 
-import { enter, fateOf, lastDrawAt, roundOf, winOf } from "./stage-draws.js";
+import { enter, fateOf, lastDrawAt, roundOf, shouldEnterAgain, winOf } from "./stage-draws.js";
 import { t } from "./text.js";
 import { button, make, minutes, picture, prizeOf, rankingRow, setText } from "./ui.js";
 
@@ -65,6 +65,7 @@ export function addLuckyBags(stage, showOutcome) {
     bag = next;
     badge.hidden = !bag;
     if (!bag) return;
+    if (shouldEnterAgain(stage, bag)) join.onclick();
     const time = bag.isCancelled ? "" : isDrawn() ? t("Drawn", "已开奖") : minutes(lastDrawAt(bag) - stage.now());
     const round = roundOf(stage, bag);
     setText(label, t(`Lucky bag ${time}`, `福袋 ${time}`));

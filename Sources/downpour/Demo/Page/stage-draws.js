@@ -2,6 +2,8 @@
 // A pool has a draw if its announcement has `draw`, the seconds of a round, and `rounds`.
 // The page emits ":won" with the data of each notice of a win. Losers are not told.
 
+import { randomKey } from "./ui.js";
+
 const KEPT_POOLS = 50;
 // How long after a draw its notice may still be on its way.
 const NOTICE_MS = 3000;
@@ -40,16 +42,30 @@ export const winOf = (stage, id) => recordOf(stage, id).win;
 // Each round has one key, so that a winner can repeat the request that won.
 const keyOf = (round) => `draw-round-${round}`;
 
-// Enters the present round with a grab or a reservation, and resolves to the reply.
+// Sends a grab or a reservation, and resolves to the reply. After a pool's last round, the reply is
+// still `entered` if leftover units go to an extra round.
 export async function enter(stage, pool, method, data) {
-  const result = await stage.room.rpc(method, { ...data, key: keyOf(roundOf(stage, pool)?.number ?? pool.rounds) });
-  if (result.outcome === "entered") remember(stage, pool.id, { drawsAt: result.drawsAt, win: undefined });
+  const round = roundOf(stage, pool);
+  const isWaiting = fateOf(stage, pool.id) === "waiting";
+  const key = round ? keyOf(round.number) : (isWaiting && recordOf(stage, pool.id).extraKey) || randomKey();
+  const result = await stage.room.rpc(method, { ...data, key });
+  if (result.outcome === "entered") remember(stage, pool.id, { drawsAt: result.drawsAt, win: undefined, extraKey: round ? undefined : key });
   return result;
+}
+
+// True once for each lost entry, if the pool has units left after its last round.
+export function shouldEnterAgain(stage, pool) {
+  if (!pool?.draw || pool.state !== "open" || stage.now() < lastDrawAt(pool) || fateOf(stage, pool.id) !== "lost") return false;
+  const { drawsAt, retriedAt } = recordOf(stage, pool.id);
+  if (drawsAt < lastDrawAt(pool) || retriedAt === drawsAt) return false;
+  remember(stage, pool.id, { retriedAt: drawsAt });
+  return true;
 }
 
 // Remembers a win. Repeating a winning grab puts the viewer's name on the rain's list of winners.
 export function keepWin(stage, win) {
   const id = win.rain ?? win.sku;
-  if (win.rain && recordOf(stage, id).drawsAt) stage.room.rpc("rain.grab", { id, key: keyOf(win.round) }).catch(() => {});
+  const { drawsAt, extraKey } = recordOf(stage, id);
+  if (win.rain && drawsAt) stage.room.rpc("rain.grab", { id, key: extraKey ?? keyOf(win.round) }).catch(() => {});
   remember(stage, id, { win });
 }

@@ -3,7 +3,7 @@
 import { addLuckyBags, isLuckyBag } from "./stage-bag.js";
 import { enter, keepWin, roundOf } from "./stage-draws.js";
 import { t } from "./text.js";
-import { button, make, money, picture, prizeOf, randomKey, rankingRow, spawn } from "./ui.js";
+import { button, make, money, picture, prizeOf, rankingRow, spawn } from "./ui.js";
 
 const FALLING_PACKETS = 24;
 const WINNER_ROWS = 10;
@@ -35,7 +35,7 @@ function showOutcome(stage, result) {
 
 async function grab(stage, rain) {
   const { id } = rain;
-  const result = await (roundOf(stage, rain) ? enter(stage, rain, "rain.grab", { id }) : stage.room.rpc("rain.grab", { id, key: randomKey() }));
+  const result = await enter(stage, rain, "rain.grab", { id });
   stage.emit(":grabbed", id);
   showOutcome(stage, result);
   return result;

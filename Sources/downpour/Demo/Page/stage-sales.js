@@ -2,7 +2,7 @@
 
 import { enter, fateOf, keepWin, roundOf } from "./stage-draws.js";
 import { t, yuan } from "./text.js";
-import { button, make, minutes, picture, randomKey, setText } from "./ui.js";
+import { button, make, minutes, picture, setText } from "./ui.js";
 
 const RELOAD_MS = 700;
 const OUTCOMES = {
@@ -83,8 +83,8 @@ function row(stage, shop, pools, product, properties, termsProperties = {}) {
 
   async function reserve() {
     if (!stage.room) return shop.signIn();
-    const [pool, data] = [pools.get(product.sku), { sku: product.sku, qty: 1 }];
-    const result = await (roundOf(stage, pool) ? enter(stage, pool, "stock.reserve", data) : stage.room.rpc("stock.reserve", { ...data, key: randomKey() }));
+    const pool = pools.get(product.sku) ?? { id: product.sku };
+    const result = await enter(stage, pool, "stock.reserve", { sku: product.sku, qty: 1 });
     // The outcome "limit" names the order that this viewer holds already, if there is one.
     if (result.order) await shop.onReserved(product, result);
     else stage.toast(OUTCOMES[result.outcome] ?? t("Not available", "暂时无法购买"));
@@ -106,6 +106,7 @@ function row(stage, shop, pools, product, properties, termsProperties = {}) {
     if (state === "early" && waitMs > 0) return [t(`In ${minutes(waitMs)}`, `${minutes(waitMs)} 开抢`)];
     const round = roundOf(stage, pools.get(product.sku));
     if (round) return round.hasEntered ? [t("Entered", "已报名")] : [t("Enter", "报名抽签"), true];
+    if (state === "open" && fateOf(stage, product.sku) === "waiting") return [t("Entered", "已报名")];
     if (fateOf(stage, product.sku) === "drawing") return [t("Drawing…", "抽签中…")];
     if (state === "early" || state === "open") return [t("Reserve", "马上抢"), true];
     return [{ soldout: t("Sold out", "已抢光"), closed: t("Ended", "已结束") }[state] ?? t("Soon", "即将开抢")];

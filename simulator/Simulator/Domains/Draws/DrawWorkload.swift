@@ -21,6 +21,8 @@ final class DrawWorkload: DomainWorkload {
     private static let regulars: UInt64 = 6
     /// How long the crowd of a pool keeps coming.
     private static let visitsMs: UInt64 = 6_500
+    /// The SKU that gets more units after its draw, which often leads to extra rounds.
+    private static let refilled = "again"
     private static let riskTag = "risk"
 
     private unowned let driver: DomainDriver
@@ -53,6 +55,7 @@ final class DrawWorkload: DomainWorkload {
                     + "TIERS 2x0=coupon EXCLUDE \(Self.riskTag)"),
             Pool(family: .rain, id: "wide", options: "AMOUNT 900 COUNT 200 DRAW 3 SLICES 2"),
             Pool(family: .stock, id: "lot", options: "UNITS 4 PRICE 5 HOLD 2 DRAW 2 ROUNDS 2"),
+            Pool(family: .stock, id: Self.refilled, options: "UNITS 1 HOLD 2 DRAW 1"),
             Pool(family: .rain, id: "day-1", options: "AMOUNT 4000 COUNT 40 LIMIT 9 GROUP day"),
             Pool(family: .stock, id: "day-2", options: "UNITS 30 HOLD 1 LIMIT 9 GROUP day"),
             Pool(family: .stock, id: "size-s", options: "UNITS 2 HOLD 1 DRAW 2 GROUP dress"),
@@ -93,6 +96,11 @@ final class DrawWorkload: DomainWorkload {
                 let number = driver.below(isGrouped ? Self.regulars : Self.crowd)
                 driver.after(ms: driver.below(Self.visitsMs)) { [unowned self] in
                     take(from: pool, user: number, request: "r\(visit)")
+                }
+            }
+            for refill in 1...2 where pool.id == Self.refilled {
+                driver.after(ms: 1_500 + driver.below(4_000)) { [unowned self] in
+                    driver.call(Self.words("STOCK.REFILL \(pool.id) 2 more-\(refill)")) { _ in }
                 }
             }
             driver.after(ms: Self.visitsMs + 500) { [unowned self] in close(pool) }

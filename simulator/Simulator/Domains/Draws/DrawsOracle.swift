@@ -35,6 +35,10 @@ final class DrawsOracle: Oracle {
         var chosen: (user: String, round: Int64)?
         var winners: [Int64: [String]] = [:]
         var passed: [Int64: Set<String>] = [:]
+        /// When each extra round is drawn.
+        var extraDrawMs: [UnixMs] = []
+        /// The rounds after which a user was served in order of arrival.
+        var servedAfter: Set<Int64> = []
     }
 
     private struct Use {
@@ -121,8 +125,13 @@ final class DrawsOracle: Oracle {
 
     private func take(_ record: PoolRecord, _ world: World) {
         switch record {
-        case .entered(let round, let startMs, _, _):
+        case .entered(let round, let startMs, let drawMs, _, _):
             pools[round.pool]?.slices[round.slice]?.startMs = startMs
+            guard let pool = pools[round.pool], let rule = pool.definition?.draw,
+                let slice = pool.slices[round.slice],
+                round.number == rule.rounds + Int64(slice.extraDrawMs.count)
+            else { return }
+            pools[round.pool]?.slices[round.slice]?.extraDrawMs.append(drawMs)
         case .drawn(let round, let entrant, true):
             pools[round.pool]?.slices[round.slice]?.chosen = (
                 entrant.name.description, round.number
@@ -169,10 +178,14 @@ final class DrawsOracle: Oracle {
         if let chosen = pool.slices[slice]?.chosen, chosen.user == user {
             pools[key]?.slices[slice]?.winners[chosen.round, default: []].append(user)
             pools[key]?.slices[slice]?.chosen = nil
-        } else if let rule = definition.draw, let state = pool.slices[slice] {
+        } else if let rule = definition.draw, let state = pool.slices[slice],
+            world.trueTime == nil
+        {
+            let last = rule.rounds + Int64(state.extraDrawMs.count) - 1
+            pools[key]?.slices[slice]?.servedAfter.insert(last)
             let timeMs = pool.writtenMs[request] ?? .max
             let startMs = state.startMs ?? rule.startMs(definition.initial)
-            guard timeMs < rule.lastDrawMs(startMs: startMs), world.trueTime == nil else { return }
+            guard timeMs < rule.lastDrawMs(startMs: startMs) else { return }
             fail(world, "\(user) is served by \(definition.name) before its last draw")
         }
     }
@@ -200,7 +213,7 @@ final class DrawsOracle: Oracle {
             else { continue }
             for number in pool.slices.keys.sorted() {
                 guard let slice = pool.slices[number] else { continue }
-                for round in 0..<rule.rounds {
+                for round in 0..<(rule.rounds + Int64(slice.extraDrawMs.count)) {
                     check(round, slice, number, of: pool, definition, rule, world)
                 }
             }
@@ -212,8 +225,10 @@ final class DrawsOracle: Oracle {
         _ definition: PoolDefinition,
         _ rule: DrawRule, _ world: World
     ) {
+        let startMs = slice.startMs ?? rule.startMs(definition.initial)
         let drawMs =
-            (slice.startMs ?? rule.startMs(definition.initial)) + (round + 1) * rule.roundMs
+            round < rule.rounds
+            ? startMs + (round + 1) * rule.roundMs : slice.extraDrawMs[Int(round - rule.rounds)]
         let winners = slice.winners[round] ?? []
         let place = "round \(round) of slice \(number) of \(definition.name)"
         guard drawMs <= slice.closesMs else { return }
@@ -222,7 +237,7 @@ final class DrawsOracle: Oracle {
         guard winners.map(rank) == Set(winners.map(rank)).sorted() else {
             return fail(world, "the winners of \(place) are not in the order of their ranks")
         }
-        let due = slice.share * (round + 1) / rule.rounds
+        let due = slice.share * min(round + 1, rule.rounds) / rule.rounds
         let drawn = Int64((0...round).reduce(0) { $0 + (slice.winners[$1]?.count ?? 0) })
         if definition.kind != .stock, drawn > due {
             fail(world, "\(drawn) packets are drawn by \(place), and its share is \(due)")
@@ -234,6 +249,9 @@ final class DrawsOracle: Oracle {
         {
             let id = UserText(user).map { UserKey(definition).number(of: $0) } ?? UserID(user) ?? 0
             guard map.slice(of: id, region: 0) == number else { continue }
+            if slice.servedAfter.contains(round) {
+                fail(world, "\(user) has lost in \(place), and a latecomer was served")
+            }
             if hasUnitsLeft || rank(user) < winners.last.map(rank) ?? 0 {
                 fail(world, "\(user) has entered \(place), and should have won")
             }
