@@ -169,6 +169,13 @@ def test_the_readme_lists_every_page_of_the_manual():
     assert [page.name for page in MANUAL.glob("*.md") if name_of(page) not in readme] == []
 
 
+def test_the_readme_leads_to_the_shop_whose_index_lists_its_pages():
+    index = MANUAL / "Shop/README.md"
+    assert f"({name_of(index)})" in (ROOT / "README.md").read_text()
+    pages = {page.name for page in index.parent.glob("*.md")} - {index.name}
+    assert pages == set(re.findall(r"\]\((\w+\.md)\)", index.read_text()))
+
+
 def test_the_upgrade_notes_are_for_this_version():
     version = downpour("--version").stdout.strip()
     assert f"| this one | {version} |" in (MANUAL / "Upgrading.md").read_text()
