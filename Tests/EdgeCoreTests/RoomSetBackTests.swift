@@ -75,6 +75,35 @@ struct RoomSetBackTests {
         #expect(ids.count == 3 && ids == ids.sorted())
     }
 
+    @Test("gift events keep their distance when the time goes back and returns")
+    func giftEvents() throws {
+        let core = DomainCore()
+        func give(_ key: String) throws {
+            _ = try core.send("gift.pay user:1 a rose \(key) 1 host 2")
+            for _ in 0..<5 {
+                let frames = core.messages
+                core.messages = []
+                core.step { $0.frames = frames }
+                core.pass(ms: 10)
+            }
+        }
+        _ = try core.settled("wallet.transfer external:bank user:1 10 first")
+        _ = try core.settled("gift.set rose price 1")
+        try give("early")
+        core.correct(byMs: hourMs)
+        try give("late")
+        core.jump(byMs: hourMs)
+        core.pass(ms: 500, strideMs: 10)
+        let timesMs = core.journal.compactMap { header, entry -> UnixMs? in
+            guard case .record(let record) = entry, record.domain == Projection.rooms.domain,
+                let rows = Projection.rooms.project(record, header)?.rows
+            else { return nil }
+            return rows.contains { $0.table == "room_events" } ? header.timeMs : nil
+        }
+        try #require(timesMs.count == 2 && core.setBackCount == 1)
+        #expect(timesMs[1] - timesMs[0] == 250)
+    }
+
     @Test("a year ahead for minutes forgets no message or request id, also on replay")
     func forgetsNothing() throws {
         let lines = ["room.publish a r1 1", "user.send fan r1 2"]

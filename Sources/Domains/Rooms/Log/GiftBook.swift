@@ -128,8 +128,11 @@ struct GiftBook: ~Copyable {
             return
         }
         if due.isEmpty { due.start(atMs: step.timeMs) }
-        let lastMs = step.origin(ofStampMs: rooms[slot].lastEventMs)
-        due.insert(UInt32(slot), deadlineMs: lastMs + RoomGifts.eventMs)
+        due.insert(UInt32(slot), deadlineMs: dueMs(slot, step))
+    }
+
+    private func dueMs(_ slot: Int, _ step: ShardStep) -> UnixMs {
+        step.origin(ofStampMs: rooms[slot].lastEventMs) + RoomGifts.eventMs
     }
 
     mutating func roleChanged(isPrimary: Bool, _ step: ShardStep) {
@@ -139,10 +142,17 @@ struct GiftBook: ~Copyable {
     }
 
     /// A room whose event is due, with that event.
-    mutating func nextEvent(nowMs: UnixMs, _ profiles: RecentBytes<RoomUser>) -> (
+    mutating func nextEvent(_ profiles: RecentBytes<RoomUser>, _ step: ShardStep) -> (
         room: RoomID, event: [UInt8]
     )? {
-        due.popExpired(nowMs: nowMs).map { (rooms[Int($0)].name, rooms[Int($0)].event(profiles)) }
+        while let slot = due.popExpired(nowMs: step.timeMs).map({ Int($0) }) {
+            if dueMs(slot, step) <= step.timeMs {
+                return (rooms[slot].name, rooms[slot].event(profiles))
+            }
+            // The deadline was set while the time was set back, and the time has returned since.
+            watch(slot, step)
+        }
+        return nil
     }
 
     /// Follows a record of a room.

@@ -173,7 +173,7 @@ public struct RoomMachine: ShardStateMachine, ~Copyable {
     /// Gifts are paid for, so their events are written even while the disk is full.
     private mutating func showGifts(_ step: inout ShardStep) {
         for _ in 0..<Self.idlingsPerTick {
-            guard let (room, event) = gifts.nextEvent(nowMs: step.timeMs, profiles) else { return }
+            guard let (room, event) = gifts.nextEvent(profiles, step) else { return }
             let epoch = Hash64.keyed(step.sequence, salt: room.requestKey(UInt64(step.timeMs))) | 1
             let last =
                 rooms.find(room).map { rooms[$0].position }
