@@ -88,6 +88,7 @@ final class RoomHost {
     func receive(_ message: [UInt8], from socket: RoomSocket) {
         guard let slot = socket.slot else { return }
         if let method = ViewerCommand.method(of: message) { world.received.insert(.method(method)) }
+        updateClusterFacts()
         message.withUnsafeBytes { machine.core.receive($0, slot: slot, now: node.now) }
         wake()
     }
@@ -121,7 +122,7 @@ final class RoomHost {
         let token = tokens.next()
         waiters[token] = reply
         if let name = rooms.commandNames[call] { world.received.insert(.command(name)) }
-        machine.core.regions = regions
+        updateClusterFacts()
         machine.submit(call, token: token, now: node.now)
         wake()
     }
@@ -189,9 +190,12 @@ final class RoomHost {
         }
     }
 
-    private var regions: KnownRegions {
-        KnownRegions(
-            world.scenario.clusterRegions?.homes ?? [], spoken: node.cores[core].spoken ?? 0)
+    /// As in the server, this comes before each frame of a viewer, each call and each run.
+    private func updateClusterFacts() {
+        let spoken = node.cores[core].spoken ?? 0
+        machine.core.isEnabled = spoken >= ProtocolVersion.rooms
+        machine.core.regions = KnownRegions(
+            world.scenario.clusterRegions?.homes ?? [], spoken: spoken)
     }
 
     /// A simulated token is a user's id. The host of a story may open its room.
@@ -208,8 +212,7 @@ final class RoomHost {
     private func run() {
         turnNs = .max
         let now = node.now
-        machine.core.isEnabled = (node.cores[core].spoken ?? 0) >= ProtocolVersion.rooms
-        machine.core.regions = regions
+        updateClusterFacts()
         machine.run(now: now, leader: leader)
         execute()
         let (dueMs, nowMs) = (machine.core.nextDueMs, Int64(now.monotonicNs / 1_000_000))
