@@ -36,6 +36,29 @@ struct WrongClockTests {
     }
 
     @Test(
+        "an id that an old release forgot early excuses one more effect, and nothing else does",
+        arguments: [
+            (effects: 2, forgottenMs: [], atMs: 10, isAllowed: false),
+            (2, [1_000], 10, true), (2, [999], 10, false), (2, [1_000], 4, false),
+            (3, [5_000], 10, false), (3, [5_000, 5_000], 10, true),
+        ] as [(effects: Int, forgottenMs: [UnixMs], atMs: Int64, isAllowed: Bool)])
+    func earlyForgetting(effects: Int, forgottenMs: [UnixMs], atMs: Int64, isAllowed: Bool) {
+        let request = WalletRequest(forgettable: "gift", of: "user:1", first: ["sent"]) { _ in
+            (0..<effects).map { UnixMs($0) * 100 }
+        }
+        request.trueMs = { 5 }
+        request.earlyForgettings = { forgottenMs.map { .init(shard: 0, timeMs: $0, atMs: atMs) } }
+        for _ in 0..<effects {
+            request.delivered()
+            request.replied(.value(.array([.text("sent")])))
+        }
+        let problem = request.problem(
+            in: StoredWallets(payments: []), retentionMs: 1_000, hasSetBack: true,
+            lost: LossLedger())
+        #expect((problem == nil) == isAllowed)
+    }
+
+    @Test(
         "with witnesses, a clock that is a year ahead decides nothing",
         arguments: [FaultKind.wrongClock, .wrongClockAtStart])
     func outvoted(kind: FaultKind) {

@@ -1,4 +1,5 @@
 import EdgeTypes
+import Wallets
 
 /// One wrong clock among correct witnesses decides nothing, and no wrong clock affects what is decided
 /// after its correction.
@@ -32,7 +33,17 @@ final class TrueTimeOracle: Oracle {
         var latestBaseMs: Int64 = 0
     }
 
+    /// A release that follows its wall clock has forgotten request ids while that clock was ahead.
+    struct EarlyForgetting {
+        var shard: ShardID
+        /// The time of the record.
+        var timeMs: UnixMs
+        /// The world's time.
+        var atMs: Int64
+    }
+
     private var nodes: [Node]
+    private(set) var earlyForgettings: [EarlyForgetting] = []
     /// Nil while a wrong time that was excused may be in some shard.
     private var rightSinceNs: UInt64? = 0
     /// True if only `clock accept` can repair the time.
@@ -55,6 +66,13 @@ final class TrueTimeOracle: Oracle {
 
     func wrote(_ world: World, _ node: Int, _ header: EntryHeader, _ entry: Entry) {
         let errorMs = header.timeMs - World.trueMs(world.nowNs)
+        if case .record(let record) = entry, record.forgetsWalletRequests,
+            errorMs > Self.toleranceMs, world.nodes[node].newestVersion < ProtocolVersion.clocks
+        {
+            world.note("node \(node) forgets request ids of shard \(header.shard) by a wrong clock")
+            let atMs = Int64(world.nowNs / 1_000_000)
+            earlyForgettings.append(.init(shard: header.shard, timeMs: header.timeMs, atMs: atMs))
+        }
         guard rightSinceNs != nil, abs(errorMs) > Self.toleranceMs else { return }
         world.fail(
             name,

@@ -113,6 +113,9 @@ extension NodeHistory {
         rebuildLive()
     }
 
+    /// True if another node is the latest to have served the shard.
+    func isDeposed(_ node: Int, _ shard: ShardID) -> Bool { leads[Int(shard)].node != node }
+
     /// Since when the node that serves a shard does.
     func servesSinceNs(_ shard: ShardID) -> UInt64 { leads[Int(shard)].sinceNs }
 

@@ -45,6 +45,8 @@ struct SimulatedClock {
     private var current: Span { spans[spans.count - 1] }
 
     var isSuspended: Bool { current.isSuspended }
+    /// True if the monotonic clock stands still, or has ever done so.
+    var wasSuspended: Bool { current.isSuspended || current.suspendedMs > 0 }
 
     /// What all steps and slews add up to.
     func errorMs(at nowNs: UInt64) -> Int64 { current.offsetMs(at: nowNs) - suspendedMs(nowNs) }

@@ -83,6 +83,13 @@ enum WalletRecordType: UInt8 {
     }
 }
 
+extension DomainRecord {
+    /// True for the record with which a shard's wallets forget their oldest request ids.
+    public var forgetsWalletRequests: Bool {
+        domain == WalletRecordType.domain && type == WalletRecordType.requestsForgotten.rawValue
+    }
+}
+
 /// The contents of a record.
 protocol RecordBody {
     /// The result means nothing unless the reader is intact afterwards.

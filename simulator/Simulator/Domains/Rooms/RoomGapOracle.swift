@@ -1,3 +1,5 @@
+import RoomTypes
+
 /// No gap is silent: a subscriber reads every event once and in order, or is told that it has not.
 final class RoomGapOracle {
     private static let keptEvents: UInt64 = 300
@@ -6,17 +8,34 @@ final class RoomGapOracle {
     /// By viewer.
     private var positions: [ViewerPosition?]
     private var lastEvents: [UInt64?]
+    /// True if the viewer's last subscribe was sent while its room had a deposed home.
+    private var mayMeetDeposedHome: [Bool]
 
     init(_ world: World, viewers: Int) {
         self.world = world
         positions = Array(repeating: nil, count: viewers)
         lastEvents = Array(repeating: nil, count: viewers)
+        mayMeetDeposedHome = Array(repeating: false, count: viewers)
     }
 
     /// Where the viewer asks to recover from.
     func position(of viewer: RoomViewer) -> ViewerPosition? { positions[viewer.index] }
 
+    /// The viewer sends a subscribe.
+    func subscribes(_ viewer: RoomViewer) {
+        guard world.scenario.replicas > 1 else { return }
+        let room = viewer.rooms.ids[viewer.room]
+        mayMeetDeposedHome[viewer.index] = world.nodes.contains { node in
+            node.machineClock.wasSuspended && !viewer.rooms.hosts[node.index].isEmpty
+                && viewer.rooms.home(of: room, on: node) != nil
+                && world.histories[0].isDeposed(node.index, room.shard(of: world.scenario.shards))
+        }
+    }
+
     /// A reply that says `recovered` must continue exactly where the viewer was.
+    ///
+    /// A subscription may start before the viewer's position only at a deposed home, whose lease has
+    /// not run out because its monotonic clock stood still.
     func subscribed(_ viewer: RoomViewer, at position: ViewerPosition, isRecovered: Bool) {
         if isRecovered, positions[viewer.index] != position {
             let before = positions[viewer.index].map { "\($0)" } ?? "no position"
@@ -26,8 +45,10 @@ final class RoomGapOracle {
         }
         // A room without events may not be in the log, if the disk was full when it was first used.
         if let before = positions[viewer.index], before.offset > 0,
-            before.epoch != position.epoch || before.offset > position.offset
-                || (!isRecovered && position.offset - before.offset <= Self.keptEvents)
+            before.epoch != position.epoch
+                || (before.offset > position.offset
+                    ? !mayMeetDeposedHome[viewer.index]
+                    : !isRecovered && position.offset - before.offset <= Self.keptEvents)
         {
             world.fail(
                 "room-epoch", "viewer \(viewer.index) had \(before), and starts at \(position)")

@@ -77,6 +77,7 @@ final class RoomViewer: RoomClient {
     }
 
     private func subscribe() {
+        rooms.gaps.subscribes(self)
         send(
             ViewerCommand.subscribe(channel, from: rooms.gaps.position(of: self)),
             awaiting: .subscribing)

@@ -32,7 +32,7 @@ extension WalletWorkload {
         wallets.append(wallet)
         let request = record(
             WalletRequest(
-                forgettable: id, first: ["transferred"],
+                forgettable: id, of: wallet, first: ["transferred"],
                 moves: [.init(from: wallet, to: payee, fen: fen)]
             ) { $0.credits("transfer").filter { $0.memo == id }.map(\.timeMs) })
         let transfer = ["wallet.transfer", wallet, payee, "\(fen)", id, "memo", id]

@@ -110,6 +110,10 @@ final class WalletWorkload: DomainWorkload {
     /// Adds a request to the history that the oracle judges.
     func record(_ request: WalletRequest) -> WalletRequest {
         request.trueMs = { [unowned driver] in Int64(driver.nowNs / 1_000_000) }
+        if let payer = request.payer.flatMap({ WalletName($0) }), let time = driver.world.trueTime {
+            let shard = payer.shard(of: scenario.shards)
+            request.earlyForgettings = { time.earlyForgettings.filter { $0.shard == shard } }
+        }
         requests.append(request)
         return request
     }
