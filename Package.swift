@@ -193,7 +193,7 @@ var targets: [Target] = [
         dependencies: [
             "Simulator", "EdgeMachine", "EdgeReconciler", "EdgeRecovery", "EdgeCore", "EdgeJournal",
             "EdgeLedger",
-            "EdgeWire", "Pools", "EdgeCluster", "EdgeMemory", "EdgeTypes",
+            "EdgeWire", "Pools", "EdgeCluster", "EdgeMemory", "EdgeTypes", "Rooms",
         ],
         swiftSettings: strict),
 

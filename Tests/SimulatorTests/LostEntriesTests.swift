@@ -1,4 +1,7 @@
+import EdgeMachine
 import EdgeTypes
+import Pools
+import Rooms
 import Testing
 
 @testable import Simulator
@@ -7,7 +10,11 @@ import Testing
 struct LostEntriesTests {
     /// While the store is down, another node fails, and then node 0, which restarts on an empty disk.
     /// Entries are lost only if node 0 has served alone in between, which depends on the seed.
-    private func run(hasWallets: Bool, defect: LossDefect?) throws -> World {
+    ///
+    /// - Parameter domain: if given, the run has viewers and bans, and loses records of this domain.
+    private func run(hasWallets: Bool, defect: LossDefect?, losing domain: DomainID? = nil) throws
+        -> World
+    {
         var scenario = Scenario()
         scenario.nodes = 3
         scenario.isCluster = true
@@ -19,6 +26,10 @@ struct LostEntriesTests {
         scenario.crowdEndNs = 16_000_000_000
         scenario.faultsEndNs = 8_000_000_000
         scenario.domains = hasWallets ? ["wallets", "locks", "timers"] : nil
+        if domain != nil {
+            (scenario.users, scenario.domains) = (2, ["access"])
+            scenario.rooms = RoomWorkload(rooms: 4, viewers: 8)
+        }
         let faults = [
             Fault(
                 kind: .storeDown, startNs: 3_000_000_000, endNs: 8_000_000_000, node: 0,
@@ -32,7 +43,8 @@ struct LostEntriesTests {
             let world = World(scenario, seed: seed, plan: FaultPlan(faults))
             world.lossDefect = defect
             world.run()
-            if world.probes.contains(.entriesLost) { lossy = world }
+            let hasLost = domain.map { world.lost.has(.records($0)) }
+            if hasLost ?? world.probes.contains(.entriesLost) { lossy = world }
         }
         return try #require(lossy)
     }
@@ -54,6 +66,20 @@ struct LostEntriesTests {
     func findsBug(defect: LossDefect, oracle: String) throws {
         let world = try run(hasWallets: defect == .heldTwice, defect: defect)
         #expect(world.failure?.oracle == oracle)
+    }
+
+    @Test(
+        "rooms and bans are judged after a loss of their records",
+        arguments: [
+            (Domain.rooms.id, LossDefect.publishedTwice, "room-request"),
+            (Domain.access.id, .bannedAnother, "access"),
+        ])
+    func roomsAndBans(domain: DomainID, defect: LossDefect, oracle: String) throws {
+        let world = try run(hasWallets: false, defect: nil, losing: domain)
+        #expect(world.failure == nil)
+        #expect(world.rooms?.isFinished == true)
+        #expect(
+            try run(hasWallets: false, defect: defect, losing: domain).failure?.oracle == oracle)
     }
 
     @Test("a last member whose journal was cut off reuses no order id")

@@ -40,6 +40,13 @@ enum InboxRecord: UInt8 {
     }
 }
 
+extension DomainRecord {
+    /// True for the record that gives a go-live notice to followers, whom it does not name.
+    public var notifiesFollowers: Bool {
+        domain == InboxDomain.id && type == InboxRecord.notified.rawValue
+    }
+}
+
 /// A direct message or a notice as the log has it.
 struct SentMessage {
     var recipient: RoomUser

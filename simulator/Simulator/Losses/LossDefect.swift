@@ -7,10 +7,14 @@ public enum LossDefect: Sendable, CaseIterable {
     case paidTwice
     /// Each copy of a `WALLET.HOLD` arrives with another request id, and so holds the money again.
     case heldTwice
+    /// A `ROOM.PUBLISH` also arrives with another request id, and so makes a second event.
+    case publishedTwice
+    /// A `USER.BAN` arrives with another user.
+    case bannedAnother
 }
 
 extension World {
-    private func has(_ defect: LossDefect) -> Bool { lossDefect == defect && lost.lastNs != nil }
+    func has(_ defect: LossDefect) -> Bool { lossDefect == defect && lost.lastNs != nil }
 
     /// The words with which an operation arrives; nil if they are its own.
     func distortedWords(of operation: Operation) -> [String]? {
@@ -28,6 +32,9 @@ extension World {
     }
 
     func distorted(_ call: DomainCall) -> DomainCall {
+        if has(.bannedAnother), call.text.hasPrefix("user.ban ") {
+            return DomainCall(["user.ban", "another"], self)
+        }
         guard has(.heldTwice), call.text.hasPrefix("wallet.hold ") else { return call }
         var words = call.text.split(separator: " ").map(String.init)
         words[4] += "-\(events)"

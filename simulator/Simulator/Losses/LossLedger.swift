@@ -1,6 +1,7 @@
 import EdgeMachine
 import EdgeMemory
 import EdgeTypes
+import Inboxes
 
 /// The acknowledged entries that a run has lost with its disks. Oracles look here before they excuse
 /// a broken guarantee, and excuse only what these entries explain.
@@ -27,6 +28,8 @@ struct LossLedger {
         case refund(Text64, order: String)
         /// Any record of the domain.
         case records(DomainID)
+        /// A record that gave go-live notices to users of the shard.
+        case notices(ShardID)
         /// An entry that the store had.
         case storedEntry
     }
@@ -40,6 +43,8 @@ struct LossLedger {
     private(set) var lastNs: UInt64?
     /// True if no node has reported one of the losses.
     private(set) var isUnnoticed = false
+    /// The shards for which a node has reported a possible loss, whether or not entries were lost.
+    var reportedShards: Set<ShardID> = []
     /// In a run with wallets: what the history added up to around each loss.
     var wallets: [(before: StoredWallets, after: StoredWallets)] = []
 
@@ -106,7 +111,10 @@ struct LossLedger {
         if case .claim(let claim) = entry {
             return [.claim(claim.pool, packet: claim.packet, timeMs: header.timeMs)]
         }
-        if case .record(let record) = entry { return [.records(record.domain)] }
+        if case .record(let record) = entry {
+            return [.records(record.domain)]
+                + (record.notifiesFollowers ? [.notices(header.shard)] : [])
+        }
         guard let order = entry.order?.text else { return [] }
         return switch entry {
         case .orderReserved: [.order(order), .reservation(order: order)]

@@ -61,16 +61,4 @@ extension World {
         lost.has(.records(GrantPayee.domain)) || lost.isUnnoticed
             || lost.pools.contains { histories[0].number(of: $0) == nil }
     }
-
-    /// True if the run has viewers, and has lost records of their rooms or inboxes.
-    var hasLostRooms: Bool {
-        scenario.rooms != nil
-            && (lost.has(.records(GiftNote.domain)) || lost.has(.records(InboxDomain.id)))
-    }
-
-    /// The oracles of rooms and inboxes cannot tell which of their events a loss has taken.
-    func isExcused(_ oracle: String) -> Bool {
-        hasLostRooms
-            && ["room-", "inbox-", "live-list", "user-info"].contains(where: oracle.hasPrefix)
-    }
 }

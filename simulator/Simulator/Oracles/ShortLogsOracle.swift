@@ -57,6 +57,7 @@ final class ShortLogsOracle: Oracle {
     // MARK: Reports and waits
 
     func reported(_ world: World, _ node: SimulatedNode, _ report: ShortShard) {
+        world.lost.reportedShards.insert(report.shard)
         shards[Int(report.shard)].isReported = true
         shards[Int(report.shard)].isQuarantined = report.isAccepted
         if isDiskSuspect { return }

@@ -202,6 +202,9 @@ final class NodeHistory {
         if let grant = live.grants[key]?.last { allGrants[key, default: []].append(grant) }
     }
 
+    /// True if a slice of the pool was ever quarantined.
+    func wasQuarantined(_ pool: PoolKey) -> Bool { quarantinedNs.keys.contains { $0.pool == pool } }
+
     private func noteDecisions(_ entry: Entry) {
         switch entry {
         case .poolResolved(let pool, _, let isDone, _, _):

@@ -18,8 +18,7 @@ extension World {
         switch phase {
         case .crowd:
             guard nowNs > scenario.crowdEndNs, nowNs > scenario.faultsEndNs else { return }
-            // A viewer may wait for good for a room's event that is lost.
-            if rooms?.isFinished == false, !hasLostRooms { return }
+            if rooms?.isFinished == false { return }
             if domains?.isFinished == false { return }
             guard wrongDisks.isEmpty, lostNodes.isEmpty else { return }
             enter(.answers)

@@ -283,7 +283,7 @@ public final class World {
     }
 
     func fail(_ oracle: String, _ detail: String, kind: Failure.Kind = .correctness) {
-        guard failure == nil, !isExcused(oracle) else { return }
+        guard failure == nil else { return }
         failure = Failure(
             oracle: oracle, kind: kind, detail: detail, event: events, timeNs: nowNs,
             digest: digest)

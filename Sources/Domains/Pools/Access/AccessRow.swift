@@ -3,7 +3,8 @@ import EdgeTypes
 
 /// Stands for a user in the list of revocations and bans. It is stored, so it must never change.
 public struct AccessKey: Hashable, Sendable {
-    let bits: Int64
+    /// The records of the user contain these bits.
+    public let bits: Int64
 
     init(bits: Int64) { self.bits = bits }
 

@@ -138,10 +138,17 @@ final class AccessWorkload: DomainWorkload {
         }
     }
 
+    /// True if a record of the user is lost. A node's copy may or may not have it.
+    private func isLost(_ user: UserName) -> Bool {
+        var fields = FieldWriter()
+        fields.put(AccessKey(user).bits)
+        return driver.world.lost.lastNs(of: Domain.access.id, containing: fields.bytes) != nil
+    }
+
     private func check(_ node: SimulatedNode, upTo due: Int, firstNew: Int) {
-        guard !driver.world.lost.has(.records(Domain.access.id)) else { return }
         for (index, promise) in promises.prefix(due).enumerated() {
             guard let user = UserName(promise.user) else { preconditionFailure(UserName.rule) }
+            if isLost(user) { continue }
             // A revocation is pulled back with a wrong clock.
             let issuedMs = driver.world.trueTime == nil ? promise.issuedMs : 0
             let verdict = node.cores[0].access?.verdict(

@@ -36,6 +36,12 @@ final class PrizeClients {
 
     func ended() {
         guard won.sorted() != Self.amounts else { return }
+        // Quarantined packets are not granted, but no prize may be won too often.
+        if driver.world.histories[0].wasQuarantined(.of(.rain, Text64(Self.rain))),
+            won.allSatisfy({ fen in won.count { $0 == fen } <= Self.amounts.count { $0 == fen } })
+        {
+            return
+        }
         fail("the wins are \(won.sorted()), not \(Self.amounts)")
     }
 

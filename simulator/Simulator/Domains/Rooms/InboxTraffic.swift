@@ -3,7 +3,8 @@ import Rooms
 
 /// Back ends that send notices and direct messages to the viewers' users, and hosts who go live.
 final class InboxTraffic {
-    private static let host = "host"
+    static let host = "host"
+    static let showPrefix = "show-"
 
     private unowned let rooms: RoomSimulation
     private var messageCount = 0
@@ -62,7 +63,7 @@ final class InboxTraffic {
     private func openNext() {
         guard rooms.isBusy else { return }
         showCount += 1
-        let room = "show-\(showCount)"
+        let room = "\(Self.showPrefix)\(showCount)"
         let (owed, willClose) = (followers, showCount % 3 == 0)
         if willClose { rooms.inboxes.closes(room: room) }
         rooms.insist(rooms.call(.open, [room, "HOST", Self.host, "TITLE", "t"])) {
@@ -81,6 +82,7 @@ final class InboxTraffic {
             guard rooms.isChecking, case .list(let page) = result else { return }
             hasCheckedList = true
             let listed = (page.rooms ?? []).map(\.room.name)
+            let live = live.filter { !rooms.world.lost.mayLackOpening(of: $0) }
             guard listed.filter(live.contains).sorted() != live.sorted() else { return }
             rooms.world.fail("live-list", "\(live.sorted()) are open, but the list is \(listed)")
         }

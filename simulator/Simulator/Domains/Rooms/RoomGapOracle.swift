@@ -33,9 +33,6 @@ final class RoomGapOracle {
     }
 
     /// A reply that says `recovered` must continue exactly where the viewer was.
-    ///
-    /// A subscription may start before the viewer's position only at a deposed home, whose lease has
-    /// not run out because its monotonic clock stood still.
     func subscribed(_ viewer: RoomViewer, at position: ViewerPosition, isRecovered: Bool) {
         if isRecovered, positions[viewer.index] != position {
             let before = positions[viewer.index].map { "\($0)" } ?? "no position"
@@ -44,16 +41,27 @@ final class RoomGapOracle {
             )
         }
         // A room without events may not be in the log, if the disk was full when it was first used.
-        if let before = positions[viewer.index], before.offset > 0,
-            before.epoch != position.epoch
-                || (before.offset > position.offset
-                    ? !mayMeetDeposedHome[viewer.index]
-                    : !isRecovered && position.offset - before.offset <= Self.keptEvents)
+        if let before = positions[viewer.index], before.offset > 0, !isRecovered,
+            !mayStart(viewer, at: position, after: before)
         {
             world.fail(
                 "room-epoch", "viewer \(viewer.index) had \(before), and starts at \(position)")
         }
         positions[viewer.index] = position
+    }
+
+    /// Whether a subscription may start there instead of recovering.
+    private func mayStart(
+        _ viewer: RoomViewer, at position: ViewerPosition, after before: ViewerPosition
+    ) -> Bool {
+        let room = viewer.rooms.ids[viewer.room]
+        if world.lost.mayRewind(room) { return true }
+        guard before.epoch == position.epoch else {
+            return world.lost.reportedShards.contains(room.shard(of: world.scenario.shards))
+        }
+        // The lease of a deposed home has not run out if its monotonic clock stood still.
+        if before.offset > position.offset { return mayMeetDeposedHome[viewer.index] }
+        return position.offset - before.offset > Self.keptEvents
     }
 
     /// - Returns: the position of the event.
@@ -73,6 +81,8 @@ final class RoomGapOracle {
     /// After faults have healed, the viewer must have its room's last event.
     func expect(_ viewer: RoomViewer, toHaveRead number: Int) {
         guard !viewer.isSubscribed || lastEvents[viewer.index] != UInt64(number) else { return }
+        // The viewer's node may still be ahead of the room.
+        if viewer.isSubscribed, world.lost.mayRewind(viewer.rooms.ids[viewer.room]) { return }
         let state = viewer.isSubscribed ? "subscribed" : "not subscribed"
         world.fail(
             "room-last-event", "viewer \(viewer.index) is \(state) and lacks event \(number)",

@@ -30,7 +30,7 @@ final class RoomOrderOracle {
 
     func read(_ viewer: RoomViewer, event number: UInt64, at position: ViewerPosition) {
         note(event: number, at: position.offset, in: viewer.rooms.ids[viewer.room])
-        follow(viewer, "event \(position.epoch)/\(position.offset)")
+        follow(viewer, "event \(number) at \(position.epoch)/\(position.offset)")
     }
 
     /// A back end was told the event's offset. It must keep that through all faults.
@@ -41,11 +41,13 @@ final class RoomOrderOracle {
     private func note(event number: UInt64, at offset: UInt64, in room: RoomID) {
         let place = "offset \(offset) of \(room.name)"
         if let other = events.updateValue(number, forKey: Place(room: room, offset: offset)),
-            other != number
+            other != number, !world.lost.has(event: other), !world.lost.has(event: number)
         {
             world.fail("room-position", "\(place) names the events \(other) and \(number)")
         }
-        if let other = offsets.updateValue(offset, forKey: number), other != offset {
+        if let other = offsets.updateValue(offset, forKey: number), other != offset,
+            !world.lost.has(event: number)
+        {
             world.fail("room-request", "event \(number) is at \(place) and at offset \(other)")
         }
     }

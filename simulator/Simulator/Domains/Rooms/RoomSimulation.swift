@@ -188,6 +188,9 @@ final class RoomSimulation {
     }
 
     private func publish(_ number: Int, to room: RoomID) {
+        if world.has(.publishedTwice) {
+            send(call(.publish, [room.name, "\(number)x", ViewerReply.eventText(number)])) { _ in }
+        }
         insist(call(.publish, [room.name, "\(number)", ViewerReply.eventText(number)])) {
             [unowned self] result in
             guard case .published(let offset, let isRepeat) = result else { return }

@@ -1,3 +1,4 @@
+import EdgeMemory
 import EdgeTypes
 import Rooms
 
@@ -72,8 +73,20 @@ extension RoomStory {
         }
     }
 
+    /// True if a loss has touched the story's room, users or pool, or may have dropped a message
+    /// between their shards.
+    var isDamaged: Bool {
+        let (world, lost) = (rooms.world, rooms.world.lost)
+        guard lost.lastNs != nil || !lost.reportedShards.isEmpty else { return false }
+        let pools = [PoolFamily.rain, .stock].map { PoolKey.of($0, Text64(room)) }
+        return lost.isUnnoticed || lost.names(room)
+            || [host, guest].contains { lost.hasInbox(of: $0, shards: world.scenario.shards) }
+            || pools.contains { lost.has(.pool($0)) || world.histories[0].wasQuarantined($0) }
+    }
+
     func expect(_ holds: Bool, _ otherwise: String) {
-        if !holds { rooms.world.fail("room-effect", "\(room), \(plot): \(otherwise)") }
+        if holds || isDamaged { return }
+        rooms.world.fail("room-effect", "\(room), \(plot): \(otherwise)")
     }
 
     /// The last step of the story's check.
