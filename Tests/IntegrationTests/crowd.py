@@ -52,7 +52,11 @@ def grabs():
 
 @contextlib.contextmanager
 def frozen(node):
-    """What is sent meanwhile reaches the node at once, however slow the test is."""
+    """What is sent meanwhile reaches the node at once and in order, however slow the test is."""
+    # A socket stays at the front of epoll's ready list until the poll after its last request, and
+    # would be read before those that are written to earlier. One more request causes that poll.
+    with Client(node.port("http")) as last:
+        assert last.ask("GET", "/healthz").status == 200
     node.signal(signal.SIGSTOP)
     os.waitid(os.P_PID, node.process.pid, os.WSTOPPED)
     try:
