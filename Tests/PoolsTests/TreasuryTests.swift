@@ -23,6 +23,42 @@ import Testing
         #expect(treasury.roundDueNs(0) != nil)
     }
 
+    @Test(
+        "a closing treasury takes a final return whatever a loss has done to its number and units")
+    func strayReturns() {
+        let definition = PoolDefinition(
+            name: "s", kind: .stock, units: 100, amountFen: 1, minFen: 1, maxFen: 1, holdMs: 1_000,
+            slices: 2, regions: [], seed: .zero, seedWasGiven: false, commitment: .zero,
+            durability: .journal, initial: PoolTerms())
+        let pool = PoolKey.of(.stock, "s")
+        func giving(_ units: Int64, number: UInt32, final: Bool) -> UnitTransfer {
+            UnitTransfer(
+                pool: pool, slice: 0, number: number, final: final,
+                ranges: [UnitRange(start: 0, count: units)])
+        }
+        var treasury = Treasury(definition, pool: pool, createdMs: 1)
+        for lease in treasury.firstAllotments() { treasury.applyAllotment(lease) }
+        treasury.applyReturn(giving(1, number: 1, final: false))
+        let leased = treasury[0].leased
+        #expect(treasury.stray(giving(1, number: 5, final: false)) == nil, "it is not closing")
+
+        var control = treasury.control
+        (control.version, control.closing) = (2, true)
+        treasury.apply(control, requestHash: 0, value: 0)
+        let cases: [(UnitTransfer, Treasury.StrayReturn?)] = [
+            (giving(1, number: 1, final: false), nil),
+            (giving(1, number: 2, final: false), nil),
+            (giving(1, number: 2, final: true), nil),
+            (giving(1, number: 5, final: false), .drop),
+            (giving(99, number: 2, final: false), .drop),
+            (giving(3, number: 1, final: true), .replace(giving(3, number: 2, final: true))),
+            (giving(99, number: 5, final: true), .replace(giving(leased, number: 2, final: true))),
+        ]
+        for (transfer, expected) in cases { #expect(treasury.stray(transfer) == expected) }
+        treasury.applyReturn(giving(leased, number: 2, final: true))
+        #expect(treasury.stray(giving(99, number: 5, final: true)) == .drop)
+    }
+
     @Test("what is for another region than the home's is with its slices from the beginning")
     func otherRegionsHaveTheirShare() {
         var definition = PoolDefinition(

@@ -13,7 +13,7 @@ extension PoolMachine {
     package mutating func announcePools(
         of home: ShardID, to node: Int, _ log: inout ShardLog, into effects: inout EffectBuffer
     ) {
-        for pool in sharedOpenPools() where placement.home(of: pools[pool].key) == home {
+        for pool in sharedOpenPools(log) where placement.home(of: pools[pool].key) == home {
             let frame = ShardMessage.announce(
                 pools[pool].definition, pools[pool].control, closed: false)
             effects.frames.append(
@@ -21,28 +21,24 @@ extension PoolMachine {
         }
     }
 
-    /// Opens the slices that the shard lacks, empty and quarantined, and creates the treasuries
-    /// that it lacks. Call it after the quarantine, and close the returned pools before accepting
-    /// any request: a new treasury does not know what the lost one allotted after the initial
-    /// allotments.
+    /// Gives the shard the slices and treasuries that it lacks, as they stood after the pool's first
+    /// allotments, with the slices quarantined.
+    ///
+    /// Call it after the quarantine, and close the returned pools before accepting any request: a
+    /// new home does not know what the lost one allotted later.
     mutating func remakeLostParts(
         _ local: Int, _ log: inout ShardLog, into effects: inout EffectBuffer
     ) -> [PoolDefinition] {
         let shard = log.shards[local].id
         var remade: [PoolDefinition] = []
-        for pool in sharedOpenPools()
+        for pool in sharedOpenPools(log)
         where !retired.shards[local].others.mayContain(pools[pool].key) {
             let (key, definition) = (pools[pool].key, pools[pool].definition)
-            let first = PoolControl(version: 1, terms: definition.initial)
-            for slice in 0..<definition.slices
-            where placement.shard(of: key, slice: slice) == shard
-                && openingProblem(definition, key, slice, first, shard) == nil
-            {
-                append(.sliceOpened(definition, slice: slice, first), shard, &log, into: &effects)
-                append(.sliceQuarantined(key, slice: slice), shard, &log, into: &effects)
+            for entry in lostEntries(of: definition, key, on: shard) {
+                append(entry, shard, &log, into: &effects)
             }
-            guard !definition.hasBranches, treasuryProblem(definition, key, first, shard) == nil
-            else { continue }
+            let first = PoolControl(version: 1, terms: definition.initial)
+            guard treasuryProblem(definition, key, first, shard) == nil else { continue }
             let header = log.append(
                 .poolCreated(definition, actor: "recovery"), to: shard, into: &effects)
             let treasury = addTreasury(definition, key: key, createdMs: header.timeMs, log)
@@ -54,11 +50,48 @@ extension PoolMachine {
         return remade
     }
 
-    /// The announced pools that have several slices and are not closed.
-    private func sharedOpenPools() -> [Int] {
+    /// The entries that open the slices and branches of a pool that a shard lacks. O(slices) for each.
+    private func lostEntries(
+        of definition: PoolDefinition, _ key: PoolKey, on shard: ShardID
+    ) -> [Entry] {
+        let first = PoolControl(version: 1, terms: definition.initial)
+        let here = (0..<definition.slices).filter { placement.shard(of: key, slice: $0) == shard }
+        let slices = here.filter { openingProblem(definition, key, $0, first, shard) == nil }
+        let branches = here.map(Holder.branch(beside:)).filter {
+            treasuryProblem(definition, key, first, seat: $0, shard) == nil
+        }
+        guard !slices.isEmpty || !branches.isEmpty else { return [] }
+        let allotments = Treasury.firstAllotments(throughBranchesOf: definition, pool: key)
+        var entries: [Entry] = []
+        for slice in slices {
+            entries.append(.sliceOpened(definition, slice: slice, first))
+            entries += allotments.filter { $0.transfer.slice == slice }.map {
+                .sliceCredited($0.transfer)
+            }
+            entries.append(.sliceQuarantined(key, slice: slice))
+        }
+        for branch in branches {
+            entries.append(.branch(key, branch, .opened(definition)))
+            for (seat, transfer) in allotments {
+                if transfer.slice == branch {
+                    entries.append(.branch(key, branch, .credited(transfer)))
+                } else if seat == branch {
+                    entries.append(.branch(key, branch, .leased(transfer)))
+                }
+            }
+        }
+        return entries
+    }
+
+    /// The pools with several slices that are not closed, and are announced or have their home here.
+    private func sharedOpenPools(_ log: borrowing ShardLog) -> [Int] {
         (0..<pools.places).filter { pool in
-            !pools[pool].isFree && pools[pool].isAnnounced && !pools[pool].isClosed
-                && pools[pool].definition.slices > 1 && pools.find(pools[pool].key) == pool
+            guard !pools[pool].isFree, !pools[pool].isClosed, pools[pool].definition.slices > 1,
+                pools.find(pools[pool].key) == pool
+            else { return false }
+            let home = pools[pool].treasury
+            return pools[pool].isAnnounced
+                || (home >= 0 && treasuries.isServedHere(home, pools, log))
         }
     }
 

@@ -172,11 +172,7 @@ extension PoolMachine {
         let known =
             place.isStock
             ? books[place.local].control(slot: place.slot) : slices[place.slot].control
-        var control = control
-        // A home that has lost entries reuses control versions, but its pool must still close.
-        if control.closing, !known.closing {
-            control.version = max(control.version, known.version &+ 1)
-        }
+        let control = control.following(known)
         if control.version > known.version {
             let entry = Entry.sliceControlled(key, slice: slice, control)
             let header = log.append(entry, to: shard, into: &effects)
@@ -205,6 +201,9 @@ extension PoolMachine {
     ) {
         guard let place = place(transfer.pool, transfer.slice, log) else { return }
         let shard = placement.shard(of: transfer.pool, slice: transfer.slice)
+        // With several slices only the last allotment is resent, so a gap shows that this shard has
+        // lost one. The allotment is then confirmed and dropped, or the pool could never close.
+        let awaitsEarlier = pools[place.pool].definition.slices == 1
         if place.isStock {
             switch books[place.local].decideCredit(slot: place.slot, transfer) {
             case .take:
@@ -215,11 +214,12 @@ extension PoolMachine {
                 awaitDurability(place.local, &log, into: &effects)
             case .known:
                 if has(.leaseTwice) { books[place.local].conjure(transfer.units, slot: place.slot) }
-            case .wait, .error: return
+            case .wait: if awaitsEarlier { return }
+            case .error: return
             }
         } else {
             let next = slices[place.slot].creditedNumber + 1
-            guard transfer.number <= next else { return }
+            if transfer.number > next, awaitsEarlier { return }
             if transfer.number == next,
                 slices[place.slot].isSealed
                     || !EntryRules.isSound(transfer.ranges, pools[place.pool].definition)
@@ -230,7 +230,7 @@ extension PoolMachine {
                 log.append(.sliceCredited(transfer), to: shard, into: &effects)
                 credit(place.slot, transfer)
                 awaitDurability(place.local, &log, into: &effects)
-            } else if has(.leaseTwice) {
+            } else if transfer.number < next, has(.leaseTwice) {
                 slices[place.slot].creditAgain(transfer)
             }
         }

@@ -129,29 +129,34 @@ extension Treasuries {
         _ transfer: UnitTransfer, _ treasury: Int, _ pools: borrowing PoolTable,
         _ messenger: inout PoolMessenger, _ log: inout ShardLog, into effects: inout EffectBuffer
     ) -> Bool? {
+        guard EntryRules.isSound(transfer.ranges, list[treasury].definition) else {
+            log.rejectFrame()
+            return nil
+        }
         let next = list[treasury][transfer.slice].returnNumber + 1
-        guard transfer.number <= next else { return nil }
-        if transfer.number == next {
-            guard list[treasury].canApplyReturn(transfer),
-                EntryRules.isSound(transfer.ranges, list[treasury].definition)
-            else {
+        var taken: UnitTransfer?
+        switch list[treasury].stray(transfer) {
+        case .drop: break
+        case .replace(let last): taken = last
+        case nil where transfer.number > next: return nil
+        case nil where transfer.number == next:
+            guard list[treasury].canApplyReturn(transfer) else {
                 log.rejectFrame()
                 return nil
             }
-            if list[treasury].isBranch {
-                record(.tookBack(transfer), treasury, &log, into: &effects)
-            } else {
-                log.append(
-                    .poolTookBack(transfer), to: placement.home(of: transfer.pool), into: &effects)
-                list[treasury].applyReturn(transfer)
-            }
-        } else if settings.has(.returnTwice) {
-            list[treasury].takeAgain(transfer)
+            taken = transfer
+        case nil: if settings.has(.returnTwice) { list[treasury].takeAgain(transfer) }
+        }
+        if let taken, list[treasury].isBranch {
+            record(.tookBack(taken), treasury, &log, into: &effects)
+        } else if let taken {
+            log.append(.poolTookBack(taken), to: placement.home(of: taken.pool), into: &effects)
+            list[treasury].applyReturn(taken)
         }
         messenger.tellHolder(
             .returnTaken(transfer.pool, slice: transfer.slice, number: transfer.number),
             from: shard(of: treasury), pools, log, into: &effects)
-        return transfer.number == next
+        return taken != nil
     }
 
     /// Records that a holder has received an allotment, and sends it a control that waited for that.

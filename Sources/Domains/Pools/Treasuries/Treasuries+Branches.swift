@@ -32,8 +32,9 @@ extension Treasuries {
         let isLeased = log.isLeased(shard(of: treasury))
         switch frame {
         case .open: list[treasury].oweConfirmation()
-        case .control(_, _, let control):
+        case .control(_, _, let sent):
             list[treasury].oweConfirmation()
+            let control = sent.following(list[treasury].control)
             guard follows(.controlled(control), treasury) else { break }
             record(.controlled(control), treasury, &log, into: &effects)
             sendUnconfirmed(treasury, pools, &messenger, log, into: &effects)
@@ -41,7 +42,8 @@ extension Treasuries {
             credit(allotment, treasury, pools, &messenger, &log, into: &effects)
             // Confirm without waiting for the slices: the home's closing control waits for this
             // confirmation, and one of the slices may be down.
-            let taken = list[treasury].uplink.creditNumber
+            // After a loss the allotment may be beyond a gap that nothing will fill. It is dropped.
+            let taken = max(list[treasury].uplink.creditNumber, allotment.number)
             messenger.tellHome(
                 .allotmentTaken(key, slice: branch, number: taken), pools, log, into: &effects)
         case .returnTaken(_, _, let number):
