@@ -24,7 +24,9 @@ extension DomainCore {
     /// Takes a cut, and makes its plan.
     ///
     /// - Parameter meanwhile: runs before each shard is asked, and before the store is read.
-    func plan(meanwhile: () throws -> Void = {}) throws -> RepairPlan {
+    func plan(
+        spoken: UInt16 = ProtocolVersion.newest, meanwhile: () throws -> Void = {}
+    ) throws -> RepairPlan {
         var survey = BooksSurvey()
         for _ in 0..<20 {
             let round = try node.shardIDs.map { shard in
@@ -33,7 +35,7 @@ extension DomainCore {
             }
             if let cut = survey.take(round) {
                 try meanwhile()
-                return try RepairPlan(cut, JournalBooks(journal))
+                return try RepairPlan(cut, JournalBooks(journal), spoken: spoken)
             }
             settle()
         }
@@ -61,6 +63,7 @@ extension DomainCore {
 struct JournalBooks: RepairStore {
     private let entries: [StoredEntry]
     private(set) var wallets: [WalletName: StoredWallet] = [:]
+    private var funders: [WalletName: Set<WalletName>] = [:]
 
     init(_ journal: [(header: EntryHeader, entry: Entry)]) {
         entries = journal.map { StoredEntry($0.header, $0.entry) }
@@ -75,6 +78,9 @@ struct JournalBooks: RepairStore {
                 var totals = wallets[wallet] ?? StoredWallet()
                 if row.table == "postings" {
                     totals.postedFen += cells[1].number ?? 0
+                    if cells[2].text == "rain_funding", let peer = WalletName(cells[0].text ?? "") {
+                        funders[wallet, default: []].insert(peer)
+                    }
                 } else {
                     totals.balanceFen += cells[0].number ?? 0
                     totals.heldFen += cells[1].number ?? 0
@@ -105,4 +111,6 @@ struct JournalBooks: RepairStore {
     }
 
     func balance(of wallet: WalletName) -> Fen { wallets[wallet]?.balanceFen ?? 0 }
+
+    func funders(of escrow: WalletName) -> Set<WalletName> { funders[escrow] ?? [] }
 }

@@ -69,6 +69,23 @@ struct WalletRepairTests {
         return plan.corrections.map(\.reason)
     }
 
+    @Test("the funder of a lost rain gets its money back", arguments: [true, false])
+    func lostRain(isUpgraded: Bool) throws {
+        let escrow = Self.name("escrow:r", on: 2)
+        let rain = try #require(Text64(escrow.dropFirst("escrow:".count).utf8))
+        #expect(try core.create(.equal, rain, fen: 600, funder: ann) == .text("ok"))
+        try core.lose([2], after: funded)
+        core.settle()
+        #expect(try balances(ann, escrow) == [400, 0])
+        guard isUpgraded else {
+            let plan = try core.plan(spoken: ProtocolVersion.lostRains - 1)
+            #expect(plan.corrections.map(\.reason) == [.missingCredit])
+            return
+        }
+        #expect(try repair() == [.lostRain])
+        #expect(try balances(ann, escrow, "external:loss") == [1_000, 0, 0])
+    }
+
     @Test("debits wait through restarts, while reads, credits and other shards go on")
     func debitsWait() throws {
         let hold = try core.settled("wallet.hold \(ann) \(shop) 10 h ttl 60").parts[1]

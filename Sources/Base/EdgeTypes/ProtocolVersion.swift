@@ -76,6 +76,8 @@ public enum ProtocolVersion {
     public static let facts: UInt16 = 20
     /// A node that restarts continues its own logs: `LogVouch` and `ReplicaMessage.kept`.
     public static let keptLogs: UInt16 = 20
+    /// The correction that returns the money of a lost rain.
+    public static let lostRains: UInt16 = 20
     public static let newest: UInt16 = 20
 }
 

@@ -105,6 +105,7 @@ enum AdminRepair {
             .init("fen", .integer(correction.balanceFen)),
             .init("held_fen", .integer(correction.heldFen)),
             .init("loss_fen", .integer(correction.lossFen)),
+            .init("returnedFen", .integer(correction.returnedFen)),
             .init("peer", correction.peer.map { Value.text($0.description) } ?? .null),
         ])
     }

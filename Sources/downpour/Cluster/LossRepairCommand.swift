@@ -99,6 +99,8 @@ struct LossRepairCommand: AsyncParsableCommand {
             "lost_debit": "its transfer to \(name("peer")) was lost, and the credit survived",
             "doubled_credit": "a transfer from \(name("peer")) was credited twice",
             "unbacked_credit": "it keeps credits whose debits were lost",
+            "lost_rain":
+                "its rain was lost, and \(name("peer")) gets \(amount("returnedFen")) back",
             "overdrawn": "it has paid more than it has",
             "held_amount": "its held amount changes by \(amount("heldFen")), to that of its holds",
         ]

@@ -17,6 +17,9 @@ public struct Correction: Equatable, Sendable {
         case overdrawn
         /// The held amount is not that of the wallet's open holds.
         case heldAmount
+        /// A rain's funding was lost on its way to the escrow, and so was the rain. The escrow gets
+        /// it, and returns what it has not paid out. It needs `ProtocolVersion.lostRains`.
+        case lostRain
 
         public var name: String {
             switch self {
@@ -26,6 +29,7 @@ public struct Correction: Equatable, Sendable {
             case .unbackedCredit: "unbacked_credit"
             case .overdrawn: "overdrawn"
             case .heldAmount: "held_amount"
+            case .lostRain: "lost_rain"
             }
         }
     }
@@ -37,14 +41,17 @@ public struct Correction: Equatable, Sendable {
     public var heldFen: Fen = 0
     /// What the loss wallet pays.
     public var lossFen: Fen = 0
-    /// The transfer of a lost debit or a doubled credit.
+    /// The transfer of a lost debit or a doubled credit, or what a lost rain returns to its funder.
     var receipt: Receipt?
 
     /// The other wallet of that transfer.
-    public var peer: WalletName? { reason == .lostDebit ? receipt?.to : receipt?.from }
+    public var peer: WalletName? { reason == .doubledCredit ? receipt?.from : receipt?.to }
+
+    /// What a lost rain returns to its funder.
+    public var returnedFen: Fen { reason == .lostRain ? receipt?.fen ?? 0 : 0 }
 
     /// What it adds to the sum of balances, holds and transit, which the loss had moved from zero.
-    var arrivingFen: Fen { balanceFen + heldFen - lossFen }
+    var arrivingFen: Fen { balanceFen + heldFen + returnedFen - lossFen }
 
     /// The wallet whose postings, less its balance and holds, fall by `arrivingFen`.
     var settledWallet: WalletName { reason == .lostDebit ? receipt?.to ?? wallet : wallet }
@@ -56,13 +63,16 @@ public struct Correction: Equatable, Sendable {
             let memo = Array("restored after a loss".utf8)
             return books.post(receipt.fen, from: wallet, to: receipt.to, .transfer, memo: memo)
         }
-        let repairedFen = balanceFen + heldFen
+        let repairedFen = balanceFen + heldFen + returnedFen
         for (fen, kind) in [(lossFen - repairedFen, PostingKind.loss), (repairedFen, .repair)]
         where fen != 0 {
             let (from, to) = fen > 0 ? (WalletName.loss, wallet) : (wallet, WalletName.loss)
             books.post(abs(fen), from: from, to: to, kind, memo: Array(reason.name.utf8))
         }
         if lossFen != 0 { books.credit(.loss, -lossFen) }
+        if let funder = receipt?.to {
+            books.pay(returnedFen, from: wallet, to: funder, .rainReturn)
+        }
     }
 }
 

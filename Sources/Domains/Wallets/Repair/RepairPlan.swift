@@ -18,9 +18,13 @@ public struct RepairPlan: Sendable {
 
     /// Reads all postings once, and the logs since the oldest loss that was not repaired.
     ///
+    /// - Parameter spoken: the cluster's protocol.
     /// - Throws: `RepairError`, and the errors of the store.
-    public init(_ cut: BooksCut, _ store: some RepairStore) throws {
-        corrections = try Self.corrections(RepairEvidence(cut, store), balance: store.balance(of:))
+    public init(_ cut: BooksCut, _ store: some RepairStore, spoken: UInt16) throws {
+        let plain = try Self.corrections(RepairEvidence(cut, store), balance: store.balance(of:))
+        corrections =
+            spoken < ProtocolVersion.lostRains
+            ? plain : try plain.map { try Self.returningLostRain($0, store) }
         shards = cut.at.indices.filter { cut.at[$0].loss.period != nil }.map { ShardID($0) }
         versions = cut.at.map(\.loss.version)
     }
@@ -104,6 +108,21 @@ public struct RepairPlan: Sendable {
             add(.doubledCredit, -takenFen, lossFen: receipt.fen - takenFen, receipt)
         }
         return list
+    }
+
+    /// Only its funding credits an escrow, and a rain is created after that on the same shard. So an
+    /// escrow that lacks a credit has lost its rain, and nothing else would return the money.
+    private static func returningLostRain(
+        _ credit: Correction, _ store: some RepairStore
+    ) throws -> Correction {
+        guard credit.reason == .missingCredit, credit.wallet.kind == .escrow else { return credit }
+        let funders = try store.funders(of: credit.wallet)
+        let fen = credit.balanceFen + min(0, try store.balance(of: credit.wallet))
+        guard funders.count == 1, let funder = funders.first, fen > 0 else { return credit }
+        let request = RequestMark(key: 0, values: 0)
+        return Correction(
+            reason: .lostRain, wallet: credit.wallet, balanceFen: credit.balanceFen - fen,
+            receipt: Receipt(request: request, from: credit.wallet, to: funder, fen: fen))
     }
 
     /// The commands that journal the plan.

@@ -27,6 +27,8 @@ public protocol RepairStore {
     /// The wallets for which `StoredWallet.addsUp` is false.
     func differingWallets() throws -> [WalletName: StoredWallet]
     func balance(of wallet: WalletName) throws -> Fen
+    /// The wallets that have funded a rain's escrow.
+    func funders(of escrow: WalletName) throws -> Set<WalletName>
 }
 
 /// Why the books cannot be repaired now.

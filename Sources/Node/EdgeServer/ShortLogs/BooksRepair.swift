@@ -74,7 +74,11 @@ package struct BooksRepair: Sendable {
     /// - Throws: `Rejection`, `RepairError` or `StoreError` if the plan cannot be known now.
     package func plan(_ store: StoreURL) async throws -> RepairPlan {
         let cut = try await settle(store).cut
-        return try await BackgroundThread.run { try StoredBooks.plan(cut, store: store) }
+        let options = runner.options
+        let spoken = options.cluster == nil ? options.newestProtocol : runner.shared.cluster?.spoken
+        return try await BackgroundThread.run {
+            try StoredBooks.plan(cut, store: store, spoken: spoken ?? 0)
+        }
     }
 
     /// Waits until what the shards have sent each other has arrived, and for a while until the store

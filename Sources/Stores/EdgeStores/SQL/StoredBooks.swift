@@ -11,7 +11,7 @@ public struct StoredBooks: RepairStore {
     /// Makes the plan for a cut, in one transaction that changes nothing. Blocks.
     ///
     /// - Throws: `RepairError`, `StoreError`.
-    public static func plan(_ cut: BooksCut, store: StoreURL) throws -> RepairPlan {
+    public static func plan(_ cut: BooksCut, store: StoreURL, spoken: UInt16) throws -> RepairPlan {
         let engine = try store.openForReading()
         // It closes the connection, which must outlast the transaction.
         var log: StoredLog?
@@ -19,7 +19,7 @@ public struct StoredBooks: RepairStore {
         return try engine.transaction(.snapshot) {
             let opened = try StoredLog(owning: engine)
             log = opened
-            return try RepairPlan(cut, StoredBooks(engine: engine, log: opened))
+            return try RepairPlan(cut, StoredBooks(engine: engine, log: opened), spoken: spoken)
         }
     }
 
@@ -66,5 +66,16 @@ public struct StoredBooks: RepairStore {
             fen = $0.integer(0)
         }
         return fen
+    }
+
+    public func funders(of escrow: WalletName) throws -> Set<WalletName> {
+        var found: Set<WalletName> = []
+        try engine.read(
+            "SELECT peer FROM postings WHERE wallet = ? AND kind = 'rain_funding'",
+            [.text(escrow.description)]
+        ) { row in
+            if let funder = WalletName(row.text(0)) { found.insert(funder) }
+        }
+        return found
     }
 }

@@ -1,3 +1,4 @@
+import EdgeCore
 import EdgeLedger
 import EdgeMachine
 import EdgeRecovery
@@ -87,8 +88,9 @@ final class BooksOperator {
     }
 
     private func plan(_ cut: BooksCut, isLast: Bool, attempts: Int) {
+        let spoken = world.nodes.flatMap(\.cores).map { $0.node.spoken }.min() ?? 0
         guard let store = try? ModelBooks(world.nodes[0].store),
-            let made = try? RepairPlan(cut, store)
+            let made = try? RepairPlan(cut, store, spoken: spoken)
         else {
             // After another loss, the store may never reach this cut.
             return later(ms: 250) { [unowned self] in
@@ -145,11 +147,13 @@ final class BooksOperator {
 struct ModelBooks: RepairStore {
     private let log: StoredLogModel
     private let wallets: [WalletName: StoredWallet]
+    private let fundings: [StoredWallets.Posting]
 
     /// - Throws: while the store is down.
     init(_ store: StoreModel) throws {
         log = try store.openHistory()
-        wallets = StoredWallets(store).totals
+        let stored = StoredWallets(store)
+        (wallets, fundings) = (stored.totals, stored.credits("rain_funding"))
     }
 
     func start(of shard: ShardID) -> UInt64 { log.start(of: shard) }
@@ -165,4 +169,8 @@ struct ModelBooks: RepairStore {
     }
 
     func balance(of wallet: WalletName) -> Fen { wallets[wallet]?.balanceFen ?? 0 }
+
+    func funders(of escrow: WalletName) -> Set<WalletName> {
+        Set(fundings.filter { $0.wallet == escrow.description }.compactMap { WalletName($0.peer) })
+    }
 }
