@@ -61,6 +61,43 @@ struct StoredLogTests {
 
     private static let engines: [StoreEngine] = [.sqlite, .mysql]
 
+    @Test("the store takes nothing from the directory of a forgotten node", arguments: engines)
+    func fences(_ engine: StoreEngine) throws {
+        let scratch = try Scratch()
+        var url = StoreURL.sqlite(path: scratch.file())
+        if engine == .mysql {
+            let server = try MariaServer.shared.get()
+            url = .mysql(try server.address(server.newDatabase()))
+        }
+        var shape = History.Shape()
+        (shape.shards, shape.lanes, shape.slices, shape.steps) = (4, 1, 4, 100)
+        var source = MemorySource(History(seed: 1, shape: shape).sources()[0])
+        let store = try url.open()
+        var batch = EntryBatch(capacity: 20)
+        func readBatch() throws {
+            batch.restart(at: try store.watermarks())
+            _ = try source.read(into: &batch)
+        }
+        try readBatch()
+        store.source = StoreFence.Writer(node: "n1", firstBoot: 7)
+        try store.apply(batch, cursors: [])
+        let marks = try store.watermarks()
+        #expect(try StoreFence.raise(["n1": 7], in: url) == marks)
+        #expect(try StoreFence.raise(["n1": 5], in: url) == marks, "a fence never falls")
+        try readBatch()
+        #expect(throws: StoreError.self) { try store.apply(batch, cursors: []) }
+        #expect(try store.watermarks() == marks)
+
+        for (node, boot) in [("n1", 8), ("n2", 7)] as [(String, UInt64)] {
+            let before = try store.watermarks()
+            store.source = StoreFence.Writer(node: node, firstBoot: boot)
+            try store.apply(batch, cursors: [])
+            #expect(try store.watermarks() != before)
+            try readBatch()
+        }
+        withExtendedLifetime(scratch) {}
+    }
+
     @Test("rows of both formats are read, and deleted in steps on request", arguments: engines)
     func conversion(_ engine: StoreEngine) throws {
         let store = try Filled(engine, isMixed: true)

@@ -3,7 +3,9 @@
 import json
 import shutil
 import signal
+import sqlite3
 import time
+from contextlib import closing
 
 import pytest
 
@@ -73,6 +75,9 @@ def lose_the_west(cluster, await_store):
     wallets.retried(node, [["WALLET.TRANSFER", user, "merchant:m", 200, "pay"] for user in USERS])
     wallets.await_balances(node, dict.fromkeys(USERS, 300) | {"merchant:m": 8000})
 
+    outdated = admin(node, "topology", "apply", cluster.file, "--join-timeout", "0")
+    assert outdated.returncode == 1 and "forgotten: n4, n5, n6" in outdated.stderr, outdated.stderr
+
     cluster.names = ["n1", "n2", "n3"]
     cluster.wait_settled()
     assert admin(node, "node", "forget", "west", "--yes").returncode == 0
@@ -106,6 +111,41 @@ def test_a_lost_region_is_rebuilt_and_its_old_disks_serve_nothing(directory, mak
     old.start()
     assert admin(node, "topology", "apply", cluster.file_of(cluster.names)).returncode == 0
     assert old.alive()
+
+
+def test_pools_that_the_store_never_got_from_a_lost_region_can_be_closed(directory, make_node):
+    cluster = two_regions(directory, make_node)
+    node = cluster.nodes["n1"]
+    funders = [f"merchant:{number}" for number in range(12)]
+    wallets.fund(node, 2000, *funders)
+    await_postings(node, 2 * len(funders))
+    # With 12 of each kind, the homes and the funders lie in both regions in all combinations.
+    rains = {}
+    for number, funder in enumerate(funders):
+        rains[f"plain{number}"] = ["SLICES", 8]
+        rains[f"wide{number}"] = ["SLICES", 8, "FROM", funder]
+        rains[f"small{number}"] = ["FROM", funder]
+
+    with closing(sqlite3.connect(directory / "shared.sqlite", timeout=30)) as store:
+        store.execute("BEGIN IMMEDIATE")
+        creations = [["RAIN.CREATE", rain, "AMOUNT", 1000, "COUNT", 100, *options]
+                     for rain, options in rains.items()]
+        assert set(wallets.retried(node, creations)) == {"OK"}
+        for name in WEST:
+            cluster.nodes[name].kill()
+    forget(node, "west")
+    fences = "SELECT lane FROM cursors WHERE lane LIKE '#forgotten:%' ORDER BY lane"
+    assert store_rows(node, fences) == [(f"#forgotten:{name}",) for name in WEST]
+
+    for rain in rains:
+        [closed] = wallets.retried(node, [["RAIN.CLOSE", rain]])
+        if rain.startswith("small") and getattr(closed, "code", None) == "NORAIN":
+            continue
+        eventually(lambda rain=rain: pairs(wallets.attempt(node, "RAIN.INFO", rain))["state"]
+                   == "closed", 30, f"the end of {rain}")
+    wallets.await_balances(node, {f"escrow:{rain}": 0 for rain in rains})
+    # A funder whose own debit was lost gets the rain's money as well.
+    assert min(wallets.balances(node, funders).values()) == 2000
 
 
 @pytest.mark.long

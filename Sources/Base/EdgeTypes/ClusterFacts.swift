@@ -45,8 +45,7 @@ public struct ClusterFacts: Hashable, Sendable {
 
     /// True if a data directory of the node was in use before the node was forgotten.
     public func fences(_ lives: DirectoryLives, of node: UInt64) -> Bool {
-        let first = lives.trustedUpTo > 0 ? lives.trustedUpTo : lives.boots.first
-        return first.map { isForgotten(ReplicaID(node: node, boot: $0)) } ?? false
+        lives.first.map { isForgotten(ReplicaID(node: node, boot: $0)) } ?? false
     }
 }
 

@@ -33,6 +33,9 @@ public struct DirectoryLives: Hashable, Sendable {
         self.boots = boots
     }
 
+    /// The earliest process that is known to have run on this directory.
+    public var first: UInt64? { trustedUpTo > 0 ? trustedUpTo : boots.first }
+
     /// Whether the process ran on this directory. O(`limit`), and O(1) for a recent one.
     public func contains(_ boot: UInt64) -> Bool {
         boot <= trustedUpTo || boots.reversed().contains(boot)

@@ -61,6 +61,13 @@ enum AdminTopology {
                 throw AdminProblem.badRequest(
                     "shardsAtOnce must be 1 to 1024, and bytesPerSecond 0 or more")
             }
+            let absent = try await NodeForgetting.absent(from: next, cluster, replicas)
+            guard absent.isEmpty else {
+                throw AdminProblem(
+                    status: .conflict, code: "forgotten",
+                    detail: "these nodes were forgotten: \(absent.joined(separator: ", ")). Remove "
+                        + "them from the topology file, or start them with empty data directories")
+            }
             return try await decide(next, runner, cluster, replicas)
         }
         for (action, change) in actions {

@@ -60,8 +60,11 @@ package protocol ReplicaHost: AnyObject {
     var committedShards: [(shard: ShardID, sequence: UInt64)] { get }
     /// Has the reconciler read the journal again from the start.
     func restartShipping()
-    /// Reads the store's watermarks; nil if the store has failed.
-    func readStoreMarks(_ done: @escaping (WatermarkTable?) -> Void)
+    /// Makes the store reject the processes of these nodes up to their numbers, and then reads its
+    /// watermarks; nil if the store has failed.
+    func readStoreMarks(
+        fencing forgotten: [String: UInt64], _ done: @escaping (WatermarkTable?) -> Void
+    )
     /// Extends a shard's log with the store's entries, and tries until it has all of them.
     func restore(_ shard: ShardID, _ done: @escaping (ReplicaAgent.Held) -> Void)
 

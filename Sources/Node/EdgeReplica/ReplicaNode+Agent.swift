@@ -142,7 +142,11 @@ extension ReplicaNode {
     private func readStoreMarks(for shards: [ShardID]) {
         guard !isReadingMarks else { return }
         isReadingMarks = true
-        host.readStoreMarks { [weak self] marks in
+        var forgotten: [String: UInt64] = [:]
+        for (node, boot) in agent.forgotten where Int(node) < nodes.count {
+            forgotten[nodes[Int(node)].name] = boot
+        }
+        host.readStoreMarks(fencing: forgotten) { [weak self] marks in
             guard let self else { return }
             isReadingMarks = false
             guard let marks else { return }

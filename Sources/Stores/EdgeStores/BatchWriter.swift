@@ -11,6 +11,7 @@ final class BatchWriter {
     private var writer: LedgerWriter
     private let compressor = BlockCompressor()
     var packsLog = false
+    var source: StoreFence.Writer?
 
     init(_ engine: any SQLEngine, _ extraEvents: ExtraEvents) {
         self.engine = engine
@@ -23,7 +24,8 @@ final class BatchWriter {
         _ batch: EntryBatch, cursors: [(lane: String, cursor: SourceCursor)]
     ) throws(StoreError) -> StoreChanges {
         try write { writer in
-            let changes = try writer.apply(batch, compressor: packsLog ? compressor : nil)
+            let changes = try writer.apply(
+                batch, from: source, compressor: packsLog ? compressor : nil)
             try writer.keep(cursors)
             return changes
         }

@@ -19,6 +19,8 @@ public final class SQLStore: LedgerStore {
     private let partEntries: Int
     /// Asked before each batch. True once every node of the cluster reads `log_batches`.
     public var packsLog: () -> Bool = { false }
+    /// Nil for a node that cannot be forgotten, because it has no arbiter.
+    public var source: StoreFence.Writer?
 
     private var engine: any SQLEngine { writer.engine }
     private var reader: LedgerReader { LedgerReader(engine: engine) }
@@ -101,7 +103,7 @@ public final class SQLStore: LedgerStore {
         _ batch: EntryBatch, cursors: [(lane: String, cursor: SourceCursor)]
     ) throws(StoreError) -> StoreChanges {
         guard !batch.isEmpty else { return StoreChanges() }
-        writer.packsLog = packsLog()
+        (writer.packsLog, writer.source) = (packsLog(), source)
         let count = min(writers, batch.count / partEntries)
         if count > 1, let main = engine as? MySQLEngine {
             try connectHelpers(count - 1, beside: main)
@@ -120,7 +122,7 @@ public final class SQLStore: LedgerStore {
     ) throws(StoreError) -> StoreChanges {
         main.reconnects = false
         defer { main.reconnects = true }
-        for helper in helpers { helper.packsLog = writer.packsLog }
+        for helper in helpers { (helper.packsLog, helper.source) = (writer.packsLog, source) }
         let parts = batch.parts(helpers.count + 1) { $0.changesPool }
         let others = zip(helpers, parts.dropFirst()).map { ConcurrentPart($0, $1) }
         let first = Result { () throws(StoreError) in try writer.apply(parts[0], cursors: []) }

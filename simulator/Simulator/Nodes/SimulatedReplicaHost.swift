@@ -158,7 +158,10 @@ final class SimulatedReplicaHost: ReplicaHost {
 
     func restartShipping() { owner.reconciler?.restart() }
 
-    func readStoreMarks(_ done: @escaping (WatermarkTable?) -> Void) {
+    /// The simulated store has no fences, because forgotten nodes stay stopped during a rebuild.
+    func readStoreMarks(
+        fencing forgotten: [String: UInt64], _ done: @escaping (WatermarkTable?) -> Void
+    ) {
         owner.after(ns: world.storeQuestionNs(owner)) { [unowned owner] in
             done(try? owner.store.watermarks())
         }

@@ -125,6 +125,18 @@ package struct NodeForgetting {
         return after
     }
 
+    /// The forgotten nodes that a new target would give shards although they have not returned.
+    package static func absent(
+        from next: PlacementTarget, _ cluster: ClusterService, _ replicas: ReplicaService
+    ) async throws -> [String] {
+        let retired = Set(try await replicas.target().retired).intersection(next.members.joined())
+        let down = retired.filter { cluster.view.state(Int($0)) != .alive }
+        guard !down.isEmpty else { return [] }
+        let facts = try await replicas.withArbiter { try $0.read(after: 0) }.facts
+        return down.filter { facts?.forgotten[$0] != nil }.map { cluster.view.name(Int($0)) }
+            .sorted()
+    }
+
     /// The running nodes, and as many of the stopped ones as it takes to keep the number of copies.
     private func takers(_ running: Set<UInt16>, _ target: PlacementTarget) -> Set<UInt16> {
         let planned = Set(target.members.joined()).subtracting(gone)

@@ -125,8 +125,10 @@ extension ReplicaService: ReplicaHost {
 
     package func restartShipping() { reconciler?.restart() }
 
-    package func readStoreMarks(_ done: @escaping (WatermarkTable?) -> Void) {
-        losses.readMarks(loop.eventLoop.callback(done))
+    package func readStoreMarks(
+        fencing forgotten: [String: UInt64], _ done: @escaping (WatermarkTable?) -> Void
+    ) {
+        losses.readMarks(fencing: forgotten, loop.eventLoop.callback(done))
     }
 
     package func restore(_ shard: ShardID, _ done: @escaping (ReplicaAgent.Held) -> Void) {

@@ -155,7 +155,7 @@ public final class NodeRunner: Sendable {
         self.follower = follower
         reconciler = try Self.reconciler(
             options, directory, writers, loops, parts?.shipping, losses, time, log,
-            packsLog: { [shared, options] in shared.packsLog(options) },
+            source: parts?.storeSource, packsLog: { [shared, options] in shared.packsLog(options) },
             follow: {
                 traces?.didStore($0.ranges)
                 follower?.take($0)
@@ -257,7 +257,7 @@ public final class NodeRunner: Sendable {
     private static func reconciler(
         _ options: NodeOptions, _ directory: JournalDirectory, _ writers: [LoopWriter],
         _ loops: [NodeLoop], _ shipping: ShippingTable?, _ losses: LossBook, _ time: NodeTime,
-        _ log: Logger, packsLog: @escaping @Sendable () -> Bool,
+        _ log: Logger, source: StoreFence.Writer?, packsLog: @escaping @Sendable () -> Bool,
         follow: @escaping @Sendable (StoreChanges) -> Void
     ) throws -> Reconciler? {
         guard let store = try storeURL(options) else { return nil }
@@ -273,7 +273,7 @@ public final class NodeRunner: Sendable {
             },
             openStore: {
                 let opened = try store.open(extraEvents: options.extraEvents)
-                opened.packsLog = packsLog
+                (opened.packsLog, opened.source) = (packsLog, source)
                 for weakness in try opened.weaknesses() {
                     log.warning(
                         "after a crash the store may lack what it has acknowledged",

@@ -71,6 +71,12 @@ struct ReplicaParts: Sendable {
             cleanBoot: sole.cleanBoot == sole.boot && sole.boot > 0 ? sole.boot : nil)
     }
 
+    /// This node's data directory, as the store's fences know it.
+    var storeSource: StoreFence.Writer {
+        StoreFence.Writer(
+            node: cluster.nodes[cluster.own].name, firstBoot: start.lives.first ?? start.me.boot)
+    }
+
     private static func identity(
         of directory: JournalDirectory, _ log: Logger
     ) throws -> (SoleRecords, DirectoryLives) {

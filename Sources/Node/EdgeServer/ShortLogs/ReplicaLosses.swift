@@ -67,11 +67,13 @@ final class ReplicaLosses: Sendable {
     }
 
     /// - Parameter done: gets nil if the store has failed.
-    func readMarks(_ done: @escaping @Sendable (WatermarkTable?) -> Void) {
+    func readMarks(
+        fencing forgotten: [String: UInt64], _ done: @escaping @Sendable (WatermarkTable?) -> Void
+    ) {
         thread.submit { [self] state in
             guard case .active = state, !isEnding.load(ordering: .relaxed) else { return }
             do {
-                done(try StoreMarks.read(store))
+                done(try StoreFence.raise(forgotten, in: store))
             } catch {
                 log.warning(
                     "the shards of forgotten nodes wait for the store",

@@ -46,6 +46,8 @@ public struct RestoreMarks {
     func write(backup: Int64, nodes: [String]) throws {
         try disownExports()
         try connection.execute("DELETE FROM cursors WHERE lane LIKE '\(Self.prefix)%'")
+        // The restored directories may be those of nodes that were forgotten after the backup.
+        try connection.execute("DELETE FROM cursors WHERE lane LIKE '\(StoreFence.prefix)%'")
         for node in nodes {
             try connection.execute(
                 "INSERT \(StoreTable.cursors.into) "

@@ -31,17 +31,21 @@ final class BatchReader {
         self.books = books
     }
 
-    /// - Throws: `WatermarkRefusal` unless the store is exactly where the batch starts.
-    func read(_ batch: EntryBatch) throws {
+    /// - Throws: `WatermarkRefusal` unless the store is exactly where the batch starts, and
+    ///   `StoreError` if the writer is fenced.
+    func read(_ batch: EntryBatch, from writer: StoreFence.Writer?) throws {
         let orders = books.begin(batch)
         let needs = books.needs(of: batch).sorted()
         try lockWatermarks(batch)
         try lockPools(needs.pools, batch)
+        var fence: StoreError?
+        if let writer { try StoreFence.check(writer, engine) { fence = $0 } }
         try readCorrections(needs.pools)
         try readNames(needs.names)
         try readSlices(needs.slices)
         try readOrders(orders)
         try engine.flush()
+        if let fence { throw fence }
         for range in batch.ranges { try WatermarkRule.check(range, store: marks[range.shard]) }
         for key in needs.pools { if let row = pools[key] { books.take(row) } }
         for key in expected where pools[key] == nil {

@@ -19,9 +19,12 @@ final class LedgerWriter {
 
     /// - Parameter compressor: packs the copy of the log; nil for the format of earlier releases.
     /// - Returns: what is in the store once the transaction is committed.
-    func apply(_ batch: EntryBatch, compressor: BlockCompressor? = nil) throws -> StoreChanges {
+    func apply(
+        _ batch: EntryBatch, from writer: StoreFence.Writer? = nil,
+        compressor: BlockCompressor? = nil
+    ) throws -> StoreChanges {
         do {
-            try BatchReader(engine, into: books).read(batch)
+            try BatchReader(engine, into: books).read(batch, from: writer)
             try books.fold(batch)
         } catch let refusal as WatermarkRefusal {
             throw StoreError.refused(refusal)

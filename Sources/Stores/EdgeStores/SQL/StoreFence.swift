@@ -1,0 +1,68 @@
+public import EdgeLedger
+import EdgeReconciler
+
+/// Keeps a forgotten node from adding to the store what other nodes have rebuilt its shards without.
+///
+/// Such a node may still reach the database, and not yet know that it was forgotten. The fences are
+/// rows of `cursors`: the lane is `#forgotten:NODE`, and the segment is the node's last forgotten
+/// process (`ReplicaID.boot`).
+public enum StoreFence {
+    /// The data directory whose journal a store connection writes.
+    public struct Writer: Sendable {
+        let node: String
+        let firstBoot: UInt64
+
+        /// - Parameter firstBoot: the earliest known process of the directory.
+        public init(node: String, firstBoot: UInt64) {
+            (self.node, self.firstBoot) = (node, firstBoot)
+        }
+    }
+
+    static let prefix = "#forgotten:"
+
+    /// Fences nodes, waits for the batches that are under way, and reads where the logs end. Blocks.
+    ///
+    /// - Parameter forgotten: by name, the last forgotten process of each node.
+    public static func raise(_ forgotten: [String: UInt64], in store: StoreURL) throws
+        -> WatermarkTable
+    {
+        let engine = try store.openForWriting()
+        defer { engine.close() }
+        let reader = LedgerReader(engine: engine)
+        try engine.transaction(.write) {
+            for (node, boot) in forgotten.sorted(by: <)
+            where try reader.cursor(lane: prefix + node)?.segment ?? 0 < boot {
+                let fence = SourceCursor(segment: boot, offset: 0)
+                try LedgerWriter(engine).keep([(prefix + node, fence)])
+            }
+        }
+        // A batch looks for its fence after it has locked its watermarks.
+        return try engine.transaction(.write) {
+            var marks = WatermarkTable()
+            try engine.read(
+                LedgerReader.selectWatermarks + " ORDER BY shard" + engine.forUpdate, []
+            ) {
+                let (shard, mark) = try LedgerReader.watermark($0)
+                marks[shard] = mark
+            }
+            return marks
+        }
+    }
+
+    /// Queues the read of a writer's fence.
+    ///
+    /// - Parameter found: gets the error that the batch must end with, if the writer is fenced.
+    static func check(
+        _ writer: Writer, _ engine: any SQLEngine, found: @escaping (StoreError) -> Void
+    ) throws {
+        try engine.queueRead(
+            "SELECT segment FROM cursors WHERE lane = ?", [.text(prefix + writer.node)]
+        ) { row in
+            guard writer.firstBoot <= UInt64(bitPattern: row.integer(0)) else { return }
+            found(
+                .notForThis(
+                    "node \(writer.node) was forgotten with `downpour node forget`, so the store "
+                        + "takes nothing from its data directory; stop the node"))
+        }
+    }
+}
