@@ -15,7 +15,7 @@ from rooms import command
 from servers import wait_for_lag
 from test_backup_cluster import ENV, maria  # noqa: F401
 from test_store_schema import load_sqlite
-from test_upgrade_previous import PREVIOUS
+from test_upgrade_previous import RELEASES, released
 
 
 def versions(node, path):
@@ -45,24 +45,26 @@ def test_the_store_shows_its_new_schema_only_with_the_new_protocol(directory, st
 
 @pytest.mark.long
 @pytest.mark.parametrize("engine", ["sqlite", "mariadb"])
+@pytest.mark.parametrize("release, protocol, formats",
+                         [(RELEASES[0], 16, (1, 14)), (RELEASES[1], 19, (2, 16))])
 def test_each_release_reads_the_others_backup_around_a_rollback(
-        request, directory, make_node, engine):
+        request, directory, make_node, engine, release, protocol, formats):
     def previous(*words):
-        subprocess.run([PREVIOUS, *words], check=True, timeout=120, env=clean_environment())
+        subprocess.run([old, *words], check=True, timeout=120, env=clean_environment())
 
-    assert PREVIOUS, "set DOWNPOUR_PREVIOUS_BINARY, or use ./Tests/run --long"
+    old = released(release)
     server = request.getfixturevalue("maria") if engine == "mariadb" else None
     env = ENV | ({"DOWNPOUR_STORE_URL": server.url} if server else {})
-    node = make_node("--protocol", 16, env=env)
-    node.binary = PREVIOUS
+    node = make_node("--protocol", protocol, env=env)
+    node.binary = old
     backups.prepare(node.start())
-    for user, binary in enumerate((None, PREVIOUS)):
+    for user, binary in enumerate((None, old)):
         wait_for_lag([node])
         assert node.stop() == 0
         node.binary = binary
         command(node.start(), "RAIN.GRAB", "rain", user)
         wait_for_lag([node])
-        assert versions(node, directory / f"new-{user}") == (1, 14)
+        assert versions(node, directory / f"new-{user}") == formats
         previous("backup", "verify", directory / f"new-{user}")
         previous("backup", directory / f"old-{user}", "--admin", admin_url(node))
     node.kill()

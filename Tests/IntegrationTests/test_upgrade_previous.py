@@ -1,4 +1,4 @@
-"""A rolling upgrade from release 79132b5, which has every domain: all of them keep working."""
+"""A rolling upgrade from the releases 79132b5 and 2f162ea: every domain keeps working."""
 
 import os
 
@@ -10,8 +10,13 @@ from coordination import insist
 from servers import wait_for_lag
 from wallets import await_balances, fund
 
-PREVIOUS = os.environ.get("DOWNPOUR_PREVIOUS_BINARY")
+RELEASES = ["DOWNPOUR_PREVIOUS_BINARY", "DOWNPOUR_LATEST_BINARY"]
 USERS = [f"用户{number}" for number in range(8)]
+
+
+def released(variable):
+    assert os.environ.get(variable), f"set {variable}, or use ./Tests/run --long"
+    return os.environ[variable]
 
 
 def spend(nodes, turn):
@@ -33,12 +38,14 @@ def spend(nodes, turn):
 
 
 @pytest.mark.long
-def test_every_domain_serves_while_nodes_are_upgraded_and_one_goes_back(directory, make_node):
-    assert PREVIOUS, "set DOWNPOUR_PREVIOUS_BINARY, or use ./Tests/run --long"
+@pytest.mark.parametrize("release", RELEASES)
+def test_every_domain_serves_while_nodes_are_upgraded_and_one_goes_back(
+        directory, make_node, release):
+    old = released(release)
     cluster = Cluster(directory, make_node, replicas=2, env=wallets.SETTINGS)
     nodes = list(cluster.nodes.values())
     for node in nodes:
-        node.binary = PREVIOUS
+        node.binary = old
     cluster.start()
     fund(nodes[0], 10_000, *(f"user:{user}" for user in USERS))
     for line in (
@@ -51,7 +58,7 @@ def test_every_domain_serves_while_nodes_are_upgraded_and_one_goes_back(director
     ):
         insist(nodes, line)
     timer = insist(nodes, "TIMER.INFO later")
-    steps = [("n1", None), ("n2", None), ("n2", PREVIOUS), ("n2", None), ("n3", None)]
+    steps = [("n1", None), ("n2", None), ("n2", old), ("n2", None), ("n3", None)]
     crowd = Crowd(cluster, 1)
     crowd.start()
     try:
