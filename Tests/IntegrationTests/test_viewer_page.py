@@ -287,6 +287,22 @@ def test_a_lucky_bag_counts_down_and_names_its_winner(demo, open_tab):
     look(winner, "bag-won")
 
 
+@pytest.mark.long
+def test_the_loser_of_a_bag_enters_its_extra_round(demo, open_tab):
+    tab = open_tab(demo, "?room=extra")
+    show_rain(demo, "extra", "extra", "AMOUNT 888 COUNT 1 DRAW 20")
+    bots = [f"extra-{number}" for number in range(300)]
+    with demo.resp() as back_end:
+        for bot in bots:
+            back_end.call("RAIN.GRAB", "extra", bot)
+        tab.locator("#lucky-bag").tap()
+        tab.get_by_role("button", name="Enter the draw").tap()
+        expect(tab.locator("#bag-status")).to_have_text("You are in. Good luck!")
+        for bot in bots:
+            back_end.call("USER.BAN", bot)
+    expect(tab.locator("#bag-status")).to_have_text("You won ¥8.88", timeout=60_000)
+
+
 def test_a_bag_that_is_closed_before_its_draw_says_so(demo, open_tab):
     tab = open_tab(demo, "?room=called-off")
     show_rain(demo, "called-off", "never", "AMOUNT 888 COUNT 1 DRAW 600")
