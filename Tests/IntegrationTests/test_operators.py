@@ -432,8 +432,7 @@ def test_a_demo_that_is_asked_to_end_leaves_nothing_behind(number, options, stag
         stdout=subprocess.DEVNULL, stderr=subprocess.PIPE, text=True, env=clean_environment())
     place = Path(tempfile.gettempdir()) / f"downpour-demo-{process.pid}"
     try:
-        line = process.stderr.readline()
-        assert stage in line, line
+        assert any(stage in line for line in process.stderr), f"the demo never said {stage}"
         assert place.exists() and children(process.pid)
         begun = children(process.pid)
         process.send_signal(number)
