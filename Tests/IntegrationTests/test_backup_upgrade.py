@@ -1,5 +1,6 @@
 """Backups work with both releases until an upgrade from 79132b5 is complete."""
 
+import itertools
 import json
 import sqlite3
 import subprocess
@@ -81,4 +82,6 @@ def test_each_release_reads_the_others_backup_around_a_rollback(
     restored.directory.mkdir()
     succeeds("restore", directory / "old-1", "--data", restored.data, env=env)
     backups.check_restored(restored.start(), [], env=env)
-    assert versions(restored, directory / "after") == (2, 17)
+    # The node gives the store its new number a moment after it has started.
+    paths = (directory / f"after-{attempt}" for attempt in itertools.count())
+    eventually(lambda: versions(restored, next(paths)) == (2, 17), 60)

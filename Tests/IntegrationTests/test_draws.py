@@ -23,7 +23,7 @@ def test_a_lucky_bag_tells_its_winners_and_keeps_tagged_tokens_out(trio, join, r
     bot = join(trio[2], f"{room}-bot", claims={"tags": ["risk"]})
     bo = tokens.bearer(rooms.token(f"{room}-bo"))
     create = ["RAIN.CREATE", room, "AMOUNT", 300, "COUNT", 3, "TIERS", "3x100=优惠券"]
-    command(trio[0], *create, "DRAW", 3, "EXCLUDE", "risk")
+    command(trio[0], *create, "DRAW", 6, "EXCLUDE", "risk")
     draws_at = command(trio[1], "RAIN.INFO", room)["draws_at"]
     replies = [insisting(viewer.rpc, "rain.grab", id=room) for viewer in (ann, bot)]
     replies.append(trio[0].request("POST", f"/v1/rains/{room}/grab", bo).json())
@@ -47,9 +47,9 @@ def test_a_lucky_bag_tells_its_winners_and_keeps_tagged_tokens_out(trio, join, r
 
 def test_a_ban_from_the_room_takes_a_user_out_of_its_draw(trio, join, room):
     users = {name: f"{room}-{name}" for name in ("ann", "bot", "pardoned")}
-    viewers = [join(node, user) for node, user in zip(trio, users.values())]
+    viewers = [join(node, user, room) for node, user in zip(trio, users.values())]
     create = ["RAIN.CREATE", room, "AMOUNT", 0, "COUNT", 3, "TIERS", "3x0=cup", "ROOM", room]
-    command(trio[0], *create, "DRAW", 3)
+    command(trio[0], *create, "DRAW", 6)
     command(trio[0], "ROOM.ATTACH", room, "RAIN", room)
     for viewer in viewers:
         assert insisting(viewer.rpc, "rain.grab", id=room)["outcome"] == "entered"
