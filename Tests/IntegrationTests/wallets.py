@@ -4,6 +4,7 @@ import base64
 import itertools
 import json
 import threading
+import time
 from concurrent.futures import ThreadPoolExecutor
 from datetime import UTC, datetime, timedelta
 
@@ -43,6 +44,25 @@ def attempt(node, *words):
         return command(node, *words)
     except Failure as failure:
         return failure
+
+
+def first_reply(node, outcome, *words):
+    """The reply to a new request. If an attempt has got UNKNOWN, `repeat` counts as `outcome`.
+
+    After TRYAGAIN it does not, because that promises that the attempt has had no effect.
+    """
+    deadline, is_unknown = time.monotonic() + PATIENCE_SECONDS, False
+    with node.resp(protocol=3, timeout=PATIENCE_SECONDS) as connection:
+        while True:
+            try:
+                reply = connection.call(*words)
+            except Failure as failure:
+                if failure.code not in ("TRYAGAIN", "UNKNOWN") or time.monotonic() > deadline:
+                    raise
+                is_unknown |= failure.code == "UNKNOWN"
+                time.sleep(0.02)
+            else:
+                return [outcome, *reply[1:]] if is_unknown and reply[0] == "repeat" else reply
 
 
 def rejection(node, *words):
@@ -87,13 +107,14 @@ def fund(node, fen, *wallets):
 
 
 def hold(node, payer, payee, fen, request, seconds=3600):
-    outcome, identifier = command(node, "WALLET.HOLD", payer, payee, fen, request, "TTL", seconds)
+    outcome, identifier = first_reply(
+        node, "held", "WALLET.HOLD", payer, payee, fen, request, "TTL", seconds)
     assert outcome == "held"
     return identifier
 
 
 def reserve(node, sku, user, quantity=1, request="r"):
-    outcome, order, _ = command(node, "STOCK.RESERVE", sku, user, quantity, request)
+    outcome, order, _ = first_reply(node, "reserved", "STOCK.RESERVE", sku, user, quantity, request)
     assert outcome == "reserved"
     return order
 
