@@ -36,6 +36,8 @@ public struct NodeCounters: Sendable {
     /// retried because the order had changed.
     public var recalledOrders: UInt64 = 0
     public var recalledStale: UInt64 = 0
+    /// Times that another shard had records which the log of the shard that sent them has lost.
+    public var rollbacks: UInt64 = 0
 
     public init() {}
 }

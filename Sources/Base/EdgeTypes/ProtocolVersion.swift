@@ -78,6 +78,10 @@ public enum ProtocolVersion {
     public static let keptLogs: UInt16 = 20
     /// The correction that returns the money of a lost rain.
     public static let lostRains: UInt16 = 20
+    /// A payer's shard remembers the payments and refunds of orders that it has captured.
+    public static let rememberedCharges: UInt16 = 20
+    /// A shard that continues from a disk after a crash reuses no number of an order or a message.
+    public static let olderCopies: UInt16 = 20
     public static let newest: UInt16 = 20
 }
 

@@ -4,7 +4,9 @@ import EdgeTypes
 /// One shard's durable state of `Charge`s.
 struct Charges {
     /// The charges that this shard drives.
-    var driven = NamedTable<Charge>()
+    private(set) var driven = NamedTable<Charge>()
+    /// How many of them have `Charge.isRemembered`, which needs `SnapshotVersion.shields`.
+    private(set) var remembered = 0
     /// The charges on this shard's wallets that are not decided yet, oldest first.
     var asks: ArraySlice<Charge> = []
     var purchases = NamedTable<Purchase>()
@@ -13,9 +15,9 @@ struct Charges {
 
     var count: Int { driven.count + asks.count + purchases.count }
 
-    /// The subjects of the driven charges whose money is secured.
-    var secured: [UInt64] {
-        driven.slots.map { driven[$0] }.filter { $0.state == .secured }.map(\.hold.request.key)
+    /// The subjects of the driven charges whose money is secured, or has moved already.
+    var covered: [UInt64] {
+        driven.slots.map { driven[$0] }.filter(\.isCovered).map(\.hold.request.key)
     }
 
     func find(_ subject: UInt64) -> Charge? {
@@ -26,8 +28,17 @@ struct Charges {
         purchases.find(Int64(bitPattern: order.rawValue)).map { purchases[$0] }
     }
 
+    mutating func put(_ charge: Charge) {
+        if find(charge.hold.request.key)?.isRemembered == true { remembered -= 1 }
+        if charge.isRemembered { remembered += 1 }
+        driven.put(charge)
+    }
+
     mutating func remove(_ charge: Charge) {
-        if let slot = driven.find(charge.name) { driven.remove(slot) }
+        guard let slot = driven.find(charge.name) else { return }
+        if driven[slot].isRemembered { remembered -= 1 }
+        precondition(remembered >= 0, "a remembered charge was not counted")
+        driven.remove(slot)
     }
 
     /// Notes that the charge of an order has been captured.
@@ -58,6 +69,7 @@ struct Charges {
         guard driven.load(&reader, row: Charge.init(reading:)),
             purchases.load(&reader, row: Purchase.init(reading:))
         else { return false }
+        remembered = driven.slots.count { driven[$0].isRemembered }
         for _ in 0..<reader.integer() {
             asks.append(Charge(reading: &reader))
             guard reader.isIntact else { return false }

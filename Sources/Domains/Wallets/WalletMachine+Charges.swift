@@ -118,16 +118,18 @@ extension WalletMachine {
     mutating func continueCharges(_ step: inout ShardStep) {
         let due = dueCharges
         dueCharges = []
-        for (subject, isSecured) in due {
+        for subject in due {
+            // After a loss, a charge may have had two answers. The last one counts.
+            let isSecured = charges.find(subject)?.isCovered == true
             let waiting = parked.take(subject)
             for clearance in waiting {
                 step.resume(clearance, isSecured ? .secured : .insufficient)
             }
             guard isSecured else { continue }
-            if waiting.isEmpty {
-                abandon(subject, &step)
-            } else {
+            if !waiting.isEmpty {
                 parked.resuming[subject] = waiting.count
+            } else if parked.resuming[subject] == nil {
+                abandon(subject, &step)
             }
         }
         while let overdue = parked.takeOverdue(nowMs: step.monotonicMs) {
@@ -155,8 +157,8 @@ extension WalletMachine {
     }
 
     /// Gives a charge's money back, unless its entry has settled it.
-    private mutating func abandon(_ subject: UInt64, _ step: inout ShardStep) {
-        guard let charge = charges.find(subject), charge.state == .secured else { return }
+    mutating func abandon(_ subject: UInt64, _ step: inout ShardStep) {
+        guard let charge = charges.find(subject), charge.isCovered else { return }
         commit(.chargeAbandoned, charge, &step)
     }
 
@@ -170,7 +172,7 @@ extension WalletMachine {
         case .returned(let escrow, let fen, let isSealed):
             accounts.transit.add(.returned(escrow: escrow, fen, isSealed: isSealed))
         case .applied(let subject, let slices):
-            guard let charge = charges.find(subject), charge.state == .secured else { return }
+            guard let charge = charges.find(subject), charge.isCovered else { return }
             charges.remove(charge)
             if charge.kind == .rain {
                 escrows.put(
@@ -178,9 +180,14 @@ extension WalletMachine {
                         name: charge.hold.to, funder: charge.hold.from, openSlices: Int64(slices)))
             } else {
                 charges.book(charge)
-                tellPayer(.chargeEnded, charge.with(.captured), &step)
+                endHold(of: charge, as: .captured, &step)
             }
         }
+    }
+
+    /// A charge that was answered as `captured` has no hold.
+    private func endHold(of charge: Charge, as state: Charge.State, _ step: inout ShardStep) {
+        if charge.state == .secured { tellPayer(.chargeEnded, charge.with(state), &step) }
     }
 
     private func tellPayer(_ type: WalletRecordType, _ charge: Charge, _ step: inout ShardStep) {
@@ -193,14 +200,22 @@ extension WalletMachine {
     mutating func decideAsks(_ step: inout ShardStep) {
         for _ in 0..<Self.workPerTick {
             guard !loss.isSuspended, let ask = charges.asks.first else { return }
-            let (payer, fen) = (ask.hold.from, ask.hold.fen)
-            let isCovered =
-                !finance.isFrozen(payer)
-                && covers(
-                    fen, payer, balance: accounts.balance(of: payer), shards: step.shards)
-            commit(
-                .chargeDecided, ask.with(isCovered ? .secured : .declined), debiting: payer, &step)
+            commit(.chargeDecided, decision(on: ask, step), debiting: ask.hold.from, &step)
         }
+    }
+
+    private func decision(on ask: Charge, _ step: borrowing ShardStep) -> Charge {
+        let (payer, mark) = (ask.hold.from, ask.mark)
+        let mayRemember = ask.kind != .rain && step.spoken >= ProtocolVersion.rememberedCharges
+        let hasMoved = mayRemember && requests.find(mark.key)?.values == mark.values
+        let isCovered =
+            !finance.isFrozen(payer)
+            && covers(
+                ask.hold.fen, payer, balance: accounts.balance(of: payer), shards: step.shards)
+        var decision = ask.with(hasMoved ? .captured : isCovered ? .secured : .declined)
+        // An ask cannot be rejected as `FULL`, so at the limit of request ids it is paid without one.
+        decision.isRemembered = hasMoved || (mayRemember && step.hasMemory)
+        return decision
     }
 
     // MARK: Records
@@ -214,7 +229,7 @@ extension WalletMachine {
         accounts.enter(arrivingFen: charge.arrivingFen(type)) { charge.enter(type, in: &$0) }
         switch type {
         case .chargeBegun:
-            charges.driven.put(charge)
+            charges.put(charge)
             tellPayer(.chargeAsked, charge, &step)
         case .chargeAsked: charges.asks.append(charge)
         case .chargeDecided:
@@ -222,17 +237,21 @@ extension WalletMachine {
             if charges.asks.isEmpty { charges.asks = [] }
             step.send(WalletRecordType.chargeAnswered.record(charge), to: charge.driver)
         case .chargeAnswered:
-            let isSecured = charge.state == .secured
-            if isSecured { charges.driven.put(charge) } else { charges.remove(charge) }
-            if isPrimary { dueCharges.append((charge.hold.request.key, isSecured)) }
+            if charge.isCovered { charges.put(charge) } else { charges.remove(charge) }
+            if isPrimary { dueCharges.append(charge.hold.request.key) }
         case .chargeAbandoned where charge.kind != .rain:
             charges.remove(charge)
-            tellPayer(.chargeEnded, charge.with(.voided), &step)
+            endHold(of: charge, as: .voided, &step)
         case .chargeAbandoned:
             charges.remove(charge)
             // The money must be back before the charge of a retry arrives.
             accounts.transit.flush(&step)
-        default: accounts.transit.flush(&step)
+        default:
+            if charge.state == .captured, charge.isRemembered, requests.find(charge.mark.key) == nil
+            {
+                remember(charge.mark, timeMs: step.timeMs)
+            }
+            accounts.transit.flush(&step)
         }
         return true
     }

@@ -35,8 +35,8 @@ public struct WalletMachine: ShardStateMachine, ~Copyable {
     private var holdScan = TableScan()
     private var paymentScan = TableScan()
     var parked = ParkedRequests()
-    /// The charges that have been answered, and the escrows that may owe their funder something.
-    var dueCharges: [(subject: UInt64, isSecured: Bool)] = []
+    /// The subjects of answered charges, and the escrows that may owe their funder something.
+    var dueCharges: [UInt64] = []
     var dueEscrows: [WalletName] = []
     var purchaseScan = TableScan()
     var nextPurchasesMs: Int64 = 0
@@ -61,6 +61,7 @@ public struct WalletMachine: ShardStateMachine, ~Copyable {
         if charges.forgottenThrough > 0 { status.snapshotVersion = SnapshotVersion.lifecycle }
         if !trades.isUnused { status.snapshotVersion = SnapshotVersion.liveShop }
         if finance.isUsed { status.snapshotVersion = SnapshotVersion.liveShop }
+        if charges.remembered > 0 { status.snapshotVersion = SnapshotVersion.shields }
         guard isPrimary else { return status }
         status.stuck = trades.stuck.count
         let hasAsks = !(charges.asks.isEmpty && finance.asks.isEmpty) && !loss.isSuspended
@@ -227,7 +228,8 @@ public struct WalletMachine: ShardStateMachine, ~Copyable {
         for slot in payments.rows.slots { watchPayment(slot, step) }
         for slot in trades.rows.slots { watchTrade(slot, isSoon: true, step) }
         for slot in finance.done.slots { watchReversal(slot, step) }
-        dueCharges = charges.secured.map { ($0, true) }
+        // No retry may join one of these: an entry that is lost may have had its money captured.
+        for subject in charges.covered { abandon(subject, &step) }
         for slot in escrows.slots where owesFunder(escrows[slot]) {
             dueEscrows.append(escrows[slot].name)
         }

@@ -23,6 +23,8 @@ public enum OutboxRequest: Sendable {
 struct UnrecordedLoss {
     var local: Int
     var sinceMs: UnixMs
+    /// False if nothing shows a loss. Only the outbox then takes precautions, and debits go on.
+    var isReported: Bool
     /// True once this core has begun to serve the shard.
     var isServed = false
 }
@@ -47,9 +49,12 @@ extension DomainHost {
     }
 
     /// A shard that is about to be served may lack entries after its last one.
-    public mutating func expectLoss(_ local: Int, _ log: borrowing ShardLog) {
+    public mutating func expectLoss(
+        _ local: Int, isReported: Bool = true, _ log: borrowing ShardLog
+    ) {
         guard !losses.contains(where: { $0.local == local }) else { return }
-        losses.append(UnrecordedLoss(local: local, sinceMs: log.shards[local].timeMs))
+        losses.append(
+            UnrecordedLoss(local: local, sinceMs: log.shards[local].timeMs, isReported: isReported))
     }
 
     /// The shard does not continue from this core's log after all.
@@ -90,7 +95,7 @@ extension DomainHost {
         for loss in served {
             takeNotices(&log, into: &effects)
             resynchronize(loss.local, &log, into: &effects)
-            guard let place = moneyPlace else { continue }
+            guard loss.isReported, let place = moneyPlace else { continue }
             let machine = machine(loss.local, place)
             begin(loss.local, place, log)
             machine.serve(LossNotice.lost(sinceMs: loss.sinceMs), &step)

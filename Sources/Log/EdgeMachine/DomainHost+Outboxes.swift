@@ -12,6 +12,7 @@ extension DomainHost {
             log.isLocal(batch.to), log.isLeased(batch.to)
         else { return }
         takeNotices(&log, into: &effects)
+        if outboxes[local].provesLoss(batch) { log.counters.rollbacks &+= 1 }
         for record in outboxes[local].progress(in: batch) where outboxes[local].apply(record) {
             log.append(.record(record), to: batch.to, into: &effects)
         }

@@ -120,6 +120,13 @@ struct ShardOutbox: Sendable {
         marks.allSatisfy { numbers($0.shard).acknowledged >= $0.number }
     }
 
+    /// True if the batch's sender has received records that this shard's log has lost.
+    func provesLoss(_ batch: OutboxBatch) -> Bool {
+        let known = numbers(batch.from)
+        let last = survivedThrough(batch.from) ?? known.acknowledged + known.queued
+        return batch.acknowledged > max(last, known.acknowledged)
+    }
+
     /// The records that take note of what is new in a batch's numbers.
     func progress(in batch: OutboxBatch) -> [DomainRecord] {
         let known = numbers(batch.from)

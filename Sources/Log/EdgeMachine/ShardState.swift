@@ -24,6 +24,9 @@ public struct ShardState: BitwiseCopyable, Sendable {
     public var hasLostEntries = false
     /// True if a possible loss has been reported, and the state machines have not been told yet.
     public var mayLackEntries = false
+    /// True if the log comes from a disk that was not left by a clean stop, and the state machines
+    /// have not been told yet. A copy that was taken of a running node looks the same.
+    public var mayBeOlderCopy = false
     /// The partners that are sent each new entry, as bits by their number.
     public var followers: UInt64 = 0
     /// Counts how often this core has dropped its copy of the shard.

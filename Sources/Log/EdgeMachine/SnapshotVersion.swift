@@ -21,7 +21,8 @@ public enum SnapshotVersion {
     public static let lifecycle: UInt32 = 12
     /// Adds the state of cluster protocol 19: revocations, prizes, pins, payments and reversals.
     public static let liveShop: UInt32 = 13
-    /// Adds the state of cluster protocol 20: the shields of rooms, and the terms of their pools.
+    /// Adds the state of cluster protocol 20: the shields of rooms, the terms of their pools, and
+    /// charges that their payer's shard remembers.
     public static let shields: UInt32 = 14
 
     public static let newest = shields

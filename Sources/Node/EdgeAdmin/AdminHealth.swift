@@ -212,6 +212,10 @@ enum MetricsText {
                 "downpour_retired_skus_total", "counter",
                 "SKUs that have left memory altogether.", label, Double(counters.retiredSales))
             text.add(
+                "downpour_shard_rollbacks_total", "counter",
+                "Times that another shard had messages which their sender's log has lost.", label,
+                Double(counters.rollbacks))
+            text.add(
                 "downpour_stock_compactions_total", "counter",
                 "Shards' stock books built anew without the orders that have left.", label,
                 Double(counters.compactions))

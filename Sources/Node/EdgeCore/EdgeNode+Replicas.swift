@@ -31,6 +31,7 @@ extension EdgeNode {
             // One that was sealed may have ended before it put anything out of play.
             if let local = log.local(told.shard) {
                 replicas?.isWhole[local] = isWhole && !told.isSealed
+                log.shards[local].mayBeOlderCopy = !isWhole
             }
             resume(told, boot: boot, epoch: epoch, born: born, now: now, into: &effects)
         case .reopen(let told, let last, let isSealed, let born):
@@ -41,6 +42,7 @@ extension EdgeNode {
             // Grants of `memory` pools are in the journal of whoever made them.
             let isOwn = told.primary.node == UInt64(configuration.node)
             replicas?.isWhole[local] = !isSealed && isOwn
+            log.shards[local].mayBeOlderCopy = isSealed
             run(local, now: now, into: &effects) {
                 $0.reopen(told, last: last, isSealed: isSealed, into: &$1)
             }

@@ -74,7 +74,13 @@ extension EdgeNode {
         pools.startServing(local, lost, &log, into: &effects)
         // Not earlier: after a loss, the pools' first entry leaves out the lost sequences.
         setTimeBack(local, into: &effects)
+        if log.shards[local].mayBeOlderCopy, log.spoken >= ProtocolVersion.olderCopies {
+            // After a greater loss, the pools have skipped the numbers already.
+            if lost == .memory { pools.skipOrderNumbers(local, &log, into: &effects) }
+            domains.expectLoss(local, isReported: false, log)
+        }
         domains.startServing(local, lost, &log, into: &effects)
+        log.shards[local].mayBeOlderCopy = false
         log.shards[local].hasLostEntries = false
         log.shards[local].mayLackEntries = false
     }
@@ -193,6 +199,7 @@ extension EdgeNode {
         log.shards[local].isFenced = false
         log.shards[local].hasLostEntries = false
         log.shards[local].mayLackEntries = false
+        log.shards[local].mayBeOlderCopy = false
         effects.replicas.append(.discarded(shard))
     }
 }

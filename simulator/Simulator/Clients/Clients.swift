@@ -156,7 +156,7 @@ final class Clients {
             return world.fail("protocol", "an answer that is none: \(bytes)")
         }
         let answer = world.distorted(parsed, to: operations[id])
-        if world.canJudge(answer, to: operations[id]) {
+        if world.canJudge(operations[id]) {
             for oracle in world.oracles {
                 oracle.answered(world, operations[id], answer, sentNs: sent(id, attempt))
             }

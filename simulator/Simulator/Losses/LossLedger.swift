@@ -22,8 +22,6 @@ struct LossLedger {
         /// Any entry of the order.
         case order(String)
         case reservation(order: String)
-        /// A reservation whose loss no node has noticed, so that another order may get its id.
-        case orderID(String)
         case payment(Text64, order: String)
         case refund(Text64, order: String)
         /// Any record of the domain.
@@ -98,10 +96,7 @@ struct LossLedger {
             items.append(.pool(pool))
         }
         if isStored { items.append(.storedEntry) }
-        if !isReported {
-            isUnnoticed = true
-            if case .orderReserved(let made) = entry { items.append(.orderID(made.order.text)) }
-        }
+        if !isReported { isUnnoticed = true }
         for item in items { lostNs[item] = ns }
         if case .record(let record) = entry { records.append((ns, record)) }
         lastNs = ns

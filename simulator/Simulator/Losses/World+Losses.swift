@@ -39,11 +39,9 @@ extension World {
     func isBroken(_ pool: Int) -> Bool { lost.has(.agreement(pools[pool].key)) }
 
     /// False if a loss has made a reply unpredictable: its pool may have been created again with another
-    /// seed, or its order's id may name two orders.
-    func canJudge(_ answer: RESPAnswer, to operation: Operation) -> Bool {
-        let order =
-            operation.kind == .reserve ? answer.items.dropFirst().first?.text : operation.order
-        return !lost.has(.creation(pools[operation.pool].key)) && !lost.has(.orderID(order ?? ""))
+    /// seed.
+    func canJudge(_ operation: Operation) -> Bool {
+        !lost.has(.creation(pools[operation.pool].key))
     }
 
     /// True if a client that has waited for a pool since `ns` gives up, because the pool is broken.
@@ -55,10 +53,9 @@ extension World {
         return true
     }
 
-    /// True if records of wallets are lost, or entries of the pools that the wallets' clients use, or
-    /// if credits may be dropped after a loss that went unnoticed.
+    /// True if records of wallets are lost, or entries of the pools that the wallets' clients use.
     var hasLostMoney: Bool {
-        lost.has(.records(GrantPayee.domain)) || lost.isUnnoticed
+        lost.has(.records(GrantPayee.domain))
             || lost.pools.contains { histories[0].number(of: $0) == nil }
     }
 }

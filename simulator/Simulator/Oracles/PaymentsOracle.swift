@@ -103,7 +103,7 @@ final class PaymentsOracle: Oracle {
             }
         }
         for (order, pool, askedNs) in refundedOrders
-        where !world.histories[order.node].isGone && !world.lost.has(.orderID(order.order)) {
+        where !world.histories[order.node].isGone {
             let mayLack = world.mayHaveLost(world.pools[pool], order: order.order, askedNs: askedNs)
             checkRefunds(world, order, mayLack: mayLack)
         }

@@ -10,6 +10,13 @@ extension PoolMachine {
         (0..<books.count).reduce(0) { max($0, books[$1].nextNumber) }
     }
 
+    /// Skips more order numbers than a shard can have given out since a copy of its disk was taken.
+    package mutating func skipOrderNumbers(
+        _ local: Int, _ log: inout ShardLog, into effects: inout EffectBuffer
+    ) {
+        if let entry = books[local].afterLoss { apply(entry, local, &log, into: &effects) }
+    }
+
     /// Makes a shard whose next order number is below the range continue at its upper end.
     mutating func skipOrdersAfterRestore(
         _ local: Int, _ log: inout ShardLog, into effects: inout EffectBuffer

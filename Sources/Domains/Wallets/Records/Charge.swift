@@ -7,6 +7,10 @@ import EdgeTypes
 /// The shard of the order or rain drives it. It asks the payer's shard, which decides and answers.
 /// For an order the money is then in a hold, which the driver has captured or voided. For a rain it
 /// comes along with the answer into escrow, and the driver keeps it there or sends it back.
+///
+/// A driver that has lost the end of its log may ask again for money that has moved. The payer's
+/// shard therefore remembers the captured charges of orders as it does request ids, and answers
+/// `captured`. The order's entry is then journaled again, and no money moves.
 struct Charge: NamedRow {
     enum Kind: UInt8, Sendable {
         case payment = 1
@@ -31,11 +35,27 @@ struct Charge: NamedRow {
     var hold: Hold
     /// What a payment's payee passes on. It needs `ProtocolVersion.liveShop`.
     var fee: WalletFee?
+    /// True if the payer's shard remembers its capture. That shard sets it with its decision, and
+    /// it needs `ProtocolVersion.rememberedCharges`.
+    var isRemembered = false
 
     /// In the byte of the kind: a fee follows the hold.
     private static let feeFlag: UInt8 = 0x80
+    private static let rememberedFlag: UInt8 = 0x40
 
     var name: Int64 { Int64(bitPattern: hold.request.key) }
+
+    /// True if the answer lets the request's entry be journaled.
+    var isCovered: Bool { state == .secured || state == .captured }
+
+    /// The capture among the request ids of the payer's shard. The same id with other wallets or
+    /// another amount is another charge.
+    var mark: RequestMark {
+        let terms = Hash64.keyed(
+            hold.from.key, salt: Hash64.keyed(UInt64(hold.fen), salt: hold.to.key))
+        return RequestMark(
+            key: Hash64.keyed(hold.request.key, salt: terms), values: UInt32(terms >> 32))
+    }
 
     func with(_ state: State) -> Charge {
         var charge = self
@@ -89,19 +109,21 @@ struct Charge: NamedRow {
 extension Charge: RecordBody {
     init(reading reader: inout FieldReader) {
         let first = reader.byte()
-        let kind = Kind(rawValue: first & ~Self.feeFlag)
+        let kind = Kind(rawValue: first & ~(Self.feeFlag | Self.rememberedFlag))
         if kind == nil { reader.fail() }
         self.init(
             kind: kind ?? .payment, state: reader.choice(or: .asked),
             driver: ShardID(reader.integer(in: 0...Int64(Limits.shards - 1))),
             order: OrderID(rawValue: reader.bits()), hold: Hold(reading: &reader))
+        isRemembered = first & Self.rememberedFlag != 0
         guard first & Self.feeFlag != 0 else { return }
         fee = WalletFee(
             wallet: reader.wallet(), basisPoints: reader.integer(in: WalletFee.pointsRange))
     }
 
     func write(to fields: inout FieldWriter) {
-        fields.put(byte: kind.rawValue | (fee == nil ? 0 : Self.feeFlag))
+        let flags = (fee == nil ? 0 : Self.feeFlag) | (isRemembered ? Self.rememberedFlag : 0)
+        fields.put(byte: kind.rawValue | flags)
         fields.put(byte: state.rawValue)
         fields.put(Int64(driver))
         fields.put(bits: order.rawValue)

@@ -38,6 +38,9 @@ final class WalletRequest: CallWatcher {
     var subjects: [WalletSubject] = []
     /// True for a payment of an order from a wallet.
     var paysOrder = false
+    /// True if one entry decides it. A repeat then needs another copy that was not rejected, because
+    /// a copy that got `TRYAGAIN` has had no effect.
+    var isOneEntry = false
     /// True if it only stands for something that a reply has reported.
     var isReport = false
     /// The world's time, which no fault changes.
@@ -136,7 +139,6 @@ final class WalletRequest: CallWatcher {
         let lostEffects = lost.effects(stored)
         let isDamaged = subjects.contains { $0.isDamaged(by: lost) }
         if isReport, isDamaged { return nil }
-        if subjects.contains(where: { $0.isAmbiguous(after: lost) }) { return nil }
         if let denial, lostEffects == 0, !isDamaged {
             return "\(label) was acknowledged, and a later retry got \(denial)"
         }
@@ -148,7 +150,8 @@ final class WalletRequest: CallWatcher {
         }
         let effects = stored(store)
         let least = isDamaged ? 0 : max(firsts, min(repeats, 1)) - lostEffects
-        let most = min(copies - rejections + lostEffects, timesMs == nil ? 1 : .max)
+        let candidates = copies - rejections - (isOneEntry ? repeats : 0)
+        let most = min(candidates + lostEffects, timesMs == nil ? 1 : .max)
         guard effects < least || effects > most else { return nil }
         return "\(label) took effect \(effects) times; of its \(copies) copies, \(firsts) were "
             + "acknowledged as new, \(repeats) as repeats, and \(rejections) were rejected"

@@ -25,19 +25,9 @@ enum WalletSubject: Equatable {
         }
     }
 
-    private var isHold: Bool { if case .hold = self { true } else { false } }
-
-    /// True if its id may name two orders, whose postings cannot be told apart.
-    func isAmbiguous(after lost: LossLedger) -> Bool {
-        if case .order(let order) = self { lost.has(.orderID(order)) } else { false }
-    }
-
-    /// True if a lost entry was about it, or a message about it may have been dropped.
+    /// True if a lost entry was about it.
     func isDamaged(by lost: LossLedger) -> Bool {
         guard lost.lastNs != nil else { return false }
-        // A shard that has not noticed its loss reuses the numbers of its messages, and other shards
-        // drop those as duplicates. Only a hold stays on one shard.
-        if lost.isUnnoticed, !isHold { return true }
         func isInLostRecord(of domain: DomainID = GrantPayee.domain, _ bytes: [UInt8]) -> Bool {
             lost.lastNs(of: domain, containing: bytes) != nil
         }

@@ -164,7 +164,7 @@ extension WalletWorkload {
             ) {
                 $0.payments.count { $0.payment == Text64(payment) }
             })
-        request.paysOrder = true
+        (request.paysOrder, request.isOneEntry) = (true, true)
         let option = WalletName(move.from)?.region.map { ["WALLET_REGION", "\($0)"] } ?? []
         let words =
             ["ORDER.PAY", order, payment, "WALLET", move.to] + option
@@ -189,6 +189,7 @@ extension WalletWorkload {
             WalletRequest("\(id) of order \(order)", first: ["refunded"], moves: [move]) {
                 $0.credits("refund").count { $0.memo == order && $0.fen == move.fen }
             })
+        request.isOneEntry = true
         let words = ["ORDER.REFUND", order, id, "\(move.fen)"]
         duplicate(words, request)
         submit(words, request, finalErrors: [.badArgument])

@@ -1,0 +1,137 @@
+import EdgeCore
+import EdgeMachine
+import EdgeMemory
+import EdgeTypes
+import Testing
+import Wallets
+
+@Suite("Payments and refunds that an order's shard has lost")
+struct WalletLostOrderTests {
+    private static let shards = 4
+    private static let retentionMs: Int64 = 20_000
+
+    private let core: DomainCore
+    private let buyer: String
+    private let shop: WalletName
+    private let order: Request
+
+    /// An order of 400 fen, whose buyer and shop are on other shards.
+    init() throws {
+        var settings = WalletSettings()
+        settings.retentionMs = Self.retentionMs
+        core = DomainCore(
+            shards: Self.shards, domains: Domain.all(hasStore: true, wallets: settings))
+        _ = try core.create(.stock, "sku", fen: 400)
+        let shard = try core.order(of: 0, then: .orderPay).order.shard
+        func isElsewhere(_ name: String) -> Bool {
+            WalletName(name)?.shard(of: Self.shards) != shard
+        }
+        let user = try #require((1...99).first { isElsewhere("user:\($0)") })
+        let merchant = try #require((1...99).map { "merchant:m\($0)" }.first(where: isElsewhere))
+        buyer = "user:\(user)"
+        shop = try #require(WalletName(merchant))
+        order = try core.order(of: UserID(user), then: .orderPay)
+        _ = try core.settled("wallet.transfer external:bank \(buyer) 1000 fund")
+    }
+
+    private func pay(_ id: Text64 = "p") throws -> Value {
+        try reply(to: core.send(order, .walletPayment(id, to: shop)))
+    }
+
+    private func refund(_ id: Text64 = "r", fen: Fen = 150) throws -> Value {
+        var request = order
+        (request.operation, request.amountFen) = (.orderRefund, fen)
+        return try reply(to: core.send(request, .text(id)))
+    }
+
+    private func reply(to number: UInt32) throws -> Value {
+        core.settle()
+        if core.replies[number] == nil { core.pass(ms: 3_000) }
+        return try #require(core.replies[number])
+    }
+
+    private func money() throws -> [Fen] { try core.money(buyer) + core.money("\(shop)") }
+
+    /// True if the log ends between the records `chargeBegun` and `chargeAnswered`.
+    private var awaitsAnswer: Bool {
+        core.records.count { $0.type == 12 } > core.records.count { $0.type == 15 }
+    }
+
+    /// Cuts the log of the order's shard, and repairs the books.
+    private func lose(after count: Int) throws {
+        try core.lose([order.order.shard], after: count)
+        core.pass(ms: 600)
+        core.settle()
+        #expect(try core.carryOut(core.plan()))
+    }
+
+    @Test("wherever the log ends, a retry moves no money", arguments: [false, true])
+    func everyCut(isRefund: Bool) throws {
+        if isRefund { #expect(try pay() == .text("paid")) }
+        let (start, done) = (core.journal.count, Value.text(isRefund ? "refunded" : "paid"))
+        #expect(try (isRefund ? refund() : pay()) == done)
+        let (whole, now, expected) = (core.journal, core.now, try money())
+        for count in start...whole.count {
+            (core.journal, core.now) = (whole, now)
+            try lose(after: count)
+            try core.restart(fromSnapshots: count % 2 == 0)
+            let allowed: [Value] = awaitsAnswer ? [.text("tryAgain")] : [done, .text("repeat")]
+            let reply = try isRefund ? refund() : pay()
+            #expect(allowed.contains(reply), "\(reply) after \(count - start)")
+            #expect(try money() == expected, "after \(count - start)")
+            #expect(JournalBooks(core.journal).differingWallets().isEmpty)
+        }
+    }
+
+    @Test("a payment that was made again can be refunded, and needs no money in the wallet")
+    func refundAfterRetry() throws {
+        let start = core.journal.count
+        _ = try pay()
+        _ = try core.settled("wallet.transfer \(buyer) external:bank 600 out")
+        try lose(after: start)
+        #expect(try pay() == .text("paid"))
+        #expect(try refund(fen: 400) == .text("refunded"))
+        #expect(try money() == [400, 0, 0, 0])
+    }
+
+    @Test("another id or amount is another refund")
+    func otherRefund() throws {
+        _ = try pay()
+        let start = core.journal.count
+        _ = try refund()
+        try lose(after: start)
+        #expect(try [refund(fen: 10), refund("s")] == [.text("refunded"), .text("refunded")])
+        #expect(try money() == [910, 0, 90, 0])
+    }
+
+    @Test("a crash while a retry is under way neither pays nor gives back")
+    func crashDuringRetry() throws {
+        let start = core.journal.count
+        _ = try pay()
+        try lose(after: start)
+        let repaired = core.journal.count
+        _ = try pay()
+        let whole = core.journal
+        for count in repaired...whole.count {
+            core.journal = Array(whole[..<count])
+            try core.restart(fromSnapshots: false)
+            core.pass(ms: 600)
+            core.settle()
+            #expect([.text("paid"), .text("repeat")].contains(try pay()))
+            #expect(try money() == [600, 0, 400, 0], "after \(count - repaired)")
+        }
+    }
+
+    @Test(
+        "a capture is remembered only with the protocol, and only for the retention",
+        arguments: [false, true])
+    func notRemembered(isOldProtocol: Bool) throws {
+        let start = core.journal.count
+        if isOldProtocol { core.step { $0.spoken = ProtocolVersion.rememberedCharges - 1 } }
+        _ = try pay()
+        if !isOldProtocol { core.pass(ms: Self.retentionMs + 10_000, strideMs: 1_000) }
+        try lose(after: start)
+        #expect(try pay() == .text("paid"))
+        #expect(try money() == [200, 0, 800, 0])
+    }
+}
