@@ -85,7 +85,7 @@ struct StoredLogTests {
         #expect(try StoreFence.raise(["n1": 7], in: url) == marks)
         #expect(try StoreFence.raise(["n1": 5], in: url) == marks, "a fence never falls")
         try readBatch()
-        #expect(throws: StoreError.self) { try store.apply(batch, cursors: []) }
+        #expect(throws: StoreError.writerForgotten) { try store.apply(batch, cursors: []) }
         #expect(try store.watermarks() == marks)
 
         for (node, boot) in [("n1", 8), ("n2", 7)] as [(String, UInt64)] {

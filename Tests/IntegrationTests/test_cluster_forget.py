@@ -245,6 +245,17 @@ def test_a_running_node_is_not_forgotten_and_a_frozen_one_ends(directory, make_n
     assert cut_off.wait() == 1 and "was forgotten" in cut_off.log()
 
 
+def test_a_node_that_only_the_store_knows_as_forgotten_ends(directory, make_node):
+    cluster = Cluster(directory, make_node, cores=1, replicas=2, shards=8).start()
+    cluster.wait_settled()
+    with closing(sqlite3.connect(directory / "shared.sqlite", timeout=30)) as store, store:
+        store.execute("INSERT INTO cursors VALUES ('#forgotten:n3', ?, 0)", [2**63 - 1])
+    wallets.fund(cluster.nodes["n1"], 500, *USERS)
+    fenced = cluster.nodes["n3"]
+    assert fenced.wait() == 1 and "was forgotten" in fenced.log()
+    await_postings(cluster.nodes["n1"], 2 * len(USERS))
+
+
 def test_an_empty_node_learns_the_protocol_and_the_bans_while_another_is_down(directory, make_node):
     cluster = Cluster(directory, make_node, cores=1, replicas=3, shards=8).start()
     first, empty, dead = cluster.nodes.values()

@@ -130,7 +130,10 @@ package final class ReplicaNode {
         run { agent, nowNs, outputs in agent.tick(nowNs: nowNs, into: &outputs) }
         probeIfDue()
         ticks += 1
-        if ticks % 4 == 0 { survey() }
+        guard ticks % 4 == 0 else { return }
+        // A node that cannot reach the arbiter learns it from the store.
+        if host.storeStatus?.isWriterForgotten == true { return end(.forgotten) }
+        survey()
     }
 
     /// The work that takes O(shards), and is not urgent.

@@ -355,8 +355,10 @@ public struct ReconcilerCycle {
         let text = "\(error)"
         let breaker = breaker
         let isUnreachable = if case StoreError.unreachable = error { true } else { false }
+        let isForgotten = error as? StoreError == .writerForgotten
         let nowMs = nowMs
         publish { status in
+            if isForgotten { status.isWriterForgotten = true }
             status.state = .failing
             status.lastError = text
             status.lastErrorMs = nowMs

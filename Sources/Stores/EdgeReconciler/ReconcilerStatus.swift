@@ -28,6 +28,8 @@ public struct ReconcilerStatus: Sendable {
     public var breaker = CircuitBreaker.State.closed
     /// True if the last failure was that the store could not be reached.
     public var isUnreachable = false
+    /// True once the store has rejected a batch with `StoreError.writerForgotten`.
+    public var isWriterForgotten = false
     /// What is wrong now; nil: nothing.
     public var currentError: String? { consecutiveFailures > 0 ? lastError : nil }
     public var failures: UInt64 = 0

@@ -47,6 +47,10 @@ public enum StoreError: Error, Sendable, Equatable {
 }
 
 extension StoreError {
+    /// The store has a fence against the node whose journal the batch comes from.
+    public static let writerForgotten = StoreError.notForThis(
+        "this node was forgotten with `downpour node forget`, so the store takes nothing from it")
+
     /// Whether it goes by without anybody changing a setting: the same may succeed later.
     public var isOutage: Bool {
         switch self {

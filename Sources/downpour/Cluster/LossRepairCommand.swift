@@ -100,7 +100,7 @@ struct LossRepairCommand: AsyncParsableCommand {
             "doubled_credit": "a transfer from \(name("peer")) was credited twice",
             "unbacked_credit": "it keeps credits whose debits were lost",
             "lost_rain":
-                "its rain was lost, and \(name("peer")) gets \(amount("returnedFen")) back",
+                "its rain was lost, and \(name("peer")) gets \(amount("returnedFen"))",
             "overdrawn": "it has paid more than it has",
             "held_amount": "its held amount changes by \(amount("heldFen")), to that of its holds",
         ]

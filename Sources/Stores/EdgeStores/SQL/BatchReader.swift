@@ -38,14 +38,14 @@ final class BatchReader {
         let needs = books.needs(of: batch).sorted()
         try lockWatermarks(batch)
         try lockPools(needs.pools, batch)
-        var fence: StoreError?
-        if let writer { try StoreFence.check(writer, engine) { fence = $0 } }
+        var isFenced = false
+        if let writer { try StoreFence.check(writer, engine) { isFenced = true } }
         try readCorrections(needs.pools)
         try readNames(needs.names)
         try readSlices(needs.slices)
         try readOrders(orders)
         try engine.flush()
-        if let fence { throw fence }
+        if isFenced { throw StoreError.writerForgotten }
         for range in batch.ranges { try WatermarkRule.check(range, store: marks[range.shard]) }
         for key in needs.pools { if let row = pools[key] { books.take(row) } }
         for key in expected where pools[key] == nil {

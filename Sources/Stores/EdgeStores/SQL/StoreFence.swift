@@ -49,20 +49,14 @@ public enum StoreFence {
         }
     }
 
-    /// Queues the read of a writer's fence.
-    ///
-    /// - Parameter found: gets the error that the batch must end with, if the writer is fenced.
+    /// Queues the read of a writer's fence, and calls `isFenced` if it has one.
     static func check(
-        _ writer: Writer, _ engine: any SQLEngine, found: @escaping (StoreError) -> Void
+        _ writer: Writer, _ engine: any SQLEngine, isFenced: @escaping () -> Void
     ) throws {
         try engine.queueRead(
             "SELECT segment FROM cursors WHERE lane = ?", [.text(prefix + writer.node)]
         ) { row in
-            guard writer.firstBoot <= UInt64(bitPattern: row.integer(0)) else { return }
-            found(
-                .notForThis(
-                    "node \(writer.node) was forgotten with `downpour node forget`, so the store "
-                        + "takes nothing from its data directory; stop the node"))
+            if writer.firstBoot <= UInt64(bitPattern: row.integer(0)) { isFenced() }
         }
     }
 }
