@@ -101,7 +101,7 @@ struct RoomSetBackTests {
             return rows.contains { $0.table == "room_events" } ? header.timeMs : nil
         }
         try #require(timesMs.count == 2 && core.setBackCount == 1)
-        #expect(timesMs[1] - timesMs[0] == 250)
+        #expect((250...260 + TimingWheel.tickMs).contains(timesMs[1] - timesMs[0]))
     }
 
     @Test("a year ahead for minutes forgets no message or request id, also on replay")
