@@ -34,8 +34,7 @@ class LostBooks:
         wait_for(lambda: store_rows(self.node, funded), [(len(USERS),)], "the stored balances")
         self.before_payments()
         with self.lagging_store():
-            wallets.retried(self.node, PAYMENTS)
-            wallets.await_balances(self.node, PAID)
+            self.pay()
             for node in lost:
                 node.kill()
         for node in lost:
@@ -51,6 +50,10 @@ class LostBooks:
 
     def before_payments(self):
         """A subclass may wait here for the state that it needs."""
+
+    def pay(self):
+        wallets.retried(self.node, PAYMENTS)
+        wallets.await_balances(self.node, PAID)
 
     def await_protocol(self):
         eventually(lambda: all(self.cluster.seen_by(name)["protocol"] >= 17 for name in NAMES),

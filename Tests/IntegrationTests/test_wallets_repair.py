@@ -8,7 +8,7 @@ import pytest
 
 import wallets
 from coordination import pipeline, store_rows
-from lost_books import MERCHANTS, PAID, PAYMENTS, PRICE, LostBooks
+from lost_books import MERCHANTS, PAID, PAYMENTS, PRICE, USERS, LostBooks
 from node import downpour
 from resp import Failure
 from rooms import command, wait_for
@@ -100,6 +100,39 @@ def test_debits_wait_through_a_failover_and_a_repair_needs_the_store(books):
     assert early.returncode == 75 and "the store has not caught up" in early.stderr
     assert books.operate("loss", "repair", "--yes").returncode == 0
     assert not waiting(books.node, PAYMENTS)
+
+
+class LostOrders(LostBooks):
+    """Each user has paid an order with a quarter of the money, and has got half of that back."""
+
+    def before_payments(self):
+        command(self.node, f"STOCK.CREATE sku UNITS 4000 PRICE {PRICE // 4} SLICES 16 HOLD 3600")
+        orders = [wallets.reserve(self.node, "sku", number) for number in range(len(USERS))]
+        self.payments = [["ORDER.PAY", order, "p", "WALLET", merchant]
+                         for order, merchant in zip(orders, MERCHANTS, strict=True)]
+        self.refunds = [["ORDER.REFUND", order, "r", PRICE // 8] for order in orders]
+        wait_for(lambda: store_rows(self.node, "SELECT count(*) FROM v1_orders"), [(len(orders),)],
+                 "the stored orders")
+
+    def pay(self):
+        wallets.retried(self.node, self.payments)
+        wallets.await_balances(self.node, dict.fromkeys(MERCHANTS, PRICE // 4))
+        wallets.retried(self.node, self.refunds)
+        wallets.await_balances(self.node, dict.fromkeys(USERS, PRICE - PRICE // 8))
+
+
+def test_a_retry_of_a_payment_or_refund_that_its_order_has_lost_moves_no_money(
+        directory, make_node):
+    books = LostOrders(directory, make_node)
+    assert books.operate("loss", "repair", "--yes").returncode == 0
+    assert ["paid"] in wallets.retried(books.node, books.payments)
+    assert ["refunded"] in wallets.retried(books.node, books.refunds)
+    books.dismiss()
+    wait_for(lambda: json.loads(books.operate("audit", "--json").stdout)["unstoredEntries"], 0,
+             "a store that has everything")
+    assert store_rows(books.node, "SELECT DISTINCT kind, count(*) FROM v1_postings WHERE fen < 0 "
+                      "AND kind IN ('order', 'refund') GROUP BY kind, memo ORDER BY kind") == [
+        ("order", 1), ("refund", 1)]
 
 
 def test_a_single_node_waits_through_a_restart(directory, make_node):
