@@ -140,19 +140,42 @@ final class AccessWorkload: DomainWorkload {
 
     /// True if a record of the user is lost. A node's copy may or may not have it.
     private func isLost(_ user: UserName) -> Bool {
+        driver.world.lost.lastNs(of: Domain.access.id, containing: Self.key(user)) != nil
+    }
+
+    private static func key(_ user: UserName) -> [UInt8] {
         var fields = FieldWriter()
         fields.put(AccessKey(user).bits)
-        return driver.world.lost.lastNs(of: Domain.access.id, containing: fields.bytes) != nil
+        return fields.bytes
+    }
+
+    /// The earliest time of a record of the user that follows a set-back of its shard. Such a record
+    /// pulls a revocation back to its own time. O(entries).
+    private func pulledBackMs(_ user: UserName) -> UnixMs? {
+        var setBack: Set<ShardID> = []
+        var timesMs: [UnixMs] = []
+        for (header, entry) in driver.world.histories[0].entries {
+            if entry.setsTimeBack { setBack.insert(header.shard) }
+            guard setBack.contains(header.shard), case .record(let record) = entry,
+                record.domain == Domain.access.id, record.bytes.contains(Self.key(user))
+            else { continue }
+            timesMs.append(header.timeMs)
+        }
+        return timesMs.min()
     }
 
     private func check(_ node: SimulatedNode, upTo due: Int, firstNew: Int) {
         for (index, promise) in promises.prefix(due).enumerated() {
             guard let user = UserName(promise.user) else { preconditionFailure(UserName.rule) }
             if isLost(user) { continue }
-            // A revocation is pulled back with a wrong clock.
-            let issuedMs = driver.world.trueTime == nil ? promise.issuedMs : 0
-            let verdict = node.cores[0].access?.verdict(
-                AccessKey(user), issuedMs: issuedMs, nowMs: node.now.wallMs)
+            func judge(issuedMs: UnixMs) -> AccessList.Verdict? {
+                node.cores[0].access?.verdict(
+                    AccessKey(user), issuedMs: issuedMs, nowMs: node.now.wallMs)
+            }
+            var verdict = judge(issuedMs: promise.issuedMs)
+            if verdict != promise.verdict, let backMs = pulledBackMs(user) {
+                verdict = judge(issuedMs: min(promise.issuedMs, backMs))
+            }
             guard verdict == promise.verdict else {
                 return driver.world.fail(
                     Self.name, "user \(user) is not \(promise.verdict) on node \(node.index)")
