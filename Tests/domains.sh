@@ -55,6 +55,7 @@ select_domain() {
             domain_units=(EdgeJournalTests EdgeRecoveryTests)
             domain_files=(
                 durability disk_stands_still short_logs data_directory journal_retention checkpoints
+                older_copies
             )
             ;;
         base)
