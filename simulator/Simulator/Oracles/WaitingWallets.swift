@@ -11,8 +11,11 @@ final class WaitingWallets {
 
     /// A shard waits on a node.
     func ask(_ world: World, _ node: SimulatedNode, _ shard: ShardID) {
+        // A node still lists the shard for a moment after another member has opened it.
         guard world.scenario.hasWallets, let driver = world.domains,
-            let row = node.replicas?.agent.rows[Int(shard)], asked.insert(shard).inserted
+            let row = node.replicas?.agent.rows[Int(shard)],
+            row.members.contains(where: { $0.node == UInt64(node.index) }),
+            asked.insert(shard).inserted
         else { return }
         let boot = node.boot
         let wallet = Self.wallet(on: shard, of: world.scenario.shards)

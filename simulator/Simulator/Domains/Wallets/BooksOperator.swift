@@ -18,6 +18,8 @@ final class BooksOperator {
     private var reports: [ShortShard] = []
     /// By shard: the process that has reported it, until the operator lets its debits go on.
     private var reporters: [ShardID: (node: Int, boot: Int)] = [:]
+    /// By shard: the dismissals that are still being repeated. Each also dismisses a later loss.
+    private var dismissals: [ShardID: Int] = [:]
     private var hasClosed = false
 
     init(_ driver: DomainDriver) { self.driver = driver }
@@ -38,6 +40,7 @@ final class BooksOperator {
     /// A client was told that a wallet has just paid.
     func paid(by wallet: String) {
         guard let shard = WalletName(wallet)?.shard(of: world.scenario.shards),
+            dismissals[shard, default: 0] == 0,
             let reporter = reporters[shard], let node = world.alive(reporter.node, reporter.boot),
             node.servedShards.contains(where: { $0.shard == shard })
         else { return }
@@ -68,8 +71,12 @@ final class BooksOperator {
                 for _ in 0...driver.below(2) { repair(isLast: false) }
                 return
             }
-            for report in taken { reporters[report.shard] = nil }
+            for report in taken { dismissals[report.shard, default: 0] += 1 }
             insist(taken.map { RepairCall.resume($0.shard) }) { [unowned self] _ in
+                for report in taken {
+                    dismissals[report.shard, default: 0] -= 1
+                    reporters[report.shard] = nil
+                }
                 later(ms: driver.below(4_000)) { [unowned self] in repair(isLast: false) }
             }
         }
