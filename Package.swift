@@ -562,14 +562,16 @@ for (folder, modules) in modulesByFolder {
 
 // DOWNPOUR_TESTABLE=1 makes a release build serve every kind of test, so that each module is
 // compiled once. Tests can import its internals, and exclusive access is checked as in a debug
-// build. The tests themselves compile much faster without optimisation, and so does the market,
-// which spends its time in its database.
+// build. The tests themselves compile much faster without optimisation, and so do the modules
+// that no grab passes through: the market, the admin API and the command line.
 if ProcessInfo.processInfo.environment["DOWNPOUR_TESTABLE"] == "1" {
     for target in targets where target.swiftSettings != nil {
         let isTest = target.isTest || target.name.hasSuffix("TestSupport")
         let checks = ["-Xfrontend", "-enforce-exclusivity=checked"]
         target.swiftSettings?.append(.unsafeFlags(checks + [isTest ? "-Onone" : "-enable-testing"]))
-        if target.name == "Market" { target.swiftSettings?.append(.unsafeFlags(["-Onone"])) }
+        if ["Market", "EdgeAdmin", "downpour"].contains(target.name) {
+            target.swiftSettings?.append(.unsafeFlags(["-Onone"]))
+        }
     }
 }
 
