@@ -17,8 +17,10 @@ extension NodeHistory {
             offset += frame.length
             let shard = Int(frame.shard)
             let core = node.cores[shard % node.coreCount]
+            guard core.node.isServing(frame.shard) else { continue }
             // One that was deposed and does not know yet commits nothing.
-            guard core.node.isServing(frame.shard), frame.epoch >= leads[shard].epoch else {
+            guard frame.epoch >= leads[shard].epoch else {
+                wroteDeposed(node, frame.header, entry)
                 continue
             }
             let last = leads[shard].tail.last?.sequence ?? sequence(frame.shard)

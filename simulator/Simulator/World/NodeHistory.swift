@@ -205,6 +205,19 @@ final class NodeHistory {
     /// True if a slice of the pool was ever quarantined.
     func wasQuarantined(_ pool: PoolKey) -> Bool { quarantinedNs.keys.contains { $0.pool == pool } }
 
+    /// A deposed primary has made an entry, which no history has. If its monotonic clock stood
+    /// still, it believes in its lease, and acknowledges the claims of `memory` rains.
+    func wroteDeposed(_ node: SimulatedNode, _ header: EntryHeader, _ entry: Entry) {
+        guard node.machineClock.wasSuspended, case .claim(let claim) = entry,
+            live.definitions[claim.pool]?.durability == .memory
+        else { return }
+        let key = NodeBooks.UserKey(pool: claim.pool, user: claim.simulatedUser)
+        allGrants[key, default: []].append(
+            NodeBooks.Grant(
+                ns: world.nowNs, packet: claim.packet, fen: claim.amountFen, timeMs: header.timeMs,
+                requestHash: claim.requestHash))
+    }
+
     private func noteDecisions(_ entry: Entry) {
         switch entry {
         case .poolResolved(let pool, _, let isDone, _, _):
@@ -341,8 +354,15 @@ final class NodeHistory {
         }
         let own = timesMs[Int(shard)].since(ns).map(\.value)
         let isNew = timesMs[Int(shard)].began(after: ns)
-        let low = isNew ? 0 : own.min() ?? 0
-        return max(wall.lowerBound, low)...max(wall.upperBound, own.max() ?? 0)
+        var low = max(wall.lowerBound, isNew ? 0 : own.min() ?? 0)
+        // A primary that resumes from a suspension goes on from the time at which it stopped, and
+        // does not know the entries of its successor.
+        for fault in world.plan.faults
+        where fault.kind == .suspension && (ns...world.nowNs).contains(fault.endNs) {
+            let stopped = world.nodes[fault.node].clock.wallMs(from: fault.startNs, to: world.nowNs)
+            low = min(low, stopped.lowerBound)
+        }
+        return low...max(wall.upperBound, own.max() ?? 0)
     }
 
     /// All that a user was ever granted, in order; also what a crash took along.
