@@ -113,6 +113,7 @@ private final class Tour {
         #expect(try await run(grab).prize == "cup")
         #expect(try await run(.drawEntries(.stock("none"))).items.isEmpty)
         try await run(.userBan("bot", releasingOrders: true))
+        try await run(.close(.rain("bag")))
         try await run(.groupDrop("day"))
         #expect(try await run(.groupInfo("day")) == nil)
     }

@@ -36,7 +36,9 @@ struct DomainWorldTests {
     @Test("the oracle of draws finds an entry that was acknowledged and dropped")
     func findsDroppedEntry() throws {
         let failure = try #require(run(["draws"], faulty: nil, poolDefect: .entriesDropped))
-        #expect(failure.detail.contains("should have won"), "\(failure.detail)")
+        // The dropped entrant's unit goes to a worse rank, or to a user who never entered.
+        let findings = ["should have won", "a latecomer was served"]
+        #expect(findings.contains { failure.detail.contains($0) }, "\(failure.detail)")
     }
 
     @Test(
