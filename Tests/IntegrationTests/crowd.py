@@ -55,8 +55,10 @@ def frozen(node):
     """What is sent meanwhile reaches the node at once and in order, however slow the test is."""
     # A socket stays at the front of epoll's ready list until the poll after its last request, and
     # would be read before those that are written to earlier. One more request causes that poll.
-    with Client(node.port("http")) as last:
-        assert last.ask("GET", "/healthz").status == 200
+    # The tests with TLS connect only while the node is stopped.
+    if "--tls-cert" not in node.options:
+        with Client(node.port("http")) as last:
+            assert last.ask("GET", "/healthz").status == 200
     node.signal(signal.SIGSTOP)
     os.waitid(os.P_PID, node.process.pid, os.WSTOPPED)
     try:
