@@ -159,6 +159,11 @@ extension EdgeNode {
         replicas?.shards[placement.localIndex(of: shard)]
     }
 
+    /// How far a local shard's replica is committed, without copying the replica.
+    public func committed(of shard: ShardID) -> UInt64 {
+        replicas?.shards[placement.localIndex(of: shard)].committed ?? 0
+    }
+
     /// The epoch at which a local shard's log began here.
     public func born(_ shard: ShardID) -> UInt32 {
         replicas?.born[placement.localIndex(of: shard)] ?? 0

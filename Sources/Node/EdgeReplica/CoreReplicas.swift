@@ -85,7 +85,7 @@ package final class CoreReplicas {
 
     private func publish(_ shard: ShardID) {
         let (isServing, born, committed) = host.withCore {
-            ($0.isServing(shard), $0.born(shard), $0.replica(of: shard)?.committed ?? 0)
+            ($0.isServing(shard), $0.born(shard), $0.committed(of: shard))
         }
         host.publish(shard, isServing: isServing, born: born, committed: committed)
     }

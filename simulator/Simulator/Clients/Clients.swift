@@ -155,10 +155,11 @@ final class Clients {
         guard let parsed = RESPAnswer.parse(bytes) else {
             return world.fail("protocol", "an answer that is none: \(bytes)")
         }
-        let answer = world.distorted(parsed, to: operations[id])
-        if world.canJudge(operations[id]) {
+        let (operation, sentNs) = (operations[id], sent(id, attempt))
+        let answer = world.distorted(parsed, to: operation)
+        if world.canJudge(operation) {
             for oracle in world.oracles {
-                oracle.answered(world, operations[id], answer, sentNs: sent(id, attempt))
+                oracle.answered(world, operation, answer, sentNs: sentNs)
             }
         }
         guard world.failure == nil else { return }

@@ -55,7 +55,7 @@ public indirect enum RESPAnswer: Sendable, Hashable {
     /// The first word of an error: its code.
     public var errorCode: String? {
         guard case .error(let text) = self else { return nil }
-        return text.split(separator: " ").first.map(String.init) ?? ""
+        return String(text[..<(text.utf8.firstIndex(of: UInt8(ascii: " ")) ?? text.endIndex)])
     }
 
     public var integer: Int64? {

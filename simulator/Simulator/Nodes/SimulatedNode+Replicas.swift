@@ -137,8 +137,8 @@ extension SimulatedNode {
         let shell = cores[core]
         let history = world.histories[index]
         for shard in shell.node.shardIDs {
-            guard let replica = shell.node.replica(of: shard),
-                replica.committed > history.sequence(shard)
+            guard shell.node.committed(of: shard) > history.sequence(shard),
+                let replica = shell.node.replica(of: shard)
             else { continue }
             // The step that commits the last entries before a hand-over also answers them, and can
             // end with the primary as a backup already.

@@ -39,7 +39,9 @@ final class OperatorLog: Oracle {
     private var pools: [Pool] = []
 
     private func prepare(_ world: World) {
-        for index in pools.indices { pools[index].isBroken = world.isBroken(index) }
+        if world.lost.lastNs != nil {
+            for index in pools.indices { pools[index].isBroken = world.isBroken(index) }
+        }
         guard pools.isEmpty else { return }
         pools = world.pools.map { plan in
             let control = PoolControl(version: 1, terms: plan.terms(world.scenario))

@@ -64,7 +64,7 @@ final class OrdersOracle: Oracle {
     ) {
         prepare(world)
         // It tells nothing: they ask again.
-        if answer.errorCode == "UNKNOWN" || answer.errorCode == "TRYAGAIN" { return }
+        if let code = answer.errorCode, code == "UNKNOWN" || code == "TRYAGAIN" { return }
         switch operation.kind {
         case .reserve: reserved(world, operation, answer, sentNs)
         case .pay: paid(world, operation, answer)

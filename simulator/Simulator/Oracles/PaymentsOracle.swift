@@ -83,8 +83,9 @@ final class PaymentsOracle: Oracle {
             let history = world.histories[key.order.node]
             guard let told = told[key], !history.isShippingStopped else { continue }
             let plan = world.pools[told.pool]
+            let order = OrderID(text: key.order.order)
             let rows = world.nodes[key.order.node].store.payments.filter {
-                $0.order.text == key.order.order && $0.payment.description == key.request
+                $0.order == order && $0.payment.description == key.request
             }
             let item = LossLedger.Item.payment(Text64(key.request), order: key.order.order)
             // A lost payment may be missing, or have ended otherwise. It never counts twice.

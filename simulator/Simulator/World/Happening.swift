@@ -4,6 +4,8 @@ import EdgeReplica
 import EdgeTypes
 
 /// What an event of the fault simulator stands for.
+///
+/// Every event is copied several times, so the rare cases with large values are `indirect`.
 enum Happening {
     /// A request's bytes arrive at a node, on a connection of their own.
     case request(operation: Int, attempt: Int)
@@ -40,16 +42,16 @@ enum Happening {
     case hears(node: Int, boot: Int, of: Int)
     /// A timer of a node's replication, or the end of a write or a decoding that it waits for.
     case replicas(node: Int, boot: Int, () -> Void)
-    case arbiterAsked(node: Int, boot: Int, ArbiterQuery)
+    indirect case arbiterAsked(node: Int, boot: Int, ArbiterQuery)
     /// Changes that have stood still at the arbiter are made, although no node waits for them.
     case arbiterResumes([ConfigurationChange])
-    case arbiterAnswers(node: Int, boot: Int, ArbiterReply)
+    indirect case arbiterAnswers(node: Int, boot: Int, ArbiterReply)
     /// A question about what has left memory has come to the store.
     case storeAsked(node: Int, boot: Int, number: UInt64)
     case faultBegins(Int)
     case faultEnds(Int)
     case faultStrikes(Int, boot: Int)
-    case wrongDisk(fault: Int, WrongDiskStep)
+    indirect case wrongDisk(fault: Int, WrongDiskStep)
     case restart(node: Int, stops: Int)
     /// The run looks whether it can go on to its next phase.
     case progress
@@ -61,7 +63,7 @@ enum Happening {
     case redisCommand(server: Int, number: Int)
     /// Consumers of events, and operators, come to a Redis.
     case consume(server: Int)
-    case rooms(RoomStep)
+    indirect case rooms(RoomStep)
     /// A node, or `DeadlineOracle`, looks for requests that are out of time.
     case sweep(() -> Void)
     /// A witness's message, an operator's `clock accept`, or a look of `TrueTimeOracle`.
