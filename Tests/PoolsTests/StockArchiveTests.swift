@@ -138,7 +138,7 @@ struct StockArchiveTests {
         let lost = shop.replayed()
         let told = Set((0..<5).map { lost.order(sku, 10 + UInt64($0)).number })
         for user: UserID in [20, 21] {
-            let entry = shop.book.afterLoss
+            let entry = shop.book.afterLoss(epoch: 1)
             shop.commit(try #require(entry))
             #expect(!told.contains(shop.order(sku, user).number))
         }
@@ -161,12 +161,29 @@ struct StockArchiveTests {
         }
     }
 
+    @Test(
+        "a skip does not return to the numbers that followed a lost skip", arguments: [1, 30, 900])
+    func lostSkips(first: UInt32) throws {
+        let shop = StockShop()
+        let sku = shop.open(units: 50, limit: 12)
+        var told: Set = [shop.order(sku, 1).number]
+        func restart(_ copy: StockShop, epoch: UInt32) throws {
+            let entry = copy.book.afterLoss(epoch: epoch)
+            copy.commit(try #require(entry))
+            #expect(told.insert(copy.order(sku, UserID(epoch) + 1).number).inserted)
+        }
+        // One history crashes three times and is lost. Each later one is lost after its first skip.
+        let crashing = shop.replayed()
+        for epoch in first..<first + 3 { try restart(crashing, epoch: epoch) }
+        for epoch in first + 3..<first + 32 { try restart(shop.replayed(), epoch: epoch) }
+    }
+
     @Test("numbers are left out as long as there are many, and never go back")
     func scarceNumbers() throws {
         let shop = StockShop()
         let sku = shop.open(units: 50, limit: 12)
         var losses = 0
-        while let entry = shop.book.afterLoss {
+        while let entry = shop.book.afterLoss(epoch: UInt32(losses + 1)) {
             shop.commit(entry)
             losses += 1
         }

@@ -54,7 +54,8 @@ struct StockCompactionTests {
                 shop.control(slot) { $0.offer = Offer(priceFen: 7, holdMs: 9_000) }
                 _ = shop.pay(shop.order(slot, 1, 1, "d"), "p")
             case .openAnother: _ = shop.order(shop.open(), 1)
-            case .skipNumbers: if let entry = shop.book.afterLoss { shop.commit(entry) }
+            case .skipNumbers:
+                if let entry = shop.book.afterLoss(epoch: 1) { shop.commit(entry) }
             case .archive:
                 _ = shop.pay(open, "p")
                 shop.close(slot)

@@ -14,7 +14,8 @@ extension PoolMachine {
     package mutating func skipOrderNumbers(
         _ local: Int, _ log: inout ShardLog, into effects: inout EffectBuffer
     ) {
-        if let entry = books[local].afterLoss { apply(entry, local, &log, into: &effects) }
+        guard let entry = books[local].afterLoss(epoch: log.shards[local].epoch) else { return }
+        apply(entry, local, &log, into: &effects)
     }
 
     /// Makes a shard whose next order number is below the range continue at its upper end.

@@ -176,7 +176,7 @@ extension PoolMachine {
         // supports this skip.
         let version = log.shards[local].hasLostEntries ? ProtocolVersion.lostSequences : log.spoken
         guard version >= ProtocolVersion.lostOrders, !has(.lostNumbersReused),
-            let entry = books[local].afterLoss
+            let entry = books[local].afterLoss(epoch: log.shards[local].epoch)
         else { return }
         if version >= ProtocolVersion.lostSequences,
             let next = EntryHeader.afterLoss(epoch: log.shards[local].epoch),

@@ -115,12 +115,24 @@ extension StockBook {
     /// The entry to journal when acknowledged orders may have been lost.
     ///
     /// Users still hold the lost orders' numbers, and a payment names only the number, so the
-    /// numbers must not be reissued. The entry skips more numbers than one failure can lose. It is
-    /// nil if too few numbers are left, which takes at least 17,000 such losses.
-    public var afterLoss: Entry? {
-        let next = nextNumber + UInt64(Limits.ordersPerShard)
+    /// numbers must not be reissued. The entry skips more numbers than one failure can lose.
+    ///
+    /// The lost entries may include such a skip themselves, so a fixed distance would arrive at the
+    /// same numbers again. The entry therefore goes to a block of numbers that belongs to the epoch.
+    ///
+    /// - Returns: nil if too few numbers are left. That takes at least 500 skips, and about 16,000
+    ///   if their epochs follow each other.
+    public func afterLoss(epoch: UInt32) -> Entry? {
+        let (size, cycle) = (Self.blockSize, Self.epochsWithOwnBlocks)
+        let firstFree = (nextNumber + UInt64(Limits.ordersPerShard) + size - 1) / size
+        let next = (firstFree + (UInt64(epoch) &- firstFree) % cycle) * size
         return next < Self.numberLimit / 2 ? .orderNumbersSkipped(next: next) : nil
     }
+
+    /// A block has more numbers than one failure can lose.
+    private static var blockSize: UInt64 { 1 << 24 }
+    /// Blocks go to the epochs in turn, in a cycle of this length. It is a power of two.
+    private static var epochsWithOwnBlocks: UInt64 { 32 }
 
     /// Applies `afterLoss`.
     @usableFromInline

@@ -13,7 +13,7 @@ struct OrderFloor: Codable {
     private static let name = "order-floor.json"
     /// A shard draws its first order number below this.
     private static let firstNumbersEnd: UInt64 = 1 << 38
-    /// Room for the numbers that 64 crashes of all replicas skip, or for a billion orders.
+    /// Room for a billion orders, or for the numbers that a few crashes skip.
     private static let margin: UInt64 = 1 << 30
     private static let spread: UInt64 = 1 << 32
     private static let most: UInt64 = (1 << 40) - 2 * spread
