@@ -85,13 +85,22 @@ extension TradeChange {
         let data = JSONObject.text {
             $0.add("order", after.order)
             $0.add("fen", after.fen)
-            if after.kind == .repayment { $0.add("id", after.id) }
+            if let repayment = Repayment(after) {
+                $0.add("id", after.id)
+                $0.add("state", repayment.state)
+            }
             if after.kind == .order, !after.reference.isEmpty {
                 $0.add("reference", after.reference)
             }
             if !after.reason.isEmpty { $0.add("reason", after.reason) }
         }
         return (type, Text64(after.order), data)
+    }
+}
+
+extension WalletError {
+    static func moneyOnItsWay(order: String) -> WalletError {
+        WalletError(.tryAgain, "the money of order \(order) is still on its way; try again")
     }
 }
 
@@ -118,10 +127,7 @@ extension WalletMachine {
         }
         let balance = accounts.balance(of: payer)
         guard try !mayDebit(debit.fen, payer, balance: balance, step) else { return }
-        guard payer.kind != .escrow else {
-            throw WalletError(
-                .tryAgain, "the money of order \(trade.order) is still on its way; try again")
-        }
+        guard payer.kind != .escrow else { throw WalletError.moneyOnItsWay(order: trade.order) }
         throw WalletError(
             .insufficient, "wallet \(payer.quoted) has \(balance) fen, and cannot pay \(debit.fen)")
     }

@@ -108,6 +108,10 @@ extension WalletMachine {
         guard from.shard(of: step.shards) == step.shard else {
             throw ArgumentError("trade \(trade.id) is not on the shard of its wallet")
         }
+        // A refund has collected its order's money first. A debt would leave that in the escrow.
+        if change.isReported, trade.debtFen > 0, trade.wallet.hasPrefix(OrderAccount.escrowPrefix) {
+            throw WalletError.moneyOnItsWay(order: trade.order)
+        }
         // A balance that may be wrong must not decide a debt.
         guard !change.isReported else { return try checkSuspension(step) }
         try checkFreeze(of: from)
