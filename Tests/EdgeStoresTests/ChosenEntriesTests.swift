@@ -79,4 +79,12 @@ struct ChosenEntriesTests {
         #expect(offered(lanes, mark: (1, 4)).suffix(2) == [[3, anew], [3, anew + 1]])
         #expect(offered(lanes, mark: (3, anew + 1)).count == 6)
     }
+
+    @Test("a claim that was restored with the epoch of the loss after it is offered")
+    func restoredClaim() throws {
+        let anew = try #require(EntryHeader.afterLoss(epoch: 3))
+        let lanes: [Lane] = [[(1, 1...4), (3, 5...5), (3, anew...anew)]]
+        #expect(offered(lanes, mark: (3, anew)).suffix(3) == [[1, 4], [3, 5], [3, anew]])
+        #expect(offered(lanes, mark: (1, 4)).suffix(3) == [[1, 4], [3, 5], [3, anew]])
+    }
 }

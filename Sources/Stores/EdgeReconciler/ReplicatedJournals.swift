@@ -172,7 +172,7 @@ final class ChosenEntries {
             guard let best = holding.max(by: { $0.epoch < $1.epoch }) else {
                 // Sequences were left out after a loss.
                 let anew = all.filter {
-                    $0.epoch > epoch && $0.first > next
+                    $0.epoch >= epoch && $0.first > next
                         && $0.first == EntryHeader.afterLoss(epoch: $0.epoch)
                 }
                 guard let first = anew.min(by: { $0.epoch < $1.epoch }) else { return found }
@@ -202,8 +202,9 @@ final class ChosenEntries {
             chosen.append(EpochRuns.Run(epoch: epoch, first: best.first, last: sequence))
             sequence = best.first - 1
             guard best.first == EntryHeader.afterLoss(epoch: epoch) else { continue }
-            // Whoever held most went on.
-            let before = all.filter { $0.epoch < epoch }
+            // Whoever held most went on. A claim that was restored from the store has no epoch of its
+            // own, and may have been given this one.
+            let before = all.filter { ($0.epoch, $0.last) < (epoch, best.first) }
                 .max { ($0.epoch, $0.last) < ($1.epoch, $1.last) }
             sequence = before?.last ?? 0
         }
