@@ -113,6 +113,29 @@ def test_a_lost_region_is_rebuilt_and_its_old_disks_serve_nothing(directory, mak
     assert old.alive()
 
 
+def test_a_release_of_all_units_returns_those_of_rains_that_pay_into_wallets(directory, make_node):
+    cluster = Cluster(directory, make_node, cores=1, replicas=1, shards=8, arbiter="store").start()
+    node = cluster.nodes["n1"]
+    wallets.fund(node, 1000, "merchant:m")
+    rains = {"funded": ["FROM", "merchant:m"], "plain": []}
+    creations = [["RAIN.CREATE", rain, "AMOUNT", 1000, "COUNT", 100, "SLICES", 8, *options]
+                 for rain, options in rains.items()]
+    assert wallets.retried(node, creations) == ["OK", "OK"]
+    wallets.retried(node, [["RAIN.GRAB", "funded", 1]])
+    await_postings(node, 6)
+    eventually(lambda: admin(node, "audit").returncode == 0, 30, "a complete store")
+    cluster.nodes["n3"].kill()
+
+    def forget_n3():
+        done = admin(node, "node", "forget", "n3", "--units", "release", "--yes", "--json")
+        assert "can only be returned" not in done.stderr
+        return done.returncode == 0 and json.loads(done.stdout)["pools"]
+
+    pools = eventually(forget_n3, 90, "forget")
+    assert {pool["id"]: pool["resolution"] for pool in pools} == {
+        "funded": "return", "plain": "release"}
+
+
 def test_pools_that_the_store_never_got_from_a_lost_region_can_be_closed(directory, make_node):
     cluster = two_regions(directory, make_node)
     node = cluster.nodes["n1"]
@@ -185,6 +208,9 @@ def test_a_second_forget_restores_what_the_store_has_got_since_the_first(directo
     second.kill()
     forget(node, "n2")
     wallets.await_balances(node, dict.fromkeys(USERS, 100) | {"merchant:m": 400 * len(USERS)})
+    eventually(lambda: "the cluster's only node" in status(node).stdout, 30, "the warning")
+    audit = admin(node, "audit")
+    assert audit.returncode == 0, audit.stdout + audit.stderr
 
 
 @pytest.mark.long

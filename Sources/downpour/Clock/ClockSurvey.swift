@@ -17,6 +17,7 @@ struct ClockSurvey {
     var nodes: [Node]
     /// The members that did not reply, or whose release has no such route.
     var silent: [String]
+    private let tokenHint: String?
 
     private static let timeoutSeconds = 5.0
 
@@ -38,6 +39,7 @@ struct ClockSurvey {
         let others = await Self.ask(peers)
         let all = others + [Node(client: client, mayBeChanged: true, reading: own)]
         nodes = all.sorted { $0.name < $1.name }
+        tokenHint = client.readTokenHint
         silent = Set(peers.keys).subtracting(others.map(\.name)).sorted()
     }
 
@@ -70,7 +72,8 @@ struct ClockSurvey {
         let lines = ClockReading.findings(nodes.map(\.reading))
         guard !silent.isEmpty else { return lines }
         let names = silent.joined(separator: ", ")
-        return lines + ["no reply from \(names): ask there with --admin, once the node runs"]
+        let line = "no reply from \(names): ask there with --admin, once the node runs"
+        return lines + [line, tokenHint].compactMap { $0 }
     }
 
     func json(adding extra: [String: Any] = [:]) throws -> String {

@@ -217,11 +217,6 @@ struct ClusterStatus: AsyncParsableCommand {
         explain(answer, members)
     }
 
-    private var hasOnlyFullToken: Bool {
-        (try? Secret.read("ADMIN_TOKEN")) ?? nil != nil
-            && (try? Secret.read("ADMIN_READ_TOKEN")) ?? nil == nil
-    }
-
     /// What the table does not say by itself.
     private func explain(_ answer: AdminClient.Answer, _ members: [[String: Any]]) {
         func names(_ members: [[String: Any]]) -> String {
@@ -257,11 +252,10 @@ struct ClusterStatus: AsyncParsableCommand {
         let silent = members.filter { $0["lagMs"] == nil && $0["state"] as? String == "alive" }
         if !silent.isEmpty {
             Console.say("no answer to this command from the admin API of \(names(silent))")
-            if !options.client.base.hasPrefix("https:"), hasOnlyFullToken {
-                Console.say(
-                    "without TLS they are not sent DOWNPOUR_ADMIN_TOKEN: set DOWNPOUR_ADMIN_READ_TOKEN, too"
-                )
-            }
+            if let hint = options.client.readTokenHint { Console.say(hint) }
+        }
+        if members.count == 1, answer.integer("short") != nil {
+            Console.say("this is the cluster's only node, so every shard has one copy")
         }
         if let short = answer.integer("short"), short > 0 {
             Console.say(

@@ -83,7 +83,7 @@ struct LossCleanup {
 
     /// - Returns: for each pool with quarantined units, its `id`, `family`, `units` and `resolution`.
     func resolvePools(_ units: Units) async throws -> [[String: Any]] {
-        var found: [(id: String, isRain: Bool, units: Int64, isClosed: Bool)] = []
+        var found: [(id: String, isRain: Bool, units: Int64, mayRelease: Bool)] = []
         var silent: [String] = []
         for isRain in [true, false] {
             for id in try await names(isRain ? .rainList : .stockList) {
@@ -95,7 +95,9 @@ struct LossCleanup {
                 guard info.status != 404,
                     let count = try options.client.checked(info).integer("quarantined"), count > 0
                 else { continue }
-                found.append((id, isRain, count, info.string("state") == "closed"))
+                // A closed pool grants nothing, and a rain that pays into wallets must not pay twice.
+                let mayRelease = info.string("state") != "closed" && info.string("from") == nil
+                found.append((id, isRain, count, mayRelease))
                 say("\(isRain ? "rain" : "SKU") \(id) has \(count) quarantined units")
             }
         }
@@ -107,12 +109,14 @@ struct LossCleanup {
         let resolves = units != .keep && agrees("Type yes to \(units.rawValue) these units.")
         var results: [[String: Any]] = []
         for pool in found {
-            // A closed pool grants nothing, so its units can only be returned.
-            let choice = !resolves ? Units.keep : pool.isClosed ? .return : units
+            let choice = !resolves ? Units.keep : pool.mayRelease ? units : .return
             if resolves {
                 let reply = try await resolve(pool.id, isRain: pool.isRain, choice)
                 _ = try options.client.checked(reply)
-                if choice == .return, !pool.isClosed { try await reopen(pool.id, pool.isRain) }
+                if choice != units {
+                    say("returned the units of \(pool.id): they cannot be released")
+                }
+                if choice == .return, pool.mayRelease { try await reopen(pool.id, pool.isRain) }
             }
             results.append([
                 "id": pool.id, "family": pool.isRain ? "rain" : "stock", "units": pool.units,

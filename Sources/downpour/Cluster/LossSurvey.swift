@@ -30,6 +30,7 @@ struct LossSurvey {
     /// The nodes that did not reply.
     private(set) var silent: [String] = []
     private let stranded: StrandedShards?
+    private let tokenHint: String?
 
     /// Asks the given node, and every other member that it knows.
     init(_ client: AdminClient) async throws {
@@ -37,6 +38,7 @@ struct LossSurvey {
         nodes = [own]
         let cluster = try await client.send("GET", "/v1/cluster", timeoutSeconds: 5)
         stranded = StrandedShards(cluster)
+        tokenHint = client.readTokenHint
         let isSecure = client.base.hasPrefix("https:")
         for member in cluster["nodes"] as? [[String: Any]] ?? [] {
             guard let name = member["name"] as? String, name != own.name else { continue }
@@ -68,7 +70,9 @@ struct LossSurvey {
     /// The report for people; empty if there is nothing to report.
     var lines: [String] {
         var lines = shardLines + (stranded.map { [$0.advice] } ?? [])
-        if !silent.isEmpty { lines.append("no reply from \(silent.joined(separator: ", "))") }
+        guard !silent.isEmpty else { return lines }
+        lines.append("no reply from \(silent.joined(separator: ", "))")
+        if let tokenHint { lines.append(tokenHint) }
         return lines
     }
 

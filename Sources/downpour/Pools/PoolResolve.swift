@@ -8,16 +8,14 @@ struct PoolResolve: AsyncParsableCommand {
         commandName: "resolve",
         abstract: "Decide what becomes of quarantined units.",
         discussion: """
-            When the node of a `memory` pool dies, or all copies of a `replicated` one die together,
-            nobody knows which of the units left were granted: they are out of play (`quarantined`),
-            and users of their slices hear `lost`, or `closed` of a SKU.
+            A crash can erase the last grants of a `memory` pool, and the loss of all copies those of \
+            any pool. The units that may have been granted are then quarantined. Users of their slices \
+            get `lost`, or `closed` from a SKU.
 
-            --release puts them back in play with their slices. Users are served again, and hear of
-            what they have where that is known. What somebody was told and nobody has written down
-            may be granted to somebody else, and that somebody may be granted again.
+            --release grants these units again, although users may have been told that they won some.
 
-            --return takes them out of the pool for good, for whoever funded it. Their slices stay
-            out of play. Of a pool that is closed, units can only be returned.
+            --return takes them out of the pool for good, for its funder. It is the only choice for a \
+            closed pool, and for a rain that pays into wallets.
             """)
 
     enum Family: String, ExpressibleByArgument, CaseIterable { case rain, stock }
@@ -28,7 +26,8 @@ struct PoolResolve: AsyncParsableCommand {
     @Flag(name: .customLong("return"), help: "Give them back to the pool's funder.")
     var returns = false
     @Option(help: "rain or stock, where both have that name.") var family: Family?
-    @Option(help: "Recognises a retry. Otherwise drawn, and told.") var request: String?
+    @Option(help: "An id that makes a retry safe. By default a new one is printed.") var request:
+        String?
     @OptionGroup var options: AdminOptions
 
     func validate() throws {

@@ -25,7 +25,8 @@ struct StockVerify: AsyncParsableCommand {
         }
         guard let seed = info.string("seed").flatMap(Bits256.init(hex:)) else {
             Console.note(
-                "downpour: SKU \(id) is not closed, so its seed is still secret; close it, and "
+                "downpour: SKU \(id) is not closed, so its seed is still secret; "
+                    + (info.string("state") == "closing" ? "" : "close it, and ")
                     + "wait for its unpaid orders to end")
             throw Exit.tryLater
         }

@@ -60,6 +60,16 @@ struct AdminClient: Sendable {
         return answer
     }
 
+    /// Why other nodes may not have replied to `ask`; nil if the tokens do not explain it.
+    var readTokenHint: String? {
+        func has(_ name: String) -> Bool { (try? Secret.read(name)) ?? nil != nil }
+        guard !base.hasPrefix("https:"), has("ADMIN_TOKEN"), !has("ADMIN_READ_TOKEN") else {
+            return nil
+        }
+        return
+            "without TLS they are not sent DOWNPOUR_ADMIN_TOKEN: set DOWNPOUR_ADMIN_READ_TOKEN, too"
+    }
+
     private static func answer(to request: HTTPCall) async -> Answer? {
         guard let reply = try? await request.send() else { return nil }
         return Answer(

@@ -41,23 +41,26 @@ struct AuditCommand: AsyncParsableCommand {
     static func route(isFull: Bool) -> String { isFull ? "/v1/audit?full=true" : "/v1/audit" }
 
     func run() async throws {
-        let isClean: Bool
-        if let first = data.first {
-            isClean = try offline(first)
-        } else if let cluster = try await ClusterAudit(options, isFull: full) {
-            isClean = try await cluster.run(store: store, redis: redis)
-        } else {
-            let answer = try await ask()
-            isClean = answer.integer("clean") == 1
-            Console.say(options.json ? answer.text : answer.string("summary") ?? answer.text)
-        }
+        let isClean = if let first = data.first { try offline(first) } else { try await online() }
         if !isClean { throw Exit.failed }
     }
 
-    private func ask() async throws -> AdminClient.Answer {
-        let answer = try await options.client.send(
+    /// - Returns: true if the audit is clean.
+    private func online() async throws -> Bool {
+        if let cluster = try await ClusterAudit(options, isFull: full, fewestNodes: 2) {
+            return try await cluster.run(store: store, redis: redis)
+        }
+        let reply = try await options.client.send(
             "POST", Self.route(isFull: full), timeoutSeconds: 600)
-        return try Self.checked(answer, of: options.client)
+        // The last node of a cluster whose other nodes were removed or forgotten.
+        if reply.string("type") == "urn:downpour:problem:shared",
+            let cluster = try await ClusterAudit(options, isFull: full, fewestNodes: 1)
+        {
+            return try await cluster.run(store: store, redis: redis)
+        }
+        let answer = try Self.checked(reply, of: options.client)
+        Console.say(options.json ? answer.text : answer.string("summary") ?? answer.text)
+        return answer.integer("clean") == 1
     }
 
     /// A node's report; ends the command if the node rejected the audit.

@@ -20,11 +20,11 @@ struct ClusterAudit {
     /// The node at `--admin` comes first.
     private let members: [Member]
 
-    /// nil if the node at `--admin` is not one of several.
-    init?(_ options: AdminOptions, isFull: Bool) async throws {
+    /// nil if the node at `--admin` is not in a cluster of at least `fewestNodes`.
+    init?(_ options: AdminOptions, isFull: Bool, fewestNodes: Int) async throws {
         let answer = try await options.client.send("GET", "/v1/cluster")
         guard answer.status == 200, let own = answer.string("node"),
-            let nodes = answer["nodes"] as? [[String: Any]], nodes.count > 1
+            let nodes = answer["nodes"] as? [[String: Any]], nodes.count >= fewestNodes
         else { return nil }
         let scheme = options.client.base.hasPrefix("https:") ? "https://" : "http://"
         var members = [Member(name: own, client: options.client)]
