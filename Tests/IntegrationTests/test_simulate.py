@@ -121,6 +121,15 @@ def test_lists_of_mutants_leave_patched_ones_out_and_keep_their_seeds(directory)
     assert found.startswith("oversell - ") and kept == "localShrink replicas 1 liveness"
 
 
+def test_a_mutant_that_is_not_caught_again_keeps_its_recorded_seed(directory):
+    seeds = directory / "seeds.txt"
+    seeds.write_text("oldLogsShipped replicas 7 books\n")
+    result = downpour("simulate", "mutants", "--record", seeds, "--only", "oldLogsShipped",
+                      "--seeds", "1")
+    assert result.returncode == 1 and "not caught within 1 seeds" in result.stdout
+    assert seeds.read_text() == "oldLogsShipped replicas 7 books\n"
+
+
 def test_the_journal_and_the_cluster_have_no_mutants():
     sources = Path(ROOT) / "Sources"
     files = [*sources.glob("Log/**/*.swift"), *sources.glob("Node/EdgeRecovery/**/*.swift")]

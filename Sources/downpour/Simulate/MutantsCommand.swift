@@ -77,20 +77,18 @@ struct SimulateMutants: ParsableCommand {
         var text = ""
         var missed: [String] = []
         for mutant in Mutant.allCases where mutant != .none {
-            guard chosen.contains(mutant) else {
-                for line in before.split(separator: "\n")
-                where line.hasPrefix("\(mutant.rawValue) ") {
-                    text += "\(line)\n"
+            if chosen.contains(mutant) {
+                if let line = try catching(mutant) {
+                    Console.say(line)
+                    text += line + "\n"
+                    continue
                 }
-                continue
-            }
-            guard let line = try catching(mutant) else {
                 missed.append(mutant.rawValue)
                 Console.say("\(mutant.rawValue): not caught within \(seeds) seeds")
-                continue
             }
-            Console.say(line)
-            text += line + "\n"
+            for line in before.split(separator: "\n") where line.hasPrefix("\(mutant.rawValue) ") {
+                text += "\(line)\n"
+            }
         }
         try text.write(toFile: path, atomically: true, encoding: .utf8)
         if !missed.isEmpty { throw Exit.failed }
