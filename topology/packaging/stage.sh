@@ -47,9 +47,11 @@ provide_binary() {
         fail 78 "DOWNPOUR_BINARY: $binary is not Downpour, or does not run on this machine"
 }
 
-# Prints the licences and notices of the Swift packages that are compiled into the executable.
+# Prints the licences and notices of the data and the Swift packages that are compiled into the executable.
 third_party_notices() {
     local folder file
+    printf '======== Unicode data\n\n'
+    sed -n '/Copyright ©/,/^$/s|^// \{0,1\}||p' "$root/Sources/Domains/Rooms/WordFilter/FoldingData.swift"
     for folder in "${binary%/*}"/{..,../..}/checkouts "$root"/.build{,-test}/checkouts; do
         [[ -d $folder ]] || continue
         for file in "$folder"/*/{LICENSE,NOTICE}*; do
