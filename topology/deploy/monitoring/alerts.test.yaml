@@ -707,6 +707,36 @@ tests:
           - exp_labels: {severity: warning, job: downpour}
             exp_annotations: {summary: "Pending trades wait for a query of their provider."}
 
+  - name: DownpourShopCutOff
+    interval: 30s
+    input_series:
+      - series: 'downpour_market_reachable{job="market",instance="m1",part="database"}'
+        values: 1 0 1+0x10
+      - series: 'downpour_market_reachable{job="market",instance="m1",part="edge"}'
+        values: 1+0x3 0+0x10
+    alert_rule_test:
+      - {alertname: DownpourShopCutOff, eval_time: 2m, exp_alerts: []}
+      - alertname: DownpourShopCutOff
+        eval_time: 4m
+        exp_alerts:
+          - exp_labels: {severity: critical, job: market, instance: m1, part: edge}
+            exp_annotations: {summary: "A copy of the market does not reach the edge."}
+
+  - name: DownpourShopJobsFailing
+    interval: 1m
+    input_series:
+      - series: 'downpour_market_jobs_failing{job="market",instance="m1",kind="mail"}'
+        values: 1+0x10 0+0x30
+      - series: 'downpour_market_jobs_failing{job="market",instance="m1",kind="order"}'
+        values: 2+0x40
+    alert_rule_test:
+      - {alertname: DownpourShopJobsFailing, eval_time: 25m, exp_alerts: []}
+      - alertname: DownpourShopJobsFailing
+        eval_time: 35m
+        exp_alerts:
+          - exp_labels: {severity: warning, job: market, kind: order}
+            exp_annotations: {summary: "Jobs of the kind order keep failing."}
+
   - name: DownpourShopOrdersWaiting
     interval: 1m
     input_series:

@@ -323,6 +323,20 @@ groups:
 
   - name: downpour-market
     rules:
+      - alert: DownpourShopCutOff
+        expr: downpour_market_reachable{part=~"database|edge"} == 0
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "A copy of the market does not reach the {{ $labels.part }}."
+
+      - alert: DownpourShopJobsFailing
+        expr: max by (job, kind) (downpour_market_jobs_failing) > 0
+        for: 30m
+        labels: {severity: warning}
+        annotations:
+          summary: "Jobs of the kind {{ $labels.kind }} keep failing."
+
       - alert: DownpourShopOrdersWaiting
         expr: max by (job, queue) (downpour_market_orders_waiting_seconds) > 86400
         for: 5m
