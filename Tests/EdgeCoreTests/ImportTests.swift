@@ -89,7 +89,7 @@ struct ImportTests {
         let files = FileManager.default
         #expect(
             try Set(files.contentsOfDirectory(atPath: Self.sources))
-                == Set(Self.layers + ["Java", "Manual.docc", "regenerate"]))
+                == Set(Self.layers + ["Java", "Manual.docc", "README.md", "regenerate"]))
         #expect(
             try files.contentsOfDirectory(atPath: "\(Self.sources)/downpour")
                 .filter { $0.contains(".") } == [])

@@ -27,7 +27,7 @@ PAGES = sorted(
     [ROOT / "README.md"]
     + [
         page
-        for folder in ("Sources", "topology", "simulator", "bench")
+        for folder in ("Sources", "Tests", "topology", "simulator", "bench")
         for page in (ROOT / folder).rglob("*.md")
     ]
 )

@@ -35,7 +35,7 @@ struct Serve: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
         abstract: "Runs one copy of the market.",
         discussion: """
-            Settings are environment variables; see the manual's page on the market. \
+            Settings are environment variables; see "The shop" in the manual. \
             DOWNPOUR_TOKEN_KEY is required, and must be the edge's. \
             DOWNPOUR_MARKET_EDGE lists the edge's RESP addresses (127.0.0.1:7601), and \
             DOWNPOUR_MARKET_DATABASE_URL is required, and is sqlite:PATH or mysql://….

@@ -100,7 +100,7 @@ enum SecretSection: SettingSection {
         .secret(
             "resp-users", for: "RESP",
             """
-            `name:password:role,…`, with the [roles](Commands.md#roles) `app`, `pay` and \
+            `name:password:role,…`, with the [roles](Roles.md#back-ends) `app`, `pay` and \
             `operator`.
             """),
         .secret(
@@ -133,7 +133,7 @@ enum SecretSection: SettingSection {
             "A bearer token that allows nothing but erasing a user. The shop needs it."),
         .secret(
             "admin-accounts", for: "admin API",
-            "People with [roles](Console.md#accounts-and-roles), one a line."),
+            "People with [roles](Roles.md#staff-accounts), one a line."),
         .secret(
             "cluster-key", for: "bus",
             """
@@ -206,7 +206,7 @@ enum ClusterSection: SettingSection {
             "protocol", "version", default: "the newest",
             """
             The highest cluster protocol to use. See \
-            [upgrades](../../topology/README.md#upgrades).
+            [upgrades](Upgrading.md).
             """),
         .toggle(
             "accept-loss",
