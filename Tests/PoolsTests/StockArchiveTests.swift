@@ -138,7 +138,7 @@ struct StockArchiveTests {
         let lost = shop.replayed()
         let told = Set((0..<5).map { lost.order(sku, 10 + UInt64($0)).number })
         for user: UserID in [20, 21] {
-            let entry = shop.book.afterLoss(epoch: 1)
+            let entry = shop.book.afterLoss(epoch: 1, nowMs: 0)
             shop.commit(try #require(entry))
             #expect(!told.contains(shop.order(sku, user).number))
         }
@@ -167,8 +167,8 @@ struct StockArchiveTests {
         let shop = StockShop()
         let sku = shop.open(units: 50, limit: 12)
         var told: Set = [shop.order(sku, 1).number]
-        func restart(_ copy: StockShop, epoch: UInt32) throws {
-            let entry = copy.book.afterLoss(epoch: epoch)
+        func restart(_ copy: StockShop, epoch: UInt32, nowMs: UnixMs = 0) throws {
+            let entry = copy.book.afterLoss(epoch: epoch, nowMs: nowMs)
             copy.commit(try #require(entry))
             #expect(told.insert(copy.order(sku, UserID(epoch) + 1).number).inserted)
         }
@@ -176,6 +176,8 @@ struct StockArchiveTests {
         let crashing = shop.replayed()
         for epoch in first..<first + 3 { try restart(crashing, epoch: epoch) }
         for epoch in first + 3..<first + 32 { try restart(shop.replayed(), epoch: epoch) }
+        // A single node is always in the same epoch.
+        for nowMs: UnixMs in 1...20 { try restart(shop.replayed(), epoch: first, nowMs: nowMs) }
     }
 
     @Test("numbers are left out as long as there are many, and never go back")
@@ -183,7 +185,7 @@ struct StockArchiveTests {
         let shop = StockShop()
         let sku = shop.open(units: 50, limit: 12)
         var losses = 0
-        while let entry = shop.book.afterLoss(epoch: UInt32(losses + 1)) {
+        while let entry = shop.book.afterLoss(epoch: UInt32(losses + 1), nowMs: UnixMs(losses)) {
             shop.commit(entry)
             losses += 1
         }

@@ -55,7 +55,7 @@ struct StockCompactionTests {
                 _ = shop.pay(shop.order(slot, 1, 1, "d"), "p")
             case .openAnother: _ = shop.order(shop.open(), 1)
             case .skipNumbers:
-                if let entry = shop.book.afterLoss(epoch: 1) { shop.commit(entry) }
+                if let entry = shop.book.afterLoss(epoch: 1, nowMs: 0) { shop.commit(entry) }
             case .archive:
                 _ = shop.pay(open, "p")
                 shop.close(slot)

@@ -14,7 +14,10 @@ extension PoolMachine {
     package mutating func skipOrderNumbers(
         _ local: Int, _ log: inout ShardLog, into effects: inout EffectBuffer
     ) {
-        guard let entry = books[local].afterLoss(epoch: log.shards[local].epoch) else { return }
+        let epoch = log.shards[local].epoch
+        guard let entry = books[local].afterLoss(epoch: epoch, nowMs: log.now.wallMs) else {
+            return
+        }
         apply(entry, local, &log, into: &effects)
     }
 

@@ -176,7 +176,8 @@ extension PoolMachine {
         // supports this skip.
         let version = log.shards[local].hasLostEntries ? ProtocolVersion.lostSequences : log.spoken
         guard version >= ProtocolVersion.lostOrders, !has(.lostNumbersReused),
-            let entry = books[local].afterLoss(epoch: log.shards[local].epoch)
+            let entry = books[local].afterLoss(
+                epoch: log.shards[local].epoch, nowMs: log.now.wallMs)
         else { return }
         if version >= ProtocolVersion.lostSequences,
             let next = EntryHeader.afterLoss(epoch: log.shards[local].epoch),

@@ -42,6 +42,7 @@ extension PoolMachine {
         use.note("group_users", groups.map(\.mostUsers).max() ?? 0, of: Limits.groupUsersPerShard)
         use.note("shard_skus", usage.saleSlices, of: usage.saleSliceLimit)
         use.note("shard_orders", orders, of: Limits.ordersPerShard)
+        use.note("order_numbers", Int(highestOrderNumber), of: Int(StockBook.skipLimit))
         use.note("shard_refunds", refunds, of: Limits.paymentsPerShard - Limits.ordersPerShard)
         use.note("shard_extensions", extended, of: Limits.extendedOrdersPerShard)
     }

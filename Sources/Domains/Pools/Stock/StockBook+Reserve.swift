@@ -119,15 +119,21 @@ extension StockBook {
     ///
     /// The lost entries may include such a skip themselves, so a fixed distance would arrive at the
     /// same numbers again. The entry therefore goes to a block of numbers that belongs to the epoch.
+    /// Without an arbiter the epoch never changes, so the time picks the place within the block.
     ///
     /// - Returns: nil if too few numbers are left. That takes at least 500 skips, and about 16,000
     ///   if their epochs follow each other.
-    public func afterLoss(epoch: UInt32) -> Entry? {
+    public func afterLoss(epoch: UInt32, nowMs: UnixMs) -> Entry? {
         let (size, cycle) = (Self.blockSize, Self.epochsWithOwnBlocks)
         let firstFree = (nextNumber + UInt64(Limits.ordersPerShard) + size - 1) / size
-        let next = (firstFree + (UInt64(epoch) &- firstFree) % cycle) * size
-        return next < Self.numberLimit / 2 ? .orderNumbersSkipped(next: next) : nil
+        let block = firstFree + (UInt64(epoch) &- firstFree) % cycle
+        let spare = size - UInt64(Limits.ordersPerShard)
+        let next = block * size + Hash64.keyed(UInt64(bitPattern: nowMs), salt: 0) % (spare / 2)
+        return next < Self.skipLimit ? .orderNumbersSkipped(next: next) : nil
     }
+
+    /// Skips end below this number, which leaves the rest for orders.
+    static var skipLimit: UInt64 { numberLimit / 2 }
 
     /// A block has more numbers than one failure can lose.
     private static var blockSize: UInt64 { 1 << 24 }
