@@ -199,9 +199,12 @@ extension Cashier {
         return run(RepaymentRun(repayment, of: order, self)) { .reply(.body($0.reply)) }.then {
             guard case .error(let code, let text) = $0 else { return .reply($0) }
             // The escrow lacks money only while that is on its way.
-            guard code == .insufficient || code == .frozen,
-                !text.contains(OrderAccount.escrowPrefix)
-            else { return pending }
+            let needsPerson =
+                (code == .insufficient || code == .frozen)
+                && !text.contains(OrderAccount.escrowPrefix)
+            // The provider has paid a reported refund already, so the books must not lag for long.
+            let isLate = repayment.isReported && nowMs - repayment.trade.createdMs > 600_000
+            guard needsPerson || isLate else { return pending }
             return change(id: repayment.trade.id, { if $0.isOpen { $0.waiting = text } }) {
                 .reply(.body((Repayment($0) ?? repayment).reply))
             }
