@@ -96,7 +96,8 @@ struct LossCleanup {
                     let count = try options.client.checked(info).integer("quarantined"), count > 0
                 else { continue }
                 // A closed pool grants nothing, and a rain that pays into wallets must not pay twice.
-                let mayRelease = info.string("state") != "closed" && info.string("from") == nil
+                let isClosed = ["closing", "closed"].contains(info.string("state"))
+                let mayRelease = !isClosed && info.string("from") == nil
                 found.append((id, isRain, count, mayRelease))
                 say("\(isRain ? "rain" : "SKU") \(id) has \(count) quarantined units")
             }

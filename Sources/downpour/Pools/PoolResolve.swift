@@ -15,7 +15,7 @@ struct PoolResolve: AsyncParsableCommand {
             --release grants these units again, although users may have been told that they won some.
 
             --return takes them out of the pool for good, for its funder. It is the only choice for a \
-            closed pool, and for a rain that pays into wallets.
+            pool that is closing or closed, and for a rain that pays into wallets.
             """)
 
     enum Family: String, ExpressibleByArgument, CaseIterable { case rain, stock }
