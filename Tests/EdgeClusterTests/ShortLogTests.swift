@@ -15,13 +15,13 @@ struct ShortLogTests {
         ///   it has learned the shard, which it did in its log's last epoch.
         init(
             _ node: UInt64, _ row: ShardConfiguration, last: UInt64, soleEpoch: UInt32? = nil,
-            _ evidence: LogEvidence
+            logEpoch: UInt32 = 3, _ evidence: LogEvidence
         ) {
             let sole = soleEpoch.map { [SoleRecord(shard: 0, epoch: $0, boot: 5, born: 3)] } ?? []
             agent = ReplicaAgent(
                 ReplicaID(node: node, boot: 9),
                 plan: ReplicaPlan(replicas: 2, candidates: [[0, 1]]), nodes: 2, sole: sole,
-                held: [ReplicaAgent.Held(logEpoch: last == 0 ? 1 : 3, last: last)],
+                held: [ReplicaAgent.Held(logEpoch: last == 0 ? 1 : logEpoch, last: last)],
                 evidence: evidence, nowNs: nowNs)
             agent.linked(ReplicaID(node: 1 - node, boot: 9), nowNs: nowNs)
             agent.read([row], revision: 1, nowNs: nowNs, into: &outputs)
@@ -214,11 +214,22 @@ struct ShortLogTests {
         var evidence = disk(boots: [5], stored: 18)
         evidence.storedEpochs = [storedEpoch]
         var primary = Node(0, pair, last: 15, evidence)
-        var backup = Node(1, pair, last: 20, evidence)
+        var backup = Node(1, pair, last: 20, logEpoch: storedEpoch, evidence)
         converse(&primary, &backup)
         #expect(backup.reopenedAt == 20)
         let isReported = backup.report != nil
         #expect(isReported == (storedEpoch == pair.epoch))
+    }
+
+    @Test("a log that is as long as the store's waits if it ends in an earlier epoch")
+    func otherHistory() {
+        var evidence = disk(boots: [5], stored: 18)
+        evidence.storedEpochs = [pair.epoch + 1]
+        var primary = Node(0, pair, last: 0, disk(boots: []))
+        var backup = Node(1, pair, last: 20, evidence)
+        converse(&primary, &backup)
+        #expect(backup.waitsFor == .storeAhead)
+        #expect(backup.reopenedAt == nil)
     }
 
     @Test("two empty disks wait")

@@ -18,9 +18,9 @@ extension SimulatedNode {
                 let terms = replicas?.shipping.terms ?? []
                 return try directory.lanes().map { lane in
                     let verdict: (EntryHeader) -> ShippingVerdict = { [unowned self] in
+                        guard !isFenced($0.shard) else { return .skip }
                         let nowNs = now.monotonicNs
-                        return replicas?.shipping.verdict($0, terms: terms) { nowNs }
-                            ?? (isFenced($0.shard) ? .skip : .ship)
+                        return replicas?.shipping.verdict($0, terms: terms) { nowNs } ?? .ship
                     }
                     guard lane.boot == number, Int(lane.core) < writers.count else {
                         return JournalSource(directory: directory, lane: lane, verdict: verdict)

@@ -23,6 +23,12 @@ public struct LogEvidence: Sendable {
     }
 
     func stored(_ shard: ShardID) -> UInt64 { Int(shard) < stored.count ? stored[Int(shard)] : 0 }
+
+    /// True if a log is long enough for the store's last entry, but ends in an earlier epoch.
+    func isOtherHistory(_ log: ReplicaAgent.Held, of shard: ShardID) -> Bool {
+        Int(shard) < storedEpochs.count && stored(shard) > 0 && stored(shard) <= log.last
+            && storedEpochs[Int(shard)] > log.logEpoch
+    }
 }
 
 /// The rule for shards all of whose members have restarted: before the shard serves, its log is
@@ -57,6 +63,14 @@ extension ReplicaAgent {
             guard case .waiting(let reason) = orphans[shard]?.stage else { return nil }
             return (ShardID(shard), reason)
         }
+    }
+
+    /// True once every log on the disk was continued or given up, or waits for an operator.
+    public var hasJudgedDisk: Bool {
+        hasBegun
+            && orphans.allSatisfy {
+                if case .waiting = $0?.stage { true } else { $0 == nil }
+            }
     }
 
     /// Why this disk does not hold all that the row's member on this node held; nil if it may.
@@ -135,6 +149,9 @@ extension ReplicaAgent {
             reason = .otherDirectory
         }
         if reason == nil, isBehind, !isGivenUp { reason = .storeAhead }
+        if reason == nil, evidence.isOtherHistory(orphan.log, of: row.shard) {
+            reason = .storeAhead
+        }
         if evidence.accepted.contains(row.shard) || (reason != nil && evidence.acceptsLoss) {
             orphan.isAccepted = true
         }

@@ -50,6 +50,7 @@ package struct CheckedRecovery {
         }
         let run = Run(setup: setup, directory: directory, losses: losses, host: host)
         var (recovery, report) = try run.recover()
+        try run.keepCut(report)
         // Usually the store has had the time of the replay to reply.
         if !setup.acceptsLoss {
             marks = try host.storeMarks() ?? host.awaitStoreMarks(after: report)
@@ -121,12 +122,20 @@ package struct CheckedRecovery {
             try recovery.saveWhatWasRead(to: directory)
         }
 
-        /// See `LogFacts.unstorable`. Only one start sees a cut; the shards that wait pass it on.
+        /// A node with replicas reports a cut only once it has read the arbiter, and may end before.
+        func keepCut(_ report: RecoveryReport) throws {
+            guard setup.role == .replica, isCut(report) else { return }
+            losses.update { $0.setCut(isUnreported: true) }
+            try losses.save()
+        }
+
+        private func isCut(_ report: RecoveryReport) -> Bool {
+            !report.truncatedFiles.isEmpty || losses.update { $0.atStart.hasCut }
+        }
+
+        /// See `LogFacts.unstorable`.
         func unstorableLogs(_ report: RecoveryReport, _ marks: WatermarkTable?) -> [ShardID] {
-            let waitsAfterCut = losses.update {
-                $0.atStart.waiting.contains { $0.reason == .journalCut }
-            }
-            guard let marks, waitsAfterCut || !report.truncatedFiles.isEmpty else { return [] }
+            guard let marks, isCut(report) else { return [] }
             return report.snapshotsAhead.all.filter { marks[$0.shard].sequence < $0.sequence }
                 .map(\.shard)
         }

@@ -14,6 +14,13 @@ package struct LossFile: Codable, Hashable, Sendable {
     /// Logs that a node with replicas has continued while the store was down; nil if there are none.
     var unconfirmed: [Opening]?
 
+    /// True from the start at which a node with replicas has found a journal cut off, until its
+    /// shards have their reports or wait; nil otherwise.
+    var isCutUnreported: Bool?
+
+    /// Recovery seals a file that was cut off, so later starts know of the cut only from here.
+    var hasCut: Bool { isCutUnreported == true || waiting.contains { $0.reason == .journalCut } }
+
     /// Where a log ended when it was continued, and the last epoch before that.
     struct Opening: Codable, Hashable, Sendable {
         var shard: ShardID

@@ -21,11 +21,7 @@ extension ShortLogState {
         return evidence
     }
 
-    /// Recovery seals a file that was cut off, so only one start sees the cut. Shards that wait are not
-    /// reported yet; their records in the loss file pass the cut on to the next start.
-    private func isCut(_ facts: LogFacts) -> Bool {
-        facts.isCut || atStart.waiting.contains { $0.reason == .journalCut }
-    }
+    private func isCut(_ facts: LogFacts) -> Bool { facts.isCut || atStart.hasCut }
 
     /// Takes `AgentOutput.mayHaveLost`. The file must be saved before the shard serves.
     package mutating func mayHaveLost(
@@ -66,6 +62,7 @@ extension ShortLogState {
         committed: () -> [(shard: ShardID, sequence: UInt64)]
     ) -> [ShardID] {
         wait(agent.waitingShards, facts)
+        if agent.hasJudgedDisk { setCut(isUnreported: false) }
         let pending = pending
         guard !pending.isEmpty else { return [] }
         let served = committed()

@@ -15,6 +15,8 @@ package struct ShortLogState: Sendable {
     private(set) var unverified: [ShardID: LossFile.Opening] = [:]
     /// Those of them that must still be compared after a restart.
     private var unconfirmed: [ShardID: LossFile.Opening]
+    /// See `LossFile.isCutUnreported`.
+    private var isCutUnreported: Bool
     package private(set) var needsSaving: Bool
     private var events: [ShortLogEvent] = []
 
@@ -28,6 +30,7 @@ package struct ShortLogState: Sendable {
         unconfirmed = Dictionary((file.unconfirmed ?? []).map { ($0.shard, $0) }) { first, _ in
             first
         }
+        isCutUnreported = file.isCutUnreported == true
         needsSaving = !file.waiting.isEmpty
     }
 
@@ -39,7 +42,13 @@ package struct ShortLogState: Sendable {
         if !unconfirmed.isEmpty {
             file.unconfirmed = unconfirmed.values.sorted { $0.shard < $1.shard }
         }
+        if isCutUnreported { file.isCutUnreported = true }
         return file
+    }
+
+    mutating func setCut(isUnreported: Bool) {
+        guard isUnreported != isCutUnreported else { return }
+        (isCutUnreported, needsSaving) = (isUnreported, true)
     }
 
     /// How many shards wait, and how many have a report.

@@ -277,7 +277,8 @@ public final class NodeRunner: Sendable {
             openSources: {
                 let verdict = shipping?.verdicts()
                 return try sources(directory, writers) { header in
-                    verdict?(header) ?? (losses.isFenced(header.shard) ? .skip : .ship)
+                    // A fence counts here at once; its core publishes it only in its next step.
+                    losses.isFenced(header.shard) ? .skip : verdict?(header) ?? .ship
                 }
             },
             openStore: {
