@@ -1,3 +1,4 @@
+import EdgeCore
 import EdgeTypes
 
 /// A client with a correct watch. It creates things that are due in seconds or in half an hour, keeps
@@ -16,6 +17,8 @@ final class DueTimeWorkload {
         var isFinal = true
         /// True if not even a clock that no witness contradicts excuses it.
         var isNeverExcused = false
+        /// False if its question is a write, which a deposed primary cannot acknowledge.
+        var isRead = true
         var createdNs: UInt64
         var wasSeen = false
     }
@@ -90,7 +93,7 @@ final class DueTimeWorkload {
                 user += 1
                 return ["RAIN.GRAB", name, "\(user)"]
             }, hasHappened: { $0[0] != .text("early") }, dueMs: nowMs + lengthMs, isFinal: false,
-            createdNs: driver.nowNs)
+            isRead: false, createdNs: driver.nowNs)
         createRain(name, "OPENS", watched)
     }
 
@@ -159,6 +162,7 @@ final class DueTimeWorkload {
         var watched = duration("a second payment of transfer \(name)", Self.longMs)
         watched.question = { words }
         watched.hasHappened = { $0[0] != .text("repeat") }
+        watched.isRead = false
         watched.isNeverExcused = true
         driver.insist(words) { [unowned self, watched] _ in watch(watched) }
     }
@@ -169,9 +173,12 @@ final class DueTimeWorkload {
     private func watch(_ watched: Watched, last: [String]? = nil, knownNs: UInt64? = nil) {
         let (sentNs, isLast) = (driver.nowNs, !isCreating)
         let knownNs = knownNs ?? sentNs
+        let mayBeStale = watched.isRead && hasUnawareDeposedPrimary
         driver.insist(watched.question()) { [unowned self] reply in
             var next = watched
-            if watched.hasHappened(reply) {
+            if mayBeStale {
+                driver.world.note("the reply about \(watched.label) may be stale")
+            } else if watched.hasHappened(reply) {
                 checkEarly(watched, sentNs: sentNs)
                 next.wasSeen = true
             } else if watched.wasSeen, watched.isFinal {
@@ -186,6 +193,21 @@ final class DueTimeWorkload {
             }
             guard let last else { return open -= 1 }
             driver.insist(last) { [unowned self] _ in open -= 1 }
+        }
+    }
+
+    /// True if a node still serves a shard that another has taken over. Its monotonic clock stood
+    /// still meanwhile, so it believes in its lease, and replies to reads from its old state.
+    private var hasUnawareDeposedPrimary: Bool {
+        let world = driver.world
+        guard world.scenario.replicas > 1 else { return false }
+        return world.nodes.contains { node in
+            node.machineClock.wasSuspended && !node.isDown
+                && node.cores.contains { core in
+                    core.node.shardIDs.contains {
+                        core.node.isServing($0) && world.histories[0].isDeposed(node.index, $0)
+                    }
+                }
         }
     }
 

@@ -22,6 +22,7 @@ final class SimulatedProvider {
     /// Nil unless the cluster has acknowledged a pause; then the amounts of the payouts asked for since.
     private var pausedPayouts: Set<Fen>?
     private var isRestoring = false
+    private var takenUp: Set<String> = []
 
     init(_ clients: WalletWorkload) {
         self.clients = clients
@@ -289,6 +290,17 @@ final class SimulatedProvider {
             [unowned self] in
             if let id = $0["id"].text { follow(id) {} }
         }
+    }
+
+    /// An operator takes up the stuck trades that no client knows, because a second copy of a
+    /// rejected request has made them.
+    ///
+    /// - Returns: true if there were any.
+    func followStuckTrades(in store: StoredWallets) -> Bool {
+        let ids = store.trades.filter { $0.text("state") == "stuck" }.map { $0.text("id") }
+        let new = ids.filter { takenUp.insert($0).inserted }
+        for id in new { follow(id) {} }
+        return !new.isEmpty
     }
 
     /// Waits until a trade has ended, which is mostly left to its shard's signals.

@@ -223,6 +223,7 @@ final class WalletWorkload: DomainWorkload {
         if awaitsLastRepair { return driver.books?.close() ?? true }
         let world = driver.world
         let store = StoredWallets(world.nodes[0].store)
+        if driver.provider?.followStuckTrades(in: store) == true { return false }
         // Holds and gift events go by the wall clock, which may be behind a shard's last entry.
         let clocksMs = world.nodes.map(\.now.wallMs)
         let latestMs = (clocksMs + world.histories[0].live.timesMs).reduce(0, max)
