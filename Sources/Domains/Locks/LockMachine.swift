@@ -224,13 +224,21 @@ public struct LockMachine: ShardStateMachine, ~Copyable {
         isPrimary = false
         guard case .primary(let lost) = role else { return }
         isPrimary = true
-        if lost == .everything { skipTokens(&step) }
+        if lost != .nothing { skipTokens(isAccepted: lost == .everything, &step) }
         for slot in locks.slots { startTtl(slot, step) }
     }
 
     /// Leaves out the tokens that lost entries may have held.
-    private mutating func skipTokens(_ step: inout ShardStep) {
-        let token = max(lastToken, Self.token(atMs: step.sortableMs)) + Self.tokensAfterLoss
+    ///
+    /// Tokens follow the time, so those of lost entries are normally behind it. After a skip they are
+    /// whole hours ahead of it, and the next primary keeps that lead.
+    private mutating func skipTokens(isAccepted: Bool, _ step: inout ShardStep) {
+        let now = Self.token(atMs: step.sortableMs)
+        let isAhead = lastToken - now > 1_000 * Self.tokensPerMs
+        guard isAhead || isAccepted else { return }
+        let hours = isAhead ? (lastToken - now) / Self.tokensAfterLoss + 1 : 0
+        let least = max(lastToken, now + hours * Self.tokensAfterLoss)
+        let token = isAccepted ? least + Self.tokensAfterLoss : least
         // A node on an empty directory may not know yet what the others speak. The next grant then
         // makes the skip durable.
         guard step.spoken >= ProtocolVersion.envelopes else { return leastToken = token }
