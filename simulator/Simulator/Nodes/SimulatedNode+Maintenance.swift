@@ -105,7 +105,8 @@ extension SimulatedNode {
             guard isAhead || shell.committed >= copy.position else { break }
             maintenance.stage = .saving(copy)
         case .saving(let copy):
-            try save(copy, directory)
+            // As on a server, a shard that was dropped before its turn is not saved empty.
+            if copy.snapshot.header.sequence > 0 { try save(copy, directory) }
             maintenance.stage = .choosing
         case .tidying:
             maintenance.stage = .idle

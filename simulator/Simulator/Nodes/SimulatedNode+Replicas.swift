@@ -23,6 +23,10 @@ extension SimulatedNode {
         let found = HeldAtStart(
             held, records: sole.records, unreadable: lost,
             acceptsLoss: shell.facts.setup.acceptsLoss)
+        for (shard, log) in found.logs.enumerated() where log?.last != 0 {
+            let text = log.map { "\($0)" } ?? found.lost[ShardID(shard)] ?? "nothing"
+            world.note("node \(index) holds of shard \(shard): \(text)")
+        }
         let lives = try directory.lives(lastBoot: 0)
         try directory.addLife(UInt64(boot), to: lives)
         let start = ReplicaNode.Start(

@@ -554,8 +554,11 @@ public final class NodeRunner: Sendable {
                 found.append(shard)
                 let copy = try await loop.snapshot(shard).get()
                 try await waitForCommit(of: copy.position, core)
-                // One whose log was dropped meanwhile is of no use.
-                guard try await loop.holds(copy).get() else { continue }
+                // One whose log was dropped meanwhile is of no use. If that was before the copy began,
+                // it is empty, and would hide the log that the disk still has.
+                guard copy.snapshot.header.sequence > 0, try await loop.holds(copy).get() else {
+                    continue
+                }
                 let standing = copy.snapshot.header
                 let (directory, lane) = (directory, writers[core].lane)
                 let committed = writers[core].committedPosition

@@ -292,13 +292,16 @@ final class SimulatedProvider {
         }
     }
 
-    /// An operator takes up the stuck trades that no client knows, because a second copy of a
-    /// rejected request has made them.
+    /// An operator takes up the stuck refunds and open payouts that no client knows, because a second
+    /// copy of a rejected request has made them.
     ///
     /// - Returns: true if there were any.
     func followStuckTrades(in store: StoredWallets) -> Bool {
-        let ids = store.trades.filter { $0.text("state") == "stuck" }.map { $0.text("id") }
-        let new = ids.filter { takenUp.insert($0).inserted }
+        let open = store.trades.filter {
+            $0.text("state") == "stuck"
+                || ($0.text("kind"), $0.text("state")) == ("payout", "pending")
+        }
+        let new = open.map { $0.text("id") }.filter { takenUp.insert($0).inserted }
         for id in new { follow(id) {} }
         return !new.isEmpty
     }
