@@ -204,11 +204,14 @@ def test_a_second_forget_restores_what_the_store_has_got_since_the_first(directo
     third.kill()
     forget(node, "n3")
     wallets.retried(node, [["WALLET.TRANSFER", user, "merchant:m", 400, "pay"] for user in USERS])
-    await_postings(node, 4 * len(USERS))
+    # The first forget may have added postings of its own.
+    paid = "SELECT count(*) FROM v1_postings WHERE kind = 'transfer' AND abs(fen) = 400"
+    eventually(lambda: store_rows(node, paid)[0][0] == 2 * len(USERS), 60, "the payments")
     second.kill()
     forget(node, "n2")
     wallets.await_balances(node, dict.fromkeys(USERS, 100) | {"merchant:m": 400 * len(USERS)})
     eventually(lambda: "the cluster's only node" in status(node).stdout, 30, "the warning")
+    assert admin(node, "loss", "dismiss").returncode == 0
     audit = admin(node, "audit")
     assert audit.returncode == 0, audit.stdout + audit.stderr
 
