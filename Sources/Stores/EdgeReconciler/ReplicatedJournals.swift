@@ -202,7 +202,7 @@ final class ChosenEntries {
             chosen.append(EpochRuns.Run(epoch: epoch, first: best.first, last: sequence))
             sequence = best.first - 1
             guard best.first == EntryHeader.afterLoss(epoch: epoch) else { continue }
-            // Whoever held most went on. A claim that was restored from the store has no epoch of its
+            // The longest log was continued. A claim that was restored from the store has no epoch of its
             // own, and may have been given this one.
             let before = all.filter { ($0.epoch, $0.last) < (epoch, best.first) }
                 .max { ($0.epoch, $0.last) < ($1.epoch, $1.last) }
