@@ -13,6 +13,8 @@ import Testing
     /// A node that follows a shard, with a disk that takes everything at once.
     private struct Follower: ~Copyable {
         var node = EdgeNode(NodeConfiguration(shards: 1, nodes: 2, replica: HandOverTests.me))
+        var isArbiterStalled = false
+        var undecided: [ConfigurationChange] = []
 
         mutating func step(_ batch: borrowing RequestBatch) -> EffectBuffer {
             var effects = EffectBuffer()
@@ -36,6 +38,7 @@ import Testing
                     case .secure(let shard, let epoch, _, let last, let incarnation):
                         inputs.append(
                             .secured(shard, epoch: epoch, last: last, incarnation: incarnation))
+                    case .propose(let change) where isArbiterStalled: undecided.append(change)
                     case .propose(let change): inputs.append(.decided(change, .applied))
                     default: break
                     }
@@ -58,11 +61,8 @@ import Testing
         ShardConfiguration(shard: 0, epoch: epoch, primary: primary, members: members)
     }
 
-    /// Though who gave it has left before it is served.
-    @Test(
-        "what was handed over is granted on; what a dead node may have granted is not",
-        arguments: [true, false])
-    func memoryRain(isHandedOver: Bool) throws {
+    /// The backup of a shard with a `memory` rain, in which user 1 has a packet.
+    private func backup() throws -> Follower {
         let before = TestNode(shards: 1)
         #expect(before.send(.rain("r", fen: 1_000, count: 10, durability: .memory)).isOK)
         #expect(before.send(.grab("r", 1)).result == .granted)
@@ -82,6 +82,29 @@ import Testing
             .message(
                 0, .begin(row(2, other, other, me), last: last, asLearner: false, greeting: 2),
                 from: other))
+        return follower
+    }
+
+    @Test("a stop is not clean from the proposal of a takeover until the shard is served")
+    func stopDuringTakeover() throws {
+        var follower = try backup()
+        var owed = [follower.node.owesQuarantine]
+        follower.isArbiterStalled = true
+        follower.tell(.graceIsOver(Self.other))
+        owed.append(follower.node.owesQuarantine)
+        let undecided = follower.undecided
+        follower.tell(.decided(try #require(undecided.first), .applied))
+        owed.append(follower.node.owesQuarantine)
+        #expect(owed == [false, true, false])
+    }
+
+    /// Though who gave it has left before it is served.
+    @Test(
+        "what was handed over is granted on; what a dead node may have granted is not",
+        arguments: [true, false])
+    func memoryRain(isHandedOver: Bool) throws {
+        var follower = try backup()
+        let (me, other) = (Self.me, Self.other)
         if isHandedOver {
             follower.tell(.message(0, .stale(row(3, me, other, me)), from: other))
             // The other has not told what it holds.

@@ -183,6 +183,19 @@ extension EdgeNode {
         }.map { (log.shards[$0].id, log.shards[$0].sequence) }
     }
 
+    /// Whether this core leads a shard, or has asked to, whose log may lack acknowledged grants and
+    /// has no quarantine yet. Only this process knows that, so its stop must not count as clean:
+    /// the next one would take the log for complete.
+    public var owesQuarantine: Bool {
+        guard let known = replicas else { return false }
+        return zip(known.shards, known.isWhole).contains { replica, isWhole in
+            if replica.isPrimary { return !isWhole }
+            // The arbiter may apply an open proposal after the stop.
+            guard replica.proposal != nil else { return false }
+            return !isWhole || replica.configuration?.primary.node != known.me.node
+        }
+    }
+
     /// Whether this core serves a shard.
     public func isServing(_ shard: ShardID) -> Bool {
         placement.core(of: shard) == configuration.core

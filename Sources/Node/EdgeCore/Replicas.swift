@@ -7,8 +7,7 @@ struct Replicas: Sendable {
     /// The replication state of each local shard.
     var shards: [ShardReplica]
     /// For each local shard, true if it arrived with every acknowledged write, including those of
-    /// `memory` pools. A restarted process cannot know this of any shard: its predecessor may have
-    /// shut down cleanly before it served the shard.
+    /// `memory` pools. A clean stop passes that on to the next process.
     var isWhole: [Bool]
     /// By shard: its log is being rebuilt from the store, and will be saved as a snapshot.
     var isRebuilding: [Bool]

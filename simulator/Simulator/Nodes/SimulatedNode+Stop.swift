@@ -82,6 +82,7 @@ extension SimulatedNode {
 
     /// Notes the clean stop; the process ends.
     private func end() {
+        stoppedDuringTakeover = cores.contains { $0.node.owesQuarantine }
         do {
             stoppedCleanly = true
             // On an exhausted disk the lane ends as if the process had been killed.

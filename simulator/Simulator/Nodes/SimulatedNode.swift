@@ -105,6 +105,8 @@ final class SimulatedNode {
     var news = DrawCounter()
     /// The last process ended in good order.
     var stoppedCleanly = false
+    /// It closed its journal, but did not mark the stop as clean: see `EdgeNode.owesQuarantine`.
+    var stoppedDuringTakeover = false
     /// The last start was refused.
     private var hasFailedStart = false
     /// Memory slices were put out of play by a crash.
@@ -262,12 +264,13 @@ final class SimulatedNode {
             )
         }
         // Told by how the last process ended, not by the code that is looked at.
-        let isVouchedFor = stoppedCleanly && (report.wasClean || !history.isDamaged)
+        let isMarked = stoppedCleanly && !stoppedDuringTakeover
+        let isVouchedFor = isMarked && (report.wasClean || !history.isDamaged)
         if boot > 1, !isVouchedFor { crashes += 1 }
         if boot > 1, stoppedCleanly, !report.wasClean, !hasFailedStart, !history.isDamaged {
             world.fail("restart", "node \(index) takes a clean stop for a crash")
         }
-        let cleanBoot = stoppedCleanly && report.wasClean && report.lanes > 0 ? boot - 1 : nil
+        let cleanBoot = isMarked && report.wasClean && report.lanes > 0 ? boot - 1 : nil
         stoppedCleanly = false
         let number = try directory.beginBoot()
         var made: [SimulatedCore] = []
