@@ -169,5 +169,7 @@ class Crowd(threading.Thread):
             except (OSError, Closed):
                 self.heard["closed"] += 1
             refusals += 1
+            # Without a back-off, one short pause of a node would count as dozens of rejections.
+            time.sleep(min(0.02 * (refusals - 1), 0.05))
             if self.ends and user not in self.told:
                 return None
