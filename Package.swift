@@ -483,7 +483,8 @@ if !coreOnly {
             dependencies: [
                 "EdgeStores", "EdgeReconciler", "EdgeLedger", "EdgeMemory", "EdgeTypes", "CMariaDB",
             ],
-            path: "bench/Stores", swiftSettings: strict),
+            path: "bench/Stores", exclude: ["backlog.py", "database.py", "rows.py", "steady.py"],
+            swiftSettings: strict),
         .target(
             name: "StoresTestSupport",
             dependencies: [
@@ -587,10 +588,15 @@ if isTestable {
 
 // DOWNPOUR_LIGHT=1, which the quickstart sets, does not optimise the modules that no grab passes
 // through. No other module imports them, so a later full build compiles only these again.
-if isTestable || ProcessInfo.processInfo.environment["DOWNPOUR_LIGHT"] == "1" {
-    for target in targets where ["Market", "EdgeAdmin", "downpour"].contains(target.name) {
-        target.swiftSettings?.append(.unsafeFlags(["-Onone"]))
-    }
+// The tests spend minutes in the simulator, so their build does optimise that.
+var unoptimised: Set<String> = []
+let isLight = ProcessInfo.processInfo.environment["DOWNPOUR_LIGHT"] == "1"
+if isLight || isTestable { unoptimised = ["Market", "EdgeAdmin", "downpour"] }
+if isLight {
+    unoptimised.formUnion(["DownpourClient", "Simulator", "CapacitySimulator", "ScenarioFiles"])
+}
+for target in targets where unoptimised.contains(target.name) {
+    target.swiftSettings?.append(.unsafeFlags(["-Onone"]))
 }
 
 // DOWNPOUR_TEST_TARGETS=A,B keeps only these test targets. All test targets are linked into one
