@@ -1,4 +1,5 @@
 import EdgeCluster
+import EdgeCore
 import EdgeJournal
 import EdgeReplica
 import EdgeTypes
