@@ -15,6 +15,13 @@ optimised_flags=(-c release -Xswiftc -enforce-exclusivity=unchecked -debug-info-
 # shellcheck disable=SC2034
 release_flags=("${optimised_flags[@]}" --static-swift-stdlib --disable-index-store)
 
+# `swift build`, with huge pages and larger caches for malloc, in which the compiler spends a tenth
+# of its time. The settings reach no program that runs afterwards.
+swift_build() {
+    GLIBC_TUNABLES=glibc.malloc.hugetlb=1:glibc.malloc.tcache_count=1000:glibc.malloc.top_pad=67108864 \
+        swift build "$@"
+}
+
 need_swift() {
     local place version
     if ! command -v swift >/dev/null; then

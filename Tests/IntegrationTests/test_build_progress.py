@@ -27,6 +27,12 @@ def test_errors_pass_through_even_without_a_last_line_break():
         "A.swift:1:1: error: 100% wrong", "error: fatalError"]
 
 
+def test_a_warning_about_a_dependency_is_left_out():
+    lines = shown("warning: 'swift-log': found 1 file(s) which are unhandled; explicitly declare\n"
+                  "    /src/.build/checkouts/swift-log/Sources/CMakeLists.txt\nwarning: ours\n")
+    assert [line for line in lines if " % after " not in line] == ["warning: ours"]
+
+
 def test_every_weight_is_of_a_module_that_exists():
     ours = set(re.findall(r'"(\w+)"', (ROOT / "Package.swift").read_text()))
     indirect = {"AsyncAlgorithms", "_NIOFileSystem"}

@@ -30,7 +30,7 @@ provide_binary() {
         need_swift
         need_packages build install
         say "Building Downpour, fully optimised. What the quickstart has optimised is reused."
-        env -u DOWNPOUR_LIGHT swift build --package-path "$root" "${release_flags[@]}" \
+        DOWNPOUR_LIGHT=0 swift_build --package-path "$root" "${release_flags[@]}" \
             --product downpour >&2
         binary=$root/.build/release/downpour
         return
