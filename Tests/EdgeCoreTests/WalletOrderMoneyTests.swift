@@ -176,6 +176,16 @@ struct WalletOrderMoneyTests {
         #expect(try till.details(id, "state", "restocked", "refundable") == ["refunded", "1", "0"])
     }
 
+    @Test("an amount in the place of the request id refunds nothing")
+    func forgottenRequestID() throws {
+        let id = try till.bought(fromWallet: true)
+        for words in ["500", "5.00", "500 restock 1"] {
+            #expect(try till.order(.refund, "\(id) \(words)")["error"] == "badArgument")
+        }
+        #expect(try till.order(.refund, "\(id) 500 100")["fen"] == "100")
+        #expect(try till.order(.refund, "\(id) 1234567890")["fen"] == "1000")
+    }
+
     @Test("of two refunds that race with a completion, one fits", arguments: 4...12)
     func racingRefunds(steps: Int) throws {
         let id = try till.bought(fromWallet: false)

@@ -26,6 +26,12 @@ extension Cashier {
         case .refund:
             let text = given.text("order") ?? ""
             guard let order = Self.order(text) else { return Self.missing(order: text) }
+            if given["fen"] == nil, let id = given.text("request"), Self.readsAsAmount(id) {
+                return .fail(
+                    .badArgument,
+                    "the request id \(id) looks like an amount, and all that is left would be "
+                        + "refunded; give the id first and then the amount, or use another id")
+            }
             let request = RefundRequest(
                 id: self.id(.repayment, of: order, try Self.request(given)),
                 fen: given["fen"] == nil ? nil : try given.fen(at: 2, "fen", in: Self.amounts),
@@ -37,6 +43,11 @@ extension Cashier {
     }
 
     private static let amounts: ClosedRange<Fen> = 0...Limits.amountFen
+
+    /// Longer numbers are taken for ids, such as those of a Snowflake generator.
+    private static func readsAsAmount(_ text: String) -> Bool {
+        text.utf8.count <= 9 && text.utf8.allSatisfy { "0123456789.".utf8.contains($0) }
+    }
 
     static func missing(order: String) -> Flow { .fail(.noOrder, "there is no order \(order)") }
 
