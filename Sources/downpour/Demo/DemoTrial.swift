@@ -1,4 +1,5 @@
 import EdgeLedger
+import EdgeReconciler
 import EdgeStores
 import EdgeTypes
 import Foundation
@@ -33,6 +34,8 @@ struct DemoTrial {
     ///
     /// - Parameter users: the size of the demo's crowd. A small crowd gets a small trial.
     static func run(on cluster: DemoCluster, users: Int, redis: String?) async throws -> DemoTrial {
+        // The nodes serve before they have created the store's tables.
+        try await waitUntilStored(0, StoreURL(cluster.storeURL))
         let admin = cluster.nodes[0].client
         let count = min(max(users, grabs.lowerBound), grabs.upperBound)
         // More packets than users, so that no slice runs out.
@@ -78,15 +81,22 @@ struct DemoTrial {
 
     private static func waitUntilStored(_ grants: Int64, _ store: StoreURL) async throws {
         let deadline = ContinuousClock.now + .seconds(120)
-        while try StoreAudit.userBalances(store: store).wallets < grants
-            || StoreHistory(store).claimsByShard(ofPool: rain).reduce(0, { $0 + $1.claims })
-                < grants
-        {
+        while try !isStored(grants, store) {
             guard ContinuousClock.now < deadline else {
                 Console.note("downpour demo: the store did not catch up within two minutes")
                 throw Exit.failed
             }
             try await Task.sleep(for: .milliseconds(50))
+        }
+    }
+
+    private static func isStored(_ grants: Int64, _ store: StoreURL) throws -> Bool {
+        do {
+            return try StoreAudit.userBalances(store: store).wallets >= grants
+                && StoreHistory(store).claimsByShard(ofPool: rain).reduce(0, { $0 + $1.claims })
+                    >= grants
+        } catch StoreError.olderSchema {
+            return false
         }
     }
 
