@@ -217,7 +217,9 @@ def test_a_name_is_that_of_one_process(directory, make_node):
                           "--bus", "127.0.0.1:0", "--admin", "127.0.0.1:0",
                           env={"DOWNPOUR_CLUSTER_KEY": KEY, **cluster.env})
         assert second.returncode == 75 and "another process is node n3" in second.stderr, second
-    assert cluster.status("n1") == before
+    after = cluster.status("n1")
+    del before["failover"]["probeAgeMs"], after["failover"]["probeAgeMs"]
+    assert after == before
     # Nobody speaks with a node that has another key: no proxy should send it users, and who restarts
     # nodes in turns should not go on.
     cluster.nodes["n3"].kill()

@@ -269,8 +269,10 @@ def test_a_webhook_that_hangs_delays_neither_another_one_nor_a_stop(start_node, 
 @pytest.mark.long
 def test_redis_does_not_prune_events_that_a_sink_lacks(make_node, receiver, directory, request):
     """On a cluster: a node without witnesses of its clock deletes nothing for 15 minutes."""
-    def restart(env):
+    def restart(env, events_left):
         assert [one.stop() for one in cluster.nodes.values()] == [0, 0, 0]
+        # Counted while all nodes are down: once the sink has them, they may be pruned.
+        assert in_store("SELECT count(*) FROM outbox") == (events_left,)
         for one in cluster.nodes.values():
             one.env = {name: value for name, value in one.env.items() if name not in receiver.env}
             one.env |= env
@@ -289,14 +291,13 @@ def test_redis_does_not_prune_events_that_a_sink_lacks(make_node, receiver, dire
     node = cluster.nodes["n1"]
     fire(node, "sent")
     receiver.wait_for(["sent"])
-    restart({})
+    restart({}, events_left=1)
     fire(node, *NAMES)
     eventually(lambda: redis.client.xlen("downpour:events") == 41)
     redis.client.xreadgroup("g", "c", {"downpour:events": ">"}, noack=True)
     in_store("UPDATE outbox SET time = time - 2 * 86400000")
     eventually(lambda: in_store("SELECT count(*) FROM outbox")[0] < 41, 90, "the pruning")
-    restart(receiver.env)
-    assert in_store("SELECT count(*) FROM outbox") == (40,)
+    restart(receiver.env, events_left=40)
     receiver.wait_for(NAMES)
 
     redis.kill()
