@@ -310,7 +310,7 @@ def test_the_pages_from_registration_to_deletion(market, mailbox, phone):
     submit(phone, "登录", {"邮箱": user.email, "密码": PASSWORD}, "购物车")
     phone.goto(f"{market.url}/#/account")
     submit(phone, "注销账号")
-    submit(phone, "确定", {"密码": PASSWORD}, "账号已注销")
+    submit(phone, "确定", {"登录密码": PASSWORD}, "账号已注销")
     assert sign_in(user).status == 401
 
 

@@ -197,7 +197,7 @@ def test_on_all_addresses_chat_works_and_nothing_else_is_open(own_network, make_
         page.get_by_label("E-mail").fill(demo.ready["sellerEmail"])
         page.get_by_label("Password").fill(demo.ready["sellerPassword"])
         with page.expect_websocket() as opened:
-            page.get_by_role("button", name="Sign in").click()
+            page.get_by_role("button", name="Sign in", exact=True).click()
         assert opened.value.url == f"ws://{own_network}:{edge.port}/v1/ws"
         page.get_by_label("Message", exact=True).fill("hello")
         page.get_by_role("button", name="Send").click()

@@ -242,9 +242,9 @@ def test_a_database_restored_to_before_shards_moved_is_fed_from_all_journals(
         for user in range(500, 1500):
             operator.call("RAIN.GRAB", "rain", user)
     wait_for_lag(cluster.nodes.values())
-    # Whoever comes back learns its shards from copies: the entries before stay with the others.
+    # After a crash, a node gets copies of its shards, so no log reaches back to the backup.
     for name in NAMES:
-        assert cluster.nodes[name].stop(60) == 0
+        cluster.nodes[name].kill()
         cluster.nodes[name].start()
         cluster.wait_settled()
     with cluster.nodes["n1"].resp() as operator:
