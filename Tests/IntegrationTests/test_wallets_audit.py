@@ -16,6 +16,7 @@ from node import downpour, eventually
 from operators import operate
 from raw_websocket import PATIENCE_SECONDS
 from rooms import command, wait_for
+from servers import wait_for_lag
 from test_wallets_books import books  # noqa: F401 (a fixture)
 
 PAYERS = [f"user:{number}" for number in range(60)]
@@ -26,6 +27,8 @@ PRICE_FEN = 10_000
 def started(directory, make_node, **options):
     cluster = Cluster(directory, make_node, cores=1, shards=16, env=wallets.SETTINGS, **options)
     wallets.fund(cluster.start().nodes["n3"], 100 * PRICE_FEN, *PAYERS)
+    # The nodes serve before the store has its tables.
+    wait_for_lag(cluster.nodes.values())
     return cluster
 
 
