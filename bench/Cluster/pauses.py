@@ -219,10 +219,11 @@ def main():
     if killed:
         result |= {"kill_p50_s": round(percentile(killed, 0.5), 3),
                    "kill_p99_s": round(percentile(killed, 0.99), 3)}
-    result |= {
-        "moves": len(moved), "move_p50_ms": round(percentile(moved, 0.5) * 1e3, 1),
-        "move_p99_ms": round(percentile(moved, 0.99) * 1e3, 1),
-        "move_raw_p99_ms": round(percentile(raw, 0.99) * 1e3, 1)}
+    if moved:
+        result |= {
+            "moves": len(moved), "move_p50_ms": round(percentile(moved, 0.5) * 1e3, 1),
+            "move_p99_ms": round(percentile(moved, 0.99) * 1e3, 1),
+            "move_raw_p99_ms": round(percentile(raw, 0.99) * 1e3, 1)}
     print(json.dumps(result))
 
 

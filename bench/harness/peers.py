@@ -63,7 +63,9 @@ class Redis:
 
     def check(self, packets, claims, filled):
         """Every packet is either in the list or somebody's claim, and no other."""
-        left, taken = self.connection.call("LLEN", packets), self.claims(claims)
+        # In one script, since nginx may still be passing on the load's last requests.
+        script = "return {redis.call('LLEN', KEYS[1]), redis.call('HLEN', KEYS[2])}"
+        left, taken = self.connection.call("EVAL", script, 2, packets, claims)
         if left + taken != filled:
             raise BenchError(f"redis: {left} left + {taken} taken is not {filled}")
         return taken
