@@ -336,7 +336,7 @@ def test_the_demo_balances_on_a_database_and_redis(maria, mirror):
     report = operators.demo("--store", maria.url, "--redis", mirror.url)
     assert ("all journals, the store, Redis and what users were told agree to the fen"
             in report["checks"])
-    assert report["audit"]["mirroredPools"] == 2
+    assert report["audit"]["mirroredPools"] == report["audit"]["pools"] == 4
 
 
 def test_the_audit_names_each_row_of_the_database_that_is_wrong(maria, start_node):
