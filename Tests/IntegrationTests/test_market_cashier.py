@@ -8,6 +8,7 @@ import pytest
 import providers
 from market import HOUR_MS, Market
 from market_fixtures import Marketplace
+from market_promotions import sql
 from market_shopping import (
     DEPOSIT,
     Tables,
@@ -286,7 +287,8 @@ def test_goods_are_sold_beside_the_last_release(marketplace):
     assert [one["state"] for one in paid] == ["paid", "paid"]
     assert len(other.at(old).get("/v1/orders")["items"]) == 2
     seller.delete(f"/v1/sales/{dress['id']}")
-    eventually(lambda: new.sql("SELECT id FROM market_sales WHERE state <> 'ended'") == [(1,)])
+    running = "SELECT id FROM market_sales WHERE state <> 'ended'"
+    eventually(lambda: sql(marketplace, running) == [(1,)])
     stocks = [one["stock"] for one in seller.at(new).get("/v1/me/products")["items"]]
     assert stocks == [0, 2]
 
@@ -305,7 +307,8 @@ def test_a_payment_that_only_the_last_release_has_heard_of_goes_back(marketplace
     old.stop()
     new.start()
     new.set_clock(new.now() + HOUR_MS)
-    eventually(lambda: new.sql("SELECT refunded_fen FROM market_orders") == [(DEPOSIT,)], 30)
+    refunded = "SELECT refunded_fen FROM market_orders"
+    eventually(lambda: sql(marketplace, refunded) == [(DEPOSIT,)], 30)
 
 
 @pytest.mark.long
