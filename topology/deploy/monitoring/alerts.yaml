@@ -1,5 +1,5 @@
 # Alert rules for Prometheus. The manual's page Monitoring.md says what to do about each.
-# After a change: promtool test rules alerts.test.yaml
+# After a change: promtool test rules *.test.yaml
 groups:
   - name: downpour
     rules:
