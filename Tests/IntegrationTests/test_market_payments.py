@@ -8,6 +8,7 @@ import pytest
 from cluster import Cluster
 from market import CAR, HOUR_MS, PASSWORD, TOKEN_KEY
 from market_fixtures import Marketplace
+from market_promotions import sql
 from market_shopping import (
     DEPOSIT,
     Tables,
@@ -273,6 +274,29 @@ def test_a_refund_goes_back_to_the_top_up_of_its_order(market, refund, sent_back
     latest = buyer.get("/v1/me/payments")["items"][0]
     assert (latest["kind"], latest["amount"]) == ("refund", sent_back)
     eventually(lambda: money(market, f"user:{buyer.id}") == ((refund or DEPOSIT) - sent_back, 0))
+
+
+def test_a_refund_goes_back_to_a_top_up_whose_event_is_late(marketplace):
+    marketplace.node.stop()
+    providers = {"demo": {"format": "demo", "url": "http://127.0.0.1"}}
+    marketplace.node.env["DOWNPOUR_PAYMENT_PROVIDERS"] = json.dumps(providers)
+    marketplace.node.start()
+    market = marketplace.start(payment_providers="demo")
+    seller = market.user(seller=True)
+    buyer = shopper(market, market.publish(seller))
+    (order,) = check_out(buyer)
+    body = {"provider": "demo", "amount": DEPOSIT, "order": order["id"]}
+    trade = buyer.post("/v1/me/payments", body, key())["url"].split("id=")[1].split("&")[0]
+    market.node.request("POST", "/v1/payments/demo", body={"id": trade})
+    await_states(buyer, "succeeded")
+    eventually(lambda: money(market, f"user:{buyer.id}") == (DEPOSIT, 0))
+    buyer.post(path(order, "payment"))
+    eventually(lambda: not sql(marketplace, "SELECT id FROM market_jobs WHERE kind = 'payment'"))
+    # Back to what the shop knows before the event.
+    sql(marketplace, "UPDATE market_payments SET state = 'pending'")
+    seller.post(path(order, "cancellation"))
+    await_states(buyer, "succeeded", "succeeded")
+    eventually(lambda: money(market, f"user:{buyer.id}") == (0, 0))
 
 
 @pytest.mark.long

@@ -32,8 +32,19 @@ struct ProviderRefunds: Sendable {
         try db.integer("SELECT SUM(fen) FROM market_payments WHERE \(payments(.refund, of: order))")
     }
 
+    /// The event of a paid top-up can come late, for example if a copy was stopped while it had it.
+    private func updatePendingTopUps(of order: Order) async throws {
+        let pending = try await platform.database.readLatest {
+            try $0.rows(
+                "SELECT * FROM market_payments WHERE \(Self.payments(.topUp, of: order)) AND state = 'pending'"
+            ).map(Payment.init)
+        }
+        for topUp in pending { _ = try await PaymentFlow(platform: platform).advance(topUp) }
+    }
+
     private func send(_ totalFen: Int64, of id: Int64, refundedMs: Int64) async throws {
         let order = try await platform.database.readLatest { try Order.find(id, in: $0) }
+        try await updatePendingTopUps(of: order)
         let fen = try await platform.database.readLatest {
             try totalFen - Self.sentFen(for: order, in: $0)
         }
