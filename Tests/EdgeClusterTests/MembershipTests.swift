@@ -307,6 +307,31 @@ struct MembershipTests {
         #expect(node.machine.nextDeadlineNs == .max)
     }
 
+    @Test("members that leave at about the same time hear this node's goodbye")
+    func leavingTogether() {
+        let node = MembershipNode(peers: 30)
+        func toldOfGoodbye(among numbers: Set<Int>) -> Set<Int> {
+            let goodbyes = node.sent().filter { sent in
+                node.updates(sent.firstUpdate, sent.updateCount)
+                    .contains { $0.state == .left && $0.boot == 1_000 }
+            }
+            return numbers.intersection(goodbyes.map { Int($0.address.ipv4 ?? 0) })
+        }
+        node.receive(.gossip, from: 1, [node.told(.left, 1)])
+        node.passAnswering(20 * second)
+        node.receive(.gossip, from: 2, [node.told(.left, 2), node.told(.left, 3)])
+        node.passAnswering(100 * ms)
+        node.effects.removeAll()
+        node.machine.leave(nowNs: node.nowNs, into: &node.effects)
+        #expect(toldOfGoodbye(among: [1, 2, 3]) == [2, 3])
+
+        node.receive(.gossip, from: 5, [node.told(.left, 4)])
+        #expect(toldOfGoodbye(among: [1, 2, 3, 4]) == [4])
+        // A goodbye is answered once, so two leaving nodes do not keep answering each other.
+        node.receive(.gossip, from: 4, [node.told(.left, 4)])
+        #expect(node.sent().isEmpty)
+    }
+
     @Test("who is dead by hearsay in an exchange is asked before it is believed, and told alone")
     func doubts() {
         let node = MembershipNode(peers: 30)

@@ -72,6 +72,21 @@ extension Membership {
         if table.updateCount > 0 { gossipAtNs = nowNs + configuration.gossipIntervalNs }
     }
 
+    /// Tells a member that has just said goodbye that this node leaves too. Gossip no longer reaches
+    /// that member, and it would hand its shards to this node.
+    mutating func sayGoodbye(ifLeaving slot: Int, into effects: inout MembershipEffects) {
+        precondition(phase == .leaving && slot > 0)
+        let member = table.members[slot]
+        guard member.state == .left, nowNs < member.sinceNs + configuration.leaveNs else { return }
+        let first = Int32(effects.updates.count)
+        effects.append(table.update(0), nil)
+        effects.datagrams.append(
+            OutboundDatagram(
+                address: table.address(slot), datagram: header(.gossip), firstUpdate: first,
+                updateCount: 1))
+        counters.datagramsSent += 1
+    }
+
     // MARK: Receiving
 
     /// Takes a datagram.

@@ -268,6 +268,7 @@ extension Membership {
         table.setState(slot, .left, nowNs: nowNs)
         report(.left, slot, into: &effects)
         enqueue(slot, withRecord: false)
+        if phase == .leaving { sayGoodbye(ifLeaving: slot, into: &effects) }
     }
 
     // MARK: This node

@@ -199,6 +199,7 @@ public struct Membership: ~Copyable {
             gossipAtNs = nowNs
             leaveAtNs = nowNs + configuration.leaveNs
             joinAtNs = .max
+            for slot in 1..<table.slots { sayGoodbye(ifLeaving: slot, into: &effects) }
             runTimers(into: &effects)
         }
         settle()
