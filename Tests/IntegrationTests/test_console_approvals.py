@@ -119,7 +119,8 @@ def test_a_second_person_approves_the_end_of_a_pause(start_node, directory):
 
 
 def test_a_manager_refunds_without_spending_and_keeps_to_her_campaigns(start_node):
-    node = start_node(env=settings())
+    # An erasure waits for checkpoints. By default, a node looks for such work only every 10 s.
+    node = start_node(env={**settings(), "DOWNPOUR_CHECKPOINT_INTERVAL": "2s"})
     lin, old = person(node, "小林"), person(node, "old")
     rain = {"id": "r", "amount": 100, "count": 1}
     assert lin("rains", {**rain, "from": "merchant:shop"}) == "forbidden"

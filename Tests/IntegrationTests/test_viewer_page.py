@@ -481,11 +481,10 @@ def test_more_taps_neither_shorten_a_wait_nor_spend_more(demo, open_tab):
 
 def test_a_shed_grab_is_sent_again_with_its_key(demo, open_tab):
     overload = Overload()
-    tab = open_tab(demo, "?room=tea-house", overload)
+    # In a room of its own, where no other test has left a red packet open.
+    tab = open_tab(demo, "?room=shed", overload)
     overload.waits_ms["rain.grab"] = [1000]
-    with demo.resp() as back_end:
-        back_end.call("RAIN.CREATE rp-shed AMOUNT 123 COUNT 1")
-        back_end.call("ROOM.ATTACH tea-house RAIN rp-shed")
+    show_rain(demo, "shed", "rp-shed", "AMOUNT 123 COUNT 1")
     tab.locator("#red-packet").tap()
     expect(tab.locator("#toast .win")).to_have_text("+¥1.23")
     (shed_at, first), (again_at, second) = overload.of("rain.grab")
