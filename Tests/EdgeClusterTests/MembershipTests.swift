@@ -307,7 +307,7 @@ struct MembershipTests {
         #expect(node.machine.nextDeadlineNs == .max)
     }
 
-    @Test("members that leave at about the same time hear this node's goodbye")
+    @Test("a leaving node notifies members that leave at about the same time")
     func leavingTogether() {
         let node = MembershipNode(peers: 30)
         func toldOfGoodbye(among numbers: Set<Int>) -> Set<Int> {
