@@ -36,9 +36,17 @@ enum DeclaredCommands {
             domain.commands.first { !$0.spec.isInternal }.map { ($0.spec.group, domain.help) }
         }.filter { $0.0 != "user" && $0.0 != "rain" }
 
-    static func subcommands(of group: String) -> [any ParsableCommand.Type] {
-        zip(specs, typeNumbers(specs.count)).filter { $0.0.group == group }.map { $0.1.command }
+    // ArgumentParser asks for each configuration many times at every start, so both are kept.
+    private static let byGroup = Dictionary(
+        zip(specs, typeNumbers(specs.count)).map { ($0.group, [$1.command]) }, uniquingKeysWith: +)
+    fileprivate static let configurations = specs.map { spec in
+        CommandConfiguration(
+            commandName: spec.verb, abstract: spec.help,
+            usage: "downpour \(spec.group) \(spec.verb) \(spec.syntax) [--admin <admin>] [--json]",
+            discussion: spec.arguments.map { "\($0.name): \($0.help)" }.joined(separator: "\n"))
     }
+
+    static func subcommands(of group: String) -> [any ParsableCommand.Type] { byGroup[group] ?? [] }
 
     static var subcommands: [any ParsableCommand.Type] {
         typeNumbers(groups.count).map { $0.group }
@@ -68,22 +76,14 @@ private struct DeclaredGroup<Index: TypeNumber>: ParsableCommand {
 private struct Declared<Index: TypeNumber>: AsyncParsableCommand {
     private static var spec: CommandSpec { DeclaredCommands.specs[Index.value] }
 
-    static var configuration: CommandConfiguration {
-        CommandConfiguration(
-            commandName: spec.verb, abstract: spec.help,
-            usage: "downpour \(spec.group) \(spec.verb) \(spec.syntax) [--admin <admin>] [--json]",
-            discussion: spec.arguments.map { "\($0.name): \($0.help)" }.joined(separator: "\n"))
-    }
+    static var configuration: CommandConfiguration { DeclaredCommands.configurations[Index.value] }
 
     @OptionGroup var options: AdminOptions
     @Argument(parsing: .allUnrecognized, help: .hidden) var words: [String] = []
 
     func run() async throws {
         let spec = Self.spec
-        // `--count 5` means the same as `COUNT 5`.
-        let keywords = spec.arguments.filter(\.hasKeyword).map { "--" + $0.name }
-        let plain = words.filter { $0 != "--" }
-            .map { Array($0.utf8.dropFirst(keywords.contains($0) ? 2 : 0)) }
+        let plain = try spec.respWords(from: words)
         let arguments: CommandArguments
         do {
             arguments = try Self.arguments(plain)
