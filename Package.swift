@@ -42,10 +42,15 @@ let exampleFiles = [
 let modulesByFolder: KeyValuePairs<String, [String]> = [
     "Market": ["downpour-market"],
     "Node": [
-        "EdgeAdmin", "EdgeServer", "EdgeWebSocket", "EdgeReplica", "EdgeRecovery", "EdgeCore",
-        "Admission",
+        "EdgeAdmin", "UserRequests", "Backups", "NodeRuntime", "EdgeServer", "Sinks", "Providers",
+        "EdgeBus", "Authentication", "OutboundHTTP", "NodeBasics", "EdgeWebSocket", "EdgeReplica",
+        "EdgeRecovery", "Procedures", "EdgeCore", "Admission",
     ],
-    "Stores": ["EdgeStores", "EdgeReconciler"],
+    "Stores": [
+        "Audit", "PersonalData", "Bills", "StoreQueries", "StoreRetention", "Checkpoints",
+        "StoreDumps", "Arbiters", "EventQueues", "RedisStore", "EdgeStores", "RedisSync",
+        "EdgeReconciler",
+    ],
     "Domains": ["Pools", "Rooms", "Inboxes", "Wallets", "Locks", "Timers", "RateLimits"],
     "Domains/Pools": ["EdgeLedger"],
     "Domains/Rooms": ["RoomTypes", "ViewerProtocol", "WordFilter"],
@@ -56,7 +61,7 @@ let modulesByFolder: KeyValuePairs<String, [String]> = [
     ],
     "Base/C": [
         "CChecksum", "CCurl", "CHiredis", "CLoad", "CMariaDB", "COpenSSL", "CPrefetch",
-        "CSemaphore", "CSendRing", "CZstd",
+        "CSemaphore", "CSendRing", "CYaml", "CZstd",
     ],
 ]
 
@@ -94,11 +99,16 @@ var targets: [Target] = [
     .target(
         name: "EdgeCore",
         dependencies: [
-            "Pools", "Locks", "Timers", "RateLimits", "Rooms", "Inboxes", "Wallets", "RoomTypes",
-            "Quantities",
-            "EdgeMachine", "EdgeCluster", "EdgeWire", "EdgeMemory", "EdgeTypes",
+            "Pools", "Locks", "Timers", "RateLimits", "Rooms", "Inboxes", "Wallets", "EdgeMachine",
+            "EdgeCluster", "EdgeWire", "EdgeMemory", "EdgeTypes",
         ],
         swiftSettings: strict),
+    .target(
+        name: "Procedures",
+        dependencies: [
+            "EdgeMachine", "EdgeMemory", "EdgeTypes", "EdgeWire", "Inboxes", "Quantities",
+            "RoomTypes", "Rooms", "Wallets",
+        ], swiftSettings: strict),
     // Who waits and who is shed under overload, in the server and in the capacity simulator.
     .target(name: "Admission", swiftSettings: strict),
     .testTarget(name: "AdmissionTests", dependencies: ["Admission"], swiftSettings: strict),
@@ -148,6 +158,9 @@ var targets: [Target] = [
             "EdgeWire", "JSON", "EdgeMemory", "EdgeTypes",
         ],
         swiftSettings: strict),
+    .target(
+        name: "RedisSync", dependencies: ["EdgeLedger", "EdgeReconciler", "EdgeTypes"],
+        swiftSettings: strict),
     // How a node comes back, in the server and in the simulator.
     .target(
         name: "EdgeRecovery",
@@ -165,12 +178,12 @@ var targets: [Target] = [
     .testTarget(
         name: "EdgeReplicaTests",
         dependencies: [
-            "EdgeReplica", "EdgeRecovery", "Pools", "EdgeMachine", "EdgeReconciler", "EdgeLedger",
-            "EdgeCluster", "EdgeTypes",
+            "EdgeReplica", "EdgeRecovery", "Pools", "EdgeMachine", "EdgeLedger", "EdgeCluster",
+            "EdgeTypes",
         ], swiftSettings: strict),
     .testTarget(
         name: "EdgeRecoveryTests",
-        dependencies: ["EdgeRecovery", "EdgeReconciler", "EdgeLedger", "EdgeCluster", "EdgeTypes"],
+        dependencies: ["EdgeRecovery", "EdgeLedger", "EdgeCluster", "EdgeTypes"],
         swiftSettings: strict),
 
     // The simulator: virtual clocks, disks, networks and stores around the same core.
@@ -180,7 +193,7 @@ var targets: [Target] = [
             "EdgeRecovery", "EdgeCore", "EdgeReconciler", "EdgeJournal", "EdgeLedger", "EdgeWire",
             "Pools", "EdgeCluster", "EdgeMemory", "EdgeTypes", "Rooms", "ViewerProtocol",
             "EdgeMachine", "Locks", "Timers", "RateLimits", "Inboxes", "RoomTypes", "Wallets",
-            "JSON", "EdgeReplica",
+            "JSON", "EdgeReplica", "Procedures", "RedisSync",
         ],
         path: "simulator/Simulator", exclude: ["Domains/Rooms/README.md"], swiftSettings: strict),
     .executableTarget(
@@ -197,8 +210,8 @@ var targets: [Target] = [
         name: "SimulatorTests",
         dependencies: [
             "Simulator", "EdgeMachine", "EdgeReconciler", "EdgeRecovery", "EdgeCore", "EdgeJournal",
-            "EdgeLedger",
-            "EdgeWire", "Pools", "EdgeCluster", "EdgeMemory", "EdgeTypes", "Rooms",
+            "EdgeLedger", "EdgeWire", "Pools", "EdgeCluster", "EdgeMemory", "EdgeTypes", "Rooms",
+            "TestRun",
         ],
         swiftSettings: strict),
 
@@ -222,19 +235,22 @@ var targets: [Target] = [
     .testTarget(
         name: "PoolsTests",
         dependencies: [
-            "Pools", "EdgeCluster", "EdgeMachine", "EdgeWire", "EdgeMemory", "EdgeTypes",
+            "Pools", "EdgeCluster", "EdgeMachine", "EdgeWire", "EdgeMemory", "EdgeTypes", "TestRun",
         ],
         swiftSettings: strict),
     .testTarget(
-        name: "EdgeClusterTests", dependencies: ["EdgeCluster", "EdgeMemory", "EdgeTypes"],
+        name: "EdgeClusterTests",
+        dependencies: ["EdgeCluster", "EdgeMemory", "EdgeTypes", "TestRun"],
         swiftSettings: strict),
     .testTarget(
-        name: "EdgeLedgerTests", dependencies: ["EdgeLedger", "EdgeMemory", "EdgeTypes"],
+        name: "EdgeLedgerTests",
+        dependencies: ["EdgeLedger", "EdgeMemory", "EdgeTypes", "TestRun"],
         swiftSettings: strict),
     .testTarget(
-        name: "EdgeWireTests", dependencies: ["EdgeWire", "EdgeMemory", "EdgeTypes"],
+        name: "EdgeWireTests", dependencies: ["EdgeWire", "EdgeMemory", "EdgeTypes", "TestRun"],
         swiftSettings: strict),
-    .testTarget(name: "WordFilterTests", dependencies: ["WordFilter"], swiftSettings: strict),
+    .testTarget(
+        name: "WordFilterTests", dependencies: ["WordFilter", "TestRun"], swiftSettings: strict),
     .testTarget(
         name: "ViewerProtocolTests", dependencies: ["ViewerProtocol", "JSON", "EdgeMemory"],
         swiftSettings: strict),
@@ -245,6 +261,7 @@ var targets: [Target] = [
             "EdgeTypes",
         ],
         swiftSettings: strict),
+    .target(name: "TestRun", path: "Tests/TestRun", swiftSettings: strict),
     .target(name: "CAllocationCounter", path: "Tests/CAllocationCounter"),
     .executableTarget(
         name: "AllocationTest",
@@ -257,9 +274,8 @@ var targets: [Target] = [
         name: "EdgeCoreTests",
         dependencies: [
             "EdgeCore", "EdgeLedger", "ViewerProtocol", "Pools", "Timers", "Rooms", "RoomTypes",
-            "Wallets", "EdgeMachine",
-            "EdgeCluster",
-            "EdgeWire", "EdgeMemory", "EdgeTypes",
+            "Wallets", "EdgeMachine", "EdgeCluster", "EdgeWire", "EdgeMemory", "EdgeTypes",
+            "Procedures",
         ],
         swiftSettings: strict),
     .executableTarget(
@@ -268,7 +284,9 @@ var targets: [Target] = [
         path: "Tests/JournalChild", swiftSettings: strict),
     .testTarget(
         name: "EdgeJournalTests",
-        dependencies: ["JournalChild", "EdgeJournal", "EdgeWire", "EdgeMemory", "EdgeTypes"],
+        dependencies: [
+            "JournalChild", "EdgeJournal", "EdgeWire", "EdgeMemory", "EdgeTypes", "TestRun",
+        ],
         swiftSettings: strict),
 ]
 var dependencies: [Package.Dependency] = []
@@ -286,7 +304,6 @@ if !coreOnly {
         .package(
             url: "https://github.com/hummingbird-project/hummingbird", from: "2.28.1",
             traits: ["FullFoundation"]),
-        .package(url: "https://github.com/jpsim/Yams", from: "6.2.2"),
         .package(url: "https://github.com/groue/GRDB.swift", from: "7.10.0"),
         .package(url: "https://github.com/HdrHistogram/hdrhistogram-swift", from: "0.2.0"),
     ]
@@ -331,13 +348,74 @@ if !coreOnly {
         .target(
             name: "EdgeStores",
             dependencies: [
-                "EdgeReconciler", "EdgeJournal", "EdgeLedger", "EdgeWire", "Pools",
-                "Wallets", "EdgeMachine", "EdgeMemory", "EdgeTypes", "CMariaDB", "CHiredis",
-                "COpenSSL", "CSemaphore", "MySQLClient", "CCurl", "HTTPCalls",
+                "EdgeReconciler", "EdgeJournal", "EdgeLedger", "EdgeWire", "Wallets", "EdgeMachine",
+                "EdgeMemory", "EdgeTypes", "CMariaDB", "CSemaphore", "MySQLClient", "RedisSync",
                 .product(name: "GRDB", package: "GRDB.swift"),
                 .product(name: "GRDBSQLite", package: "GRDB.swift"),
             ],
             exclude: ["README.md"], swiftSettings: strict),
+        .target(
+            name: "RedisStore",
+            dependencies: [
+                "CHiredis", "COpenSSL", "EdgeLedger", "EdgeReconciler", "EdgeStores", "EdgeTypes",
+                "RedisSync",
+            ], swiftSettings: strict),
+        .target(
+            name: "EventQueues",
+            dependencies: [
+                "EdgeLedger", "EdgeMachine", "EdgeReconciler", "EdgeStores", "EdgeTypes",
+                "RedisSync",
+            ], swiftSettings: strict),
+        .target(
+            name: "Arbiters",
+            dependencies: [
+                "CCurl", "EdgeReconciler", "EdgeStores", "EdgeTypes", "HTTPCalls",
+                .product(name: "GRDB", package: "GRDB.swift"),
+            ], swiftSettings: strict),
+        .target(
+            name: "StoreDumps",
+            dependencies: [
+                "Arbiters", "EdgeJournal", "EdgeLedger", "EdgeReconciler", "EdgeStores",
+                "MySQLClient",
+                .product(name: "GRDB", package: "GRDB.swift"),
+            ], swiftSettings: strict),
+        .target(
+            name: "Checkpoints",
+            dependencies: [
+                "EdgeJournal", "EdgeLedger", "EdgeMemory", "EdgeReconciler", "EdgeStores",
+                "EdgeTypes",
+            ], swiftSettings: strict),
+        .target(
+            name: "StoreRetention",
+            dependencies: [
+                "COpenSSL", "CZstd", "EdgeLedger", "EdgeMachine", "EdgeReconciler", "EdgeStores",
+                "EdgeTypes", "EdgeWire", "Wallets",
+            ], swiftSettings: strict),
+        .target(
+            name: "StoreQueries",
+            dependencies: [
+                "Checkpoints", "EdgeLedger", "EdgeMachine", "EdgeMemory", "EdgeReconciler",
+                "EdgeStores", "EdgeTypes", "EdgeWire", "StoreRetention", "Wallets",
+            ], swiftSettings: strict),
+        .target(
+            name: "Bills",
+            dependencies: [
+                "CZstd", "EdgeMachine", "EdgeMemory", "EdgeReconciler", "EdgeStores", "EdgeTypes",
+                "StoreQueries", "Wallets",
+            ], swiftSettings: strict),
+        .target(
+            name: "PersonalData",
+            dependencies: [
+                "EdgeLedger", "EdgeMachine", "EdgeMemory", "EdgeReconciler", "EdgeStores",
+                "EdgeTypes", "EdgeWire", "StoreQueries", "StoreRetention", "Wallets",
+            ], swiftSettings: strict),
+        .target(
+            name: "Audit",
+            dependencies: [
+                "Checkpoints", "EdgeJournal", "EdgeLedger", "EdgeMachine", "EdgeMemory",
+                "EdgeReconciler", "EdgeStores", "EdgeTypes", "EdgeWire", "PersonalData",
+                "RedisStore", "RedisSync", "StoreRetention", "Wallets",
+            ], swiftSettings: strict),
         .target(name: "CSemaphore"),
         .target(
             name: "EdgeWebSocket",
@@ -359,32 +437,108 @@ if !coreOnly {
         .target(name: "Pages", swiftSettings: strict, plugins: ["EmbedPages"]),
         .plugin(name: "EmbedPages", capability: .buildTool()),
         .target(
+            name: "NodeBasics",
+            dependencies: [
+                "EdgeCluster", "EdgeMemory", "EdgeStores", "EdgeTypes",
+                .product(name: "NIOCore", package: "swift-nio"),
+                .product(name: "NIOHTTP1", package: "swift-nio"),
+            ], swiftSettings: strict),
+        .target(
+            name: "OutboundHTTP",
+            dependencies: [
+                "HTTPCalls", "NodeBasics",
+                .product(name: "NIOSSL", package: "swift-nio-ssl"),
+            ], swiftSettings: strict),
+        .target(
+            name: "Authentication",
+            dependencies: [
+                "COpenSSL", "EdgeMachine", "EdgeMemory", "EdgeTypes", "EdgeWire", "HTTPCalls",
+                "JSON", "NodeBasics", "OutboundHTTP", "Pools", "Quantities",
+                .product(name: "Logging", package: "swift-log"),
+                .product(name: "NIOSSL", package: "swift-nio-ssl"),
+            ], swiftSettings: strict),
+        .target(
+            name: "EdgeBus",
+            dependencies: [
+                "Authentication", "COpenSSL", "EdgeCluster", "EdgeMemory", "EdgeTypes", "EdgeWire",
+                "NodeBasics",
+                .product(name: "NIOCore", package: "swift-nio"),
+                .product(name: "NIOPosix", package: "swift-nio"),
+            ], exclude: ["README.md"], swiftSettings: strict),
+        .target(
+            name: "Providers",
+            dependencies: [
+                "Authentication", "Bills", "COpenSSL", "EdgeMemory", "EdgeTypes", "HTTPCalls",
+                "JSON", "NodeBasics", "OutboundHTTP", "Procedures", "Wallets",
+            ], swiftSettings: strict),
+        .target(
+            name: "Sinks",
+            dependencies: [
+                "Authentication", "EdgeReconciler", "EdgeStores", "EdgeTypes", "EventQueues",
+                "HTTPCalls", "NodeBasics", "OutboundHTTP", "RedisSync",
+                .product(name: "Logging", package: "swift-log"),
+                .product(name: "NIOPosix", package: "swift-nio"),
+            ], swiftSettings: strict),
+        .target(
             name: "EdgeServer",
             dependencies: [
                 "EdgeRecovery", "EdgeCore", "EdgeJournal", "EdgeReconciler", "EdgeStores",
                 "EdgeLedger", "EdgeWire", "Pools", "EdgeCluster", "EdgeMemory", "EdgeTypes",
-                "Rooms", "EdgeMachine", "ViewerProtocol", "WordFilter", "EdgeWebSocket", "COpenSSL",
-                "Quantities", "Timers", "RoomTypes", "Wallets", "CSendRing", "JSON", "Locks",
-                "Admission", "EdgeReplica", "HTTPCalls",
+                "Rooms", "EdgeMachine", "ViewerProtocol", "EdgeWebSocket", "COpenSSL", "Timers",
+                "RoomTypes", "Wallets", "CSendRing", "JSON", "Locks", "Admission", "EdgeReplica",
+                "HTTPCalls", "Arbiters", "Authentication", "Bills", "Checkpoints", "EdgeBus",
+                "EventQueues", "NodeBasics", "OutboundHTTP", "Procedures", "Providers", "Sinks",
+                "StoreQueries",
+                .product(name: "Logging", package: "swift-log"),
                 .product(name: "NIOConcurrencyHelpers", package: "swift-nio"),
                 .product(name: "NIOCore", package: "swift-nio"),
-                .product(name: "NIOPosix", package: "swift-nio"),
                 .product(name: "NIOHTTP1", package: "swift-nio"),
-                .product(name: "NIOWebSocket", package: "swift-nio"),
-                .product(name: "NIOTLS", package: "swift-nio"),
+                .product(name: "NIOPosix", package: "swift-nio"),
                 .product(name: "NIOSSL", package: "swift-nio-ssl"),
+                .product(name: "NIOTLS", package: "swift-nio"),
+                .product(name: "NIOWebSocket", package: "swift-nio"),
+            ],
+            exclude: ["Cluster/README.md"], swiftSettings: strict),
+        .target(
+            name: "NodeRuntime",
+            dependencies: [
+                "Arbiters", "Audit", "Authentication", "COpenSSL", "Checkpoints", "EdgeBus",
+                "EdgeCluster", "EdgeCore", "EdgeJournal", "EdgeLedger", "EdgeMachine", "EdgeMemory",
+                "EdgeReconciler", "EdgeRecovery", "EdgeReplica", "EdgeServer", "EdgeStores",
+                "EdgeTypes", "EdgeWire", "JSON", "NodeBasics", "Pools", "Procedures", "Providers",
+                "RedisStore", "RedisSync", "Rooms", "Sinks", "StoreDumps", "StoreQueries",
+                "StoreRetention", "Wallets", "WordFilter",
                 .product(name: "Logging", package: "swift-log"),
+                .product(name: "NIOCore", package: "swift-nio"),
+                .product(name: "NIOPosix", package: "swift-nio"),
                 .product(name: "ServiceLifecycle", package: "swift-service-lifecycle"),
                 .product(name: "UnixSignals", package: "swift-service-lifecycle"),
-            ],
-            exclude: ["Bus/README.md", "Cluster/README.md"], swiftSettings: strict),
+            ], swiftSettings: strict),
+        .target(
+            name: "Backups",
+            dependencies: [
+                "Arbiters", "EdgeJournal", "EdgeReconciler", "EdgeRecovery", "EdgeServer",
+                "EdgeStores", "EdgeTypes", "NodeBasics", "NodeRuntime", "StoreDumps",
+                .product(name: "Logging", package: "swift-log"),
+                .product(name: "NIOCore", package: "swift-nio"),
+            ], swiftSettings: strict),
+        .target(
+            name: "UserRequests",
+            dependencies: [
+                "EdgeMachine", "EdgeServer", "EdgeStores", "EdgeTypes", "NodeBasics", "NodeRuntime",
+                "PersonalData", "Procedures", "StoreRetention",
+                .product(name: "Logging", package: "swift-log"),
+                .product(name: "NIOCore", package: "swift-nio"),
+            ], swiftSettings: strict),
         .target(
             name: "EdgeAdmin",
             dependencies: [
                 "EdgeServer", "EdgeCore", "EdgeJournal", "EdgeReconciler", "EdgeStores",
                 "EdgeLedger", "EdgeWire", "EdgeCluster", "EdgeMemory", "EdgeTypes", "Rooms",
                 "EdgeMachine", "JSON", "Quantities", "Pools", "EdgeRecovery", "Wallets", "Pages",
-                "Admission", "HTTPCalls",
+                "Admission", "HTTPCalls", "Authentication", "Backups", "Checkpoints", "EdgeBus",
+                "EventQueues", "NodeBasics", "NodeRuntime", "OutboundHTTP", "PersonalData",
+                "Procedures", "RedisStore", "RedisSync", "Sinks", "StoreQueries", "UserRequests",
                 .product(name: "NIOCore", package: "swift-nio"),
                 .product(name: "NIOPosix", package: "swift-nio"),
                 .product(name: "NIOHTTP1", package: "swift-nio"),
@@ -426,9 +580,11 @@ if !coreOnly {
                 "EdgeServer", "EdgeCore", "EdgeCluster", "EdgeStores", "EdgeReconciler",
                 "EdgeJournal", "EdgeLedger", "EdgeWire", "Pools", "EdgeMemory", "EdgeTypes",
                 "COpenSSL", "ScenarioFiles", "CapacitySimulator", "Simulator", "TopologyFiles",
-                "StrictYAML", "Rooms", "EdgeMachine", "Quantities", "Timers", "JSON",
-                "EdgeAdmin", "Wallets", "CLoad", "Market", "ChildNodes", "EdgeRecovery", "Pages",
-                "HTTPCalls",
+                "StrictYAML", "Rooms", "EdgeMachine", "Quantities", "Timers", "JSON", "EdgeAdmin",
+                "Wallets", "CLoad", "Market", "ChildNodes", "EdgeRecovery", "Pages", "HTTPCalls",
+                "Arbiters", "Audit", "Authentication", "Backups", "Bills", "EdgeBus", "EventQueues",
+                "NodeBasics", "NodeRuntime", "OutboundHTTP", "Procedures", "Providers",
+                "RedisStore", "RedisSync", "Sinks", "StoreDumps", "StoreQueries", "StoreRetention",
                 .product(name: "ArgumentParser", package: "swift-argument-parser"),
                 .product(name: "NIOCore", package: "swift-nio"),
                 .product(name: "NIOPosix", package: "swift-nio"),
@@ -458,12 +614,9 @@ if !coreOnly {
                 "TopologyFiles", "EdgeCluster",
             ],
             path: "simulator/ScenarioFiles", swiftSettings: strict),
-        // Files that people write: pools, settings, scenarios and topologies. It uses the libyaml
-        // that comes with Yams.
-        .target(
-            name: "StrictYAML",
-            dependencies: ["Quantities", .product(name: "Yams", package: "Yams")],
-            swiftSettings: strict),
+        // Files that people write: pools, settings, scenarios and topologies.
+        .target(name: "StrictYAML", dependencies: ["Quantities", "CYaml"], swiftSettings: strict),
+        .systemLibrary(name: "CYaml", providers: [.apt(["libyaml-dev"])]),
         .target(
             name: "TopologyFiles", dependencies: ["StrictYAML", "EdgeCluster", "EdgeTypes"],
             swiftSettings: strict),
@@ -474,7 +627,7 @@ if !coreOnly {
             name: "CapacityTests",
             dependencies: [
                 "ScenarioFiles", "StrictYAML", "CapacitySimulator", "Simulator", "EdgeCluster",
-                "EdgeMemory", "EdgeTypes", "EdgeMachine", "EdgeServer", "Rooms",
+                "EdgeMemory", "EdgeTypes", "EdgeMachine", "EdgeServer", "Rooms", "TestRun",
             ],
             swiftSettings: strict),
 
@@ -482,14 +635,13 @@ if !coreOnly {
             name: "downpour-store-bench",
             dependencies: [
                 "EdgeStores", "EdgeReconciler", "EdgeLedger", "EdgeMemory", "EdgeTypes", "CMariaDB",
+                "Audit",
             ],
             path: "bench/Stores", exclude: ["backlog.py", "database.py", "rows.py", "steady.py"],
             swiftSettings: strict),
         .target(
             name: "StoresTestSupport",
-            dependencies: [
-                "EdgeStores", "EdgeReconciler", "EdgeLedger", "EdgeMemory", "EdgeTypes",
-            ],
+            dependencies: ["EdgeReconciler", "EdgeLedger", "EdgeMemory", "EdgeTypes"],
             path: "Tests/StoresTestSupport", swiftSettings: strict),
         .executableTarget(
             name: "StoresTestChild",
@@ -499,8 +651,9 @@ if !coreOnly {
             name: "EdgeServerTests",
             dependencies: [
                 "EdgeServer", "EdgeStores", "EdgeWire", "EdgeCluster", "EdgeJournal", "EdgeMemory",
-                "EdgeTypes",
-                "EdgeMachine", "Pools", "Rooms", "COpenSSL", "CAllocationCounter", "EdgeReplica",
+                "EdgeTypes", "EdgeMachine", "Pools", "Rooms", "COpenSSL", "CAllocationCounter",
+                "EdgeReplica", "Authentication", "EdgeBus", "EventQueues", "NodeBasics",
+                "NodeRuntime", "Providers", "Sinks",
                 .product(name: "Logging", package: "swift-log"),
                 .product(name: "NIOCore", package: "swift-nio"),
                 .product(name: "NIOEmbedded", package: "swift-nio"),
@@ -511,7 +664,7 @@ if !coreOnly {
         .target(
             name: "RouteTestSupport",
             dependencies: [
-                "EdgeServer", "DownpourClient",
+                "DownpourClient", "NodeRuntime",
                 .product(name: "Hummingbird", package: "hummingbird"),
                 .product(name: "Logging", package: "swift-log"),
                 .product(name: "NIOCore", package: "swift-nio"),
@@ -520,7 +673,9 @@ if !coreOnly {
             path: "Tests/RouteTestSupport", swiftSettings: application),
         .testTarget(
             name: "EdgeAdminTests",
-            dependencies: ["EdgeAdmin", "DownpourClient", "EdgeServer", "RouteTestSupport"],
+            dependencies: [
+                "EdgeAdmin", "DownpourClient", "RouteTestSupport", "Authentication", "NodeRuntime",
+            ],
             swiftSettings: application),
         .testTarget(
             name: "MarketTests", dependencies: ["Market", "DownpourClient", "RouteTestSupport"],
@@ -529,9 +684,10 @@ if !coreOnly {
             name: "EdgeStoresTests",
             dependencies: [
                 "EdgeStores", "EdgeMachine", "EdgeReconciler", "EdgeJournal", "EdgeLedger",
-                "EdgeWire",
-                "EdgeMemory", "EdgeTypes", "Simulator", "StoresTestSupport", "StoresTestChild",
-                "Wallets", "MySQLClient",
+                "EdgeWire", "EdgeMemory", "EdgeTypes", "Simulator", "StoresTestSupport",
+                "StoresTestChild", "Wallets", "MySQLClient", "Arbiters", "Audit", "Checkpoints",
+                "EventQueues", "PersonalData", "RedisStore", "RedisSync", "StoreQueries",
+                "StoreRetention", "TestRun",
                 .product(name: "GRDB", package: "GRDB.swift"),
             ],
             swiftSettings: strict),
@@ -574,29 +730,29 @@ for (folder, modules) in modulesByFolder {
     }
 }
 
-// DOWNPOUR_TESTABLE=1 makes a release build serve every kind of test, so that each module is
-// compiled once. Tests can import its internals, and exclusive access is checked as in a debug
-// build. The tests themselves compile much faster without optimisation.
-let isTestable = ProcessInfo.processInfo.environment["DOWNPOUR_TESTABLE"] == "1"
-if isTestable {
+// DOWNPOUR_BUILD=demo or tests makes the development build (see topology/swift.sh). Optimising a
+// module takes over four times as long, so this build optimises only what the demo and the tests
+// spend their time in. Tests can import its internals, and it checks exclusive access.
+if let purpose = ProcessInfo.processInfo.environment["DOWNPOUR_BUILD"] {
+    var optimised: Set<String> = [
+        "EdgeTypes", "EdgeMemory", "EdgeWire", "JSON", "EdgeMachine", "EdgeCluster", "EdgeJournal",
+        "Pools", "EdgeLedger", "RoomTypes", "ViewerProtocol", "WordFilter", "Inboxes", "Locks",
+        "Timers", "RateLimits", "EdgeReconciler", "EdgeStores", "EdgeCore", "EdgeReplica",
+        "Admission", "NodeBasics", "Authentication", "EdgeBus", "EdgeWebSocket", "EdgeServer",
+        "AllocationTest",
+        // The demo's rain pays into wallets, and the demo ends with an audit of every row.
+        "Wallets", "Audit", "Checkpoints", "StoreRetention",
+    ]
+    if purpose == "tests" { optimised.formUnion(["Simulator", "CapacitySimulator"]) }
     for target in targets where target.swiftSettings != nil {
-        let isTest = target.isTest || target.name.hasSuffix("TestSupport")
-        let checks = ["-Xfrontend", "-enforce-exclusivity=checked"]
-        target.swiftSettings?.append(.unsafeFlags(checks + [isTest ? "-Onone" : "-enable-testing"]))
+        var flags = ["-Xfrontend", "-enforce-exclusivity=checked"]
+        if target.type == .regular { flags.append("-enable-testing") }
+        // Without the second flag, another process would read the module again for its interface.
+        if !optimised.contains(target.name) {
+            flags += ["-Onone", "-no-emit-module-separately-wmo"]
+        }
+        target.swiftSettings? += [.unsafeFlags(flags), .define("DEVELOPMENT_BUILD")]
     }
-}
-
-// DOWNPOUR_LIGHT=1, which the quickstart sets, does not optimise the modules that no grab passes
-// through. No other module imports them, so a later full build compiles only these again.
-// The tests spend minutes in the simulator, so their build does optimise that.
-var unoptimised: Set<String> = []
-let isLight = ProcessInfo.processInfo.environment["DOWNPOUR_LIGHT"] == "1"
-if isLight || isTestable { unoptimised = ["Market", "EdgeAdmin", "downpour"] }
-if isLight {
-    unoptimised.formUnion(["DownpourClient", "Simulator", "CapacitySimulator", "ScenarioFiles"])
-}
-for target in targets where unoptimised.contains(target.name) {
-    target.swiftSettings?.append(.unsafeFlags(["-Onone"]))
 }
 
 // DOWNPOUR_TEST_TARGETS=A,B keeps only these test targets. All test targets are linked into one

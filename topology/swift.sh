@@ -2,18 +2,31 @@
 # Sourced by the scripts that build: puts a Swift that is new enough on the PATH, or says what to
 # do and exits 69. Reads nothing but PATH and HOME.
 
-# How release builds are made. They leave out the run-time checks of exclusive access to properties
-# of classes: 8 % of the CPU of an HTTP grab, most of it within SwiftNIO. The tests' builds keep them.
-# They also leave out debug information, which is more than half of the executable. A backtrace
+package_root=$(cd "$(dirname "${BASH_SOURCE[0]}")/.." && pwd)
+
+# Both builds leave out the run-time checks of exclusive access to properties of classes: 8 % of the
+# CPU of an HTTP grab, most of it within SwiftNIO. The development build keeps them in our modules.
+# Both also leave out debug information, which is more than half of the executable. A backtrace
 # still names the functions.
 # With modules, the C++ compiler reads BoringSSL's headers once, and not for each of its files.
-cxx_modules=$(cd "$(dirname "${BASH_SOURCE[0]}")/.." && pwd)/.build/cxx-modules
 optimised_flags=(-c release -Xswiftc -enforce-exclusivity=unchecked -debug-info-format none
-    -Xcxx -fmodules -Xcxx -fcxx-modules -Xcxx "-fmodules-cache-path=$cxx_modules")
-# The quickstart, the packages and the benchmarks all link Swift's runtime in. With the same flags,
-# each reuses what another has compiled. Only the discovery of tests needs the index.
-# shellcheck disable=SC2034
-release_flags=("${optimised_flags[@]}" --static-swift-stdlib --disable-index-store)
+    -Xcxx -fmodules -Xcxx -fcxx-modules -Xcxx "-fmodules-cache-path=$package_root/.build/cxx-modules")
+
+# development_build demo|tests OPTION...: the build of the quickstart and the tests, in .build.
+# Package.swift says which modules it optimises. Swift's runtime is linked dynamically, since Testing
+# has no static library.
+development_build() {
+    DOWNPOUR_BUILD=$1 swift_build --package-path "$package_root" "${optimised_flags[@]}" "${@:2}"
+}
+
+# production_build OPTION...: the fully optimised build of packages and benchmarks, with Swift's
+# runtime linked in. Its programs are in $production_folder.
+production_folder=$package_root/.build-production/release
+production_build() (
+    unset DOWNPOUR_BUILD
+    swift_build --package-path "$package_root" --scratch-path "${production_folder%/*}" \
+        "${optimised_flags[@]}" --static-swift-stdlib --disable-index-store "$@"
+)
 
 # `swift build`, with huge pages and larger caches for malloc, in which the compiler spends a tenth
 # of its time. The settings reach no program that runs afterwards.

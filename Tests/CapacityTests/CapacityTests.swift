@@ -2,6 +2,7 @@ import EdgeCluster
 import EdgeMemory
 import EdgeTypes
 import Simulator
+import TestRun
 import Testing
 
 @testable import CapacitySimulator

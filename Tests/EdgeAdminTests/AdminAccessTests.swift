@@ -1,5 +1,5 @@
 import DownpourClient
-import EdgeServer
+import NodeRuntime
 import RouteTestSupport
 import Testing
 

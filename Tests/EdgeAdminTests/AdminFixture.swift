@@ -1,4 +1,4 @@
-import EdgeServer
+import NodeRuntime
 import RouteTestSupport
 
 @testable import EdgeAdmin

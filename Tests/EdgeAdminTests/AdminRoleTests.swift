@@ -4,8 +4,9 @@ import Hummingbird
 import RouteTestSupport
 import Testing
 
+@testable import Authentication
 @testable import EdgeAdmin
-@testable import EdgeServer
+@testable import NodeRuntime
 
 @Suite("Accounts and roles of the admin API")
 struct AdminRoleTests {

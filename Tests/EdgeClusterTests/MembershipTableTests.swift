@@ -1,5 +1,6 @@
 import EdgeMemory
 import EdgeTypes
+import TestRun
 import Testing
 
 @testable import EdgeCluster
@@ -56,7 +57,7 @@ struct MembershipTableTests {
 
     @Test("any sequence of comings and goings leaves lists, searches and digests right")
     func random() {
-        let seed = UInt64.random(in: 0 ... .max)
+        let seed = testSeed
         var random = Random(state: seed)
         var table = MemberTable(record(1_000_000), incarnation: Incarnation(life: 1))
         var states: [Int: MemberState] = [:]

@@ -4,6 +4,7 @@ import EdgeMemory
 import EdgeTypes
 import EdgeWire
 import Pools
+import Procedures
 import Testing
 
 @Suite("Revocations and bans")

@@ -4,6 +4,7 @@ import EdgeMemory
 import EdgeTypes
 import EdgeWire
 import Pools
+import Procedures
 import Testing
 
 /// Commands of pools as a client writes them, with what a listener adds.

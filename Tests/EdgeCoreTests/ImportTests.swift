@@ -12,7 +12,7 @@ struct ImportTests {
     static let deterministic: Set<String> = [
         "EdgeCore", "Pools", "EdgeLedger", "Rooms", "RoomTypes", "ViewerProtocol", "WordFilter",
         "Inboxes", "Wallets", "Locks", "Timers", "RateLimits", "EdgeMachine", "EdgeCluster",
-        "EdgeWire", "EdgeMemory", "EdgeTypes", "JSON", "Quantities",
+        "EdgeWire", "EdgeMemory", "EdgeTypes", "JSON", "Quantities", "Procedures",
     ]
 
     /// The modules with a state machine. None of them imports another.
@@ -24,6 +24,14 @@ struct ImportTests {
     static let marketImports: Set<String> = [
         "Market", "DownpourClient", "WordFilter", "JSON", "MySQLClient", "CCurl", "CMariaDB",
         "COpenSSL", "ChildNodes", "Pages", "HTTPCalls",
+    ]
+
+    /// Modules that are slow to compile, each with those whose changes must not compile it again.
+    static let notImported: [String: Set<String>] = [
+        "EdgeServer": [
+            "NodeRuntime", "Backups", "UserRequests", "Audit", "StoreDumps", "PersonalData",
+        ],
+        "EdgeCore": ["Procedures"],
     ]
 
     static let sources = URL(fileURLWithPath: #filePath).deletingLastPathComponent()
@@ -74,6 +82,7 @@ struct ImportTests {
         }
         guard let own = layer(module), let imported = layer(other) else { return nil }
         if imported < own { return "imports point down" }
+        if notImported[module]?.contains(other) == true { return "it must not wait for that one" }
         if module == "DownpourClient" { return "the client imports nothing of the rest" }
         if module == "Market" && !marketImports.contains(other) {
             return "the market reaches the edge only through the client"
@@ -120,7 +129,8 @@ struct ImportTests {
         arguments: [
             ("EdgeStores", "EdgeCore"), ("EdgeWire", "EdgeMachine"), ("Locks", "Foundation"),
             ("EdgeCore", "NIOCore"), ("Wallets", "Pools"), ("DownpourClient", "EdgeTypes"),
-            ("Market", "EdgeServer"), ("EdgeJournal", "Rooms"),
+            ("Market", "EdgeServer"), ("EdgeJournal", "Rooms"), ("EdgeServer", "Audit"),
+            ("Procedures", "Providers"),
         ])
     func notices(module: String, other: String) throws {
         #expect(try Self.violation(module, imports: other, folders: Self.folders()) != nil)

@@ -4,6 +4,7 @@ import EdgeMemory
 import EdgeTypes
 import EdgeWire
 import Pools
+import Procedures
 import Testing
 
 /// A store that has the node's journal so far.

@@ -1,7 +1,7 @@
-import EdgeCore
 import EdgeMachine
 import EdgeMemory
 import EdgeTypes
+import Procedures
 import Testing
 import Wallets
 

@@ -1,8 +1,8 @@
-import EdgeCore
 import EdgeMachine
 import EdgeMemory
 import EdgeTypes
 import EdgeWire
+import Procedures
 import Testing
 import Wallets
 

@@ -3,6 +3,7 @@ import EdgeMachine
 import EdgeMemory
 import EdgeTypes
 import EdgeWire
+import Procedures
 import RoomTypes
 import Rooms
 import Testing

@@ -4,6 +4,7 @@ import EdgeMachine
 import EdgeMemory
 import EdgeTypes
 import EdgeWire
+import Procedures
 import RoomTypes
 import Testing
 import Wallets

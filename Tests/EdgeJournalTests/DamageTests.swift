@@ -2,13 +2,14 @@ import EdgeMemory
 import EdgeTypes
 import EdgeWire
 import Glibc
+import TestRun
 import Testing
 
 @testable import EdgeJournal
 
 @Suite("Torn tails and damage")
 struct DamageTests {
-    static let seed = UInt64.random(in: 0 ... .max)
+    static let seed = testSeed
     static let first = SegmentName(lane: JournalLane(boot: 1, core: 0), index: 0)
 
     struct Unclean {

@@ -1,5 +1,6 @@
 import EdgeLedger
 import EdgeTypes
+import TestRun
 import Testing
 
 @Suite("Rules")
@@ -106,7 +107,7 @@ struct RulesTests {
 
     @Test("A packet set answers as a plain set does, in runs and at random")
     func packets() {
-        let seed = UInt64.random(in: 0...UInt64.max)
+        let seed = testSeed
         print("packet seed \(seed)")
         var state = seed
         var set = PacketSet()

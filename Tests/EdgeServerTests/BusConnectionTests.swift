@@ -5,7 +5,7 @@ import NIOCore
 import NIOEmbedded
 import Testing
 
-@testable import EdgeServer
+@testable import EdgeBus
 
 @Suite("Bus connections")
 struct BusConnectionTests {

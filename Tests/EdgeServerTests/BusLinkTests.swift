@@ -5,7 +5,7 @@ import NIOCore
 import NIOPosix
 import Testing
 
-@testable import EdgeServer
+@testable import EdgeBus
 
 extension ServerTests {
     @Suite("Links between nodes", .serialized)

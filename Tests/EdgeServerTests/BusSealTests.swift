@@ -3,7 +3,7 @@ import EdgeTypes
 import EdgeWire
 import Testing
 
-@testable import EdgeServer
+@testable import EdgeBus
 
 @Suite("Bus seals")
 struct BusSealTests {

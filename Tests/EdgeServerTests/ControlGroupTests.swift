@@ -1,6 +1,6 @@
 import Testing
 
-@testable import EdgeServer
+@testable import NodeRuntime
 
 @Suite("The CPU quota of a cgroup")
 struct ControlGroupTests {

@@ -7,7 +7,7 @@ import NIOPosix
 import Synchronization
 import Testing
 
-@testable import EdgeServer
+@testable import EdgeBus
 
 /// Writes down what gossip tells.
 private final class GossipRecorder: GossipOwner {

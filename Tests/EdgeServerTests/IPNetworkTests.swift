@@ -1,6 +1,6 @@
 import Testing
 
-@testable import EdgeServer
+@testable import NodeBasics
 
 @Suite("Networks")
 struct IPNetworkTests {

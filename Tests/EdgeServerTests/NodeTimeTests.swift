@@ -2,7 +2,9 @@ import EdgeCluster
 import EdgeTypes
 import Testing
 
-@testable import EdgeServer
+@testable import EdgeBus
+@testable import NodeBasics
+@testable import NodeRuntime
 
 @Suite("The server's time")
 struct NodeTimeTests {

@@ -1,6 +1,6 @@
 import Testing
 
-@testable import EdgeServer
+@testable import Providers
 
 @Suite("The status of a plain payment callback")
 struct PaymentCallbackTests {

@@ -1,6 +1,6 @@
 import Testing
 
-@testable import EdgeServer
+@testable import NodeRuntime
 
 @Suite struct ProcessMemoryTests {
     private func limit(_ groups: String, _ files: [String: String]) -> Int? {

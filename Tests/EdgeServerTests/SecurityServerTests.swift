@@ -1,3 +1,4 @@
+import Authentication
 import EdgeServer
 import EdgeTypes
 import Glibc

@@ -1,7 +1,7 @@
 import Testing
 
-@testable import EdgeServer
-@testable import EdgeStores
+@testable import EventQueues
+@testable import Sinks
 
 @Suite("Retries, dead letters and outages of a sink")
 struct SinkJudgeTests {

@@ -2,6 +2,7 @@ import EdgeMemory
 import EdgeTypes
 import Testing
 
+@testable import Authentication
 @testable import EdgeServer
 
 @Suite("Tokens")

@@ -2,7 +2,7 @@ import EdgeReconciler
 import EdgeTypes
 import Testing
 
-@testable import EdgeStores
+@testable import Arbiters
 
 @Suite struct ArbiterProbeTests {
     private func join(_ arbiter: any Arbiter) throws {

@@ -4,6 +4,7 @@ import Foundation
 import Synchronization
 import Testing
 
+@testable import Arbiters
 @testable import EdgeStores
 
 /// An arbiter that several connections ask.

@@ -1,8 +1,8 @@
 import EdgeLedger
 import EdgeMemory
 import EdgeReconciler
-import EdgeStores
 import EdgeTypes
+import StoreQueries
 import StoresTestSupport
 import Testing
 

@@ -6,6 +6,7 @@ import StoresTestSupport
 import Synchronization
 import Testing
 
+@testable import Audit
 @testable import EdgeStores
 @testable import Wallets
 

@@ -10,7 +10,12 @@ import Synchronization
 import Testing
 import Wallets
 
+@testable import Audit
+@testable import Checkpoints
 @testable import EdgeStores
+@testable import PersonalData
+@testable import StoreQueries
+@testable import StoreRetention
 
 @Suite("Closings of the books")
 struct ClosingTests {

@@ -5,6 +5,7 @@ import Testing
 import Wallets
 
 @testable import EdgeStores
+@testable import StoreQueries
 
 @Suite("The console's totals and searches")
 struct ConsoleTotalsTests {

@@ -3,6 +3,7 @@ import EdgeTypes
 import Foundation
 import Testing
 
+@testable import Arbiters
 @testable import EdgeStores
 
 /// What is special to etcd. `ArbiterTests` has the rules that all arbiters share.

@@ -1,5 +1,6 @@
 import Foundation
 
+@testable import Arbiters
 @testable import EdgeStores
 
 /// A real etcd of one member, with its default limits, on free loopback ports. A shell ends it

@@ -2,6 +2,8 @@ import EdgeTypes
 import Testing
 
 @testable import EdgeStores
+@testable import EventQueues
+@testable import StoreRetention
 
 @Suite("Deleting old events")
 struct EventRetentionTests {

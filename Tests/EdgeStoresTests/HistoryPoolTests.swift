@@ -4,7 +4,9 @@ import Foundation
 import Synchronization
 import Testing
 
+@testable import Audit
 @testable import EdgeStores
+@testable import StoreQueries
 
 /// Who answers what is asked about the past, where there are several servers.
 @Suite("Servers that answer")

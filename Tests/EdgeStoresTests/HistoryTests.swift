@@ -1,20 +1,23 @@
+import Audit
 import EdgeLedger
 import EdgeMemory
 import EdgeReconciler
 import EdgeStores
 import EdgeTypes
 import Foundation
+import RedisStore
+import RedisSync
+import StoreQueries
 import StoresTestSupport
+import TestRun
 import Testing
 
 @Suite("Random histories")
 struct HistoryTests {
     @Test("A store that took a random history in random batches holds exactly that history")
     func storeEqualsFold() throws {
-        let base = ProcessInfo.processInfo.environment["DOWNPOUR_SEED"].flatMap { UInt64($0) }
-        for round in 0..<(base == nil ? 8 : 1) {
-            let seed = base ?? UInt64.random(in: 0...UInt64.max)
-            print("history seed \(seed) (round \(round)); replay with DOWNPOUR_SEED=\(seed)")
+        for seed in (0..<8).map({ testSeed &+ $0 }) {
+            print("history seed \(seed); replay with DOWNPOUR_SEED=\(seed)")
             let scratch = try Scratch()
             let lanes = History(seed: seed).sources()
             let store = try SQLStore(path: scratch.file())

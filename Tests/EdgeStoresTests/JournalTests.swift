@@ -1,3 +1,4 @@
+import Audit
 import EdgeJournal
 import EdgeLedger
 import EdgeMemory

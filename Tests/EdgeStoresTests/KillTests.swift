@@ -2,15 +2,14 @@ import EdgeLedger
 import EdgeStores
 import Foundation
 import StoresTestSupport
+import TestRun
 import Testing
 
 @Suite("Kill -9")
 struct KillTests {
     @Test("A reconciler killed again and again leaves, in the end, exactly the history")
     func killed() throws {
-        let environment = ProcessInfo.processInfo.environment
-        let seed =
-            environment["DOWNPOUR_SEED"].flatMap { UInt64($0) } ?? UInt64.random(in: 0...UInt64.max)
+        let seed = testSeed
         print("kill seed \(seed); replay with DOWNPOUR_SEED=\(seed)")
         var random = SplitMix(seed: seed)
         let scratch = try Scratch()

@@ -7,6 +7,8 @@ import StoresTestSupport
 import Testing
 
 @testable import EdgeStores
+@testable import StoreQueries
+@testable import StoreRetention
 
 @Suite("Exporting closed periods")
 struct LedgerRetentionTests {

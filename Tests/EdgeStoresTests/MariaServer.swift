@@ -2,6 +2,7 @@ import EdgeReconciler
 import Foundation
 import Synchronization
 
+@testable import Arbiters
 @testable import EdgeStores
 
 /// A real mariadbd on a free loopback port and a socket, with a directory of its own. It ends with

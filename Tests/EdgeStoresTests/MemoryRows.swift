@@ -4,6 +4,7 @@ import EdgeReconciler
 import EdgeStores
 import EdgeTypes
 import Foundation
+import RedisSync
 import Synchronization
 
 /// What a store would hold, in memory: each call commits one batch and tells of it.

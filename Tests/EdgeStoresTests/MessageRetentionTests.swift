@@ -2,6 +2,7 @@ import EdgeLedger
 import EdgeReconciler
 import EdgeStores
 import EdgeTypes
+import StoreRetention
 import Testing
 
 @Suite("Deleting old messages")

@@ -4,6 +4,7 @@ import Foundation
 import Synchronization
 import Testing
 
+@testable import Arbiters
 @testable import EdgeStores
 
 /// What only an arbiter on a server can meet: crashes, lost answers, another server.

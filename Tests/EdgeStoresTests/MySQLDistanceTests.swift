@@ -6,6 +6,7 @@ import StoresTestSupport
 import Synchronization
 import Testing
 
+@testable import Arbiters
 @testable import EdgeStores
 
 @Suite("A database that is far away")

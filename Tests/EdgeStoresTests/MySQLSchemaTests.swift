@@ -5,6 +5,7 @@ import Foundation
 import Synchronization
 import Testing
 
+@testable import Audit
 @testable import EdgeStores
 
 @Suite("MySQL schema")

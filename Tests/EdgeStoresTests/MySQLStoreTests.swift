@@ -7,7 +7,11 @@ import StoresTestSupport
 import Synchronization
 import Testing
 
+@testable import Arbiters
+@testable import Audit
 @testable import EdgeStores
+@testable import RedisStore
+@testable import RedisSync
 
 /// Batches of several nodes into one database, at the same time.
 @Suite("MySQL store")

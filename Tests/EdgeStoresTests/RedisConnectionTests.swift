@@ -1,7 +1,8 @@
-import EdgeReconciler
 import EdgeStores
 import Foundation
 import Glibc
+import RedisStore
+import RedisSync
 import Testing
 
 @Suite("Redis' address")

@@ -1,9 +1,10 @@
 import EdgeLedger
 import EdgeReconciler
-import EdgeStores
 import EdgeTypes
 import Foundation
 import Glibc
+import RedisStore
+import RedisSync
 import StoresTestSupport
 import Testing
 

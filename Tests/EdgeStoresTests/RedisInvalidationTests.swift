@@ -1,9 +1,9 @@
 import EdgeLedger
-import EdgeReconciler
-import EdgeStores
 import EdgeTypes
 import Foundation
 import Glibc
+import RedisStore
+import RedisSync
 import Testing
 
 @Suite("Invalidations of caches")

@@ -5,6 +5,8 @@ import EdgeStores
 import EdgeTypes
 import Foundation
 import Glibc
+import RedisStore
+import RedisSync
 import StoresTestSupport
 import Synchronization
 import Testing

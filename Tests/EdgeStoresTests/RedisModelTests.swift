@@ -1,5 +1,5 @@
-import EdgeReconciler
-import EdgeStores
+import RedisStore
+import RedisSync
 import Simulator
 import StoresTestSupport
 import Testing

@@ -1,7 +1,8 @@
-import EdgeReconciler
 import EdgeStores
 import Foundation
 import Glibc
+import RedisStore
+import RedisSync
 import Testing
 
 /// A redis-server on a free loopback port with a directory of its own; it goes with the test.

@@ -1,9 +1,11 @@
+import Audit
 import EdgeLedger
-import EdgeReconciler
 import EdgeStores
 import EdgeTypes
 import Foundation
 import GRDB
+import RedisStore
+import RedisSync
 import StoresTestSupport
 import Testing
 

@@ -6,7 +6,9 @@ import EdgeTypes
 import Foundation
 import StoresTestSupport
 
+@testable import Audit
 @testable import EdgeStores
+@testable import StoreRetention
 
 /// Wallets and old pools, written straight into the store.
 extension RetentionStore {

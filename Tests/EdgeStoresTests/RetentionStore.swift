@@ -4,7 +4,9 @@ import EdgeTypes
 import Foundation
 import StoresTestSupport
 
+@testable import Audit
 @testable import EdgeStores
+@testable import StoreRetention
 
 /// A store with a random history of three rains and two sales, for the tests of retention.
 final class RetentionStore {

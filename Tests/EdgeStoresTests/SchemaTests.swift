@@ -5,7 +5,10 @@ import GRDB
 import StoresTestSupport
 import Testing
 
+@testable import Audit
 @testable import EdgeStores
+@testable import StoreQueries
+@testable import StoreRetention
 
 @Suite("Schema")
 struct SchemaTests {
@@ -83,7 +86,7 @@ struct SchemaTests {
             Closing.tables + [
                 ExportManifest.table, EventUserIndex.index.table, RainFunderIndex.index.table,
             ]
-        for table in LogTables.all + LedgerRetention.tables + ClaimUserIndex.tables + books {
+        for table in LogTables.all + FeatureTables.ledgerRetention + ClaimUserIndex.tables + books {
             try tamper(path, "DROP TABLE \(table.name)")
         }
         try tamper(path, "DROP TABLE retired_rains")

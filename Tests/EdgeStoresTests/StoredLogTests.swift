@@ -4,6 +4,8 @@ import EdgeTypes
 import StoresTestSupport
 import Testing
 
+@testable import Audit
+@testable import Checkpoints
 @testable import EdgeStores
 
 @Suite("The store's copy of the log")

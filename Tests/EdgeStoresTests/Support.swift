@@ -1,3 +1,4 @@
+import Audit
 import EdgeLedger
 import EdgeReconciler
 import EdgeStores

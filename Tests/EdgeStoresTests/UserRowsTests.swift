@@ -4,7 +4,9 @@ import EdgeReconciler
 import EdgeTypes
 import Testing
 
+@testable import Audit
 @testable import EdgeStores
+@testable import PersonalData
 
 @Suite("A user's rows in the store")
 struct UserRowsTests {

@@ -1,11 +1,12 @@
 import EdgeMemory
 import EdgeTypes
 import EdgeWire
+import TestRun
 import Testing
 
 @Suite("Bus codec")
 struct BusCodecTests {
-    static let seed = UInt64.random(in: 0 ... .max)
+    static let seed = testSeed
 
     private func encode(_ sample: BusSamples.Sample) -> [UInt8] {
         var sink = ByteSink()

@@ -1,6 +1,7 @@
 import EdgeMemory
 import EdgeTypes
 import EdgeWire
+import TestRun
 import Testing
 
 /// Random gossip.
@@ -90,7 +91,7 @@ private func isSame(_ a: MembershipUpdate, _ b: MembershipUpdate) -> Bool {
 
 @Suite("Gossip codec")
 struct GossipCodecTests {
-    static let seed = UInt64.random(in: 0 ... .max)
+    static let seed = testSeed
 
     @Test("a datagram and its updates survive encoding and decoding, and are as long as they say")
     func datagrams() throws {
@@ -316,7 +317,7 @@ struct GossipSealTests {
 
     @Test("a window takes every counter once, in any order, as long as it is not too old")
     func window() {
-        let seed = UInt64.random(in: 0 ... .max)
+        let seed = testSeed
         var random = SampleRandom(seed: seed)
         var window = ReplayWindow()
         var taken: Set<UInt64> = []

@@ -1,11 +1,12 @@
 import EdgeMemory
 import EdgeTypes
 import EdgeWire
+import TestRun
 import Testing
 
 @Suite("Journal codec")
 struct JournalCodecTests {
-    static let seed = UInt64.random(in: 0 ... .max)
+    static let seed = testSeed
 
     @Test("every kind of entry survives encoding and decoding", arguments: 0..<SampleRandom.kinds)
     func roundTrip(kind: Int) throws {

@@ -1,9 +1,10 @@
 import EdgeTypes
+import TestRun
 import Testing
 
 @Suite("Texts of up to 64 bytes")
 struct Text64Tests {
-    static let seed = UInt64.random(in: 0 ... .max)
+    static let seed = testSeed
 
     /// Run it with -O too: an optimiser has lost bytes after zero bytes here.
     @Test("keep every byte, zeros and what follows them included")

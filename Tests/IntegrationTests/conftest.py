@@ -2,6 +2,7 @@
 
 import itertools
 import os
+import random
 import shutil
 import subprocess
 import tempfile
@@ -15,17 +16,33 @@ pytest_plugins = ["room_fixtures", "market_fixtures"]
 
 _numbers = itertools.count(1)
 
+# With segments of the default size, each start would write 128 MiB for each event loop.
+if os.environ.get("DOWNPOUR_LONG") != "1":
+    nodes.DEFAULTS["DOWNPOUR_SEGMENT_BYTES"] = str(2 << 20)
+
 
 def pytest_sessionstart(session):
     if not session.config.option.collectonly and not nodes.BINARY.exists():
-        pytest.exit(f"{nodes.BINARY} is not there: swift build -c release", returncode=1)
+        pytest.exit(f"{nodes.BINARY} is not there: ./Tests/run builds it", returncode=1)
 
 
 def pytest_collection_modifyitems(config, items):
-    """Leaves out the tests marked `long`, unless DOWNPOUR_LONG=1 or `-m` selects by marker."""
-    if os.environ.get("DOWNPOUR_LONG") != "1" and not config.option.markexpr:
-        config.hook.pytest_deselected(items=[one for one in items if one.get_closest_marker("long")])
-        items[:] = [one for one in items if not one.get_closest_marker("long")]
+    """Leaves out the tests marked `long`, unless DOWNPOUR_LONG=1 or `-m` selects by marker.
+
+    DOWNPOUR_TEST_PART=load keeps only the tests marked `load`, and `shared` only the others.
+    """
+    takes_long = os.environ.get("DOWNPOUR_LONG") == "1" or config.option.markexpr
+    part = os.environ.get("DOWNPOUR_TEST_PART")
+
+    def runs(item):
+        return ((takes_long or not item.get_closest_marker("long"))
+                and part in (None, "load" if item.get_closest_marker("load") else "shared"))
+    config.hook.pytest_deselected(items=[one for one in items if not runs(one)])
+    items[:] = filter(runs, items)
+
+
+def pytest_runtest_setup(item):
+    random.seed(f"{nodes.SEED} {item.nodeid}")
 
 
 @pytest.fixture

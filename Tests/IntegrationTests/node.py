@@ -15,6 +15,10 @@ from resp import Connection
 ROOT = Path(__file__).resolve().parents[2]
 BINARY = Path(os.environ.get("DOWNPOUR_BINARY", ROOT / ".build/release/downpour")).absolute()
 READY_SECONDS = 30
+# The seed of random tests. It is pinned, so that a run can be repeated.
+SEED = int(os.environ.get("DOWNPOUR_SEED", 1))
+# Settings of every program that is started, unless its caller gives others.
+DEFAULTS = {}
 _libc = ctypes.CDLL(None)
 
 
@@ -38,14 +42,16 @@ def clean_environment(extra=None):
     """The tests' environment without anybody's Downpour settings."""
     kept = {name: value for name, value in os.environ.items()
             if not name.startswith("DOWNPOUR_")}
-    return {**kept, **(extra or {})}
+    return {**kept, **DEFAULTS, **(extra or {})}
 
 
 def eventually(check, timeout=20, what="the condition"):
     """Calls `check` until its result is true, and returns that. A timeout shows the last error.
 
     SQLite's errors are retried too, because a new node creates its store in the background.
+    A timeout only ends a hang, and must not judge the machine, so none is below a minute.
     """
+    timeout = max(timeout, 60)
     deadline, last = time.monotonic() + timeout, None
     while time.monotonic() < deadline:
         try:
@@ -57,6 +63,14 @@ def eventually(check, timeout=20, what="the condition"):
             last = problem
         time.sleep(0.02)
     raise AssertionError(f"{what} did not come within {timeout} s; last: {last!r}")
+
+
+def never(check, seconds):
+    """Fails if the result of `check` becomes true within this time."""
+    deadline = time.monotonic() + seconds
+    while time.monotonic() < deadline:
+        assert not check()
+        time.sleep(0.02)
 
 
 class Response:
@@ -140,7 +154,7 @@ class Node:
             body = json.dumps(body)
         if body is not None:
             headers.setdefault("Content-Type", "application/json")
-        connection = http.client.HTTPConnection("127.0.0.1", self.port(listener), timeout=10)
+        connection = http.client.HTTPConnection("127.0.0.1", self.port(listener), timeout=30)
         try:
             connection.request(method, path, body=body, headers=headers)
             return Response(connection.getresponse())

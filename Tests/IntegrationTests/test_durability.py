@@ -86,6 +86,7 @@ def require_balance(node, pool, amount, count):
 
 
 @pytest.mark.parametrize("slices", ["SLICES 1", ""])
+@pytest.mark.load
 def test_kill_9_in_mid_rain_loses_nothing_that_was_told(start_node, slices):
     count, amount = 2_000_000, 2_000_000_000
     node = start_node()
@@ -206,6 +207,7 @@ def test_clients_that_go_on_asking_are_told_that_the_connection_ends(start_node)
     assert node.wait(20) == 0
 
 
+@pytest.mark.load
 def test_sigterm_under_load_answers_or_closes_but_never_lies(start_node):
     node = start_node("--drain", "1s")
     with node.resp() as connection:
@@ -301,12 +303,8 @@ def test_a_read_only_data_directory_is_a_clear_error(small_disk, make_node):
     assert "data" in node.log() and "Fatal error" not in node.log()
 
 
-def journal_files(node):
-    """Files that hold the journal: the largest ones that are not the store's."""
-    files = [path for path in node.data.rglob("*") if path.is_file() and path.stat().st_size
-             and b"SQLite format 3" not in path.read_bytes()[:16]
-             and not path.name.endswith(("-wal", "-shm"))]
-    return sorted(files, key=lambda path: path.stat().st_mtime)
+def fullest_segment(node):
+    return max(node.data.glob("journal/*.log"), key=lambda path: len(path.read_bytes().rstrip(b"\0")))
 
 
 @pytest.fixture
@@ -323,7 +321,7 @@ def crashed(start_node):
 
 def test_a_torn_tail_is_cut(crashed):
     """Bytes of an entry that never was complete: after the last that was acknowledged."""
-    journal = journal_files(crashed)[-1]
+    journal = fullest_segment(crashed)
     with open(journal, "ab") as file:
         file.write(os.urandom(7))
     crashed.start()
@@ -334,7 +332,7 @@ def test_a_torn_tail_is_cut(crashed):
 
 def test_damage_before_the_tail_is_never_skipped(crashed, directory):
     """One bit anywhere in the middle: the node says where and does not serve that shard."""
-    journal = max(journal_files(crashed), key=lambda path: path.stat().st_size)
+    journal = fullest_segment(crashed)
     original = journal.read_bytes()
     used = len(original.rstrip(b"\0"))
     at = used // 2

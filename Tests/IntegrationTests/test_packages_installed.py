@@ -51,7 +51,7 @@ def installed(home):
 @pytest.fixture(scope="module")
 def packages(home, installed):
     """The files that topology/package prints, by their suffix."""
-    built = home / "clone/.build/release/downpour"
+    built = home / "clone/.build-production/release/downpour"
     printed = run(ROOT / "topology/package", "--no-apt", "--out", home / "dist", timeout=1800,
                   env={"DOWNPOUR_BINARY": str(built if built.exists() else BINARY)}).stdout
     found = {re.search(r"\.([a-z.]+)$", line)[1]: Path(line) for line in printed.splitlines()}

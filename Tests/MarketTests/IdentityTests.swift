@@ -12,24 +12,19 @@ struct IdentityTests {
 
     private struct Shop {
         let market: TestMarket
-        let clockPath: String
         var guest: RouteClient { market.guest }
 
         static func with(_ settings: [String: String] = [:], _ body: (Shop) async throws -> Void)
             async throws
         {
-            let path = NSTemporaryDirectory() + "/downpour-clock-" + UUID().uuidString
-            defer { try? FileManager.default.removeItem(atPath: path) }
-            let own = ["CLOCK_OFFSET_PATH": path, "BEHIND_PROXY": "true", "SIGN_IN_RATE": "1000"]
+            let own = ["BEHIND_PROXY": "true", "SIGN_IN_RATE": "1000"]
             try await TestMarket.with(own.merging(settings) { $1 }, isDemo: true) {
-                try await body(Shop(market: $0, clockPath: path))
+                try await body(Shop(market: $0))
             }
         }
 
         func skip(minutes: Int64) throws {
-            let before = (try? String(contentsOfFile: clockPath, encoding: .utf8)) ?? "0"
-            try String((Int64(before) ?? 0) + minutes * 60_000).write(
-                toFile: clockPath, atomically: true, encoding: .utf8)
+            try market.setClock(toMs: market.platform.clock.nowMs + minutes * 60_000)
         }
 
         func ask(_ phone: String, from address: String = "192.0.2.1") async throws

@@ -1,4 +1,5 @@
 import DownpourClient
+import Foundation
 import RouteTestSupport
 import Testing
 
@@ -40,6 +41,7 @@ struct TestMarket: Sendable {
                         "DOWNPOUR_TOKEN_KEY": "the-token-key-of-the-market-tests",
                         "DOWNPOUR_MARKET_DATABASE_URL": "sqlite:\(node.folder)/market.sqlite",
                         "DOWNPOUR_MARKET_EDGE": node.respAddress,
+                        "DOWNPOUR_MARKET_CLOCK_OFFSET_PATH": "\(node.folder)/market-clock",
                         "DOWNPOUR_MARKET_PASSWORD_COST": "10",
                         "DOWNPOUR_MARKET_PAYMENT_PROVIDERS": "demo",
                     ].merging(settings.map { (Settings.prefix + $0, $1) }) { $1 }))
@@ -58,6 +60,12 @@ struct TestMarket: Sendable {
                 if let failure { throw failure }
             }
         }
+    }
+
+    /// Moves the market's clock to this time, from which it runs on.
+    func setClock(toMs ms: Int64) throws {
+        try String(ms - MarketClock.systemMs).write(
+            toFile: #require(platform.clock.offsetFile), atomically: true, encoding: .utf8)
     }
 
     func user(_ name: String, as role: Account.Role = .buyer) async throws -> User {

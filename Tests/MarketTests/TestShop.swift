@@ -13,19 +13,14 @@ struct TestShop {
     let seller: TestMarket.User
     let buyer: TestMarket.User
     let staff: RouteClient
-    private let clockPath: String
 
     static func with(_ settings: [String: String] = [:], _ body: (TestShop) async throws -> Void)
         async throws
     {
-        let clockPath = NSTemporaryDirectory() + "/downpour-clock-" + UUID().uuidString
-        defer { try? FileManager.default.removeItem(atPath: clockPath) }
-        var settings = settings
-        settings["CLOCK_OFFSET_PATH"] = clockPath
         try await TestMarket.with(settings) { market in
             let shop = try await TestShop(
                 market: market, seller: market.user("sam", as: .seller), buyer: market.user("ann"),
-                staff: market.user("olga", as: .operator).api, clockPath: clockPath)
+                staff: market.user("olga", as: .operator).api)
             try await market.fund(shop.buyer, fen: funds)
             try await body(shop)
         }
@@ -35,8 +30,7 @@ struct TestShop {
 
     /// Moves the clock to so many days after the start, and waits for the deadlines that are due.
     func skip(toDay day: Int64) async throws {
-        try String(day * MarketClock.dayMs).write(
-            toFile: clockPath, atomically: true, encoding: .utf8)
+        try market.setClock(toMs: MarketClock.systemMs + day * MarketClock.dayMs)
         let nowMs = market.platform.clock.nowMs
         try await waitUntil("the deadlines have passed") {
             try await count(

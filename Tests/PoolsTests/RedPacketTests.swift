@@ -1,5 +1,6 @@
 import EdgeMemory
 import EdgeTypes
+import TestRun
 import Testing
 
 @testable import Pools

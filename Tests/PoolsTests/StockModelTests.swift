@@ -1,5 +1,6 @@
 import EdgeTypes
 import Pools
+import TestRun
 import Testing
 
 @Suite("A stock book against a plain model of its rules")

@@ -1,7 +1,7 @@
-import EdgeServer
 import Foundation
 import Logging
 import NIOCore
+import NodeRuntime
 
 /// A real node inside the test's process, with a folder of its own and free loopback ports.
 package struct InProcessNode: Sendable {

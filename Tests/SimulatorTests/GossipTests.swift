@@ -1,6 +1,7 @@
 import EdgeCluster
 import EdgeTypes
 import Simulator
+import TestRun
 import Testing
 
 private let second: UInt64 = 1_000_000_000

@@ -4,6 +4,7 @@ import EdgeTypes
 import EdgeWire
 import Glibc
 import Simulator
+import TestRun
 import Testing
 
 /// A data directory on a virtual disk, and entries by number: n has sequence n + 1 of shard 0.
@@ -84,7 +85,7 @@ struct DiskLane {
 
 @Suite("The journal over a virtual disk")
 struct JournalOverVirtualDiskTests {
-    static let seed = UInt64.random(in: 0 ... .max)
+    static let seed = testSeed
     /// More with `DOWNPOUR_HISTORIES=100000 swift test -c release`.
     static let histories = getenv("DOWNPOUR_HISTORIES").flatMap { UInt64(String(cString: $0)) }
 

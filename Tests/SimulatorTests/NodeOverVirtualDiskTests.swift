@@ -6,11 +6,12 @@ import EdgeRecovery
 import EdgeTypes
 import EdgeWire
 import Simulator
+import TestRun
 import Testing
 
 @Suite("A node over a virtual disk")
 struct NodeOverVirtualDiskTests {
-    static let seed = UInt64.random(in: 0 ... .max)
+    static let seed = testSeed
 
     /// One core and its writer, from start to crash.
     final class Node {

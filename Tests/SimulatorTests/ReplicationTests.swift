@@ -1,4 +1,5 @@
 import EdgeTypes
+import TestRun
 import Testing
 
 @testable import Simulator

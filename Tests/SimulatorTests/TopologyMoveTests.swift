@@ -1,6 +1,7 @@
 import EdgeTypes
 import Foundation
 import Simulator
+import TestRun
 import Testing
 
 /// Clusters as topology files describe them, and moves to another one in mid-run.

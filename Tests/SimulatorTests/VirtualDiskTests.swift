@@ -1,6 +1,7 @@
 import EdgeJournal
 import Glibc
 import Simulator
+import TestRun
 import Testing
 
 /// Calls as a test writes them.
@@ -46,7 +47,7 @@ extension VirtualDisk {
 
 @Suite("Virtual disk")
 struct VirtualDiskTests {
-    static let seed = UInt64.random(in: 0 ... .max)
+    static let seed = testSeed
 
     static func bytes(_ value: UInt8, _ count: Int) -> [UInt8] {
         [UInt8](repeating: value, count: count)

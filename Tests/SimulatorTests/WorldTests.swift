@@ -21,7 +21,7 @@ struct WorldTests {
         #expect(bundle.run().digest != RunBundle(Scenario(), seed: 4).run().digest)
     }
 
-    /// The debug build's digests, for `Tests/run` to compare with the release build's.
+    /// This build's digests, for `Tests/run --long` to compare with the production build's.
     @Test("digests are written where somebody compares them")
     func digestFile() throws {
         guard let path = ProcessInfo.processInfo.environment["DOWNPOUR_DIGESTS"] else { return }

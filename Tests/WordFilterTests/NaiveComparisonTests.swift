@@ -1,4 +1,5 @@
 import Foundation
+import TestRun
 import Testing
 import WordFilter
 
@@ -67,10 +68,8 @@ private struct NaiveMatcher {
 struct NaiveComparisonTests {
     @Test("random lists and texts are masked as the naive matcher masks them")
     func agrees() throws {
-        let seed =
-            ProcessInfo.processInfo.environment["WORD_FILTER_SEED"].flatMap { UInt64($0) }
-            ?? UInt64.random(in: 0...UInt64.max)
-        print("replay with WORD_FILTER_SEED=\(seed)")
+        let seed = testSeed
+        print("replay with DOWNPOUR_SEED=\(seed)")
         var random = SeededRandom(state: seed)
         func draw(_ alphabet: NaiveMatcher.Text, _ length: ClosedRange<Int>) -> NaiveMatcher.Text {
             (0..<Int.random(in: length, using: &random)).map { _ in

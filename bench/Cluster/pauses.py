@@ -19,6 +19,7 @@ import argparse
 import asyncio
 import gc
 import json
+import os
 import random
 import shutil
 import subprocess
@@ -29,6 +30,7 @@ from pathlib import Path
 
 ROOT = Path(__file__).resolve().parents[2]
 sys.path[:0] = [str(ROOT / "Tests/IntegrationTests"), str(ROOT / "bench")]
+os.environ.setdefault("DOWNPOUR_BINARY", str(ROOT / ".build-production/release/downpour"))
 
 from cluster import Cluster  # noqa: E402
 from harness import stalls  # noqa: E402

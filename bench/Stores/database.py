@@ -1,5 +1,6 @@
 """A MariaDB as a machine of its own would run it: the defaults are meant for small ones."""
 
+import os
 import shutil
 import subprocess
 import sys
@@ -7,6 +8,7 @@ from pathlib import Path
 
 ROOT = Path(__file__).resolve().parents[2]
 sys.path[:0] = [str(ROOT / "Tests/IntegrationTests"), str(ROOT / "bench")]
+os.environ.setdefault("DOWNPOUR_BINARY", str(ROOT / ".build-production/release/downpour"))
 
 from cluster import free_ports  # noqa: E402
 from servers import MariaDB  # noqa: E402
@@ -24,7 +26,7 @@ def measure(directory, claims):
     server = start(directory)
     try:
         return subprocess.run(
-            [ROOT / ".build/release/downpour-store-bench", server.url, str(claims)],
+            [ROOT / ".build-production/release/downpour-store-bench", server.url, str(claims)],
             capture_output=True, text=True, check=True).stdout
     finally:
         server.kill()

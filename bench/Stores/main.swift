@@ -1,6 +1,7 @@
 // How fast claims get into a store, and how fast they are audited; before a MySQL or MariaDB store,
 // the same rows by a bare client into the same table. The database is dropped and made anew.
 // Usage: downpour-store-bench sqlite:FILE|mysql://… CLAIMS [SHARDS] [BATCH]
+import Audit
 import EdgeLedger
 import EdgeMemory
 import EdgeReconciler

@@ -121,7 +121,7 @@ def main():
     binary = find_binary(ROOT)
     sides = [options.side] if options.side else [OURS, PEER]
     if OURS in sides and binary is None:
-        print("bench: no .build/release/downpour; build it (swift build -c release) or "
+        print("bench: no .build-production/release/downpour; build it (bench/run) or "
               "measure only the peers (--side peer)", file=sys.stderr)
         return 69
     rows = [row for row in ALL_ROWS if (options.only is None or row.key in options.only)

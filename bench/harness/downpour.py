@@ -190,5 +190,5 @@ class Pair:
 
 def find_binary(root):
     """The release build, or the one that DOWNPOUR_BINARY names."""
-    binary = Path(os.environ.get("DOWNPOUR_BINARY", root / ".build/release/downpour"))
+    binary = Path(os.environ.get("DOWNPOUR_BINARY", root / ".build-production/release/downpour"))
     return binary.resolve() if os.access(binary, os.X_OK) else None

@@ -21,7 +21,6 @@ build_deb() {
     mv "$usr/lib/systemd/system" "$package/lib/systemd/"
     rmdir "$usr/lib/systemd"
     sed -i 's#/usr/local/bin/#/usr/bin/#' "$package"/lib/systemd/system/*.service
-    install -D -m 644 "$debian/lintian-overrides" "$usr/share/lintian/overrides/downpour"
     gzip -9n >"$usr/share/doc/downpour/changelog.gz" <<CHANGELOG
 downpour ($version) unstable; urgency=medium
 

@@ -29,10 +29,9 @@ provide_binary() {
     if [[ -z ${DOWNPOUR_BINARY:-} ]]; then
         need_swift
         need_packages build install
-        say "Building Downpour, fully optimised. What the quickstart has optimised is reused."
-        DOWNPOUR_LIGHT=0 swift_build --package-path "$root" "${release_flags[@]}" \
-            --product downpour >&2
-        binary=$root/.build/release/downpour
+        say "Building Downpour, fully optimised"
+        production_build --product downpour >&2
+        binary=$production_folder/downpour
         return
     fi
     [[ -f $DOWNPOUR_BINARY && -x $DOWNPOUR_BINARY ]] ||
@@ -52,7 +51,7 @@ third_party_notices() {
     local folder file
     printf '======== Unicode data\n\n'
     sed -n '/Copyright ©/,/^$/s|^// \{0,1\}||p' "$root/Sources/Domains/Rooms/WordFilter/FoldingData.swift"
-    for folder in "${binary%/*}"/{..,../..}/checkouts "$root"/.build{,-test}/checkouts; do
+    for folder in "${binary%/*}"/{..,../..}/checkouts "$root"/.build{-production,}/checkouts; do
         [[ -d $folder ]] || continue
         for file in "$folder"/*/{LICENSE,NOTICE}*; do
             [[ -f $file ]] || continue

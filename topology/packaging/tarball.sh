@@ -3,15 +3,17 @@
 # shellcheck disable=SC2154
 
 build_tarball() {
-    local name=downpour-$version-linux-$architecture hiredis glibc
+    local name=downpour-$version-linux-$architecture library file glibc
     local tree=$work/$name
     cp -a "$work/tree" "$tree"
 
-    # hiredis is the one library whose file name differs between current distributions.
-    hiredis=$(ldd "$binary" | awk '$1 ~ /^libhiredis\./ { print $3 }')
-    install -D -m 644 -t "$tree/lib/downpour" "$hiredis"
-    install -m 644 "/usr/share/doc/$(package_of "$hiredis")/copyright" \
-        "$tree/share/doc/downpour/copyright.hiredis"
+    # The file name of hiredis differs between current distributions, and many servers lack libyaml.
+    for library in hiredis yaml; do
+        file=$(ldd "$binary" | awk -v name="^lib${library}[.-]" '$1 ~ name { print $3 }')
+        install -D -m 644 -t "$tree/lib/downpour" "$file"
+        install -m 644 "/usr/share/doc/$(package_of "$file")/copyright" \
+            "$tree/share/doc/downpour/copyright.$library"
+    done
     # shellcheck disable=SC2016
     patchelf --set-rpath '$ORIGIN/../lib/downpour' "$tree/bin/downpour"
 
@@ -25,7 +27,7 @@ Run bin/downpour where it is, or install everything:
 
 It needs no Swift. It needs glibc $glibc or later, and these libraries:
 
-$(needed_libraries "$binary" | grep -vE '^(libhiredis|ld-linux|lib[cm]\.)' | sort | sed 's/^/    /')
+$(needed_libraries "$binary" | grep -vE '^(libhiredis|libyaml|ld-linux|lib[cm]\.)' | sort | sed 's/^/    /')
 
 On Debian and Ubuntu:
 

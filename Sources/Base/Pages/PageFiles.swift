@@ -9,7 +9,7 @@ public struct PageFile: Sendable {
 
 /// The files of the three web pages, by name. They are compiled into the program.
 ///
-/// A debug build reads them from the checkout that `PAGE_SOURCES` names instead, once at its start,
+/// A development build reads them from the checkout that `PAGE_SOURCES` names, once at its start,
 /// so that work on a page needs no build.
 public enum PageFiles {
     public static let console = files(in: "Sources/Node/EdgeAdmin/Console/Page/")
@@ -32,7 +32,7 @@ public enum PageFiles {
     }
 
     private static func contents(of folder: String) -> [(name: String, content: Data?)] {
-        #if DEBUG
+        #if DEBUG || DEVELOPMENT_BUILD
             if let root = ProcessInfo.processInfo.environment["PAGE_SOURCES"],
                 let names = try? FileManager.default.contentsOfDirectory(
                     atPath: "\(root)/\(folder)")

@@ -2,7 +2,7 @@ import CYaml
 
 /// The events of libyaml's parser, one at a time.
 ///
-/// Yams' own tree is not used: it expands aliases before anything can limit them, and it reads
+/// A YAML library's own tree would expand aliases before anything can limit them, and would read
 /// `0200` as octal and `19:30` as 1170.
 final class YAMLEvents {
     struct Event {
@@ -100,7 +100,7 @@ final class YAMLEvents {
         }
         let lines = input.dropLast().split(
             separator: 0x0a, maxSplits: line, omittingEmptySubsequences: false)
-        // libyaml scans ahead, and so can reach its own limit of depth before the composer's.
+        // libyaml scans ahead, so newer versions can reach their own limit of depth first.
         if reason.firstRange(of: "nesting level") != nil {
             return StrictYAMLError(file: file, line: line, reason: StrictYAML.tooDeep)
         }

@@ -1,5 +1,6 @@
 import EdgeServer
 import EdgeTypes
+import NodeRuntime
 import Pools
 import Rooms
 

@@ -1,9 +1,10 @@
-import EdgeServer
+import Backups
 import EdgeTypes
 import Foundation
 import HTTPTypes
 import Hummingbird
 import NIOCore
+import NodeRuntime
 
 /// `/v1/backup`: the steps of `downpour backup` on one node. See `BackupSession` for their order.
 enum AdminBackup {

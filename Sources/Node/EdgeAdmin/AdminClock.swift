@@ -2,6 +2,8 @@ import EdgeCluster
 import EdgeServer
 import EdgeTypes
 import Hummingbird
+import NodeBasics
+import NodeRuntime
 import Quantities
 
 /// `/v1/clock`: this node's time, and an operator's word that its wall clock is right.

@@ -6,6 +6,7 @@ import Foundation
 import HTTPTypes
 import Hummingbird
 import JSON
+import NodeRuntime
 import Pools
 import Rooms
 import Wallets

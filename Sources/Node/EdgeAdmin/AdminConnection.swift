@@ -2,6 +2,8 @@ import EdgeServer
 import EdgeTypes
 import NIOCore
 import NIOHTTP1
+import NodeBasics
+import NodeRuntime
 import Synchronization
 
 /// One connection of the admin listener: its limits and timeouts, and the rules of HTTP/1.1 that

@@ -1,6 +1,6 @@
-import EdgeServer
 import EdgeTypes
 import Hummingbird
+import NodeRuntime
 
 /// `/v1/nodes/forget`: declares nodes gone for good, with their disks.
 enum AdminForget {

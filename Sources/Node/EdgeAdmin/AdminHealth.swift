@@ -5,6 +5,9 @@ import EdgeStores
 import EdgeTypes
 import Foundation
 import Hummingbird
+import NodeRuntime
+import RedisStore
+import StoreQueries
 import Synchronization
 
 /// Health, readiness and metrics: open to whoever reaches the listener. Status: for operators.

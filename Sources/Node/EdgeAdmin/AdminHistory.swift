@@ -1,9 +1,10 @@
 import EdgeLedger
 import EdgeReconciler
-import EdgeServer
-import EdgeStores
 import EdgeTypes
 import Hummingbird
+import NodeBasics
+import NodeRuntime
+import StoreQueries
 
 /// `/v1/users/{user}/claims` and `/v1/users/{user}/orders`: the past, from the store or a replica of
 /// it.

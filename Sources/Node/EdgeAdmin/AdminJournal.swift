@@ -6,6 +6,8 @@ import EdgeTypes
 import Foundation
 import Hummingbird
 import NIOPosix
+import NodeBasics
+import NodeRuntime
 
 /// `/v1/journal`: a node's journal, file by file, for an audit on another machine. It tells the seeds
 /// of rains that are open: the token that only reads is not enough.

@@ -7,7 +7,10 @@ import EdgeWire
 import Foundation
 import HTTPTypes
 import Hummingbird
+import NodeBasics
+import NodeRuntime
 import Pools
+import Procedures
 import Quantities
 
 /// `/v1/rains`, `/v1/stock` and `/v1/orders`: the route of each `PoolCommand` that has one.

@@ -1,8 +1,8 @@
 import EdgeMemory
-import EdgeServer
 import EdgeStores
 import EdgeTypes
 import Hummingbird
+import NodeRuntime
 import Wallets
 
 /// `/v1/losses/repair`: the corrections that make the wallets' books add up, for the whole cluster.

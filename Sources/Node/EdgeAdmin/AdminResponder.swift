@@ -1,6 +1,7 @@
 import EdgeServer
 import HTTPTypes
 import Hummingbird
+import NodeRuntime
 
 /// What every admin request passes before and after its route: the check of `Host`, `OPTIONS` and
 /// 405, its deadline, and the delay after a wrong token.

@@ -6,6 +6,7 @@ import Hummingbird
 import HummingbirdCore
 import Logging
 import NIOCore
+import NodeRuntime
 
 /// The operators' listener: metrics, health and the REST API.
 package final class AdminServer: AdminListener {

@@ -1,9 +1,12 @@
 import EdgeReconciler
-import EdgeServer
 import EdgeStores
 import EdgeTypes
+import EventQueues
 import Foundation
 import Hummingbird
+import NodeBasics
+import NodeRuntime
+import Sinks
 
 /// The events that Kafka and webhooks have not accepted.
 enum AdminSinks {

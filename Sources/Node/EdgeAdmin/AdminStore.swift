@@ -4,6 +4,7 @@ import EdgeServer
 import EdgeStores
 import EdgeTypes
 import Hummingbird
+import NodeRuntime
 
 /// `/v1/audit`: the journal against the store, while the node runs.
 enum AdminStore {

@@ -4,6 +4,7 @@ import EdgeStores
 import EdgeTypes
 import Foundation
 import Hummingbird
+import NodeRuntime
 
 /// `/v1/topology`: who holds each shard, who should, and operators' decisions about that.
 enum AdminTopology {

@@ -1,8 +1,10 @@
 import EdgeMachine
 import EdgeServer
-import EdgeStores
 import EdgeTypes
 import Hummingbird
+import NodeRuntime
+import PersonalData
+import UserRequests
 
 /// `/v1/user-data`: exports and erases a user. The id is in the body, so that no log of URLs has it.
 enum AdminUserData {

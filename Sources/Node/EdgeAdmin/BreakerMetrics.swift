@@ -1,6 +1,6 @@
 import EdgeReconciler
-import EdgeServer
 import EdgeTypes
+import Sinks
 
 /// The breakers of the store and the sinks, as metrics and in `/v1/status`.
 extension MetricsText {

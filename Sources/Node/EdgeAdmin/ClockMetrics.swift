@@ -1,6 +1,6 @@
 import EdgeCluster
-import EdgeServer
 import EdgeTypes
+import NodeRuntime
 
 /// The node's time, as metrics.
 extension MetricsText {

@@ -1,6 +1,8 @@
+import EdgeBus
 import EdgeServer
 import EdgeStores
 import EdgeTypes
+import NodeRuntime
 
 /// What the bus and gossip count, as metrics.
 extension MetricsText {

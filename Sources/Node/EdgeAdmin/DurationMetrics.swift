@@ -1,5 +1,6 @@
 import EdgeServer
 import NIOCore
+import NodeRuntime
 
 /// The histograms of request durations. Each is the sum over the node's event loops.
 extension MetricsText {

@@ -1,4 +1,6 @@
+import Authentication
 import EdgeServer
+import NodeRuntime
 import Synchronization
 
 /// What fills up or runs out.

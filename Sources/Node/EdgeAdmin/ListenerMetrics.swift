@@ -1,6 +1,7 @@
 import Admission
 import EdgeServer
 import NIOCore
+import NodeRuntime
 import Synchronization
 
 /// How the listeners hold misbehaving clients in check.

@@ -1,6 +1,6 @@
-import EdgeReconciler
 import EdgeStores
 import EdgeTypes
+import RedisSync
 
 /// What the follower of the store counts, as metrics.
 extension MetricsText {

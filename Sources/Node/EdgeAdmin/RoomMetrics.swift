@@ -1,5 +1,6 @@
 import EdgeServer
 import NIOCore
+import NodeRuntime
 import Rooms
 
 /// What rooms count, as metrics. Each is the sum over the node's event loops.

@@ -5,7 +5,7 @@ import Synchronization
 ///
 /// There is no lock: the journal's writer wakes the thread, and would wait with all its commits for one that
 /// has lost its core while it held it.
-final class ReconcilerSignal: Sendable {
+package final class ReconcilerSignal: Sendable {
     private let isWoken = Atomic(false)
     /// When it has tried long enough, in `monotonicMs`; `.max`: it is not to stop.
     /// Signed: in Swift 6.3.1 `Atomic<UInt64>.min` takes `.max` for -1.
@@ -14,46 +14,48 @@ final class ReconcilerSignal: Sendable {
     private let stopped = MonotonicSemaphore()
     private let ended = MonotonicSemaphore()
 
+    package init() {}
+
     static func monotonicMs() -> Int { Int(DispatchTime.now().uptimeNanoseconds / 1_000_000) }
 
     /// Once woken it stays so until somebody has waited for it: what comes meanwhile, thousands of
     /// commits a second, disturbs neither side.
-    func wake() {
+    package func wake() {
         if !isWoken.exchange(true, ordering: .acquiringAndReleasing) { woken.signal() }
     }
 
-    func stop(withinMs: Int) {
+    package func stop(withinMs: Int) {
         stopAtMs.min(Self.monotonicMs() + max(withinMs, 0), ordering: .releasing)
         stopped.signal()
         wake()
     }
 
-    func end() { ended.signal() }
+    package func end() { ended.signal() }
 
-    var isStopping: Bool { stopAtMs.load(ordering: .acquiring) != .max }
+    package var isStopping: Bool { stopAtMs.load(ordering: .acquiring) != .max }
 
     /// Whether it has tried long enough after a stop.
-    var isOverdue: Bool { Self.monotonicMs() >= stopAtMs.load(ordering: .acquiring) }
+    package var isOverdue: Bool { Self.monotonicMs() >= stopAtMs.load(ordering: .acquiring) }
 
     /// Waits for a wake-up or a stop, and takes the wake-up.
-    func waitForWake(atMostMs: Int) {
+    package func waitForWake(atMostMs: Int) {
         guard !isStopping, Self.wait(for: woken, atMostMs) else { return }
         _ = isWoken.exchange(false, ordering: .acquiringAndReleasing)
     }
 
     /// Waits for time to pass; a stop ends it.
-    func pause(_ ms: Int) {
+    package func pause(_ ms: Int) {
         if !isStopping { _ = Self.wait(for: stopped, ms) }
     }
 
     /// Waits even while stopping, for the next try; ends when it is overdue.
-    func pauseWhileStopping(_ ms: Int) {
+    package func pauseWhileStopping(_ ms: Int) {
         let leftMs = stopAtMs.load(ordering: .acquiring) - Self.monotonicMs()
         Thread.sleep(forTimeInterval: Double(max(0, min(ms, leftMs))) / 1_000)
     }
 
     /// - Returns: whether it has ended by then.
-    func waitForEnd(atMostMs: Int) -> Bool {
+    package func waitForEnd(atMostMs: Int) -> Bool {
         guard Self.wait(for: ended, atMostMs) else { return false }
         // For whoever asks next.
         ended.signal()

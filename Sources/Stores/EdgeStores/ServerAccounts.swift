@@ -6,12 +6,12 @@ import Synchronization
 /// when a connection is made. Earlier accounts remain as fallbacks, which lets an operator change
 /// the password on the server and on the nodes in either order.
 package enum ServerAccounts {
-    struct Account: Hashable {
-        var user: String?
-        var password: String?
+    package struct Account: Hashable {
+        package var user: String?
+        package var password: String?
     }
 
-    enum Server: Hashable {
+    package enum Server: Hashable {
         /// Nil for a Unix domain socket.
         case mysql(MySQLAddress.Endpoint?)
         case redis, sentinel, etcd
@@ -60,7 +60,7 @@ package enum ServerAccounts {
     }
 
     /// Connects with the newest account that the server does not deny.
-    static func connect<Connection, Failure: Error>(
+    package static func connect<Connection, Failure: Error>(
         to server: Server, as original: Account, isDenial: (Failure) -> Bool,
         _ open: (Account) throws(Failure) -> Connection
     ) throws(Failure) -> Connection {
@@ -80,7 +80,7 @@ extension MySQLAddress {
 }
 
 extension RedisAddress {
-    var account: ServerAccounts.Account {
+    package var account: ServerAccounts.Account {
         get { .init(user: user, password: password) }
         set { (user, password) = (newValue.user, newValue.password) }
     }

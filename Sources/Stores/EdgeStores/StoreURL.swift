@@ -74,19 +74,8 @@ extension StoreURL {
         }
     }
 
-    /// The arbiter of a cluster is with its store.
-    ///
-    /// - Parameter mustBeAccepted: false: also a server that no operator has accepted, which answers
-    ///   and changes nothing.
-    public func openArbiter(mustBeAccepted: Bool = true) throws(StoreError) -> any Arbiter {
-        switch self {
-        case .sqlite(let path): try SQLiteArbiter(path: path + ".arbiter")
-        case .mysql(let address): try MySQLArbiter(address, mustBeAccepted: mustBeAccepted)
-        }
-    }
-
     /// A further connection that writes, to a store whose schema is up to date.
-    func openForWriting() throws(StoreError) -> any SQLEngine {
+    package func openForWriting() throws(StoreError) -> any SQLEngine {
         switch self {
         case .sqlite(let path): try SQLiteEngine(writing: path)
         case .mysql(let address): try MySQLEngine(address)
@@ -94,7 +83,7 @@ extension StoreURL {
     }
 
     /// A connection that writes nothing.
-    func openForReading(
+    package func openForReading(
         options: SQLiteOptions = SQLiteOptions()
     ) throws(StoreError) -> any SQLEngine {
         switch self {

@@ -1,7 +1,8 @@
+import Backups
 import EdgeJournal
-import EdgeServer
 import EdgeStores
 import Foundation
+import NodeRuntime
 
 /// One attempt at a backup: a consistent cut through all nodes and stores, and its download.
 struct BackupAttempt {

@@ -1,10 +1,11 @@
 import ArgumentParser
+import Audit
 import EdgeAdmin
 import EdgeLedger
-import EdgeServer
-import EdgeStores
 import EdgeTypes
 import Foundation
+import NodeRuntime
+import StoreDumps
 
 /// `downpour backup`.
 struct BackupCommand: AsyncParsableCommand {

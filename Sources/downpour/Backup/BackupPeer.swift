@@ -1,7 +1,7 @@
 import ArgumentParser
-import EdgeServer
 import Foundation
 import HTTPCalls
+import NodeRuntime
 
 /// A node's admin API, as a backup uses it.
 struct BackupPeer: Sendable {

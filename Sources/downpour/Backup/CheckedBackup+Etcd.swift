@@ -1,3 +1,4 @@
+import Arbiters
 import ArgumentParser
 import EdgeStores
 import Foundation

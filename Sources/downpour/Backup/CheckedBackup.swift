@@ -1,7 +1,7 @@
 import CDispatch  // The compiler finds the members of `stat` there.
 import EdgeJournal
-import EdgeStores
 import Foundation
+import StoreDumps
 
 /// A backup whose files are exactly those that its manifest describes.
 struct CheckedBackup {

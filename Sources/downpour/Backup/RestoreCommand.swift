@@ -1,7 +1,8 @@
 import ArgumentParser
-import EdgeServer
 import EdgeStores
 import Foundation
+import NodeRuntime
+import StoreDumps
 
 /// `downpour restore`.
 struct RestoreCommand: AsyncParsableCommand {

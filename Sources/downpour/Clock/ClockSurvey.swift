@@ -1,6 +1,6 @@
 import ArgumentParser
-import EdgeServer
 import Foundation
+import NodeRuntime
 
 /// The clocks of the nodes of a cluster, or of a single node.
 struct ClockSurvey {

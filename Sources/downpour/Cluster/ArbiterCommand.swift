@@ -1,3 +1,4 @@
+import Arbiters
 import ArgumentParser
 import EdgeReconciler
 import EdgeStores

@@ -1,5 +1,5 @@
-import EdgeServer
 import Foundation
+import NodeRuntime
 
 /// What the nodes of a cluster, or a single node, say about their short logs.
 struct LossSurvey {

@@ -1,8 +1,8 @@
 import ArgumentParser
 import EdgeMachine
-import EdgeServer
 import EdgeTypes
 import EdgeWire
+import NodeRuntime
 import Pools
 
 /// Prints the commands' arguments and replies in RESP, from which the Java client is generated.

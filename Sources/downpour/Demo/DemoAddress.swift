@@ -1,6 +1,6 @@
 import ArgumentParser
-import EdgeServer
 import NIOCore
+import NodeRuntime
 
 /// The address that `demo --serve` listens on. The nodes' HTTP listeners use the same host.
 struct DemoAddress: ExpressibleByArgument, Sendable {

@@ -2,6 +2,7 @@ import ChildNodes
 import EdgeLedger
 import EdgeStores
 import EdgeTypes
+import StoreQueries
 
 /// The steps that the demo's rain and its trial share.
 extension DemoCluster {

@@ -1,4 +1,5 @@
 import ArgumentParser
+import Audit
 import ChildNodes
 import EdgeCluster
 import EdgeLedger
@@ -8,6 +9,8 @@ import EdgeServer
 import EdgeStores
 import EdgeTypes
 import Foundation
+import RedisStore
+import RedisSync
 import Synchronization
 
 /// One command that shows the whole thing: nodes, a rain, a sale, a crowd, a crash, the audit.

@@ -1,7 +1,7 @@
 import EdgeAdmin
 import EdgeLedger
-import EdgeServer
 import Foundation
+import NodeRuntime
 
 /// What the demo showed, for people and for programs.
 struct DemoResult {

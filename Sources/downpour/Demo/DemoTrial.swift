@@ -1,8 +1,10 @@
+import Audit
 import EdgeLedger
 import EdgeReconciler
 import EdgeStores
 import EdgeTypes
 import Foundation
+import StoreQueries
 
 /// A short rain before the demo's own, which measures how many packets a second the cluster can
 /// grant, pay into wallets and store on this machine.

@@ -1,9 +1,10 @@
 import ArgumentParser
 import EdgeReconciler
-import EdgeServer
 import EdgeStores
 import EdgeTypes
 import Foundation
+import NodeRuntime
+import StoreRetention
 
 /// The closings of the books, and the export files.
 struct LedgerCommand: ParsableCommand {

@@ -1,11 +1,13 @@
 import ArgumentParser
-import EdgeCore
+import Bills
 import EdgeReconciler
-import EdgeServer
 import EdgeStores
 import EdgeTypes
 import Foundation
 import JSON
+import Procedures
+import Providers
+import StoreQueries
 import Wallets
 
 /// Compares a provider's daily bill with the store's books.

@@ -1,8 +1,8 @@
 import ArgumentParser
+import Authentication
 import CLoad
 import CapacitySimulator
 import EdgeMemory
-import EdgeServer
 import EdgeTypes
 import EdgeWire
 import Foundation

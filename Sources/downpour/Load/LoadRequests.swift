@@ -1,5 +1,5 @@
+import Authentication
 import CapacitySimulator
-import EdgeServer
 import EdgeTypes
 import Foundation
 import NIOCore

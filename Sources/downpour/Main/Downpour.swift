@@ -1,7 +1,7 @@
 import ArgumentParser
 import COpenSSL
-import EdgeServer
 import Market
+import NodeBasics
 
 /// The one executable: each subcommand is a file beside this one.
 @main
@@ -10,7 +10,7 @@ struct Downpour: AsyncParsableCommand {
         commandName: "downpour",
         abstract:
             "An edge cluster for red packet rains, flash sales and live rooms, with a shop on top.",
-        version: NodeRunner.version,
+        version: Program.version,
         groupedSubcommands: [
             CommandGroup(
                 name: "Starter",

@@ -1,9 +1,10 @@
 import ArgumentParser
 import EdgeJournal
 import EdgeReconciler
-import EdgeServer
 import Foundation
 import NIOCore
+import NodeRuntime
+import RedisSync
 
 /// What a command ends with that could not do its work. 1 is left for what it has found.
 extension StoreError {

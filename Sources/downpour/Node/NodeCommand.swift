@@ -1,7 +1,7 @@
 import ArgumentParser
 import EdgeAdmin
-import EdgeServer
 import Foundation
+import NodeRuntime
 
 /// Runs one node until SIGTERM.
 struct NodeCommand: AsyncParsableCommand {

@@ -1,8 +1,8 @@
 import ArgumentParser
-import EdgeServer
 import EdgeTypes
 import Foundation
 import HTTPCalls
+import NodeRuntime
 
 /// Talks to a node's admin API.
 struct AdminClient: Sendable {

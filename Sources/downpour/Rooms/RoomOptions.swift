@@ -1,6 +1,8 @@
-import EdgeServer
 import EdgeTypes
+import NodeRuntime
+import OutboundHTTP
 import Rooms
+import Sinks
 
 extension NodeSettings {
     func takeRooms(_ options: inout NodeOptions) throws {

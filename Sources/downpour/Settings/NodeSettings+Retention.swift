@@ -1,4 +1,5 @@
 import EdgeServer
+import NodeRuntime
 
 extension NodeSettings {
     static func closingIntervalMs(_ text: String) throws -> Int64 {

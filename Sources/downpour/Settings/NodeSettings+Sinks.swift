@@ -1,5 +1,6 @@
 import EdgeReconciler
-import EdgeServer
+import RedisSync
+import Sinks
 
 extension NodeSettings {
     /// Settings of Redis Streams that apply to Kafka and webhooks too.

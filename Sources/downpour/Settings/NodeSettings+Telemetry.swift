@@ -1,5 +1,7 @@
 import EdgeServer
 import Foundation
+import NodeRuntime
+import OutboundHTTP
 
 enum TelemetrySection: SettingSection {
     static let title = "Metrics and traces"

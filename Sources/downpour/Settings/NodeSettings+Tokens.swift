@@ -1,5 +1,5 @@
-import EdgeServer
 import Foundation
+import NodeRuntime
 
 extension NodeSettings {
     /// Reads the settings of users' tokens, apart from the secret key.

@@ -1,10 +1,16 @@
+import Authentication
+import EdgeBus
 import EdgeMachine
 import EdgeReconciler
 import EdgeServer
 import EdgeStores
 import EdgeTypes
 import Foundation
+import NodeBasics
+import NodeRuntime
 import Quantities
+import RedisSync
+import Sinks
 import StrictYAML
 
 /// A setting that cannot be taken, and where it came from.

@@ -54,9 +54,12 @@ struct Setting: Sendable {
         if case .value(_, let standard) = kind, !standard.isEmpty {
             text += " (default: \(standard))"
         }
-        return text.replacingOccurrences(
-            of: #"\[([^\]]*)\]\([^)]*\)"#, with: "$1", options: .regularExpression
-        ).replacingOccurrences(of: "`", with: "")
+        // Every start builds the help, and few texts have a link.
+        if text.utf8.contains(UInt8(ascii: "]")) {
+            text = text.replacingOccurrences(
+                of: #"\[([^\]]*)\]\([^)]*\)"#, with: "$1", options: .regularExpression)
+        }
+        return text.replacingOccurrences(of: "`", with: "")
     }
 }
 

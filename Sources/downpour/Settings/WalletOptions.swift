@@ -1,7 +1,7 @@
 import EdgeMachine
-import EdgeServer
 import EdgeTypes
 import Foundation
+import NodeRuntime
 import Quantities
 import Wallets
 

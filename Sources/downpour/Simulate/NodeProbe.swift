@@ -1,6 +1,6 @@
+import Authentication
 import CapacitySimulator
 import ChildNodes
-import EdgeServer
 import EdgeTypes
 import Foundation
 import Glibc

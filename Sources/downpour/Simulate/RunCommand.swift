@@ -1,7 +1,7 @@
 import ArgumentParser
-import EdgeServer
 import EdgeTypes
 import Foundation
+import NodeRuntime
 import ScenarioFiles
 import Simulator
 

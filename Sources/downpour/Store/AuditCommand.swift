@@ -1,4 +1,5 @@
 import ArgumentParser
+import Audit
 import EdgeAdmin
 import EdgeJournal
 import EdgeLedger
@@ -8,6 +9,8 @@ import EdgeServer
 import EdgeStores
 import EdgeTypes
 import Foundation
+import NodeRuntime
+import RedisSync
 
 /// Compares a journal with its store, to the fen.
 struct AuditCommand: AsyncParsableCommand {

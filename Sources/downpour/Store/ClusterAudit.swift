@@ -1,10 +1,10 @@
+import Audit
 import EdgeAdmin
 import EdgeLedger
-import EdgeServer
-import EdgeStores
 import EdgeTypes
 import Foundation
 import HTTPCalls
+import NodeRuntime
 
 /// `downpour audit --admin` for a cluster: finds its nodes, and audits the journals of all of them.
 struct ClusterAudit {

@@ -1,8 +1,8 @@
 import ArgumentParser
-import EdgeReconciler
-import EdgeStores
 import EdgeTypes
+import EventQueues
 import Foundation
+import RedisSync
 
 /// Dead letters, and the sinks that the store keeps positions for.
 struct OutboxCommand: ParsableCommand {

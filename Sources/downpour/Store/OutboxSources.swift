@@ -1,7 +1,10 @@
 import ArgumentParser
 import EdgeReconciler
 import EdgeStores
+import EventQueues
 import Foundation
+import RedisStore
+import RedisSync
 
 /// Where `downpour outbox` finds dead letters: in Redis, and in the store for Kafka and webhooks.
 struct OutboxSources: ParsableArguments {

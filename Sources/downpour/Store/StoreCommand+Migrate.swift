@@ -1,5 +1,5 @@
 import ArgumentParser
-import EdgeStores
+import StoreDumps
 
 extension StoreCommand {
     struct Migrate: ParsableCommand {

@@ -2,10 +2,10 @@ import ArgumentParser
 import EdgeJournal
 import EdgeLedger
 import EdgeReconciler
-import EdgeServer
 import EdgeStores
 import EdgeTypes
 import Foundation
+import NodeRuntime
 
 /// The database behind the nodes.
 struct StoreCommand: AsyncParsableCommand {

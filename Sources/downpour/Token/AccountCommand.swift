@@ -1,5 +1,5 @@
 import ArgumentParser
-import EdgeServer
+import Authentication
 import Foundation
 
 struct AccountCommand: ParsableCommand {

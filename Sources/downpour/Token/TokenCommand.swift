@@ -1,8 +1,9 @@
 import ArgumentParser
-import EdgeServer
+import Authentication
 import EdgeTypes
 import EdgeWire
 import Foundation
+import NodeRuntime
 
 /// Signs a user's token with the nodes' shared secret.
 struct TokenCommand: ParsableCommand {

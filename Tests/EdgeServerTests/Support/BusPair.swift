@@ -1,12 +1,11 @@
 import EdgeMemory
-import EdgeServer
 import EdgeTypes
 import EdgeWire
 import NIOCore
 import NIOEmbedded
 import Synchronization
 
-@testable import EdgeServer
+@testable import EdgeBus
 
 /// Writes down what comes over connections.
 final class BusRecorder: BusOwner {

@@ -1,3 +1,4 @@
+import Authentication
 import EdgeMachine
 import EdgeMemory
 import EdgeServer

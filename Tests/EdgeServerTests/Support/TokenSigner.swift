@@ -1,6 +1,6 @@
 import COpenSSL
 
-@testable import EdgeServer
+@testable import Authentication
 
 /// Makes tokens as an issuer does.
 enum TokenSigner {

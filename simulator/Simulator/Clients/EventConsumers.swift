@@ -1,5 +1,5 @@
-import EdgeReconciler
 import EdgeTypes
+import RedisSync
 
 /// Who reads the events of a Redis: two groups that go by the documented protocol, and an operator
 /// who replays dead letters.

@@ -4,6 +4,7 @@ import EdgeMemory
 import EdgeTypes
 import EdgeWire
 import Pools
+import Procedures
 import Wallets
 
 /// What a workload's client sends, as a listener takes it.

@@ -3,6 +3,7 @@ import EdgeLedger
 import EdgeMachine
 import EdgeReconciler
 import EdgeTypes
+import Procedures
 import Rooms
 
 /// One event loop, for one life of its process, as it carries out the steps of `Procedure`s.

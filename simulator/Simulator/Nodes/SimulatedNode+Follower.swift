@@ -1,5 +1,6 @@
 import EdgeReconciler
 import EdgeTypes
+import RedisSync
 
 /// What a node's follower of the store has in this life of its process.
 struct SimulatedFollower {

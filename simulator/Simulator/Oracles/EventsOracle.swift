@@ -1,6 +1,7 @@
 import EdgeLedger
 import EdgeReconciler
 import EdgeTypes
+import RedisSync
 
 /// Each event reaches every group, under one id, in the order of its shard; nothing goes that a
 /// group has not acknowledged; a dead letter keeps its id.

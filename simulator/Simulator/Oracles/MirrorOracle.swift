@@ -1,6 +1,7 @@
 import EdgeLedger
 import EdgeReconciler
 import EdgeTypes
+import RedisSync
 
 /// What Redis shows is what the store had at the version that goes with it; versions never go back;
 /// and in the end the totals are those of the history.

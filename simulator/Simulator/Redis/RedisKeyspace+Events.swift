@@ -1,5 +1,5 @@
-import EdgeReconciler
 import EdgeTypes
+import RedisSync
 
 /// Events, dead letters, and what caches are told.
 extension RedisKeyspace {

@@ -1,5 +1,5 @@
-import EdgeReconciler
 import EdgeTypes
+import RedisSync
 
 /// What each script does, said again: without interruption, to one keyspace.
 extension RedisKeyspace {

@@ -1,5 +1,5 @@
-import EdgeReconciler
 import EdgeTypes
+import RedisSync
 
 /// What a Redis holds, and what the commands do to it that Downpour and its consumers use.
 ///

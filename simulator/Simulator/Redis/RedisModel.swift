@@ -1,6 +1,6 @@
 import EdgeCluster
-import EdgeReconciler
 import EdgeTypes
+import RedisSync
 
 /// A command or a script, with what comes after its name.
 struct RedisWork {

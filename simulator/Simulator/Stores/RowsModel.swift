@@ -1,6 +1,7 @@
 import EdgeLedger
 import EdgeReconciler
 import EdgeTypes
+import RedisSync
 
 /// The rows of a simulated store that followers read, made by the books that real stores are
 /// written from.

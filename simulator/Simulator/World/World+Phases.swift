@@ -1,6 +1,7 @@
 import EdgeLedger
 import EdgeReconciler
 import EdgeTypes
+import RedisSync
 
 /// From the crowd to the end: when the run goes on, and when it gives up waiting.
 extension World {

@@ -1,6 +1,6 @@
 import EdgeLedger
-import EdgeReconciler
 import EdgeTypes
+import RedisSync
 
 /// Redis behind the stores of a world.
 extension World {

@@ -1,5 +1,8 @@
 import EdgeServer
 import EdgeStores
+import NodeBasics
+import NodeRuntime
+import StoreQueries
 import Synchronization
 
 /// Carries actions to the store in the background, so that a failing store stops no operator.

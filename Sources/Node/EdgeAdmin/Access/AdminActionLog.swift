@@ -3,6 +3,9 @@ import EdgeStores
 import EdgeTypes
 import HTTPTypes
 import Hummingbird
+import NodeBasics
+import NodeRuntime
+import StoreQueries
 import Synchronization
 
 /// Writes each authorized request that may change something to the `OperatorLog`. One that names a

@@ -4,8 +4,11 @@ import EdgeServer
 import EdgeStores
 import EdgeTypes
 import EdgeWire
+import NodeBasics
+import NodeRuntime
 import Pools
 import Quantities
+import StoreQueries
 import Wallets
 
 /// Finds the most that a command may move, for `AdminLimits`. Nil means that it moves no money.

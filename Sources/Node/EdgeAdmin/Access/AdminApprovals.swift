@@ -1,7 +1,9 @@
+import Authentication
 import EdgeServer
 import EdgeTypes
 import Foundation
 import Hummingbird
+import NodeRuntime
 import Wallets
 
 /// `/v1/approvals`: the requests above a daily limit, and a second person's decisions on them.

@@ -1,5 +1,5 @@
+import Authentication
 import EdgeMachine
-import EdgeServer
 import HTTPTypes
 import Pools
 import Wallets

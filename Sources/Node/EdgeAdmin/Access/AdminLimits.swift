@@ -1,8 +1,10 @@
+import Authentication
 import EdgeMachine
 import EdgeServer
 import EdgeTypes
 import Foundation
 import HTTPTypes
+import NodeRuntime
 import Quantities
 import Synchronization
 import Wallets

@@ -1,8 +1,11 @@
+import Authentication
 import EdgeServer
 import EdgeTypes
 import Foundation
 import HTTPTypes
 import Hummingbird
+import NodeBasics
+import NodeRuntime
 
 /// Checks the passwords of accounts, and begins and ends their sessions.
 ///

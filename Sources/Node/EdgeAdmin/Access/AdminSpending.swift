@@ -1,8 +1,11 @@
+import Authentication
 import EdgeMachine
 import EdgeServer
-import EdgeStores
 import EdgeTypes
+import NodeBasics
+import NodeRuntime
 import Pools
+import StoreQueries
 import Wallets
 
 /// Finds the wallet whose money a command would move, and checks that the caller may spend it.

@@ -1,6 +1,8 @@
+import Authentication
 import EdgeMachine
 import EdgeServer
 import EdgeTypes
+import NodeRuntime
 
 /// The cluster's record of one account's sessions: a distributed lock for each of its places.
 ///

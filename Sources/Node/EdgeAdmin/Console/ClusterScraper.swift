@@ -2,6 +2,8 @@ import EdgeServer
 import EdgeTypes
 import Foundation
 import HTTPCalls
+import NodeRuntime
+import OutboundHTTP
 
 /// Collects the metrics of this node and of the members that gossip considers running.
 ///

@@ -1,10 +1,15 @@
-import EdgeReconciler
+import Authentication
 import EdgeServer
-import EdgeStores
 import EdgeTypes
+import EventQueues
 import Foundation
 import HTTPTypes
 import Hummingbird
+import NodeBasics
+import NodeRuntime
+import RedisStore
+import RedisSync
+import StoreQueries
 
 /// The routes that the console reads in addition to those of the command line.
 enum ConsoleRoutes {
@@ -32,7 +37,7 @@ enum ConsoleRoutes {
         let mayChange = hasTokens ? caller.isOperator : NodeOptions.isLoopback(options.admin.host)
         return AdminJSON.response(
             .map([
-                .init("node", .text(options.name)), .init("version", .text(NodeRunner.version)),
+                .init("node", .text(options.name)), .init("version", .text(Program.version)),
                 .init("cluster", runner.cluster.map { .text($0.plan.name) } ?? .null),
                 .init("tokens", .boolean(hasTokens)), .init("may_change", .boolean(mayChange)),
                 .init("account", caller.account.map { .text($0.name) } ?? .null),

@@ -1,13 +1,14 @@
 import EdgeLedger
 import EdgeMachine
-import EdgeServer
-import EdgeStores
 import EdgeTypes
 import Foundation
 import HTTPTypes
 import Hummingbird
 import NIOCore
+import NodeBasics
+import NodeRuntime
 import Pools
+import StoreQueries
 import Wallets
 
 /// Lists and lookups from the store: campaigns with their titles, orders, payments and actions.

@@ -1,10 +1,10 @@
 import EdgeMachine
-import EdgeServer
-import EdgeStores
 import EdgeTypes
 import Foundation
 import Hummingbird
+import NodeRuntime
 import Rooms
+import StoreQueries
 
 /// What the store knows about shows and about a day: searches, pools, orders and sums of money.
 struct ShowRoutes: Sendable {

@@ -1,6 +1,6 @@
+import Arbiters
 public import EdgeCluster
 import EdgeMemory
-import EdgeStores
 public import EdgeTypes
 
 /// A cluster as a node is told of it at its start: who its nodes are, where they are, and which of
@@ -67,13 +67,13 @@ public struct ClusterPlan: Sendable, Hashable {
     }
 
     /// Names the node's journal: another's is refused.
-    var nodeKey: UInt64 { Hash64.text(Text64(nodes[own].name)) | 1 }
+    package var nodeKey: UInt64 { Hash64.text(Text64(nodes[own].name)) | 1 }
 
     /// Names the cluster, and which of its nodes has each shard for good. A journal that was written under
     /// other owners is refused, and so are nodes that have been told of others: a shard that
     /// changed hands without its state would grant everything anew. Where the arbiter says who has
     /// what, it only names the cluster.
-    var ownersKey: UInt64 {
+    package var ownersKey: UInt64 {
         var hash = Hash64.text(Text64(name))
         if replicas != nil { return Hash64.mix(hash, UInt64(shards)) | 1 }
         for node in nodes { hash = Hash64.mix(hash, Hash64.text(Text64(node.name))) }
@@ -82,7 +82,7 @@ public struct ClusterPlan: Sendable, Hashable {
     }
 
     /// What the cluster begins with, where its arbiter knows of nothing yet.
-    func founding(_ replicas: ReplicaPlan) -> ClusterFounding {
+    package func founding(_ replicas: ReplicaPlan) -> ClusterFounding {
         let first = (0..<replicas.shards).map { Array(replicas.wanted(ShardID($0))) }
         return ClusterFounding(
             cluster: name, shards: shards, nodes: nodes,

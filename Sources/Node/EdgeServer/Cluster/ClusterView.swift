@@ -1,9 +1,10 @@
+import EdgeBus
 import EdgeCluster
 import EdgeReplica
-import EdgeStores
 import EdgeTypes
 import Glibc
 import Logging
+import NodeBasics
 import Synchronization
 
 /// Who the cluster's nodes are, who of them is there, as gossip says, and who holds what. Guards
@@ -32,16 +33,16 @@ package final class ClusterView: GossipOwner {
     private let socketWarnings = LogPacer()
     private let known: Mutex<Known>
     /// Who must know of those that go.
-    let replicas = Mutex<ReplicaService?>(nil)
+    package let replicas = Mutex<ReplicaService?>(nil)
     let directory = Mutex(NodeDirectory())
 
     /// What this node speaks.
-    let ownVersions: ProtocolRange
+    package let ownVersions: ProtocolRange
 
     /// - Parameters:
     ///   - newest: the newest version of the protocol that this node may speak.
     ///   - remembered: what all nodes spoke when this one last knew; 0: it never did.
-    init(_ plan: ClusterPlan, newest: UInt16, remembered: UInt16 = 0, _ log: Logger) {
+    package init(_ plan: ClusterPlan, newest: UInt16, remembered: UInt16 = 0, _ log: Logger) {
         self.log = log
         ownVersions = ProtocolRange(oldest: ProtocolVersion.oldest, newest: newest)
         var known = Known(
@@ -56,7 +57,7 @@ package final class ClusterView: GossipOwner {
         self.known = Mutex(known)
     }
 
-    var plan: ClusterPlan { known.withLock { $0.plan } }
+    package var plan: ClusterPlan { known.withLock { $0.plan } }
 
     /// How many copies of each shard operators want.
     package var wantedCopies: Int { known.withLock { $0.wantedCopies } }
@@ -95,7 +96,7 @@ package final class ClusterView: GossipOwner {
 
     /// The shards that have no primary which this node reaches, or whose primary cannot commit
     /// because a backup is gone and has not been dropped yet. Complexity: O(shards).
-    func unservedShards(isLinked: (Int) -> Bool) -> Int {
+    package func unservedShards(isLinked: (Int) -> Bool) -> Int {
         known.withLock { known in
             known.holders.indices.count {
                 known.holders[$0].isEmpty || !Self.commits($0, known, isLinked)
@@ -119,7 +120,8 @@ package final class ClusterView: GossipOwner {
         }
     }
 
-    func withVersions<Result: Sendable>(_ body: (inout SpokenVersions) -> Result) -> Result {
+    package func withVersions<Result: Sendable>(_ body: (inout SpokenVersions) -> Result) -> Result
+    {
         known.withLock { body(&$0.versions) }
     }
 
@@ -127,7 +129,7 @@ package final class ClusterView: GossipOwner {
     package var agreedProtocol: UInt16? { withVersions { $0.agree() } }
 
     /// The protocol that this node may write. Any node can read the oldest.
-    var spoken: UInt16 { agreedProtocol ?? ProtocolVersion.oldest }
+    package var spoken: UInt16 { agreedProtocol ?? ProtocolVersion.oldest }
 
     /// Takes what a peer's handshake says.
     func hear(_ number: Int, _ versions: ProtocolRange, agreed: UInt16? = nil) {
@@ -149,7 +151,7 @@ package final class ClusterView: GossipOwner {
         }
     }
 
-    func isRetired(_ number: Int) -> Bool {
+    package func isRetired(_ number: Int) -> Bool {
         known.withLock { $0.retired.contains(UInt16(number)) }
     }
 
@@ -160,7 +162,7 @@ package final class ClusterView: GossipOwner {
     }
 
     /// What a node is asked about another.
-    func fields(_ number: Int) -> [Value.Field] {
+    package func fields(_ number: Int) -> [Value.Field] {
         let (peer, version) = known.withLock {
             ($0.plan.nodes[number], $0.versions.version(of: number))
         }

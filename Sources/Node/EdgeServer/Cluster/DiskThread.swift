@@ -6,14 +6,14 @@ import NIOCore
 import NIOPosix
 
 /// The thread that writes small files which an event loop must not wait for: one after the other.
-final class DiskThread: @unchecked Sendable {
+package final class DiskThread: @unchecked Sendable {
     // SAFETY: `records` is touched by the pool's one thread only, and before that has begun.
     let directory: JournalDirectory
     private var records: DiskRecords
     private let log: Logger
     private let pool = NIOThreadPool(numberOfThreads: 1)
 
-    init(_ directory: JournalDirectory, _ sole: SoleRecords, _ log: Logger) {
+    package init(_ directory: JournalDirectory, _ sole: SoleRecords, _ log: Logger) {
         self.directory = directory
         records = DiskRecords(sole)
         self.log = log
@@ -57,7 +57,7 @@ final class DiskThread: @unchecked Sendable {
     }
 
     /// The same for whoever can wait.
-    func perform(_ body: @escaping @Sendable () throws -> Void) async throws {
+    package func perform(_ body: @escaping @Sendable () throws -> Void) async throws {
         try await pool.runIfActive(body)
     }
 
@@ -74,7 +74,7 @@ final class DiskThread: @unchecked Sendable {
     }
 
     /// Waits for what was begun, and notes that the process ends in good order.
-    func stop(isClean: Bool) async throws {
+    package func stop(isClean: Bool) async throws {
         let noted = pool.runIfActive(eventLoop: MultiThreadedEventLoopGroup.singleton.any()) {
             [self] in
             if isClean { try records.sole.noteCleanStop() }

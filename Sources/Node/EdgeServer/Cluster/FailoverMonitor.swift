@@ -1,6 +1,7 @@
 import EdgeReplica
 import EdgeTypes
 import Logging
+import NodeBasics
 import Synchronization
 
 /// A copy of the node's `FailoverProbe` for all threads, with its log lines and its part of the admin API.
@@ -72,7 +73,7 @@ package final class FailoverMonitor: Sendable {
 }
 
 extension ArbiterFailure {
-    var metadata: Logger.Metadata {
+    package var metadata: Logger.Metadata {
         ["reason": "\(reason.rawValue)", "error": "\(error)", "remedy": "\(remedy)"]
     }
 }

@@ -1,15 +1,16 @@
 import EdgeCluster
 import EdgeTypes
 import Logging
+import NodeBasics
 import Synchronization
 
 /// A node's `LinkHealth`, which all event loops share, and its log lines. Guards itself.
-final class LinkMonitor: Sendable {
+package final class LinkMonitor: Sendable {
     private let health: Mutex<LinkHealth>
     private let view: ClusterView
     private let log: Logger
 
-    init(_ view: ClusterView, loops: Int, _ log: Logger) {
+    package init(_ view: ClusterView, loops: Int, _ log: Logger) {
         self.view = view
         self.log = log
         let plan = view.plan
@@ -19,7 +20,7 @@ final class LinkMonitor: Sendable {
                 nowNs: SystemClock.now().monotonicNs))
     }
 
-    var verdict: LinkVerdict { health.withLock { $0.verdict } }
+    package var verdict: LinkVerdict { health.withLock { $0.verdict } }
 
     /// Calls `body` with the current time, which is read under the lock so that it never goes back.
     func withHealth<Result: Sendable>(_ body: (inout LinkHealth, UInt64) -> Result) -> Result {
@@ -56,7 +57,7 @@ final class LinkMonitor: Sendable {
     }
 
     /// The broken links, for `/v1/cluster`: each is a pair of names.
-    var brokenLinks: Value {
+    package var brokenLinks: Value {
         .array(
             verdict.broken.map { .array([.text(view.name($0.low)), .text(view.name($0.high))]) })
     }

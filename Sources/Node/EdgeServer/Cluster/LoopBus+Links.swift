@@ -1,8 +1,10 @@
+import EdgeBus
 import EdgeCluster
 import EdgeReplica
 import EdgeTypes
 import EdgeWire
 import NIOCore
+import NodeBasics
 import Synchronization
 
 /// One event loop's part in checking links: it probes them, tells `LinkHealth` what they deliver,

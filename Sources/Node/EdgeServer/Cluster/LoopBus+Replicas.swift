@@ -1,3 +1,4 @@
+import EdgeBus
 import EdgeTypes
 import EdgeWire
 

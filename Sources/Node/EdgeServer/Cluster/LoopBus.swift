@@ -1,10 +1,11 @@
+import EdgeBus
 import EdgeCluster
-import EdgeCore
 import EdgeMemory
 import EdgeTypes
 import EdgeWire
 import Logging
 import NIOCore
+import NodeBasics
 import Pools
 
 /// One event loop's links to the other nodes: what it asks them, and what they ask it.
@@ -12,7 +13,7 @@ import Pools
 /// A loop dials every other node, and sends requests and frames on the links that it has dialed;
 /// answers come back on the same. What others ask comes on links that they have dialed, is stepped
 /// with the requests of this loop's clients, and is answered once it is durable.
-final class LoopBus: BusOwner, @unchecked Sendable {
+package final class LoopBus: BusOwner, @unchecked Sendable {
     // SAFETY: all mutable state is confined to the loop's `eventLoop`.
     unowned let loop: ServerLoop
     private(set) var plan: ClusterPlan
@@ -31,18 +32,18 @@ final class LoopBus: BusOwner, @unchecked Sendable {
     private(set) var connections: [BusConnection] = []
     private var dirty: [BusConnection] = []
     /// What was logged last, by the address that was dialed; empty: of those who dialed.
-    private(set) var refusals: [String: (end: BusEnd, at: NIODeadline)] = [:]
+    package private(set) var refusals: [String: (end: BusEnd, at: NIODeadline)] = [:]
 
     private var asked = SlotTable<Asked>()
     private var owed = SlotTable<Owed>()
     private var held: [Held<HeldReply>] = []
     /// What the core was told last that all nodes speak.
     private var spoken: UInt16?
-    var statistics = LoopBusStatistics()
+    package var statistics = LoopBusStatistics()
     /// The node stops: no more is taken from other nodes, what was taken is answered.
     var isClosing = false
     /// Of a cluster with replicas.
-    var replicas: LoopReplicas?
+    package var replicas: LoopReplicas?
 
     /// The slot of tickets of requests that other nodes sent.
     static let ticketSlot = UInt32.max - 1
@@ -65,7 +66,7 @@ final class LoopBus: BusOwner, @unchecked Sendable {
         var body: Value?
     }
 
-    init(
+    package init(
         _ loop: ServerLoop, _ plan: ClusterPlan, _ node: BusNode, _ view: ClusterView,
         _ monitor: LinkMonitor, _ log: Logger
     ) {
@@ -102,7 +103,7 @@ final class LoopBus: BusOwner, @unchecked Sendable {
     // MARK: Links
 
     /// Dials all others, from now on. On the loop.
-    func start() {
+    package func start() {
         for link in links + (opensOnDemand ? [] : beaconLinks) { link?.start() }
         loop.batch.regions = plan.regions
         loop.homeRegions = plan.regions.homes
@@ -135,14 +136,14 @@ final class LoopBus: BusOwner, @unchecked Sendable {
     }
 
     /// The node stops: no more is taken from other nodes, who are told so. On the loop.
-    func beginClosing() {
+    package func beginClosing() {
         isClosing = true
         for connection in connections where !connection.isDialed { sayClosing(connection) }
     }
 
     /// Whether all who have heard that it stops have said that they ask no more. What they had asked
     /// before is here by then: nobody is left in doubt by the links' end.
-    var isHeard: Bool {
+    package var isHeard: Bool {
         connections.allSatisfy { $0.isDialed || $0.purpose != .work || $0.isQuiet }
     }
 
@@ -160,7 +161,7 @@ final class LoopBus: BusOwner, @unchecked Sendable {
     }
 
     /// Ends all links for good. On the loop.
-    func stop() {
+    package func stop() {
         isClosing = true
         linkTimer?.cancel()
         for link in links + beaconLinks { link?.close() }
@@ -168,9 +169,9 @@ final class LoopBus: BusOwner, @unchecked Sendable {
     }
 
     /// The nodes that this loop can reach.
-    var reached: [Int] { links.indices.filter { links[$0]?.connection != nil } }
+    package var reached: [Int] { links.indices.filter { links[$0]?.connection != nil } }
 
-    func linkUp(_ connection: BusConnection) {
+    package func linkUp(_ connection: BusConnection) {
         connections.append(connection)
         hear(connection)
         guard connection.isDialed else {
@@ -229,7 +230,7 @@ final class LoopBus: BusOwner, @unchecked Sendable {
         return nil
     }
 
-    func linkDown(_ connection: BusConnection, _ end: BusEnd) {
+    package func linkDown(_ connection: BusConnection, _ end: BusEnd) {
         connections.removeAll { $0 === connection }
         replicas?.linkDown(connection)
         guard connection.isDialed, connection.purpose == .work else { return }
@@ -240,7 +241,7 @@ final class LoopBus: BusOwner, @unchecked Sendable {
         }
     }
 
-    func linkFailed(_ connection: BusConnection, _ end: BusEnd) {
+    package func linkFailed(_ connection: BusConnection, _ end: BusEnd) {
         switch end {
         case .refused, .rejected, .stranger: break
         default: return
@@ -255,14 +256,14 @@ final class LoopBus: BusOwner, @unchecked Sendable {
         log.warning(
             link == nil ? "a node that connects is refused" : "a node does not speak with this one",
             metadata: [
-                "address": "\(link == nil ? NodeService.text(connection.address) : place)",
+                "address": "\(link == nil ? connection.address?.hostAndPort ?? "" : place)",
                 "reason": "\(end)",
             ])
     }
 
     /// Where one journal of the node is far behind, none of its links is read: entries for its core
     /// come on all of them.
-    var isOverloaded: Bool { loop.peers.contains { $0.isHeldBack } }
+    package var isOverloaded: Bool { loop.peers.contains { $0.isHeldBack } }
 
     /// The loop has caught up: links are read again.
     func resume() { for connection in connections { connection.resume() } }
@@ -338,7 +339,7 @@ final class LoopBus: BusOwner, @unchecked Sendable {
 
     // MARK: Receiving
 
-    func received(
+    package func received(
         _ message: BusMessage, _ attached: UnsafeRawBufferPointer, on connection: BusConnection
     ) {
         guard !loop.isHalted else { return refuse(message, on: connection) }
@@ -403,7 +404,7 @@ final class LoopBus: BusOwner, @unchecked Sendable {
         connection.flush()
     }
 
-    func receivedAll(on connection: BusConnection) {}
+    package func receivedAll(on connection: BusConnection) {}
 
     private func isSound(_ message: BusMessage, _ request: Request) -> Bool {
         guard case .command(_, _, _, let payload) = message, request.operation.takes(payload)
@@ -513,7 +514,9 @@ package struct LoopBusStatistics: Sendable {
     /// Links that led to another node than the topology says.
     package var misplaced: UInt64 = 0
 
-    mutating func add(_ other: LoopBusStatistics) {
+    package init() {}
+
+    package mutating func add(_ other: LoopBusStatistics) {
         asked += other.asked
         owed += other.owed
         unknown += other.unknown

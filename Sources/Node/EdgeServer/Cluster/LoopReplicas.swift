@@ -1,3 +1,4 @@
+import EdgeBus
 import EdgeCore
 import EdgeJournal
 import EdgeMemory
@@ -8,16 +9,16 @@ import Logging
 import NIOCore
 
 /// Runs a `CoreReplicas` on an event loop, with that loop's links and the node's threads.
-final class LoopReplicas: CoreHost, @unchecked Sendable {
+package final class LoopReplicas: CoreHost, @unchecked Sendable {
     // SAFETY: all mutable state is confined to the loop's `eventLoop`.
     private unowned let loop: NodeLoop
     private unowned let bus: LoopBus
     private let service: ReplicaService
     private let lane: JournalLane
-    private(set) lazy var core = CoreReplicas(
+    package private(set) lazy var core = CoreReplicas(
         service.me, core: Int(loop.index), of: loop.peers.count, host: self)
 
-    init(_ loop: NodeLoop, _ bus: LoopBus, _ service: ReplicaService, lane: JournalLane) {
+    package init(_ loop: NodeLoop, _ bus: LoopBus, _ service: ReplicaService, lane: JournalLane) {
         self.loop = loop
         self.bus = bus
         self.service = service
@@ -50,38 +51,42 @@ final class LoopReplicas: CoreHost, @unchecked Sendable {
 
     // MARK: The node
 
-    var stepNs: UInt64 { loop.now.monotonicNs }
-    var pacer: CopyPacer { loop.copyPacer }
+    package var stepNs: UInt64 { loop.now.monotonicNs }
+    package var pacer: CopyPacer { loop.copyPacer }
 
-    func after(ns: UInt64, _ action: @escaping () -> Void) {
+    package func after(ns: UInt64, _ action: @escaping () -> Void) {
         loop.after(.nanoseconds(Int64(ns)), action)
     }
 
-    func withCore<Result>(_ body: (borrowing EdgeNode) -> Result) -> Result { body(loop.core) }
+    package func withCore<Result>(_ body: (borrowing EdgeNode) -> Result) -> Result {
+        body(loop.core)
+    }
 
-    func tell(_ input: ReplicaInput, core: Int) { loop.tell(input, core: core) }
+    package func tell(_ input: ReplicaInput, core: Int) { loop.tell(input, core: core) }
 
-    func report(_ report: CoreReport) { service.onLoop { $0.receive(report) } }
+    package func report(_ report: CoreReport) { service.onLoop { $0.receive(report) } }
 
-    func publish(_ shard: ShardID, isServing: Bool, born: UInt32, committed: UInt64) {
+    package func publish(_ shard: ShardID, isServing: Bool, born: UInt32, committed: UInt64) {
         service.shipping.set(shard, isServing: isServing, born: born, committed: committed)
     }
 
     // MARK: Peers
 
-    func link(to peer: ReplicaID) -> LinkID? { bus.connection(to: peer).map(Self.id) }
+    package func link(to peer: ReplicaID) -> LinkID? { bus.connection(to: peer).map(Self.id) }
 
-    func backlogBytes(to peer: ReplicaID) -> Int { bus.connection(to: peer)?.outputBytes ?? 0 }
+    package func backlogBytes(to peer: ReplicaID) -> Int {
+        bus.connection(to: peer)?.outputBytes ?? 0
+    }
 
-    func send(_ message: ReplicaMessage, _ shard: ShardID, to peer: ReplicaID) {
+    package func send(_ message: ReplicaMessage, _ shard: ShardID, to peer: ReplicaID) {
         bus.send(message, shard, peer)
     }
 
-    func send(entries: [UInt8], of shard: ShardID, epoch: UInt32, to peer: ReplicaID) {
+    package func send(entries: [UInt8], of shard: ShardID, epoch: UInt32, to peer: ReplicaID) {
         bus.send(entries: entries, of: shard, epoch: epoch, peer)
     }
 
-    func send(
+    package func send(
         piece: BusCopy, _ bytes: UnsafeRawBufferPointer, of shard: ShardID, to peer: ReplicaID
     ) {
         guard let connection = bus.connection(to: peer) else { return }
@@ -89,15 +94,17 @@ final class LoopReplicas: CoreHost, @unchecked Sendable {
         bus.mark(connection)
     }
 
-    func flush() { bus.flush() }
+    package func flush() { bus.flush() }
 
     // MARK: Copies and the disk
 
-    func snapshot(_ shard: ShardID, _ done: @escaping (ShardCopy) -> Void) {
+    package func snapshot(_ shard: ShardID, _ done: @escaping (ShardCopy) -> Void) {
         loop.copy(shard, done)
     }
 
-    func decode(_ bytes: [UInt8], of shard: ShardID, _ done: @escaping (ShardImage?) -> Void) {
+    package func decode(
+        _ bytes: [UInt8], of shard: ShardID, _ done: @escaping (ShardImage?) -> Void
+    ) {
         let (configuration, done) = (loop.core.configuration, loop.eventLoop.callback(done))
         CopyThreads.submit { [log = service.log] in
             do {
@@ -111,15 +118,15 @@ final class LoopReplicas: CoreHost, @unchecked Sendable {
         }
     }
 
-    func release(_ copy: ShardCopy) { CopyThreads.submit { copy.release() } }
+    package func release(_ copy: ShardCopy) { CopyThreads.submit { copy.release() } }
 
-    var lanePositions: (submitted: UInt64, committed: UInt64) {
+    package var lanePositions: (submitted: UInt64, committed: UInt64) {
         (loop.lastPosition, loop.committed)
     }
 
-    func wantDisk() { loop.wantDisk() }
+    package func wantDisk() { loop.wantDisk() }
 
-    func persist(
+    package func persist(
         _ records: [DiskRecord], then snapshot: ShardCopy?, _ done: @escaping (Bool) -> Void
     ) {
         let (disk, lane, committed) = (service.parts.disk, lane, loop.committed)
@@ -132,5 +139,7 @@ final class LoopReplicas: CoreHost, @unchecked Sendable {
             }, loop.eventLoop.callback(done))
     }
 
-    func noteSnapshot(of shard: ShardID, sequence: UInt64) { service.saved[shard] = sequence }
+    package func noteSnapshot(of shard: ShardID, sequence: UInt64) {
+        service.saved[shard] = sequence
+    }
 }

@@ -73,7 +73,7 @@ extension ReplicaService {
 }
 
 extension ReplicaEvent.Reason {
-    var text: String {
+    package var text: String {
         switch self {
         case .laterStart:
             "the arbiter knows a later start of this node; check this machine's clock, and that no other process uses its name"

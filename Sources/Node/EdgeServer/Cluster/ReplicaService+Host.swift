@@ -1,3 +1,5 @@
+import Arbiters
+import EdgeBus
 import EdgeCluster
 import EdgeLedger
 import EdgeReconciler
@@ -6,6 +8,7 @@ import EdgeStores
 import EdgeTypes
 import NIOCore
 import NIOPosix
+import NodeBasics
 
 /// The server's loops, links and threads, as the `ReplicaNode` uses them. On the first loop.
 extension ReplicaService: ReplicaHost {

@@ -1,6 +1,7 @@
+import Arbiters
+import EdgeBus
 import EdgeCluster
 import EdgeLedger
-import EdgeReconciler
 import EdgeRecovery
 import EdgeReplica
 import EdgeStores
@@ -8,29 +9,30 @@ import EdgeTypes
 import Logging
 import NIOCore
 import NIOPosix
+import NodeBasics
 
 /// Runs the node's `ReplicaNode` on the first loop. The arbiter and the disk have a thread each.
 package final class ReplicaService: @unchecked Sendable {
     // SAFETY: the variables are confined to `loop`'s event loop; the constants guard themselves.
     let me: ReplicaID
-    let shipping: ShippingTable
+    package let shipping: ShippingTable
     let saved: SavedSnapshots
     package let failover: FailoverMonitor
     let loops: [NodeLoop]
     let loop: NodeLoop
     let log: Logger
     let reconciler: Reconciler?
-    let parts: ReplicaParts
+    package let parts: ReplicaParts
     let arbiterThread = NIOThreadPool(numberOfThreads: 1)
     let view: ClusterView
     let losses: ReplicaLosses
     let onReady: @Sendable () -> Void
 
-    private(set) lazy var node = makeNode()
+    package private(set) lazy var node = makeNode()
     private(set) var gossip: GossipSocket?
     private var timer: RepeatedTask?
 
-    init(
+    package init(
         _ parts: ReplicaParts, loops: [NodeLoop], saved: SavedSnapshots, reconciler: Reconciler?,
         view: ClusterView, losses: ReplicaLosses, log: Logger,
         onReady: @escaping @Sendable () -> Void
@@ -64,14 +66,14 @@ package final class ReplicaService: @unchecked Sendable {
 
     // MARK: On the first loop
 
-    func start(_ gossip: GossipSocket) {
+    package func start(_ gossip: GossipSocket) {
         self.gossip = gossip
         timer = loop.eventLoop.scheduleRepeatedTask(
             initialDelay: .zero, delay: .nanoseconds(Int64(ReplicaNode.tickNs))
         ) { [weak self] _ in self?.tickIfRunning() }
     }
 
-    func stop() {
+    package func stop() {
         node.stop()
         timer?.cancel()
         timer = nil
@@ -90,23 +92,23 @@ package final class ReplicaService: @unchecked Sendable {
 
     // MARK: From any thread
 
-    func end() async throws {
+    package func end() async throws {
         try await losses.end()
         try await arbiterThread.shutdownGracefully()
     }
 
-    func onLoop(_ body: @escaping @Sendable (ReplicaNode) -> Void) {
+    package func onLoop(_ body: @escaping @Sendable (ReplicaNode) -> Void) {
         if loop.eventLoop.inEventLoop { return body(node) }
         loop.eventLoop.execute { [self] in body(node) }
     }
 
-    func withNode<Result: Sendable>(
+    package func withNode<Result: Sendable>(
         _ body: @escaping @Sendable (ReplicaNode) -> Result
     ) async throws -> Result {
         try await loop.eventLoop.submit { [self] in body(node) }.get()
     }
 
-    func withArbiter<Result: Sendable>(
+    package func withArbiter<Result: Sendable>(
         _ body: @escaping @Sendable (any Arbiter) throws -> Result
     ) async throws -> Result {
         try await arbiterThread.runIfActive { [arbiter = parts.arbiter] in try body(arbiter) }

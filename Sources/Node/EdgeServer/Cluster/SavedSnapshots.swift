@@ -3,14 +3,14 @@ import EdgeTypes
 import Synchronization
 
 /// Which snapshots are on the disk, by shard: their last entries.
-final class SavedSnapshots: Sendable {
+package final class SavedSnapshots: Sendable {
     private let sequences: Mutex<ShardSequences>
 
-    init(_ sequences: ShardSequences) { self.sequences = Mutex(sequences) }
+    package init(_ sequences: ShardSequences) { self.sequences = Mutex(sequences) }
 
-    var all: ShardSequences { sequences.withLock { $0 } }
+    package var all: ShardSequences { sequences.withLock { $0 } }
 
-    subscript(shard: ShardID) -> UInt64 {
+    package subscript(shard: ShardID) -> UInt64 {
         get { sequences.withLock { $0[shard] } }
         set { sequences.withLock { $0[shard] = newValue } }
     }

@@ -1,11 +1,11 @@
 public import EdgeLedger
 public import EdgeMachine
 import EdgeReconciler
-public import EdgeStores
 import EdgeTypes
 import Glibc
 import NIOPosix
 public import Pools
+import StoreQueries
 import Synchronization
 
 /// Puts questions about archived slices to the store, in threads that may block. Any thread.

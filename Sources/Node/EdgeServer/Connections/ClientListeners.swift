@@ -1,8 +1,11 @@
 import Admission
+import Authentication
+import EdgeBus
 import Glibc
 public import NIOCore
 import NIOPosix
 import NIOSSL
+import NodeBasics
 
 /// The listening sockets of a node's clients. Each accepted connection goes to the next loop.
 public final class ClientListeners: Sendable {

@@ -7,7 +7,7 @@ public import NIOCore
 public final class CoreLoop<Core: SteppingCore & ~Copyable>: ServerLoop, @unchecked Sendable {
     // SAFETY: as the loop itself: the core is touched on `eventLoop` only.
     public var core: Core
-    private(set) lazy var copyPacer = CopyPacer(on: eventLoop)
+    package private(set) lazy var copyPacer = CopyPacer(on: eventLoop)
 
     public init(
         index: UInt16, eventLoop: any EventLoop, shared: ServerShared,
@@ -19,7 +19,7 @@ public final class CoreLoop<Core: SteppingCore & ~Copyable>: ServerLoop, @unchec
 
     override func stepCore(now: Instant) { core.step(batch, now: now, into: &effects) }
 
-    override var spoken: UInt16 { core.spoken }
+    package override var spoken: UInt16 { core.spoken }
 
     override var keepsSmallRainsAtHome: Bool { core.keepsSmallRainsAtHome }
 

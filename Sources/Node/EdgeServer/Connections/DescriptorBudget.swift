@@ -35,7 +35,7 @@ package struct DescriptorBudget {
     }
 
     /// Raises the process's limit as far as it may, and lowers the connection limits to fit it.
-    static func fit(_ limits: inout ServerLimits, cores: Int, nodes: Int, log: Logger) {
+    package static func fit(_ limits: inout ServerLimits, cores: Int, nodes: Int, log: Logger) {
         let budget = DescriptorBudget(
             descriptors: raiseLimit(), cores: cores, nodes: nodes, wanted: limits)
         if budget.clients < limits.connections {

@@ -1,4 +1,5 @@
 import Logging
+import NodeBasics
 import Synchronization
 
 /// Counts wrong passwords and admin tokens, logs them, and says how long each reply has to wait.

@@ -1,4 +1,5 @@
 import Admission
+import EdgeBus
 import NIOCore
 
 /// Stands between a client's socket and TLS, and lets the handshake go on only in turns.

@@ -1,4 +1,3 @@
-import EdgeCore
 import EdgeLedger
 import EdgeMemory
 import EdgeTypes

@@ -1,4 +1,5 @@
 import Logging
+import NodeBasics
 
 extension ServerLoop {
     /// Counts what this loop's connections buffer. If that exceeds the loop's share of

@@ -1,10 +1,9 @@
-import EdgeCore
 import EdgeLedger
 import EdgeMemory
-import EdgeStores
 import EdgeTypes
 import NIOCore
 import Pools
+import StoreQueries
 
 /// Replies about pools that this node does not hold: retired ones, and small ones of other shards.
 extension ServerLoop {

@@ -1,3 +1,4 @@
+import Authentication
 import EdgeCore
 import EdgeMachine
 import EdgeMemory
@@ -5,7 +6,9 @@ import EdgeReplica
 import EdgeTypes
 import EdgeWire
 public import NIOCore
+import NodeBasics
 import Pools
+import Procedures
 import Rooms
 import Synchronization
 
@@ -23,9 +26,9 @@ public class ServerLoop: @unchecked Sendable {
     final let limits: ServerLimits
     final let journal: (any LoopJournal)?
 
-    final var batch = RequestBatch()
-    final var effects = EffectBuffer()
-    final var now = Instant(wallMs: 0)
+    package final var batch = RequestBatch()
+    package final var effects = EffectBuffer()
+    package final var now = Instant(wallMs: 0)
     private final let time: NodeTime
     /// `NodeTime.verdictCount` when the core was last given the verdict.
     private final var verdictCount: UInt64 = 0
@@ -34,9 +37,9 @@ public class ServerLoop: @unchecked Sendable {
     final let signatures = SignatureGate()
     final var statistics = LoopStatistics()
     final var durations = CommandDurations()
-    final var poolActivity: PoolActivity
+    package final var poolActivity: PoolActivity
     /// Nil while tracing is off.
-    final var tracer: LoopTracer?
+    package final var tracer: LoopTracer?
     /// When the replies that are being flushed were released.
     final private(set) var releaseNs: UInt64 = 0
     /// See `readNs`; 0 if the clock has not been read since the tick was scheduled.
@@ -69,7 +72,7 @@ public class ServerLoop: @unchecked Sendable {
     /// `stalls.isDiskStalled`, for other loops.
     final let diskStall = Atomic<Bool>(false)
     /// What the journal must hold for everything that the core has done.
-    final var lastPosition: UInt64 { gate.submitted }
+    package final var lastPosition: UInt64 { gate.submitted }
     final var committed: UInt64 { gate.committed }
     private final var isReplicated: Bool { gate.isReplicated }
     /// Replicas wait for the journal to hold this much; nil: none does.
@@ -89,7 +92,7 @@ public class ServerLoop: @unchecked Sendable {
 
     // Mail.
     final let mailbox = Mailbox()
-    final var peers: [ServerLoop] = []
+    package final var peers: [ServerLoop] = []
     final var outgoing: [Mail] = []
     final var incoming = Mail()
     final var forwardsInFlight = 0
@@ -103,7 +106,7 @@ public class ServerLoop: @unchecked Sendable {
     final var heldReplies: [Held<RemoteReply>] = []
     final var heldFrames: [Held<OutboundFrame>] = []
     /// nil: a node on its own.
-    final var bus: LoopBus?
+    package final var bus: LoopBus?
     /// Nil until something about rooms happens on this loop.
     package final private(set) var startedRooms: RoomLoop?
 
@@ -125,12 +128,12 @@ public class ServerLoop: @unchecked Sendable {
     final lazy var rainBuckets = UserBuckets(RainSend.rate, users: 65_536)
     final let httpTexts: HTTPTexts
 
-    final var access = AccessList() {
+    package final var access = AccessList() {
         didSet { (self as? NodeLoop)?.core.setBans(access) }
     }
-    final var accessStanding = AccessStanding.current
+    package final var accessStanding = AccessStanding.current
     /// Counts the updates that have changed `access`.
-    final var accessChanges = 0
+    package final var accessChanges = 0
     final var largestWins = LargestWins()
     final lazy var winners = WinnerLists(self)
     final lazy var prizes = PrizeAnnouncer(self)
@@ -170,7 +173,7 @@ public class ServerLoop: @unchecked Sendable {
 
     /// True once every node of the cluster has rooms.
     final var speaksRooms: Bool { spoken >= ProtocolVersion.rooms }
-    var spoken: UInt16 { preconditionFailure("a loop without a core") }
+    package var spoken: UInt16 { preconditionFailure("a loop without a core") }
     final var cashierWork = CashierWork()
     /// The regions that names may carry. The bus keeps it up to date.
     final var homeRegions: [HomeRegion] = []
@@ -183,7 +186,7 @@ public class ServerLoop: @unchecked Sendable {
         preconditionFailure("a loop without a core")
     }
 
-    final var rooms: RoomLoop {
+    package final var rooms: RoomLoop {
         if let startedRooms { return startedRooms }
         let rooms = RoomLoop(self)
         startedRooms = rooms
@@ -194,7 +197,7 @@ public class ServerLoop: @unchecked Sendable {
 
     /// Makes sure that a tick follows once every readable connection has been read.
     @inline(__always)
-    final func scheduleTick() {
+    package final func scheduleTick() {
         if isTickScheduled { return }
         isTickScheduled = true
         sharedReadNs = 0
@@ -234,13 +237,13 @@ public class ServerLoop: @unchecked Sendable {
     }
 
     /// Runs an action on this loop later, unless the loop has halted by then.
-    final func after(_ delay: TimeAmount, _ action: @escaping () -> Void) {
+    package final func after(_ delay: TimeAmount, _ action: @escaping () -> Void) {
         guard !isHalted else { return }
         eventLoop.assumeIsolated().scheduleTask(in: delay) { [self] in if !isHalted { action() } }
     }
 
     /// Steps without a request.
-    final func forceStep() {
+    package final func forceStep() {
         guard !isHalted else { return }
         now = shared.settings.clock()
         step()
@@ -258,7 +261,7 @@ public class ServerLoop: @unchecked Sendable {
     }
 
     /// The node's time has stepped, or the verdict on it has changed. From any thread.
-    final func timeChanged() {
+    package final func timeChanged() {
         eventLoop.execute { [self] in
             forceStep()
             if !isHalted { armTimer() }
@@ -327,7 +330,7 @@ public class ServerLoop: @unchecked Sendable {
 
     /// The core hears how far the journal holds what replicas wait for: at every commit, since with
     /// steady load somebody always waits for more.
-    final func tellDisk() {
+    package final func tellDisk() {
         guard let awaited = diskAwaited, committed > diskTold || committed >= awaited else {
             return
         }
@@ -366,13 +369,13 @@ public class ServerLoop: @unchecked Sendable {
     }
 
     /// Has everything that was submitted made durable now. From any thread.
-    final func demandSync() -> EventLoopFuture<Void> {
+    package final func demandSync() -> EventLoopFuture<Void> {
         eventLoop.submit { [unowned self] in wantDisk() }
     }
 
     /// Ends stepping, so that nothing follows what the journal is about to close on. Questions
     /// that are open are told that nobody knows. From any thread.
-    final func halt() -> EventLoopFuture<Void> {
+    package final func halt() -> EventLoopFuture<Void> {
         eventLoop.submit { [unowned self] in
             isHalted = true
             cancelTimer()

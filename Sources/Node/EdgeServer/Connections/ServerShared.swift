@@ -1,8 +1,11 @@
-import EdgeCore
+import Authentication
 import EdgeMachine
 public import EdgeTypes
 public import Logging
+import NodeBasics
 import Pools
+import Procedures
+import Providers
 public import Rooms
 import Synchronization
 
@@ -24,25 +27,25 @@ public final class ServerShared: Sendable {
         /// DNS names that the operator has given this node (see `LocalHosts`).
         public var hostNames: [String] = []
         public var rooms = RoomSettings()
-        var reviewer: ChatReviewer?
+        package var reviewer: ChatReviewer?
         /// Whether all viewers stop spending while the copy of the revocations is stale.
-        var staleSpending = OptionalRule()
+        package var staleSpending = OptionalRule()
         /// The strict rules that have no setting of their own.
         package var strictRules = OptionalRule()
         public var paymentSecrets = PaymentSecrets()
-        var payments = PaymentOptions()
-        var providers = PaymentProviders()
-        var adminAccounts: [AdminAccount] = []
-        var adminTokens: [String] = []
-        var adminReadTokens: [String] = []
-        var adminEraseTokens: [String] = []
-        var isStoreShared = true
+        package var payments = PaymentOptions()
+        package var providers = PaymentProviders()
+        package var adminAccounts: [AdminAccount] = []
+        package var adminTokens: [String] = []
+        package var adminReadTokens: [String] = []
+        package var adminEraseTokens: [String] = []
+        package var isStoreShared = true
         /// See `NodeOptions.trustedProxies`.
         public var trustedProxies: [IPNetwork] = []
         /// Who asks the store for what has left memory; nil: there is none.
         public var archive: ArchiveReader?
         /// Replies about old rows say so if the node exports them.
-        var retention = RetentionOptions()
+        package var retention = RetentionOptions()
         /// Runs the `EVENTS` commands; nil if there is no store.
         public var events: EventFeed?
         public var time = NodeTime()
@@ -51,17 +54,17 @@ public final class ServerShared: Sendable {
         /// Where requests that are traced are told of; nil: nowhere.
         public var log: Logger?
         /// The node's short logs; while a shard waits, the node is not ready.
-        var losses: LossBook?
-        var telemetry: Telemetry?
+        package var losses: LossBook?
+        package var telemetry: Telemetry?
 
         public init(profile: NodeProfile) { self.profile = profile }
     }
 
     public let settings: Settings
     // The secrets that are valid now. `settings` has those of the start.
-    let respUsers: Reloadable<[RESPUser]>
-    let paymentSecrets: Reloadable<PaymentSecrets>
-    let providers: Reloadable<PaymentProviders>
+    package let respUsers: Reloadable<[RESPUser]>
+    package let paymentSecrets: Reloadable<PaymentSecrets>
+    package let providers: Reloadable<PaymentProviders>
     package let adminTokens: Reloadable<[String]>
     package let adminReadTokens: Reloadable<[String]>
     package let adminEraseTokens: Reloadable<[String]>
@@ -97,7 +100,7 @@ public final class ServerShared: Sendable {
     /// Open trades that wait for their check, on all loops.
     package let dueTrades = Atomic<Int>(0)
     /// The recent restores and losses, each with the keys of the accounts whose pause is in the log.
-    let historyGaps: Mutex<[HistoryGap: Set<String>]>
+    package let historyGaps: Mutex<[HistoryGap: Set<String>]>
     package let failedLogins = FailedLogins()
     let shedLog = LogPacer()
     let overloadLog = LogPacer()
@@ -107,16 +110,16 @@ public final class ServerShared: Sendable {
     let localHosts: LocalHosts
     let isReady = Atomic<Bool>(true)
     /// This node serves no shard, and reaches nobody who does.
-    let isCutOff = Atomic<Bool>(false)
+    package let isCutOff = Atomic<Bool>(false)
     /// True while broken links make another node the better choice for clients.
     let isBadlyLinked = Atomic<Bool>(false)
     /// True while new work is rejected because of `--max-memory`.
     package let isMemoryFull = Atomic<Bool>(false)
     let isClosing = Atomic<Bool>(false)
     /// When the copy of revocations and bans was last known to be current, by `nowMs`.
-    let accessReadMs = Atomic<Int64>(0)
+    package let accessReadMs = Atomic<Int64>(0)
     /// For health checks. Each loop has its own, which changes together with its copy.
-    let accessStanding = Mutex(AccessStanding.current)
+    package let accessStanding = Mutex(AccessStanding.current)
     private let nextConnectionID = Atomic<UInt64>(1)
 
     public init(_ settings: Settings) {
@@ -151,7 +154,7 @@ public final class ServerShared: Sendable {
     }
 
     /// Who else is there; nil: a node on its own.
-    var cluster: ClusterView? {
+    package var cluster: ClusterView? {
         get { seen.withLock { $0 } }
         set { seen.withLock { $0 = newValue } }
     }
@@ -159,7 +162,7 @@ public final class ServerShared: Sendable {
     /// What `/readyz` says: false while joining, draining, or cut off from all others.
     public func setReady(_ ready: Bool) { isReady.store(ready, ordering: .relaxed) }
 
-    func setCutOff(_ isCutOff: Bool) { self.isCutOff.store(isCutOff, ordering: .relaxed) }
+    package func setCutOff(_ isCutOff: Bool) { self.isCutOff.store(isCutOff, ordering: .relaxed) }
 
     func setBadlyLinked(_ isBad: Bool) { isBadlyLinked.store(isBad, ordering: .relaxed) }
 

@@ -1,7 +1,9 @@
 import Admission
+import EdgeBus
 import EdgeMemory
 import Logging
 import NIOCore
+import NodeBasics
 
 /// The connections whose input waits on one event loop.
 ///

@@ -4,7 +4,7 @@ import Synchronization
 
 extension OptionalRule {
     /// The same rule, which logs the calls that it lets pass, but at most one a minute.
-    func warning(of setting: String, to logger: Logger) -> OptionalRule {
+    package func warning(of setting: String, to logger: Logger) -> OptionalRule {
         let next = Mutex(ContinuousClock.now)
         var rule = self
         rule.warn = { problem in

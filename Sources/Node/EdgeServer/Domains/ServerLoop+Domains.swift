@@ -1,7 +1,7 @@
-import EdgeCore
 import EdgeMachine
 import EdgeTypes
 import NIOCore
+import Procedures
 
 extension ServerLoop {
     /// The most shards that one page of a listing asks.

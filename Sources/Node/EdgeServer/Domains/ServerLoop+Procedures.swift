@@ -1,18 +1,20 @@
+import Authentication
 import EdgeCore
 import EdgeLedger
 import EdgeMachine
-import EdgeStores
 import EdgeTypes
 import NIOCore
 import Pools
+import Procedures
 import Rooms
+import StoreQueries
 import Wallets
 
 /// Runs commands that take several steps or read the store. Everything here runs on the loop, so that
 /// the gifts of one connection keep their order.
 extension ServerLoop {
     /// Runs any domain's command but a listing.
-    final func run(
+    package final func run(
         _ command: DeclaredCommand, _ given: [String: [UInt8]], then: @escaping (CoreAnswer) -> Void
     ) {
         do { run(command, try CommandArguments(command.spec, named: given), then: then) } catch {
@@ -68,7 +70,7 @@ extension ServerLoop {
         }
     }
 
-    final func run(_ procedure: some Procedure, then: @escaping (CoreAnswer) -> Void) {
+    package final func run(_ procedure: some Procedure, then: @escaping (CoreAnswer) -> Void) {
         perform(procedure.start(), of: procedure, then: then)
     }
 
@@ -102,7 +104,7 @@ extension ServerLoop {
     }
 
     /// Sends a call to a room's home. From any thread.
-    final func ask(_ call: RoomCall) async -> CoreAnswer {
+    package final func ask(_ call: RoomCall) async -> CoreAnswer {
         await withCheckedContinuation { continuation in
             eventLoop.execute { [self] in
                 guard !isHalted else {

@@ -3,9 +3,11 @@ import EdgeReconciler
 import EdgeStores
 import EdgeTypes
 import EdgeWire
+import EventQueues
 import Foundation
 import NIOCore
 import NIOPosix
+import NodeBasics
 import Synchronization
 
 /// Runs the `EVENTS` commands against the store, on one thread of its own that may block.
@@ -34,12 +36,14 @@ public final class EventFeed: @unchecked Sendable {
     }
 
     /// Makes commands fail at once while the store's breaker is open.
-    func obeyBreaker(of reconciler: Reconciler?) { self.reconciler.withLock { $0 = reconciler } }
+    package func obeyBreaker(of reconciler: Reconciler?) {
+        self.reconciler.withLock { $0 = reconciler }
+    }
 
     /// Makes reads that wait reply now, so that their connections can close.
-    func endWaits() { isStopping.store(true, ordering: .relaxed) }
+    package func endWaits() { isStopping.store(true, ordering: .relaxed) }
 
-    func stop() async {
+    package func stop() async {
         _ = try? await thread.runIfActive { self.groups = nil }
         try? await thread.shutdownGracefully()
     }

@@ -1,3 +1,4 @@
+import Authentication
 import EdgeMemory
 import EdgeTypes
 import EdgeWire

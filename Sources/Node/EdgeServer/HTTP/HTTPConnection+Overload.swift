@@ -1,5 +1,6 @@
 import Admission
 import NIOCore
+import NodeBasics
 
 /// Which lane an HTTP request waits in, and its rejection when the node is overloaded.
 extension HTTPConnection {

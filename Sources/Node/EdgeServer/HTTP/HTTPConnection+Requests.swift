@@ -1,3 +1,4 @@
+import Authentication
 import EdgeMemory
 import EdgeTypes
 import EdgeWire
@@ -5,6 +6,7 @@ import JSON
 import Logging
 import NIOCore
 import NIOHTTP1
+import NodeBasics
 import Rooms
 import Wallets
 

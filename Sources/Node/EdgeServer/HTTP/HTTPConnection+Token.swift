@@ -1,4 +1,6 @@
+import Authentication
 import EdgeTypes
+import NodeBasics
 
 /// What a connection knows about its last bearer token.
 struct LastToken {

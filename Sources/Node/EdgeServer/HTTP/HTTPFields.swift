@@ -1,5 +1,6 @@
 import EdgeTypes
 import NIOHTTP1
+import Providers
 
 /// The parts of a request's head that matter, found in one pass over its fields.
 struct HTTPFields {

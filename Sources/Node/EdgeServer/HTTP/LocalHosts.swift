@@ -1,4 +1,5 @@
 import Glibc
+import NodeBasics
 
 /// The values of `Host` that a loopback listener without a secret serves.
 ///

@@ -1,8 +1,10 @@
+import Authentication
 import EdgeCluster
 import EdgeMachine
 import EdgeMemory
 import EdgeTypes
 import EdgeWire
+import NodeBasics
 
 /// Commands that the listener answers itself, in Redis' words.
 extension RESPConnection {

@@ -1,4 +1,5 @@
 import Admission
+import Authentication
 import EdgeMachine
 import EdgeMemory
 import EdgeTypes

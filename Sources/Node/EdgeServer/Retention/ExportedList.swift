@@ -1,6 +1,6 @@
-import EdgeStores
 import EdgeTypes
 import Pools
+import StoreQueries
 
 /// The reply for a user's claims or orders in a pool whose rows may be in export files.
 ///

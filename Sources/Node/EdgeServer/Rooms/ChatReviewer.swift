@@ -3,24 +3,29 @@ import HTTPCalls
 import JSON
 import Logging
 import NIOCore
+import NodeBasics
+import OutboundHTTP
 import Rooms
+import Sinks
 
 /// Posts batches of chat to the operator's content service, signed like webhooks.
-final class ChatReviewer: Sendable {
+package final class ChatReviewer: Sendable {
     private let endpoint: Reloadable<Webhook>
     private let poster: HTTPPoster
     /// For messages that have been delivered, so that a slow service still reviews them.
     private let patientPoster: HTTPPoster
     private let failures = LogPacer()
 
-    init(_ endpoint: Webhook, timeoutMs: Int64) throws {
+    package init(_ endpoint: Webhook, timeoutMs: Int64) throws {
         self.endpoint = Reloadable(endpoint)
         poster = try HTTPPoster(endpoint.url, timeoutMs: timeoutMs)
         patientPoster = try HTTPPoster(endpoint.url, timeoutMs: ReviewPolicy.longestRequestMs)
     }
 
     /// Signs with the keys of all these from now on.
-    func sign(as valid: [Webhook]) { endpoint.replace(with: endpoint.value.withKeys(of: valid)) }
+    package func sign(as valid: [Webhook]) {
+        endpoint.replace(with: endpoint.value.withKeys(of: valid))
+    }
 
     /// - Returns: the keys of the refused messages; nil if the service gave no verdict.
     func review(_ body: [UInt8], id: UInt64, isPatient: Bool, _ shared: ServerShared) async -> Set<

@@ -1,6 +1,8 @@
+import Authentication
 import EdgeMachine
 import EdgeTypes
 import JSON
+import NodeBasics
 import RoomTypes
 import Rooms
 

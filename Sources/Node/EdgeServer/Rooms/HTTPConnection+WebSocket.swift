@@ -3,6 +3,7 @@ import Logging
 import NIOCore
 import NIOHTTP1
 import NIOWebSocket
+import NodeBasics
 import Rooms
 import ViewerProtocol
 

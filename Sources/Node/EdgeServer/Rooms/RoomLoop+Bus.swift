@@ -1,3 +1,4 @@
+import EdgeBus
 import EdgeMemory
 import EdgeWire
 import Rooms

@@ -1,9 +1,9 @@
 import EdgeLedger
 import EdgeMachine
-import EdgeStores
 import EdgeTypes
 import NIOCore
 import Rooms
+import StoreQueries
 
 /// History, and the messages of inboxes that have left memory. A read replica answers if there is one.
 extension RoomLoop {

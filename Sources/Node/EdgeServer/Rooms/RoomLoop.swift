@@ -1,3 +1,4 @@
+import Authentication
 import EdgeCore
 import EdgeMachine
 import EdgeMemory
@@ -105,7 +106,7 @@ package final class RoomLoop {
     }
 
     /// Accepts no more viewers, and closes the present ones over `withinMs`.
-    func drain(withinMs: Int64) {
+    package func drain(withinMs: Int64) {
         isDraining = true
         core.drain(withinMs: withinMs, now: now)
         wake()

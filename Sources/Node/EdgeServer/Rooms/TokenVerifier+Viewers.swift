@@ -1,3 +1,4 @@
+import Authentication
 import EdgeTypes
 import RoomTypes
 import Rooms

@@ -1,10 +1,12 @@
 import Admission
+import Authentication
 import EdgeMemory
 import EdgeTypes
 import EdgeWebSocket
 import EdgeWire
 import NIOCore
 import NIOWebSocket
+import NodeBasics
 import RoomTypes
 import Rooms
 import ViewerProtocol

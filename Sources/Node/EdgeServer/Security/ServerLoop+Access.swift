@@ -1,3 +1,4 @@
+import Authentication
 import EdgeMachine
 import EdgeTypes
 import JSON
@@ -9,7 +10,7 @@ import ViewerProtocol
 
 /// Applies revocations, bans and pools' restrictions to this loop's clients.
 extension ServerLoop {
-    final var needsAccessList: Bool { shared.settings.tokens != nil || !access.isEmpty }
+    package final var needsAccessList: Bool { shared.settings.tokens != nil || !access.isEmpty }
 
     /// False if the list is too old to let a viewer spend. A node without a key has no tokens that
     /// could be revoked.
@@ -45,7 +46,7 @@ extension ServerLoop {
     }
 
     /// Closes the WebSockets that the update shuts out. O(connections).
-    final func apply(_ update: AccessUpdate) {
+    package final func apply(_ update: AccessUpdate) {
         access.apply(update)
         if update.changesVerdicts { accessChanges += 1 }
         guard update.changesVerdicts, !access.isEmpty, !isHalted else { return }

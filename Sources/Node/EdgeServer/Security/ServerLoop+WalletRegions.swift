@@ -1,6 +1,7 @@
 import EdgeMachine
 import EdgeTypes
 import Logging
+import NodeBasics
 
 extension ServerLoop {
     private static let unknownRegionLog = LogPacer()

@@ -1,3 +1,4 @@
+import Checkpoints
 import EdgeCore
 import EdgeJournal
 import EdgeLedger
@@ -12,7 +13,7 @@ import NIOCore
 extension StoredLog: StoredHistory {}
 
 /// Extends short logs with the store's entries. It blocks, and is used by one thread at a time.
-final class LogRestorer: @unchecked Sendable {
+package final class LogRestorer: @unchecked Sendable {
     // SAFETY: a loop's state is touched only on its event loop.
     private let store: StoreURL
     private let loops: [NodeLoop]
@@ -23,7 +24,7 @@ final class LogRestorer: @unchecked Sendable {
     /// Restoring pauses while this many bytes of the journal are not durable.
     private static let mostUnsyncedBytes: UInt64 = 16 << 20
 
-    init(
+    package init(
         _ store: StoreURL, _ loops: [NodeLoop], _ directory: JournalDirectory, _ losses: LossBook,
         _ log: Logger
     ) {
@@ -37,7 +38,7 @@ final class LogRestorer: @unchecked Sendable {
     /// Replays what the store has beyond the end of a shard's log. May be repeated after an error.
     ///
     /// - Returns: the last entry of the log.
-    func restore(_ shard: ShardID) throws -> EntryHeader {
+    package func restore(_ shard: ShardID) throws -> EntryHeader {
         let loop = loops[Int(shard) % loops.count]
         // A `StoredLog` ends where the store ended when it was opened, so none is used twice.
         let source = try StoredLog(store)

@@ -16,7 +16,7 @@ package final class LossBook: LossKeeper, Sendable {
     private let directory: JournalDirectory
     private let log: Logger
 
-    init(_ directory: JournalDirectory, _ log: Logger) throws {
+    package init(_ directory: JournalDirectory, _ log: Logger) throws {
         self.directory = directory
         self.log = log
         state = Mutex(ShortLogState(try LossFile(in: directory.path)))
@@ -29,7 +29,7 @@ package final class LossBook: LossKeeper, Sendable {
 
     var needsSaving: Bool { state.withLock { $0.needsSaving } }
 
-    func isFenced(_ shard: ShardID) -> Bool {
+    package func isFenced(_ shard: ShardID) -> Bool {
         hasFenced.load(ordering: .relaxed) && state.withLock { $0.fenced.contains(shard) }
     }
 

@@ -11,7 +11,7 @@ import NIOPosix
 import Synchronization
 
 /// The file and the store's thread for short logs on a node with replicas.
-final class ReplicaLosses: Sendable {
+package final class ReplicaLosses: Sendable {
     let book: LossBook
     let facts: LogFacts
     private let loops: [NodeLoop]
@@ -22,7 +22,7 @@ final class ReplicaLosses: Sendable {
     private let isEnding = Atomic(false)
     private let log: Logger
 
-    init(
+    package init(
         _ book: LossBook, _ facts: LogFacts, _ parts: ReplicaParts, _ loops: [NodeLoop],
         _ log: Logger
     ) {

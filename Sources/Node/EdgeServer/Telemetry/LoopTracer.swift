@@ -1,4 +1,4 @@
-import EdgeCore
+import EdgeBus
 import EdgeMemory
 import EdgeTypes
 import Glibc
@@ -14,8 +14,8 @@ import NIOCore
 ///       └ forwarded       the shard's primary
 ///         ├ commit        the reply waits for the disk or the backups
 ///         └ store         until the store has the entry
-final class LoopTracer {
-    typealias Sequences = [(shard: ShardID, sequence: UInt64)]
+package final class LoopTracer {
+    package typealias Sequences = [(shard: ShardID, sequence: UInt64)]
 
     /// Traces that begin here, and those that clients ask for. Clients are not trusted, so they have
     /// a rate of their own.
@@ -50,7 +50,7 @@ final class LoopTracer {
     private var draws = UInt64.random(in: .min ... .max)
     private var sweptNs: UInt64 = 0
 
-    init(_ loop: ServerLoop, _ exporter: TraceExporter, sequences: (() -> Sequences)?) {
+    package init(_ loop: ServerLoop, _ exporter: TraceExporter, sequences: (() -> Sequences)?) {
         self.loop = loop
         self.exporter = exporter
         self.sequences = sequences

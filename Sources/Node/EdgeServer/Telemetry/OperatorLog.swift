@@ -101,18 +101,18 @@ package final class OperatorLog: Sendable {
 
 /// A value in the log that a client may have chosen. The text format quotes it unless it is one
 /// plain word, so it cannot pass for another field or line, or control a terminal.
-struct ClientText: CustomStringConvertible, Sendable {
+package struct ClientText: CustomStringConvertible, Sendable {
     let text: String
 
     /// A value as it was given, for the JSON format, which does its own escaping.
-    static func unquoted(_ value: Logger.MetadataValue) -> String {
+    package static func unquoted(_ value: Logger.MetadataValue) -> String {
         if case .stringConvertible(let given) = value, let client = given as? ClientText {
             return client.text
         }
         return "\(value)"
     }
 
-    var description: String {
+    package var description: String {
         if text.utf8.allSatisfy(Self.isPlain) { return text }
         var quoted = "\""
         for scalar in text.unicodeScalars {

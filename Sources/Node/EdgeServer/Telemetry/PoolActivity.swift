@@ -7,7 +7,7 @@ import Synchronization
 ///
 /// The table has a fixed size. A pool that finds its set full wears down the least used one there
 /// and then replaces it, so busy pools stay, and only quiet ones lose counts.
-struct PoolActivity {
+package struct PoolActivity {
     private struct Entry {
         var pool = PoolKey(rawValue: 0)
         var requests: Int64 = 0
@@ -72,7 +72,7 @@ struct PoolActivity {
     }
 
     /// Returns the counts, and begins again.
-    mutating func drain() -> [(pool: PoolKey, requests: Int64)] {
+    package mutating func drain() -> [(pool: PoolKey, requests: Int64)] {
         defer { for index in entries.indices { entries[index] = Entry() } }
         return entries.filter { $0.requests > 0 }.map { ($0.pool, $0.requests) }
     }
@@ -81,7 +81,7 @@ struct PoolActivity {
 /// The node's pools in order of recent activity. From any thread.
 ///
 /// Scores fade with time and not with scrapes, so several scrapers see the same order.
-final class PoolRanking: Sendable {
+package final class PoolRanking: Sendable {
     private struct Tally {
         var requests: Int64 = 0
         var score = 0.0
@@ -101,7 +101,7 @@ final class PoolRanking: Sendable {
     /// Adds new counts.
     ///
     /// - Returns: the most active pools first, with all their requests since they became active.
-    func rank(adding counts: [(pool: PoolKey, requests: Int64)]) -> [(PoolKey, Int64)] {
+    package func rank(adding counts: [(pool: PoolKey, requests: Int64)]) -> [(PoolKey, Int64)] {
         state.withLock { (state: inout State) -> [(PoolKey, Int64)] in
             let nowNs = monotonicNowNs()
             let fading = exp2(-Double(nowNs &- state.fadedNs) / Self.halfLifeNs)

@@ -1,4 +1,5 @@
 import Logging
+import OutboundHTTP
 
 /// The settings of metrics and traces.
 package struct TelemetryOptions: Sendable {
@@ -22,15 +23,14 @@ package final class Telemetry: Sendable {
     package let actions: OperatorLog
     /// Nil while tracing is off.
     package let traces: TraceExporter?
-    let pools = PoolRanking()
-    let transit = WalletTransit()
+    package let pools = PoolRanking()
+    package let transit = WalletTransit()
 
-    init(_ node: NodeOptions, log: Logger) throws {
-        let options = node.telemetry
+    package init(_ options: TelemetryOptions, node: String, log: Logger) throws {
         self.options = options
         actions = OperatorLog(log)
         traces = try options.tracesURL.map {
-            try TraceExporter($0, options, node: node.name, log: log)
+            try TraceExporter($0, options, node: node, log: log)
         }
         for warning in options.warnings { log.warning("\(warning)") }
     }

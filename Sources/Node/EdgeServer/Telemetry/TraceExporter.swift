@@ -3,6 +3,8 @@ import EdgeTypes
 import Foundation
 import HTTPCalls
 import Logging
+import NodeBasics
+import OutboundHTTP
 import Synchronization
 
 /// Gathers the spans of all threads, and posts them to an OTLP/HTTP endpoint in the background.
@@ -40,7 +42,7 @@ package final class TraceExporter: Sendable {
 
     let ratio: Double
     private let poster: HTTPPoster
-    let headers: Reloadable<[(String, String)]>
+    package let headers: Reloadable<[(String, String)]>
     private let resource: [(String, String)]
     private let log: Logger
     private let state = Mutex(State())
@@ -52,7 +54,7 @@ package final class TraceExporter: Sendable {
         headers = Reloadable(options.headers)
         resource = [
             ("service.name", options.serviceName), ("service.instance.id", node),
-            ("service.version", NodeRunner.version),
+            ("service.version", Program.version),
         ]
         self.log = log
     }
@@ -82,7 +84,7 @@ package final class TraceExporter: Sendable {
     }
 
     /// The store has committed a batch.
-    func didStore(_ ranges: [ShardRange]) {
+    package func didStore(_ ranges: [ShardRange]) {
         let stored = Dictionary(ranges.map { ($0.shard, $0.to.sequence) }) { max($0, $1) }
         endStoreWaits(.ok) { wait in
             wait.entries.removeAll { $0.sequence <= stored[$0.shard] ?? 0 }
@@ -122,7 +124,7 @@ package final class TraceExporter: Sendable {
     // MARK: Posting
 
     /// Posts spans until the task is cancelled, and then those that are left.
-    func run() async {
+    package func run() async {
         log.info("exporting traces", metadata: ["to": "\(poster.url)", "ratio": "\(ratio)"])
         var isLast = false
         while !isLast {

@@ -1,6 +1,7 @@
 import EdgeMachine
-import EdgeStores
 import EdgeTypes
+import NodeBasics
+import StoreQueries
 import Synchronization
 import Wallets
 
@@ -8,7 +9,7 @@ import Wallets
 ///
 /// No node knows this sum, and a scrape must not wait for the store. So a scrape gets the result of
 /// an earlier one's query.
-final class WalletTransit: Sendable {
+package final class WalletTransit: Sendable {
     private struct State {
         var fen: Fen?
         var isReading = false
@@ -18,7 +19,7 @@ final class WalletTransit: Sendable {
     private let state = Mutex(State())
 
     /// Nil before the first query has ended, and while the store fails.
-    func read(from history: HistoryPool, nodes: Int) -> Fen? {
+    package func read(from history: HistoryPool, nodes: Int) -> Fen? {
         // All nodes together query at most once a second.
         let intervalNs = UInt64(max(5, nodes)) * 1_000_000_000
         let nowNs = monotonicNowNs()

@@ -1,6 +1,9 @@
-import EdgeCore
+import Authentication
 import EdgeMachine
 import EdgeTypes
+import NodeBasics
+import Procedures
+import Providers
 import Wallets
 
 /// The routes of the client listener that are about money.

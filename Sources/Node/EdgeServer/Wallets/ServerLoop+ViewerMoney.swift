@@ -1,8 +1,9 @@
+import Authentication
 import COpenSSL
-import EdgeCore
 import EdgeMachine
 import EdgeMemory
 import EdgeTypes
+import Procedures
 import RoomTypes
 import Rooms
 import Wallets

@@ -1,8 +1,8 @@
 import EdgeMachine
 import EdgeReconciler
-import EdgeStores
 import EdgeTypes
 import Foundation
+import StoreQueries
 import Wallets
 
 /// `WALLET.STATEMENT`: its query of the store, and its reply as maps or as CSV.

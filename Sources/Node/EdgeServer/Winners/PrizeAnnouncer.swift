@@ -1,10 +1,10 @@
 import EdgeMemory
-import EdgeStores
 import EdgeTypes
 import NIOCore
 import Pools
 import RoomTypes
 import Rooms
+import StoreQueries
 
 /// Announces a rain's prizes in the rooms of this event loop that it is attached to.
 ///

@@ -1,10 +1,10 @@
-import EdgeCore
 import EdgeMemory
-import EdgeStores
 import EdgeTypes
 import JSON
 import NIOCore
+import Procedures
 import Rooms
+import StoreQueries
 
 /// One event loop's queries for rains' largest wins.
 ///

@@ -1,6 +1,5 @@
 import CMariaDB
 import EdgeMemory
-import EdgeReconciler
 import EdgeTypes
 import MySQLClient
 

@@ -5,38 +5,38 @@ import MySQLClient
 import Synchronization
 
 /// How a connection is used.
-struct MySQLOptions: Sendable {
+package struct MySQLOptions: Sendable {
     /// Longest wait for the next bytes, seconds; nil: as the address says.
-    var timeoutSeconds: Int?
+    package var timeoutSeconds: Int?
     /// Longest wait for another transaction's rows, seconds.
-    var lockWaitSeconds = 5
+    package var lockWaitSeconds = 5
     /// Longest pause within a transaction, seconds: whoever is gone without a word, by a power loss
     /// or a cut, keeps its locks for so long.
-    var idleSeconds = 10
+    package var idleSeconds = 10
     /// Servers that only read are passed over. false: they do where there is no other.
-    var needsWriting = true
+    package var needsWriting = true
     /// false: rows go as text, as to a server without bulk statements.
-    var allowsBulk = true
+    package var allowsBulk = true
 
-    init() {}
+    package init() {}
 }
 
 /// One connection to one server. It blocks, belongs to one thread at a time, and once lost stays
 /// lost: whoever owns it makes another one, and knows what was under way.
-final class MySQLConnection {
+package final class MySQLConnection {
     /// The server as it says of itself.
-    struct Server: Sendable {
+    package struct Server: Sendable {
         var version = ""
         var host = ""
         var port = ""
-        var maxPacketBytes = 1 << 20
-        var flavor = MySQLFlavor.mysql
+        package var maxPacketBytes = 1 << 20
+        package var flavor = MySQLFlavor.mysql
         /// Marked by an administrator as not to be written, or a replica.
-        var isReadOnly = false
+        package var isReadOnly = false
     }
 
     private let handle: MySQLHandle
-    private(set) var server = Server()
+    package private(set) var server = Server()
     private(set) var isLost = false
     /// Statements that have failed.
     private(set) var failures = 0
@@ -55,7 +55,7 @@ final class MySQLConnection {
     ///
     /// - Throws: `StoreError`: after all hosts were tried, the first error that waiting does not
     ///   cure, or else the last.
-    static func open(
+    package static func open(
         _ address: MySQLAddress, _ options: MySQLOptions = MySQLOptions()
     ) throws(StoreError) -> MySQLConnection {
         guard address.socket == nil else {
@@ -227,13 +227,13 @@ final class MySQLConnection {
     ///
     /// - Returns: how many rows it changed, or found where it left them as they were.
     @discardableResult
-    func run(_ sql: String) throws(StoreError) -> Int {
+    package func run(_ sql: String) throws(StoreError) -> Int {
         guard handle.send(sql) else { throw failure() }
         return handle.changes()
     }
 
     @discardableResult
-    func run(_ sql: UnsafeRawBufferPointer) throws(StoreError) -> Int {
+    package func run(_ sql: UnsafeRawBufferPointer) throws(StoreError) -> Int {
         try check(bytes: sql.count)
         guard handle.send(sql) else { throw failure() }
         return handle.changes()
@@ -255,7 +255,7 @@ final class MySQLConnection {
     }
 
     /// Ends the transaction for good; see `StoreError.mysqlCommit`.
-    func commit() throws(StoreError) {
+    package func commit() throws(StoreError) {
         let pipeline = MySQLPipeline()
         pipeline.add("COMMIT", .commit)
         do { try run(pipeline) } catch { throw StoreError.of(error) }
@@ -303,7 +303,7 @@ final class MySQLConnection {
         }
     }
 
-    func query(_ sql: String, _ row: (any SQLRow) throws -> Void) throws {
+    package func query(_ sql: String, _ row: (any SQLRow) throws -> Void) throws {
         guard handle.send(sql) else { throw failure() }
         try stream(row)
     }

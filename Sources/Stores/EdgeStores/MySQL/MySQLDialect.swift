@@ -3,7 +3,7 @@ import MySQLClient
 /// What a server offers for the definitions of tables and views.
 ///
 /// A migration is declared once, with the placeholders below, and `fill` completes it for a server.
-struct MySQLDialect: Sendable {
+package struct MySQLDialect: Sendable {
     /// The character set of ids: `ascii`, where the server has it.
     static let ascii = "{ascii}"
     /// Makes a view run with its reader's rights, because the user who created it may be dropped.
@@ -11,7 +11,7 @@ struct MySQLDialect: Sendable {
     /// The type of a name that is compared byte by byte, trailing spaces included.
     static func name(characters: Int) -> String { "{name \(characters)}" }
 
-    var flavor: MySQLFlavor
+    package var flavor: MySQLFlavor
     var hasASCII = true
     /// A binary collation that does not ignore trailing spaces, as `utf8mb4_bin` does.
     var exactCollation: String?
@@ -34,7 +34,7 @@ struct MySQLDialect: Sendable {
 
 extension MySQLDialect {
     /// Asks the server.
-    init(_ connection: MySQLConnection) throws {
+    package init(_ connection: MySQLConnection) throws {
         let exact = ["utf8mb4_nopad_bin", "utf8mb4_0900_bin"]
         let offered = try connection.texts(
             """

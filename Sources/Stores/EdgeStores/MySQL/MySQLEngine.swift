@@ -6,23 +6,23 @@ import MySQLClient
 ///
 /// A connection that was lost is replaced where nothing is under way: at the start of the next
 /// transaction or of a question outside one. Used from one thread at a time.
-final class MySQLEngine: SQLEngine {
-    let address: MySQLAddress
+package final class MySQLEngine: SQLEngine {
+    package let address: MySQLAddress
     private var options: MySQLOptions
     private var connection: MySQLConnection?
     /// The kind of server that the last connection reached.
     private(set) var flavor: MySQLFlavor
     /// How many it has had.
-    private(set) var connections = 1
+    package private(set) var connections = 1
     private var lastUse = ContinuousClock.now
     /// false: once its connection is lost it throws, since a new one might be to another server.
     var reconnects = true
     /// How often whoever asks the primary makes sure that it still does; nil: never.
-    var looksEvery: Duration?
+    package var looksEvery: Duration?
     private var lastLook = ContinuousClock.now
     private let text = MySQLText()
     /// True: the start of a transaction and its small writes are queued too, so their errors come late.
-    var pipelines = false
+    package var pipelines = false
     private let pipeline = MySQLPipeline()
     /// True once the server has been sent the start of the current transaction.
     private var hasBegun = false
@@ -36,14 +36,16 @@ final class MySQLEngine: SQLEngine {
 
     /// Rows of a statement, and its bytes, about: larger ones are not faster.
     static let statementRows = 1_000
-    static let statementBytes = 512 << 10
+    package static let statementBytes = 512 << 10
     /// Up to so many rows are queued as text. More save enough CPU in bulk to be worth a round trip.
     private static let queuedRows = 500
     /// A connection that has rested is asked before it is used.
     private static let rest = Duration.seconds(1)
 
     /// Connects.
-    init(_ address: MySQLAddress, _ options: MySQLOptions = MySQLOptions()) throws(StoreError) {
+    package init(_ address: MySQLAddress, _ options: MySQLOptions = MySQLOptions())
+        throws(StoreError)
+    {
         self.address = address
         self.options = options
         let made = try MySQLConnection.open(address, options)
@@ -67,12 +69,12 @@ final class MySQLEngine: SQLEngine {
     }
 
     /// Refuses a schema that is not this release's.
-    func checkSchema() throws(StoreError) {
+    package func checkSchema() throws(StoreError) {
         if let connection { try MySQLSchema.store.check(connection, address) }
     }
 
     /// Brings a schema up to date. Only a migration needs another connection.
-    func prepare(_ schema: MySQLSchema) throws(StoreError) {
+    package func prepare(_ schema: MySQLSchema) throws(StoreError) {
         do {
             try schema.check(usable(), address)
         } catch {
@@ -81,16 +83,16 @@ final class MySQLEngine: SQLEngine {
         }
     }
 
-    func close() {
+    package func close() {
         precondition(!isInTransaction)
         isClosed = true
         connection = nil
     }
 
     /// Rows that a transaction reads in order to write them are locked from then on.
-    var forUpdate: String { " FOR UPDATE" }
-    var byKey: String { " FORCE INDEX (PRIMARY)" }
-    var indexesUsers: Bool { true }
+    package var forUpdate: String { " FOR UPDATE" }
+    package var byKey: String { " FORCE INDEX (PRIMARY)" }
+    package var indexesUsers: Bool { true }
 
     /// The server, as it was when it was connected to.
     var server: MySQLConnection.Server? { connection?.server }
@@ -145,7 +147,9 @@ final class MySQLEngine: SQLEngine {
 
     // MARK: Reading
 
-    func read(_ sql: String, _ values: [SQLValue], _ row: (any SQLRow) throws -> Void) throws {
+    package func read(_ sql: String, _ values: [SQLValue], _ row: (any SQLRow) throws -> Void)
+        throws
+    {
         if pipelines {
             return try withoutActuallyEscaping(row) { row in
                 try queueRead(sql, values, row)
@@ -166,13 +170,13 @@ final class MySQLEngine: SQLEngine {
 
     // MARK: Queueing
 
-    func queue(_ sql: String, _ values: [SQLValue]) throws {
+    package func queue(_ sql: String, _ values: [SQLValue]) throws {
         guard isInTransaction else { return _ = try run(sql, values) }
         try fill(sql, values)
         try queueText(.statement)
     }
 
-    func queueRead(
+    package func queueRead(
         _ sql: String, _ values: [SQLValue], _ row: @escaping (any SQLRow) throws -> Void
     ) throws {
         try fill(sql, values)
@@ -188,7 +192,7 @@ final class MySQLEngine: SQLEngine {
         pipeline.add(text.bytes, step)
     }
 
-    func flush() throws {
+    package func flush() throws {
         guard !pipeline.steps.isEmpty else { return }
         defer { pipeline.clear() }
         // These statements can be repeated on a new connection, which saves testing the old one first.
@@ -213,7 +217,7 @@ final class MySQLEngine: SQLEngine {
 
     // MARK: Writing
 
-    func write(
+    package func write(
         _ table: SQLTable, rows: Int, _ put: (_ row: Int, _ sink: any SQLSink) throws -> Void
     ) throws {
         guard rows > 0 else { return }
@@ -273,7 +277,7 @@ final class MySQLEngine: SQLEngine {
     }
 
     @discardableResult
-    func run(_ sql: String, _ values: [SQLValue]) throws(StoreError) -> Int {
+    package func run(_ sql: String, _ values: [SQLValue]) throws(StoreError) -> Int {
         do {
             try flush()
             try fill(sql, values)
@@ -319,7 +323,7 @@ final class MySQLEngine: SQLEngine {
 
     // MARK: Transactions
 
-    func transaction<T>(_ kind: SQLTransaction, _ body: () throws -> T) throws -> T {
+    package func transaction<T>(_ kind: SQLTransaction, _ body: () throws -> T) throws -> T {
         precondition(!isInTransaction, "transactions do not nest")
         try flush()
         (failure, failedTable) = (nil, nil)

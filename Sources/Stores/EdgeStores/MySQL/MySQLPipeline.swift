@@ -2,7 +2,7 @@
 ///
 /// The server runs them in order and stops at the first error. A `COMMIT` at the end therefore takes
 /// effect only if every statement before it has succeeded.
-final class MySQLPipeline {
+package final class MySQLPipeline {
     enum Step {
         case statement
         /// Takes the query's rows.

@@ -10,22 +10,36 @@ import MySQLClient
 /// build that was lost in this way waits for longer when it is repeated, and only up to a limit.
 extension MySQLSchema {
     /// How a caller waits for tables that are in use.
-    struct Patience {
-        var duration = Duration.seconds(20)
+    package struct Patience {
+        package var duration = Duration.seconds(20)
         /// Longest wait for a statement's reply. The server completes an index after that too.
-        var replySeconds = 120
+        package var replySeconds = 120
         /// The wait for a table, and so the time for which its writers are stopped. It grows from
         /// the lower bound to the upper one while the builds of an index are discarded.
-        var lockWaitSeconds = 1...60
-        var onWait: () -> Void = {}
-        var onDiscard: (_ table: String) -> Void = { _ in }
-        var onDone: (MySQLMigration) -> Void = { _ in }
+        package var lockWaitSeconds = 1...60
+
+        package init(
+            duration: Duration = .seconds(20), replySeconds: Int = 120,
+            lockWaitSeconds: ClosedRange<Int> = 1...60, onWait: @escaping () -> Void = {},
+            onDiscard: @escaping (_ table: String) -> Void = { _ in },
+            onDone: @escaping (MySQLMigration) -> Void = { _ in }
+        ) {
+            self.duration = duration
+            self.replySeconds = replySeconds
+            self.lockWaitSeconds = lockWaitSeconds
+            self.onWait = onWait
+            self.onDiscard = onDiscard
+            self.onDone = onDone
+        }
+        package var onWait: () -> Void = {}
+        package var onDiscard: (_ table: String) -> Void = { _ in }
+        package var onDone: (MySQLMigration) -> Void = { _ in }
     }
 
     private static let pauseSeconds = 3.0
 
     /// The migrations that the database lacks, under the numbers that are to be recorded.
-    func pending(_ connection: MySQLConnection, _ address: MySQLAddress) throws
+    package func pending(_ connection: MySQLConnection, _ address: MySQLAddress) throws
         -> [(migration: MySQLMigration, recorded: Int)]
     {
         let done = try reached(connection, address)
@@ -134,7 +148,7 @@ extension MySQLSchema {
     }
 
     /// What is left to do of a migration. The last statement records it.
-    func statements(
+    package func statements(
         _ migration: MySQLMigration, as number: Int, _ dialect: MySQLDialect,
         _ connection: MySQLConnection
     ) throws -> [String] {

@@ -3,37 +3,63 @@ import EdgeReconciler
 
 /// A step of a schema. The server commits each of its statements by itself, so that each must be
 /// safe to run again after dying halfway; the step's number is written last.
-struct MySQLMigration: Sendable {
-    var number: Int
-    var name: String
+package struct MySQLMigration: Sendable {
+    package var number: Int
+    package var name: String
     /// As of `SchemaMigration`.
-    var isAdditive = false
+    package var isAdditive = false
     /// The tables that it creates, before `statements` run.
-    var tables: [MySQLTable] = []
+    package var tables: [MySQLTable] = []
     /// They may have the placeholders of `MySQLDialect`.
-    var statements: [String] = []
+    package var statements: [String] = []
     /// Columns that it adds to tables of earlier versions, where they are not there yet. They are
     /// added before `statements` run.
-    var columns: [Column] = []
+    package var columns: [Column] = []
     /// Indexes that it adds to such tables. The server builds them without blocking writers.
     var indexes: [(table: String, name: String, parts: String)] = []
 
-    struct Column: Sendable {
-        var table: String
-        var name: String
-        var definition: String
+    package init(
+        number: Int, name: String, isAdditive: Bool = false, tables: [MySQLTable] = [],
+        statements: [String] = [], columns: [Column] = [],
+        indexes: [(table: String, name: String, parts: String)] = []
+    ) {
+        self.number = number
+        self.name = name
+        self.isAdditive = isAdditive
+        self.tables = tables
+        self.statements = statements
+        self.columns = columns
+        self.indexes = indexes
+    }
+
+    package struct Column: Sendable {
+        package var table: String
+        package var name: String
+        package var definition: String
+
+        package init(table: String, name: String, definition: String) {
+            self.table = table
+            self.name = name
+            self.definition = definition
+        }
     }
 }
 
 /// A set of tables that are brought up to date together.
-struct MySQLSchema: Sendable {
+package struct MySQLSchema: Sendable {
     /// Where the numbers are kept, and what the lock is called.
-    let ledger: String
-    let tables: [MySQLTable]
-    var migrations: [MySQLMigration]
+    package let ledger: String
+    package let tables: [MySQLTable]
+    package var migrations: [MySQLMigration]
+
+    package init(ledger: String, tables: [MySQLTable], migrations: [MySQLMigration]) {
+        self.ledger = ledger
+        self.tables = tables
+        self.migrations = migrations
+    }
 
     /// The store's schema.
-    static let store = MySQLSchema(
+    package static let store = MySQLSchema(
         ledger: "schema_migrations",
         tables: StoreSchema.versions(.mysql)[0].newTables.map { MySQLTable($0) },
         migrations: StoreSchema.versions(.mysql).map { MySQLMigration($0) })
@@ -47,7 +73,9 @@ struct MySQLSchema: Sendable {
     /// - Throws: `.newerSchema`; `.foreign` where a table of one of our names lacks our columns;
     ///   `.denied` where the user may not make tables; `.locked` where another node takes too long,
     ///   or tables stay in use.
-    func prepare(_ address: MySQLAddress, _ patience: Patience = Patience()) throws(StoreError) {
+    package func prepare(_ address: MySQLAddress, _ patience: Patience = Patience())
+        throws(StoreError)
+    {
         var options = MySQLOptions()
         options.timeoutSeconds = max(address.timeoutSeconds, patience.replySeconds)
         let connection = try MySQLConnection.open(address, options)
@@ -115,7 +143,7 @@ struct MySQLSchema: Sendable {
     }
 
     /// The columns of each of these tables that is there.
-    func columns(
+    package func columns(
         of names: [String], _ connection: MySQLConnection,
         after pipeline: MySQLPipeline = MySQLPipeline()
     ) throws -> [String: Set<String>] {

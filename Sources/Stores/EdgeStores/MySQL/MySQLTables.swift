@@ -2,14 +2,14 @@ import EdgeLedger
 import MySQLClient
 
 /// A table as it was made: its columns, and what belongs to all of it.
-struct MySQLTable: Sendable {
-    let name: String
+package struct MySQLTable: Sendable {
+    package let name: String
     let columns: [(name: String, definition: String)]
     let keys: [String]
     /// The definitions and the partitions on a distributed engine, if they differ.
     private var distributed: (lines: [String], partitions: String?)?
 
-    init(_ name: String, _ columns: [(String, String)], keys: [String]) {
+    package init(_ name: String, _ columns: [(String, String)], keys: [String]) {
         self.name = name
         self.columns = columns.map { ($0.0, $0.1) }
         self.keys = keys

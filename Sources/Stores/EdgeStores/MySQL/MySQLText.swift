@@ -2,20 +2,20 @@ import EdgeTypes
 
 /// The text of a statement, in one buffer that is used again: values go in as literals, escaped,
 /// without an object or an allocation a value.
-final class MySQLText: SQLSink {
-    private(set) var count = 0
+package final class MySQLText: SQLSink {
+    package private(set) var count = 0
     private var buffer: UnsafeMutableRawBufferPointer
     /// Columns of the row that is being put.
     private(set) var columns = 0
 
-    init() { buffer = .allocate(byteCount: 64 << 10, alignment: 16) }
+    package init() { buffer = .allocate(byteCount: 64 << 10, alignment: 16) }
 
     deinit { buffer.deallocate() }
 
     /// Valid until the next change.
-    var bytes: UnsafeRawBufferPointer { UnsafeRawBufferPointer(rebasing: buffer[..<count]) }
+    package var bytes: UnsafeRawBufferPointer { UnsafeRawBufferPointer(rebasing: buffer[..<count]) }
 
-    func clear() {
+    package func clear() {
         count = 0
         // One enormous statement must not keep its memory for ever.
         if buffer.count > 8 << 20 {
@@ -25,14 +25,14 @@ final class MySQLText: SQLSink {
     }
 
     /// Forgets all but the first bytes.
-    func cut(to length: Int) {
+    package func cut(to length: Int) {
         precondition(length <= count)
         count = length
     }
 
     // MARK: Plain text
 
-    func add(_ text: String) {
+    package func add(_ text: String) {
         var text = text
         text.withUTF8 { add(UnsafeRawBufferPointer($0)) }
     }
@@ -50,7 +50,7 @@ final class MySQLText: SQLSink {
     }
 
     @inline(__always)
-    func add(byte: UInt8) {
+    package func add(byte: UInt8) {
         room(1)
         // SAFETY: as above.
         base.storeBytes(of: byte, toByteOffset: count, as: UInt8.self)
@@ -59,12 +59,12 @@ final class MySQLText: SQLSink {
 
     // MARK: Rows
 
-    func beginRow() {
+    package func beginRow() {
         add(byte: UInt8(ascii: "("))
         columns = 0
     }
 
-    func endRow() { add(byte: UInt8(ascii: ")")) }
+    package func endRow() { add(byte: UInt8(ascii: ")")) }
 
     @inline(__always)
     private func separate() {
@@ -72,33 +72,33 @@ final class MySQLText: SQLSink {
         columns += 1
     }
 
-    func put(_ value: Int64) {
+    package func put(_ value: Int64) {
         separate()
         add(value)
     }
 
-    func put(user: UserID) {
+    package func put(user: UserID) {
         separate()
         add(digits: user)
     }
 
-    func put(_ text: Text64) {
+    package func put(_ text: Text64) {
         separate()
         add(literal: text)
     }
 
-    func put(stable text: UnsafeBufferPointer<CChar>) {
+    package func put(stable text: UnsafeBufferPointer<CChar>) {
         separate()
         add(literal: UnsafeRawBufferPointer(text))
     }
 
-    func put(_ text: String) {
+    package func put(_ text: String) {
         separate()
         add(literal: text)
     }
 
     /// In hexadecimal, which no character set or proxy changes.
-    func put(blob: UnsafeRawBufferPointer) {
+    package func put(blob: UnsafeRawBufferPointer) {
         func digit(_ value: UInt8) -> UInt8 { value + (value < 10 ? 0x30 : 0x57) }
         separate()
         add("X'" as StaticString)
@@ -109,7 +109,7 @@ final class MySQLText: SQLSink {
         add(byte: UInt8(ascii: "'"))
     }
 
-    func putNull() {
+    package func putNull() {
         separate()
         add("NULL" as StaticString)
     }

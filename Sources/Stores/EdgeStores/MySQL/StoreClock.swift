@@ -1,4 +1,3 @@
-import EdgeReconciler
 import Glibc
 
 /// Reads the wall clock of a database server on another machine, as a witness of the node's time.

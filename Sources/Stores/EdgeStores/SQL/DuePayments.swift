@@ -2,22 +2,22 @@ import EdgeReconciler
 import EdgeTypes
 
 /// The rows in `payments` of one order's payments that bought nothing.
-struct DuePayments {
+package struct DuePayments {
     private let engine: any SQLEngine
     private let order: SQLValue
 
-    init(_ engine: any SQLEngine, _ order: OrderID) {
+    package init(_ engine: any SQLEngine, _ order: OrderID) {
         self.engine = engine
         self.order = .text(OrderIDText.text(order))
     }
 
     /// The payments whose refund is still due, oldest first.
-    func open() throws -> [DuePayment] {
+    package func open() throws -> [DuePayment] {
         try rows("AND fen > settled_fen ORDER BY id LIMIT \(DuePayment.listed)", []).map(\.due)
     }
 
     /// - Returns: nil if the order has no such payment, or if that payment bought it.
-    func find(_ payment: Text64) throws -> DuePayment? { try rows(of: payment).last?.due }
+    package func find(_ payment: Text64) throws -> DuePayment? { try rows(of: payment).last?.due }
 
     /// Records what is still due after a refund. Must run in the transaction that adds the refund.
     func settle(_ due: DuePayment) throws {

@@ -1,9 +1,9 @@
 import EdgeLedger
 
 /// The indexes that let jobs find a period's rows, or a user's, without reading a whole table.
-enum HistoryIndexes {
+package enum HistoryIndexes {
     /// It is written at its end, and has all that the sums of a period need.
-    static let postingsByTransfer = "postings_by_transfer"
+    package static let postingsByTransfer = "postings_by_transfer"
 
     private static let columns: [String: [[String]]] = [
         "postings": [["transfer", "wallet", "fen"]],

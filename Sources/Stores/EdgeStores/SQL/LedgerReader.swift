@@ -3,12 +3,16 @@ import EdgeReconciler
 import EdgeTypes
 
 /// Reads what batches have made, through any engine.
-struct LedgerReader {
+package struct LedgerReader {
     static let selectWatermarks = "SELECT shard, epoch, sequence, time FROM watermarks"
 
-    let engine: any SQLEngine
+    package let engine: any SQLEngine
 
-    func watermarks() throws -> WatermarkTable {
+    package init(engine: any SQLEngine) {
+        self.engine = engine
+    }
+
+    package func watermarks() throws -> WatermarkTable {
         var table = WatermarkTable()
         try engine.read(Self.selectWatermarks, []) { row in
             let (shard, mark) = try Self.watermark(row)
@@ -17,7 +21,7 @@ struct LedgerReader {
         return table
     }
 
-    func watermarks(of shards: [ShardID]) throws -> WatermarkTable {
+    package func watermarks(of shards: [ShardID]) throws -> WatermarkTable {
         var table = WatermarkTable()
         try engine.queueRead(
             Self.selectWatermarks + engine.byKey + " WHERE shard",
@@ -51,7 +55,7 @@ struct LedgerReader {
     }
 
     /// Slices of a shard, those after `key`, at most `limit`.
-    func slices(of shard: ShardID) throws -> [SliceRow] {
+    package func slices(of shard: ShardID) throws -> [SliceRow] {
         var slices: [SliceRow] = []
         try engine.read(
             LedgerTables.selectSlices + " WHERE shard = ? ORDER BY pool_key, slice",
@@ -61,7 +65,8 @@ struct LedgerReader {
     }
 
     /// Events of a shard after an entry, in order, at most `limit`.
-    func events(of shard: ShardID, after sequence: UInt64, limit: Int) throws -> [EventRow] {
+    package func events(of shard: ShardID, after sequence: UInt64, limit: Int) throws -> [EventRow]
+    {
         var events: [EventRow] = []
         try engine.read(
             """
@@ -81,7 +86,7 @@ struct LedgerReader {
     /// `limit`. Events that a sink has yet to send stay.
     ///
     /// - Returns: how many were deleted.
-    func deleteEvents(
+    package func deleteEvents(
         after first: Int64, upTo end: Int64, olderThanMs: UnixMs, limit: Int
     ) throws -> Int {
         let passed = try SinkTables.passedEntry(of: EntryID.shard(of: first), engine)

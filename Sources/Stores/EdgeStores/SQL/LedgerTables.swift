@@ -4,7 +4,7 @@ import EdgeReconciler
 import EdgeTypes
 
 /// How the rows of `StoreTable.ledger` are written and read. Values are in the declared order.
-enum LedgerTables {
+package enum LedgerTables {
     // A new row is rejected if another writer was first. A row that was read and locked is replaced.
     static let newPools = SQLTable(.pools, .refuse)
     static let pools = SQLTable(.pools, .replace)
@@ -44,12 +44,12 @@ enum LedgerTables {
 
     // MARK: Reading
 
-    static let selectPools = StoreTable.pools.select
-    static let selectSlices = StoreTable.slices.select
-    static let selectOrders = StoreTable.orders.select
+    package static let selectPools = StoreTable.pools.select
+    package static let selectSlices = StoreTable.slices.select
+    package static let selectOrders = StoreTable.orders.select
 
     /// The pool of a row of `selectPools`.
-    static func pool(_ row: any SQLRow) throws -> PoolRow {
+    package static func pool(_ row: any SQLRow) throws -> PoolRow {
         guard let name = row.text64(2), let version = UInt32(exactly: row.integer(4)),
             let limit = UInt32(exactly: row.integer(7)),
             let highest = UInt32(exactly: row.integer(8)), let actor = row.text64(14)
@@ -74,7 +74,7 @@ enum LedgerTables {
     }
 
     /// The slice of a row of `selectSlices`.
-    static func slice(_ row: any SQLRow) throws -> SliceRow {
+    package static func slice(_ row: any SQLRow) throws -> SliceRow {
         guard let number = UInt32(exactly: row.integer(1)),
             let shard = ShardID(exactly: row.integer(2)),
             let credits = UInt32(exactly: row.integer(4)),
@@ -98,7 +98,7 @@ enum LedgerTables {
     }
 
     /// The order of a row of `selectOrders`, and its SKU's name.
-    static func order(_ row: any SQLRow) throws -> (record: OrderRecord, sku: Text64) {
+    package static func order(_ row: any SQLRow) throws -> (record: OrderRecord, sku: Text64) {
         let id = row.text(0)
         guard let order = OrderIDText.parse(id), let sku = row.text64(1),
             let slice = UInt32(exactly: row.integer(2)), let user = row.user(3),
@@ -117,7 +117,7 @@ enum LedgerTables {
     }
 
     /// The event of a row of `SELECT entry_id, type, subject, time, data FROM outbox`.
-    static func event(_ row: any SQLRow) throws -> EventRow {
+    package static func event(_ row: any SQLRow) throws -> EventRow {
         guard let subject = row.text64(2) else {
             throw StoreError.badRow("event \(row.integer(0))")
         }

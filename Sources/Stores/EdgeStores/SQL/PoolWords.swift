@@ -2,15 +2,15 @@ import EdgeReconciler
 import EdgeTypes
 
 // How enumerations stand in the store: words, the same as in the outside contract.
-enum PoolWords {
-    static func word(_ family: PoolFamily) -> String {
+package enum PoolWords {
+    package static func word(_ family: PoolFamily) -> String {
         switch family {
         case .rain: "rain"
         case .stock: "stock"
         }
     }
 
-    static func family(_ word: String) throws(StoreError) -> PoolFamily {
+    package static func family(_ word: String) throws(StoreError) -> PoolFamily {
         switch word {
         case "rain": return .rain
         case "stock": return .stock
@@ -18,7 +18,7 @@ enum PoolWords {
         }
     }
 
-    static func word(_ kind: PoolKind) -> String {
+    package static func word(_ kind: PoolKind) -> String {
         switch kind {
         case .spread: "spread"
         case .luck: "luck"
@@ -27,7 +27,7 @@ enum PoolWords {
         }
     }
 
-    static func word(_ durability: Durability) -> String {
+    package static func word(_ durability: Durability) -> String {
         switch durability {
         case .memory: "memory"
         case .journal: "journal"
@@ -43,7 +43,7 @@ enum PoolWords {
 
 extension Bits256 {
     /// The 32 bytes in memory order, as 64 lower-case digits.
-    var hex: String {
+    package var hex: String {
         let digits = Array("0123456789abcdef".utf8)
         var text: [UInt8] = []
         text.reserveCapacity(64)

@@ -5,12 +5,12 @@ import EdgeReconciler
 import EdgeTypes
 
 /// The tables that domains declare in their `Projection`: their schema, and their rows.
-enum ProjectedTables {
-    static let declared = Projection.all.flatMap(\.tables)
+package enum ProjectedTables {
+    package static let declared = Projection.all.flatMap(\.tables)
     /// Downpour's own tables of the same form. They have no view, and no records write to them.
     private static let bookkeeping =
-        [StoredTimes.table, StoreErasure.table, StoredActions.table] + EventGroups.tables
-        + SinkTables.declared
+        [StoredTimes.table, FeatureTables.erasures, FeatureTables.operatorActions]
+        + FeatureTables.eventGroups + SinkTables.declared
     private static let writers = declared.map {
         SQLTable(StoreTable($0), $0.isAdditive ? .add : .replace)
     }
@@ -20,7 +20,7 @@ enum ProjectedTables {
         StoreView("v1_\(table.name)", schemas: [table.schema]) { _, _ in select(table) }
     }
 
-    static func select(_ table: Projection.Table) -> String {
+    package static func select(_ table: Projection.Table) -> String {
         "SELECT \(quotedList(table.columns.map(\.name))) FROM `\(table.name)`"
     }
 
@@ -75,7 +75,9 @@ enum ProjectedTables {
         }
     }
 
-    static func read(_ query: RowQuery, from engine: any SQLEngine) throws -> [[Projection.Cell]] {
+    package static func read(_ query: RowQuery, from engine: any SQLEngine) throws -> [[Projection
+        .Cell]]
+    {
         let conditions = query.conditions.map { "t.`\($0.column)` \($0.relation.rawValue) ?" }
         let (own, further) = (query.table.columns, query.joinedColumns)
         let names = own.map { "t.`\($0.name)`" } + further.map { "j.`\($0.name)`" }
@@ -95,7 +97,7 @@ enum ProjectedTables {
         return rows
     }
 
-    static func cells(of row: any SQLRow, in table: Projection.Table) -> [Projection.Cell] {
+    package static func cells(of row: any SQLRow, in table: Projection.Table) -> [Projection.Cell] {
         cells(of: row, columns: table.columns)
     }
 
@@ -111,7 +113,7 @@ enum ProjectedTables {
 
 extension StoreTable {
     /// The declaration of a projection's table. In SQLite, only its key rejects nulls.
-    init(_ table: Projection.Table) {
+    package init(_ table: Projection.Table) {
         let columns = table.columns.enumerated().map { place, column -> Column in
             let kind: Kind =
                 switch column.kind {
@@ -133,7 +135,7 @@ extension StoreTable {
 }
 
 extension SQLValue {
-    init(_ cell: Projection.Cell) {
+    package init(_ cell: Projection.Cell) {
         switch cell {
         case .null: self = .null
         case .integer(let value): self = .integer(value)

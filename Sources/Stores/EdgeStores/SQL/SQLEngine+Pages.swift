@@ -1,25 +1,38 @@
 import EdgeLedger
 
 /// A part of a `WHERE` clause, with its parameters.
-typealias SQLCondition = (sql: String, values: [SQLValue])
+package typealias SQLCondition = (sql: String, values: [SQLValue])
 
 /// A query that is read in key order, so that no statement takes longer as its table grows.
-struct PagedQuery {
+package struct PagedQuery {
     /// Up to the end of its `FROM` clause.
-    var select: String
-    var key: [(column: String, isText: Bool)]
+    package var select: String
+    package var key: [(column: String, isText: Bool)]
     /// The places of the key among the selected columns, unless they are the first.
-    var places: [Int]?
+    package var places: [Int]?
     /// The key's lower bound. Only the first page has it, because SQLite uses one of two bounds.
-    var from: SQLCondition = ("1 = 1", [])
+    package var from: SQLCondition = ("1 = 1", [])
     /// It must be a range of the same index, or a page is not bounded.
-    var condition: SQLCondition = ("1 = 1", [])
-    var pageRows = 10_000
+    package var condition: SQLCondition = ("1 = 1", [])
+    package var pageRows = 10_000
+
+    package init(
+        select: String, key: [(column: String, isText: Bool)], places: [Int]? = nil,
+        from: SQLCondition = ("1 = 1", []), condition: SQLCondition = ("1 = 1", []),
+        pageRows: Int = 10_000
+    ) {
+        self.select = select
+        self.key = key
+        self.places = places
+        self.from = from
+        self.condition = condition
+        self.pageRows = pageRows
+    }
 }
 
 extension PagedQuery {
     /// All stored columns of a table, by its primary key.
-    init(_ table: StoreTable) {
+    package init(_ table: StoreTable) {
         let numbers: [StoreTable.Kind] = [.integer, .smallInteger, .flag]
         self.init(
             select: table.select,
@@ -33,7 +46,7 @@ extension SQLEngine {
     /// - Parameters:
     ///   - row: must not use the engine.
     ///   - afterPage: may use it, and returns false to stop.
-    func read(
+    package func read(
         _ query: PagedQuery, _ row: (any SQLRow) throws -> Void,
         afterPage: () throws -> Bool = { true }
     ) throws {
@@ -60,7 +73,7 @@ extension SQLEngine {
     }
 
     /// Reads the rows in which a column has one of some values, in several statements if need be.
-    func read(
+    package func read(
         _ select: String, where column: String, in list: [SQLValue], tail: String = "",
         _ row: (any SQLRow) throws -> Void
     ) throws {
@@ -73,7 +86,8 @@ extension SQLEngine {
 
     /// Compares a key with values. SQLite uses the index for a comparison of tuples, and MySQL only
     /// if it is spelled out.
-    func compare(_ key: [String], _ relation: String, _ values: [SQLValue]) -> SQLCondition {
+    package func compare(_ key: [String], _ relation: String, _ values: [SQLValue]) -> SQLCondition
+    {
         guard locksRows else {
             let marks = key.map { _ in "?" }.joined(separator: ", ")
             return ("(\(key.joined(separator: ", "))) \(relation) (\(marks))", values)
@@ -86,7 +100,7 @@ extension SQLEngine {
     }
 
     /// Follows a table's name, and makes the query use an index whatever the statistics say.
-    func using(index: String) -> String {
+    package func using(index: String) -> String {
         locksRows ? " FORCE INDEX (\(index))" : " INDEXED BY \(index)"
     }
 }

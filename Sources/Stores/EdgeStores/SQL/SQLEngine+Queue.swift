@@ -2,23 +2,23 @@ import EdgeTypes
 
 /// An embedded engine has no round trips to save, so it runs queued statements at once.
 extension SQLEngine {
-    func queue(_ sql: String, _ values: [SQLValue]) throws { try run(sql, values) }
+    package func queue(_ sql: String, _ values: [SQLValue]) throws { try run(sql, values) }
 
-    func queueRead(
+    package func queueRead(
         _ sql: String, _ values: [SQLValue], _ row: @escaping (any SQLRow) throws -> Void
     ) throws {
         try read(sql, values, row)
     }
 
-    func flush() throws {}
+    package func flush() throws {}
 
     /// False if a writer locks the whole database instead.
-    var locksRows: Bool { !forUpdate.isEmpty }
+    package var locksRows: Bool { !forUpdate.isEmpty }
 
     /// Queues `head IN (list) tail`, as several queries if the list is long, and as none if it is empty.
     ///
     /// - Parameter values: the parameters of `head`.
-    func queueRead(
+    package func queueRead(
         _ head: String, _ values: [SQLValue] = [], in list: [SQLValue], _ tail: String = "",
         row: @escaping (any SQLRow) throws -> Void
     ) throws {
@@ -33,5 +33,7 @@ extension SQLEngine {
 }
 
 extension SQLValue {
-    static func key(_ pool: PoolKey) -> SQLValue { .integer(Int64(bitPattern: pool.rawValue)) }
+    package static func key(_ pool: PoolKey) -> SQLValue {
+        .integer(Int64(bitPattern: pool.rawValue))
+    }
 }

@@ -8,7 +8,7 @@ import EdgeTypes
 /// the language stand in backticks, which both take.
 ///
 /// Used from one thread at a time.
-protocol SQLEngine: AnyObject {
+package protocol SQLEngine: AnyObject {
     /// Runs a query whose parameters are `?`, in order, and calls `row` with each of its rows.
     ///
     /// - Parameter row: must not use the engine: rows may be on their way still.
@@ -67,7 +67,7 @@ protocol SQLEngine: AnyObject {
     func close()
 }
 
-enum SQLTransaction {
+package enum SQLTransaction {
     /// Other writers of the same rows wait until it ends.
     case write
     /// All that is read is as of one moment; nobody waits.
@@ -75,8 +75,8 @@ enum SQLTransaction {
 }
 
 /// A table as batches write it: made once, so that engines know it again.
-final class SQLTable: Sendable {
-    enum Conflict {
+package final class SQLTable: Sendable {
+    package enum Conflict {
         /// A row of that key is an error.
         case refuse
         /// The row takes the place of the one that is there.
@@ -85,7 +85,7 @@ final class SQLTable: Sendable {
         case add
     }
 
-    let name: String
+    package let name: String
     /// The first `keyColumns` of them are the primary key.
     let columns: [String]
     let keyColumns: Int
@@ -93,7 +93,7 @@ final class SQLTable: Sendable {
     /// On MySQL, a row that exists is locked and keeps its values.
     let keepsValues: Bool
 
-    init(
+    package init(
         _ name: String, key: [String], _ others: [String], _ conflict: Conflict,
         keepsValues: Bool = false
     ) {
@@ -107,7 +107,7 @@ final class SQLTable: Sendable {
     /// Writes the stored columns of a declared table, in their order.
     ///
     /// - Parameter omitted: columns that keep their values, or their defaults in a new row.
-    convenience init(
+    package convenience init(
         _ table: StoreTable, _ conflict: Conflict, omitting omitted: [String] = [],
         keepsValues: Bool = false
     ) {
@@ -120,7 +120,7 @@ final class SQLTable: Sendable {
 }
 
 /// A parameter.
-enum SQLValue: Hashable {
+package enum SQLValue: Hashable {
     case null
     case integer(Int64)
     case text(String)
@@ -128,7 +128,7 @@ enum SQLValue: Hashable {
 }
 
 /// The columns of a row that is written, one after the other.
-protocol SQLSink: AnyObject {
+package protocol SQLSink: AnyObject {
     func put(_ value: Int64)
     func put(user: UserID)
     func put(_ text: Text64)
@@ -143,7 +143,8 @@ protocol SQLSink: AnyObject {
 }
 
 extension SQLSink {
-    func put(_ cells: UnsafeBufferPointer<FlatRows.Cell>, in bytes: UnsafeRawBufferPointer) {
+    package func put(_ cells: UnsafeBufferPointer<FlatRows.Cell>, in bytes: UnsafeRawBufferPointer)
+    {
         for cell in cells {
             switch cell {
             case .null: putNull()
@@ -155,13 +156,13 @@ extension SQLSink {
         }
     }
 
-    func put(orNull value: Int64) { value == 0 ? putNull() : put(value) }
-    func put(orNull text: Text64) { text.isEmpty ? putNull() : put(text) }
-    func put(orNull text: String?) { if let text { put(text) } else { putNull() } }
+    package func put(orNull value: Int64) { value == 0 ? putNull() : put(value) }
+    package func put(orNull text: Text64) { text.isEmpty ? putNull() : put(text) }
+    package func put(orNull text: String?) { if let text { put(text) } else { putNull() } }
 }
 
 /// The row that a query is at, its columns counted from 0.
-protocol SQLRow: AnyObject {
+package protocol SQLRow: AnyObject {
     /// 0 for null.
     func integer(_ column: Int) -> Int64
     func isNull(_ column: Int) -> Bool
@@ -172,9 +173,9 @@ protocol SQLRow: AnyObject {
 }
 
 extension SQLRow {
-    func text(_ column: Int) -> String { String(decoding: bytes(column), as: UTF8.self) }
+    package func text(_ column: Int) -> String { String(decoding: bytes(column), as: UTF8.self) }
     /// - Returns: empty for null; nil where the text has more than 64 bytes.
-    func text64(_ column: Int) -> Text64? { Text64(bytes(column)) }
-    func integerOrNil(_ column: Int) -> Int64? { isNull(column) ? nil : integer(column) }
-    func textOrNil(_ column: Int) -> String? { isNull(column) ? nil : text(column) }
+    package func text64(_ column: Int) -> Text64? { Text64(bytes(column)) }
+    package func integerOrNil(_ column: Int) -> Int64? { isNull(column) ? nil : integer(column) }
+    package func textOrNil(_ column: Int) -> String? { isNull(column) ? nil : text(column) }
 }

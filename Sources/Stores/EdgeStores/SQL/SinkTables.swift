@@ -3,8 +3,8 @@ import EdgeMachine
 import EdgeTypes
 
 /// The tables in which event sinks keep their progress.
-enum SinkTables {
-    static let declared = [
+package enum SinkTables {
+    package static let declared = [
         // `sender` is the node that holds the lease, or empty. It increments `beat` to renew it.
         Projection.Table(
             "sinks", schema: 14,
@@ -25,11 +25,11 @@ enum SinkTables {
                 ("type", .text), ("subject", .text), ("happened_at", .integer), ("body", .text),
             ], indexes: [["name", "due_at"]]),
     ]
-    static let positions = SQLTable(StoreTable(declared[1]), .replace)
-    static let retries = SQLTable(StoreTable(declared[2]), .replace)
+    package static let positions = SQLTable(StoreTable(declared[1]), .replace)
+    package static let retries = SQLTable(StoreTable(declared[2]), .replace)
 
     /// The last entry of a shard that every sink has passed; nil if there is no sink.
-    static func passedEntry(of shard: ShardID, _ engine: any SQLEngine) throws -> Int64? {
+    package static func passedEntry(of shard: ShardID, _ engine: any SQLEngine) throws -> Int64? {
         try engine.integers(
             """
             SELECT COALESCE(p.sequence, 0) FROM sinks s
@@ -42,7 +42,9 @@ enum SinkTables {
     ///
     /// - Returns: false if the event is not a dead letter.
     @discardableResult
-    static func revive(_ entry: Int64, of sink: String, _ engine: any SQLEngine) throws -> Bool {
+    package static func revive(_ entry: Int64, of sink: String, _ engine: any SQLEngine) throws
+        -> Bool
+    {
         try engine.run(
             """
             UPDATE sink_retries SET due_at = 0, attempts = 0, rejections = 0

@@ -18,7 +18,7 @@ public enum StoreFence {
         }
     }
 
-    static let prefix = "#forgotten:"
+    package static let prefix = "#forgotten:"
 
     /// Fences nodes, waits for the batches that are under way, and reads where the logs end. Blocks.
     ///

@@ -5,12 +5,12 @@ import EdgeReconciler
 ///
 /// Drawn as soon as a node opens the store, and not when a Redis comes to it: so every backup has it,
 /// and a store that was restored is still the same.
-enum StoreIdentity {
+package enum StoreIdentity {
     /// Kept among the cursors, where no lane is called so.
-    static let lane = "#store"
+    package static let lane = "#store"
 
     /// Reads it; draws it where there is none. Nodes may do so at once.
-    static func of(_ engine: any SQLEngine) throws(StoreError) -> String {
+    package static func of(_ engine: any SQLEngine) throws(StoreError) -> String {
         do {
             if let known = try read(engine) { return known }
             var refusal = StoreError.badRow("cursors: no \(lane)")
@@ -24,7 +24,7 @@ enum StoreIdentity {
     }
 
     /// nil: no node has drawn it yet.
-    static func read(_ engine: any SQLEngine) throws -> String? {
+    package static func read(_ engine: any SQLEngine) throws -> String? {
         try LedgerReader(engine: engine).cursor(lane: lane).map { "\($0.segment)-\($0.offset)" }
     }
 

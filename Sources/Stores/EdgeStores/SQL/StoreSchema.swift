@@ -1,7 +1,7 @@
 import EdgeLedger
 
 /// All tables and views of the store, and what each version of its schema adds.
-enum StoreSchema {
+package enum StoreSchema {
     /// What one version changes in one dialect. Tables come first, because views refer to them.
     struct Version {
         let number: Int
@@ -27,10 +27,10 @@ enum StoreSchema {
         }
     }
 
-    static let tables =
-        StoreTable.ledger + ProjectedTables.tables + LogTables.all + LedgerRetention.tables
-        + ClaimUserIndex.tables + [PoolTitles.table, ExportManifest.table]
-        + [EventUserIndex.index.table, RainFunderIndex.index.table] + Closing.tables
+    package static let tables =
+        StoreTable.ledger + ProjectedTables.tables + LogTables.all + FeatureTables.ledgerRetention
+        + ClaimUserIndex.tables + [FeatureTables.poolTitles, FeatureTables.exportFiles]
+        + [FeatureTables.eventUsers.table, FeatureTables.rainFunders.table] + Closing.tables
     static let views = StoreView.ledger + ProjectedTables.views
 
     /// All versions, from 1 on.
@@ -61,7 +61,7 @@ enum StoreSchema {
 }
 
 /// Names in backticks, separated by commas.
-func quotedList(_ names: some Sequence<String>) -> String {
+package func quotedList(_ names: some Sequence<String>) -> String {
     names.map { "`\($0)`" }.joined(separator: ", ")
 }
 
@@ -72,8 +72,8 @@ extension StoreTable {
     }
 
     /// A query for the stored columns of all rows.
-    var select: String { "SELECT \(quotedList(storedColumns)) FROM \(name)" }
+    package var select: String { "SELECT \(quotedList(storedColumns)) FROM \(name)" }
 
     /// What follows `INSERT` in a statement that writes the stored columns.
-    var into: String { "INTO \(name) (\(quotedList(storedColumns)))" }
+    package var into: String { "INTO \(name) (\(quotedList(storedColumns)))" }
 }

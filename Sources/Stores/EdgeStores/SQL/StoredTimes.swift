@@ -1,16 +1,15 @@
 import EdgeLedger
 import EdgeMachine
-import EdgeReconciler
 import EdgeTypes
 import Wallets
 
 /// The times that the store notes about its own rows, by name.
-struct StoredTimes {
-    static let table = FinanceQueries.horizons
+package struct StoredTimes {
+    package static let table = FinanceQueries.horizons
     private static let rows = SQLTable(StoreTable(table), .replace)
 
     /// Each case but the last two names a table.
-    enum Name {
+    package enum Name {
         /// Rows before this time may have been deleted.
         case deletedBefore(String)
         /// Rows that were stamped in the future may have been deleted between these times.
@@ -25,7 +24,7 @@ struct StoredTimes {
         /// No time: writing this row is the lock of `Closing`.
         case closingLock
 
-        var text: String {
+        package var text: String {
             switch self {
             case .deletedBefore(let table): table
             case .deletedFirst(let table): "\(table):deleted_first"
@@ -41,7 +40,7 @@ struct StoredTimes {
 
     private let times: [String: UnixMs]
 
-    init(_ engine: any SQLEngine) throws {
+    package init(_ engine: any SQLEngine) throws {
         var found: [String: UnixMs] = [:]
         try engine.read(ProjectedTables.select(Self.table), []) {
             found[$0.text(0)] = $0.integer(1)
@@ -49,11 +48,11 @@ struct StoredTimes {
         times = found
     }
 
-    subscript(name: Name) -> UnixMs? { times[name.text] }
+    package subscript(name: Name) -> UnixMs? { times[name.text] }
 
     /// True if `MessageRetention` may have deleted a row with this time, so that the audit does not
     /// miss it.
-    func mayHaveDeleted(from table: String, timeMs: UnixMs) -> Bool {
+    package func mayHaveDeleted(from table: String, timeMs: UnixMs) -> Bool {
         if let beforeMs = self[.deletedBefore(table)], timeMs < beforeMs { return true }
         guard let firstMs = self[.deletedFirst(table)], let lastMs = self[.deletedLast(table)]
         else {
@@ -62,14 +61,14 @@ struct StoredTimes {
         return firstMs <= timeMs && timeMs <= lastMs
     }
 
-    static func set(_ name: Name, to timeMs: UnixMs, _ engine: any SQLEngine) throws {
+    package static func set(_ name: Name, to timeMs: UnixMs, _ engine: any SQLEngine) throws {
         try engine.write(rows, rows: 1) { _, sink in
             sink.put(name.text)
             sink.put(timeMs)
         }
     }
 
-    static func remove(_ name: Name, _ engine: any SQLEngine) throws {
+    package static func remove(_ name: Name, _ engine: any SQLEngine) throws {
         try engine.run("DELETE FROM `\(table.name)` WHERE name = ?", [.text(name.text)])
     }
 

@@ -1,5 +1,4 @@
 import EdgeLedger
-import EdgeReconciler
 import EdgeTypes
 
 /// Finds a user's claims in SQLite, where an ordinary index would cost five times the claim itself.
@@ -31,10 +30,10 @@ public struct ClaimUserIndex {
 
     private let engine: any SQLEngine
 
-    init(_ engine: any SQLEngine) { self.engine = engine }
+    package init(_ engine: any SQLEngine) { self.engine = engine }
 
     /// A condition on `claims` that selects a user's rows through an index, in any engine.
-    func condition(user: UserID) -> (sql: String, values: [SQLValue]) {
+    package func condition(user: UserID) -> (sql: String, values: [SQLValue]) {
         if engine.indexesUsers { return ("user = ?", [.user(user)]) }
         // Without the plus, SQLite builds a temporary index of all claims for each lookup.
         let sql = """
@@ -108,7 +107,7 @@ public struct ClaimUserIndex {
         "generation = (SELECT generation \(range)) AND user = ?2 AND grant_id = ?1"
 
     /// Gives a claim to another user.
-    func move(_ grantID: Int64, from user: UserID, to other: UserID) throws {
+    package func move(_ grantID: Int64, from user: UserID, to other: UserID) throws {
         if engine.indexesUsers { return }
         try engine.run(
             "UPDATE claim_users SET user = ?3 WHERE \(Self.entry)",
@@ -116,7 +115,7 @@ public struct ClaimUserIndex {
     }
 
     /// Forgets claims that were deleted.
-    func remove(_ claims: TableRows) throws {
+    package func remove(_ claims: TableRows) throws {
         if engine.indexesUsers { return }
         for row in claims.rows {
             let id = SQLValue.integer(row.integer("grant_id"))

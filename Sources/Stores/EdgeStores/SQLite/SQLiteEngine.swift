@@ -7,7 +7,7 @@ import GRDBSQLite
 ///
 /// GRDB opens it and brings its schema up; statements then go straight to SQLite. The connection
 /// is of no thread: whoever uses the engine does so one at a time.
-final class SQLiteEngine: SQLEngine {
+package final class SQLiteEngine: SQLEngine {
     /// Rows of one statement: more gain nothing.
     private static let rowsAtOnce = 32
     /// Statements kept; a program has some forty.
@@ -27,7 +27,7 @@ final class SQLiteEngine: SQLEngine {
     private var hasBacklogCache = false
 
     /// Opens or makes a file, and brings its schema up to date.
-    convenience init(
+    package convenience init(
         writing path: String, options: SQLiteOptions = SQLiteOptions(),
         migrations: [SchemaMigration] = SQLiteSchema.migrations
     ) throws(StoreError) {
@@ -59,7 +59,7 @@ final class SQLiteEngine: SQLEngine {
 
     deinit { close() }
 
-    func close() {
+    package func close() {
         guard isOpen else { return }
         isOpen = false
         // SQLite closes no connection that has statements.
@@ -78,9 +78,9 @@ final class SQLiteEngine: SQLEngine {
         }
     }
 
-    let forUpdate = ""
-    let byKey = ""
-    let indexesUsers = false
+    package let forUpdate = ""
+    package let byKey = ""
+    package let indexesUsers = false
 
     private func statement(_ sql: String) throws(StoreError) -> SQLiteStatement {
         guard isOpen else { throw .cannotOpen("the connection is closed") }
@@ -91,7 +91,9 @@ final class SQLiteEngine: SQLEngine {
         return made
     }
 
-    func read(_ sql: String, _ values: [SQLValue], _ row: (any SQLRow) throws -> Void) throws {
+    package func read(_ sql: String, _ values: [SQLValue], _ row: (any SQLRow) throws -> Void)
+        throws
+    {
         let statement = try statement(sql)
         for value in values { statement.put(value) }
         defer { statement.reset() }
@@ -99,14 +101,14 @@ final class SQLiteEngine: SQLEngine {
     }
 
     @discardableResult
-    func run(_ sql: String, _ values: [SQLValue]) throws(StoreError) -> Int {
+    package func run(_ sql: String, _ values: [SQLValue]) throws(StoreError) -> Int {
         let statement = try statement(sql)
         for value in values { statement.put(value) }
         try statement.run()
         return Int(sqlite3_changes(connection))
     }
 
-    func write(
+    package func write(
         _ table: SQLTable, rows: Int, _ put: (_ row: Int, _ sink: any SQLSink) throws -> Void
     ) throws {
         guard isOpen else { throw StoreError.cannotOpen("the connection is closed") }
@@ -150,7 +152,7 @@ final class SQLiteEngine: SQLEngine {
         return sql + " ON CONFLICT (\(keys)) DO UPDATE SET " + set.joined(separator: ", ")
     }
 
-    func transaction<T>(_ kind: SQLTransaction, _ body: () throws -> T) throws -> T {
+    package func transaction<T>(_ kind: SQLTransaction, _ body: () throws -> T) throws -> T {
         try run(kind == .write ? "BEGIN IMMEDIATE" : "BEGIN DEFERRED", [])
         do {
             let result = try body()

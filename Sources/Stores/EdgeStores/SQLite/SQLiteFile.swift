@@ -23,12 +23,12 @@ public struct SQLiteOptions: Sendable {
 }
 
 /// Opens SQLite files: pragmas, identity, schema.
-enum SQLiteFile {
+package enum SQLiteFile {
     /// Held while a file is created, so that no other thread has locked it when it is closed.
     private static let making = NSLock()
 
     /// Opens a connection for writing, makes the file where there is none, brings its schema up.
-    static func openForWriting(
+    package static func openForWriting(
         path: String, options: SQLiteOptions, migrations: [SchemaMigration],
         applicationID: Int32 = SQLiteSchema.applicationID
     ) throws(StoreError) -> DatabaseQueue {
@@ -254,7 +254,7 @@ enum SQLiteFile {
     }
 
     /// The statements of each migration that a store lacks. The file must exist, and is not changed.
-    static func pendingScripts(_ path: String) throws(StoreError) -> [String] {
+    package static func pendingScripts(_ path: String) throws(StoreError) -> [String] {
         guard FileManager.default.fileExists(atPath: path) else {
             throw .cannotOpen("there is no file \(path)")
         }

@@ -20,7 +20,7 @@ public struct SchemaMigration: Sendable {
 /// The migrations of the SQLite store, derived from `StoreSchema`.
 public enum SQLiteSchema {
     /// Marks the file as ours (`PRAGMA application_id`): "Dwnp".
-    static let applicationID: Int32 = 0x4477_6e70
+    package static let applicationID: Int32 = 0x4477_6e70
 
     public static let migrations: [SchemaMigration] = StoreSchema.versions(.sqlite).map { version in
         SchemaMigration(

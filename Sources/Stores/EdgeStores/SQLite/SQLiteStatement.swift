@@ -7,7 +7,7 @@ import GRDBSQLite
 /// statements cost some 0.5 µs more a row in boxed arguments.
 ///
 /// Belongs to one connection and is used by one thread at a time.
-final class SQLiteStatement: SQLSink, SQLRow {
+package final class SQLiteStatement: SQLSink, SQLRow {
     private let statement: OpaquePointer
     private let connection: OpaquePointer
     /// The parameter that is put next, from 1.
@@ -16,7 +16,7 @@ final class SQLiteStatement: SQLSink, SQLRow {
     private let texts: UnsafeMutableRawBufferPointer
     private var textBytes = 0
 
-    init(_ connection: OpaquePointer, _ sql: String) throws(StoreError) {
+    package init(_ connection: OpaquePointer, _ sql: String) throws(StoreError) {
         var made: OpaquePointer?
         let code = sqlite3_prepare_v3(
             connection, sql, -1, UInt32(SQLITE_PREPARE_PERSISTENT), &made, nil)
@@ -45,7 +45,7 @@ final class SQLiteStatement: SQLSink, SQLRow {
     }
 
     @inline(__always)
-    func put(_ value: Int64) {
+    package func put(_ value: Int64) {
         let code = sqlite3_bind_int64(statement, next, value)
         assert(code == SQLITE_OK)
         next += 1
@@ -53,30 +53,30 @@ final class SQLiteStatement: SQLSink, SQLRow {
 
     /// Users above `Int64.max` are kept as their digits.
     @inline(__always)
-    func put(user: UserID) {
+    package func put(user: UserID) {
         if let exact = Int64(exactly: user) { put(exact) } else { put(String(user)) }
     }
 
-    func put(_ text: Text64) {
+    package func put(_ text: Text64) {
         withUnsafeBytes(of: text.words) {
             putCopied(UnsafeRawBufferPointer(rebasing: $0[..<Int(text.count)]))
         }
     }
 
     @inline(__always)
-    func put(stable text: UnsafeBufferPointer<CChar>) {
+    package func put(stable text: UnsafeBufferPointer<CChar>) {
         // SAFETY: a nil destructor means SQLITE_STATIC: the caller keeps the bytes alive.
         let code = sqlite3_bind_text(statement, next, text.baseAddress, Int32(text.count), nil)
         assert(code == SQLITE_OK)
         next += 1
     }
 
-    func put(_ text: String) {
+    package func put(_ text: String) {
         var text = text
         text.withUTF8 { putCopied(UnsafeRawBufferPointer($0)) }
     }
 
-    func put(blob: UnsafeRawBufferPointer) {
+    package func put(blob: UnsafeRawBufferPointer) {
         // SAFETY: −1 is SQLITE_TRANSIENT: SQLite copies the bytes before it returns.
         let transient = unsafeBitCast(-1, to: sqlite3_destructor_type.self)
         if blob.isEmpty {
@@ -87,7 +87,7 @@ final class SQLiteStatement: SQLSink, SQLRow {
         next += 1
     }
 
-    func putNull() {
+    package func putNull() {
         sqlite3_bind_null(statement, next)
         next += 1
     }
@@ -128,7 +128,7 @@ final class SQLiteStatement: SQLSink, SQLRow {
 
     /// Runs a statement that yields no rows.
     @inline(__always)
-    func run() throws(StoreError) {
+    package func run() throws(StoreError) {
         let row = try step()
         precondition(!row)
     }
@@ -147,14 +147,14 @@ final class SQLiteStatement: SQLSink, SQLRow {
     // MARK: Columns of the current row
 
     @inline(__always)
-    func integer(_ column: Int) -> Int64 { sqlite3_column_int64(statement, Int32(column)) }
+    package func integer(_ column: Int) -> Int64 { sqlite3_column_int64(statement, Int32(column)) }
 
-    func isNull(_ column: Int) -> Bool {
+    package func isNull(_ column: Int) -> Bool {
         sqlite3_column_type(statement, Int32(column)) == SQLITE_NULL
     }
 
     @inline(__always)
-    func bytes(_ column: Int) -> UnsafeRawBufferPointer {
+    package func bytes(_ column: Int) -> UnsafeRawBufferPointer {
         // SAFETY: SQLite keeps the text of a column until the statement moves on.
         let text = sqlite3_column_text(statement, Int32(column))
         return UnsafeRawBufferPointer(
@@ -162,7 +162,7 @@ final class SQLiteStatement: SQLSink, SQLRow {
     }
 
     @inline(__always)
-    func user(_ column: Int) -> UserID? {
+    package func user(_ column: Int) -> UserID? {
         switch sqlite3_column_type(statement, Int32(column)) {
         case SQLITE_INTEGER: return UserID(exactly: integer(column))
         case SQLITE_TEXT:
@@ -188,7 +188,7 @@ extension StoreError {
         }
     }
 
-    static func of(_ error: any Error) -> StoreError {
+    package static func of(_ error: any Error) -> StoreError {
         switch error {
         case let error as StoreError: error
         case let error as DatabaseError:

@@ -3,6 +3,7 @@ import EdgeMachine
 import EdgeReplica
 import EdgeTypes
 import Pools
+import Procedures
 
 /// Operators who revoke, ban and unban, and on each node the server's `AccessMonitor`.
 ///

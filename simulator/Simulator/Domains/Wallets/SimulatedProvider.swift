@@ -1,6 +1,6 @@
-import EdgeCore
 import EdgeMemory
 import EdgeTypes
+import Procedures
 import Wallets
 
 /// A payment provider that loses calls, replies and notifications, and the clients that use it.

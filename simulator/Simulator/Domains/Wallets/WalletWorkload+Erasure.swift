@@ -1,6 +1,6 @@
-import EdgeCore
 import EdgeMachine
 import EdgeTypes
+import Procedures
 
 /// A user who tops up, pays the money away and is erased from all shards.
 extension WalletWorkload {

@@ -1,5 +1,5 @@
-import EdgeCore
 import EdgeTypes
+import Procedures
 
 /// The clients of providers' payments, transfers and holds.
 extension WalletWorkload {

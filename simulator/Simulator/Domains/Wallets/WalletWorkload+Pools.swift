@@ -2,6 +2,7 @@ import EdgeCore
 import EdgeLedger
 import EdgeMemory
 import EdgeTypes
+import Procedures
 
 /// The clients of rains with a funder, and of orders that are paid from wallets.
 extension WalletWorkload {

@@ -1,7 +1,7 @@
-import EdgeCore
 import EdgeLedger
 import EdgeMemory
 import EdgeTypes
+import Procedures
 import RoomTypes
 import Rooms
 

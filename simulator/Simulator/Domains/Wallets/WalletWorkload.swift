@@ -1,8 +1,8 @@
-import EdgeCore
 import EdgeLedger
 import EdgeMachine
 import EdgeMemory
 import EdgeTypes
+import Procedures
 import Wallets
 
 /// Clients that compete for the money of a few poor wallets, in every way that money can move.

@@ -1,0 +1,224 @@
+import EdgeMachine
+import EdgeMemory
+import EdgeStores
+import EdgeTypes
+import Logging
+import NIOCore
+import NodeBasics
+import Procedures
+import Providers
+import Synchronization
+import Wallets
+
+/// What an operator may set about providers' payments.
+public struct PaymentOptions: Sendable {
+    /// The text of `DOWNPOUR_PAYMENT_PROVIDERS`.
+    public var providers: String?
+    /// True if a signed callback with an unknown `status` is ignored.
+    public var isStrict = false
+    /// True if a signed callback for an order moves money in the books.
+    public var booksOrders = false
+    /// Set by the node: the store with which it compares bills, and the restore that it starts from.
+    package var store: StoreURL?
+    package var restore: RestoredPayments?
+
+    package init() {}
+}
+
+/// One event loop's work for providers.
+struct CashierWork {
+    /// The work for one account. Each has its own limits, so that an outage stays with its provider.
+    struct Lane {
+        var calls = 0
+        var notifications = 0
+        var checks = 0
+        var queue: ArraySlice<String> = []
+        /// The trades that are queued, or are being checked.
+        var due: Set<String> = []
+    }
+
+    /// The most calls, and the most notifications, that are under way outside the loop.
+    static let taskLimit = 256
+    static let checkLimit = 32
+    /// Further due trades are dropped, since their shards name them again.
+    static let queueLimit = 100_000
+
+    /// Limits the payments that one user starts: a token bucket on a clock that is ten times slower,
+    /// so one payment in 10 s after the first 10.
+    private lazy var payers = UserBuckets(RateLimit(perSecond: 1, burst: 10), users: 65_536)
+
+    private var lanes: [String: Lane] = [:]
+    /// The trades whose bills are being reconciled.
+    var bills: Set<String> = []
+    /// The `ORDER.REFUND`s that are being checked for a warning.
+    var refundChecks = 0
+    /// When each warning was logged last.
+    var warnedMs: [String: Int64] = [:]
+
+    subscript(account: String) -> Lane {
+        get { lanes[account] ?? Lane() }
+        _modify { yield &lanes[account, default: Lane()] }
+    }
+
+    /// How long the user must wait before another payment; 0 if this one may start.
+    mutating func admit(payer: UserID, nowMs: Int64) -> Int64 {
+        10 * payers.take(payer, nowMs: nowMs / 10)
+    }
+}
+
+/// Runs the cashier's flows, and their calls to providers.
+extension ServerLoop {
+    package final var cashier: Cashier {
+        let providers = shared.providers.value
+        var cashier = Cashier(
+            shards: shared.settings.profile.shards, nowMs: shared.settings.clock().wallMs,
+            providers: Set(providers.byName.keys), booksOrders: shared.settings.payments.booksOrders
+        ) { ServerLoop.sha256($0) }
+        cashier.hasAllPostings = shared.settings.archive != nil && shared.settings.isStoreShared
+        (cashier.accounts, cashier.hasStore) = (providers.accounts, shared.settings.archive != nil)
+        cashier.keepsRejectedPayouts = shared.settings.strictRules.isOn
+        // The admin API also computes ids with it, on other threads.
+        cashier.booksFacts = eventLoop.inEventLoop && spoken >= ProtocolVersion.providerFacts
+        cashier.isPausing =
+            cashier.booksFacts && !providers.accounts.isEmpty
+            && shared.historyGaps.withLock { gaps in
+                gaps.values.contains { paused in
+                    providers.accounts.values.contains { !paused.contains($0.key) }
+                }
+            }
+        return cashier
+    }
+
+    /// From any thread.
+    package final func runCashier(_ make: @escaping @Sendable (Cashier) -> Flow) async -> CoreAnswer
+    {
+        await withCheckedContinuation { continuation in
+            eventLoop.execute { [self] in
+                guard !isHalted else {
+                    return continuation.resume(returning: .error(.tryAgain, "the node is stopping"))
+                }
+                run(make(cashier)) { continuation.resume(returning: $0) }
+            }
+        }
+    }
+
+    final func pauseCashier(after lost: TradesLost) {
+        shared.historyGaps.withLock { $0[.loss(lost.period)] = [] }
+    }
+
+    /// The key of a provider's `CashierWork.Lane`.
+    private final func lane(of provider: String) -> String {
+        shared.providers.value.accounts[provider]?.key ?? ""
+    }
+
+    final func ask(_ call: ProviderCall, _ trade: Trade, then: @escaping (CoreAnswer) -> Void) {
+        func fail(_ text: String) {
+            shared.providerFailures.add(1, ordering: .relaxed)
+            warn(
+                "a call to a payment provider has failed; it is tried again", trade.provider,
+                "\(trade.kind) \(trade.id): \(text)")
+            then(.error(.unknown, "provider \(trade.provider): \(text)"))
+        }
+        guard let provider = shared.providers.value.byName[trade.provider] else {
+            return fail("it is not in this node's DOWNPOUR_PAYMENT_PROVIDERS")
+        }
+        let (lane, isBill) = (lane(of: trade.provider), trade.kind == .bill)
+        guard cashierWork[lane].calls < CashierWork.taskLimit else {
+            return fail("\(CashierWork.taskLimit) calls are waiting for replies")
+        }
+        guard !isBill || cashierWork.bills.insert(trade.id).inserted else {
+            return then(.error(.tryAgain, "the bill is being reconciled"))
+        }
+        cashierWork[lane].calls += 1
+        let (nowMs, store) = (shared.settings.clock().wallMs, shared.settings.payments.store)
+        eventLoop.makeFutureWithTask { [self] () -> ProviderResult in
+            guard isBill else { return try await provider.perform(call, trade, nowMs: nowMs) }
+            guard let store else { throw ProviderError("a bill needs a store") }
+            return try await BillRun(
+                loop: self, provider: provider, name: trade.provider,
+                day: BillDay(atMs: trade.paidMs), store: store, mayBook: call == .start
+            ).run(nowMs: nowMs)
+        }
+        .assumeIsolated().whenComplete { [self] result in
+            cashierWork[lane].calls -= 1
+            cashierWork.bills.remove(trade.id)
+            switch result {
+            case .success(let result): then(result.answer)
+            case .failure(let error): fail((error as? HTTPProblem)?.detail ?? "\(error)")
+            }
+        }
+    }
+
+    /// Checks a notification outside the loop, and records it. `then` gets nil once it is durable.
+    final func notify(
+        _ name: String, _ provider: any PaymentProvider, headers: [String: String], body: [UInt8],
+        then: @escaping (HTTPProblem?) -> Void
+    ) {
+        let lane = lane(of: name)
+        guard cashierWork[lane].notifications < CashierWork.taskLimit else {
+            return then(HTTPProblem(.tryAgain, "too many notifications are being checked"))
+        }
+        func finish(_ answer: CoreAnswer) {
+            if case .error(let code, let text) = answer {
+                then(HTTPProblem(code, text))
+            } else {
+                then(nil)
+            }
+        }
+        cashierWork[lane].notifications += 1
+        let nowMs = shared.settings.clock().wallMs
+        eventLoop.makeFutureWithTask {
+            try await provider.read(headers: headers, body: body, nowMs: nowMs)
+        }
+        .assumeIsolated().whenComplete { [self] result in
+            cashierWork[lane].notifications -= 1
+            switch result {
+            case .success(.paid(let report)): run(cashier.notified(report), then: finish)
+            case .success(.pretended(let id)): run(cashier.pretendPaid(id, at: name), then: finish)
+            case .success(.sent(let fact, let payment)):
+                run(cashier.notified(fact, of: payment), then: finish)
+            case .success(.changed(let id)):
+                if Trade.kind(ofID: id) != nil { check(trade: id, at: name) }
+                then(nil)
+            case .success(.nothing): then(nil)
+            case .failure(let error):
+                let problem = error as? HTTPProblem ?? HTTPProblem(.badArgument, "\(error)")
+                warn("rejected a payment notification (\(problem.code))", name, problem.detail)
+                shared.rejectedNotifications.add(1, ordering: .relaxed)
+                then(problem)
+            }
+        }
+    }
+
+    /// Has an open trade checked in the background.
+    final func check(trade id: String, at provider: String) {
+        let lane = lane(of: provider)
+        guard cashierWork[lane].due.count < CashierWork.queueLimit,
+            cashierWork[lane].due.insert(id).inserted
+        else { return }
+        cashierWork[lane].queue.append(id)
+        shared.dueTrades.add(1, ordering: .relaxed)
+        eventLoop.execute { [self] in checkNextTrade(in: lane) }
+    }
+
+    private final func checkNextTrade(in lane: String) {
+        guard !isHalted, cashierWork[lane].checks < CashierWork.checkLimit,
+            let id = cashierWork[lane].queue.popFirst()
+        else { return }
+        cashierWork[lane].checks += 1
+        run(cashier.check(id)) { [self] _ in
+            cashierWork[lane].checks -= 1
+            cashierWork[lane].due.remove(id)
+            shared.dueTrades.subtract(1, ordering: .relaxed)
+            eventLoop.execute { [self] in checkNextTrade(in: lane) }
+        }
+    }
+
+    /// Logs each message about a provider at most once in 10 s.
+    final func warn(_ message: String, _ provider: String, _ detail: String) {
+        if let lastMs = cashierWork.warnedMs[message + provider], nowMs - lastMs < 10_000 { return }
+        cashierWork.warnedMs[message + provider] = nowMs
+        shared.settings.log?.warning(
+            "\(message)", metadata: ["provider": "\(provider)", "detail": "\(detail)"])
+    }
+}

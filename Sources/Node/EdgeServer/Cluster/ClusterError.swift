@@ -1,0 +1,8 @@
+/// A node cannot take its part in the cluster.
+public struct ClusterError: Error, CustomStringConvertible {
+    public let description: String
+
+    package init(description: String) {
+        self.description = description
+    }
+}

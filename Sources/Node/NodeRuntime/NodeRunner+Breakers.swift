@@ -1,0 +1,30 @@
+import EdgeReconciler
+import EdgeStores
+import RedisStore
+import RedisSync
+import Sinks
+
+extension NodeRunner {
+    package func breakers() async -> [BreakerStatus] {
+        var found: [BreakerStatus] = []
+        if let store = reconciler?.status {
+            found.append(
+                BreakerStatus(
+                    target: "store", state: store.breaker, failures: store.consecutiveFailures,
+                    error: store.currentError, lagMs: store.lagMs))
+        }
+        if let redis = follower?.status {
+            let failures = redis.consecutiveFailures
+            let counts = BreakerStatus.Sink(
+                deadLetters: redis.deadLetters, deliveredCount: redis.publishedEvents,
+                deadCount: redis.buriedEvents)
+            found.append(
+                BreakerStatus(
+                    target: "redis", state: CircuitBreaker.State(failures: failures),
+                    failures: failures, error: redis.currentError, lagMs: redis.lagMs, sink: counts)
+            )
+        }
+        for worker in sinks.workers { found.append(await worker.status) }
+        return found
+    }
+}

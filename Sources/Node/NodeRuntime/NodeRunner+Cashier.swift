@@ -1,0 +1,60 @@
+import EdgeJournal
+import EdgeServer
+import EdgeTypes
+import Foundation
+import Logging
+import NIOCore
+import NodeBasics
+import Procedures
+import Providers
+import Synchronization
+
+extension NodeRunner {
+    /// Records the pauses that this node knows of, and starts the daily rounds of new accounts.
+    func tendCashier() async {
+        var watched: [String: [String]] = [:]
+        while (try? await Task.sleep(for: .milliseconds(500))) != nil {
+            let accounts = shared.providers.value.accounts.filter { $0.key == $0.value.names[0] }
+                .map(\.value)
+            for (gap, paused) in shared.historyGaps.withLock({ $0 }) {
+                await record(gap, for: accounts.filter { !paused.contains($0.key) })
+            }
+            let unwatched = accounts.filter { $0.hasBills && watched[$0.key] != $0.names }
+            for account in unwatched where shared.settings.payments.store != nil {
+                if await succeeds({ $0.watchBills(of: account) }) {
+                    watched[account.key] = account.names
+                }
+            }
+        }
+    }
+
+    /// A gap is kept after this, since a reload or a later start may bring more accounts.
+    private func record(_ gap: HistoryGap, for accounts: [ProviderAccount]) async {
+        guard shared.settings.clock().wallMs < gap.expiresMs else {
+            if case .restore = gap { RestoredPayments.remove(in: options.dataDirectory) }
+            return shared.historyGaps.withLock { $0[gap] = nil }
+        }
+        guard !accounts.isEmpty else { return }
+        for account in accounts {
+            guard await succeeds({ $0.pause(account, after: gap) }) else { return }
+        }
+        let paused = shared.historyGaps.withLock { gaps in
+            gaps[gap, default: []].formUnion(accounts.map(\.key))
+            return gaps[gap]
+        }
+        if case .restore(let backup, let atMs) = gap {
+            RestoredPayments(backup: backup, atMs: atMs, accounts: paused)
+                .update(in: options.dataDirectory)
+        }
+        log.warning(
+            "after a restore or a loss, new payouts and refunds wait; see `downpour payment cases`")
+    }
+
+    private func succeeds(_ make: @escaping @Sendable (Cashier) -> Flow) async -> Bool {
+        let isKnown = try? await loops[0].eventLoop.submit { self.loops[0].cashier.booksFacts }
+            .get()
+        guard isKnown == true else { return false }
+        if case .error = await loops[0].runCashier(make) { return false }
+        return true
+    }
+}

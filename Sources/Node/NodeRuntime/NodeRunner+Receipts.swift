@@ -1,0 +1,29 @@
+import EdgeServer
+import EdgeTypes
+import NodeBasics
+import Procedures
+import Providers
+import Wallets
+
+extension NodeRunner {
+    /// False until all nodes are upgraded.
+    package var hasCashier: Bool {
+        cluster.map { $0.view.spoken >= ProtocolVersion.liveShop } ?? true
+    }
+
+    /// The providers through which the cashier can refund.
+    package var cashierProviders: [String] { shared.providers.value.byName.keys.sorted() }
+
+    /// The ids that the receipt of a provider's transaction would have, one for each provider.
+    package func receiptIDs(ofTransaction id: String) -> [String] {
+        let providers = Set(cashierProviders)
+            .union(shared.paymentSecrets.value.keys.map(\.provider))
+        return providers.sorted().map { provider in
+            // An order puts the name of a second provider before the same id.
+            let transaction = String(id.trimmingPrefix(provider + ":"))
+            return loops[0].cashier.receipt(
+                for: PaymentReport(provider: provider, transaction: transaction, fen: 0)
+            ).id
+        }
+    }
+}

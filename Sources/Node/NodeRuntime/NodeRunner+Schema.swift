@@ -1,0 +1,31 @@
+import EdgeCore
+import EdgeServer
+import EdgeStores
+import EdgeTypes
+import Logging
+import NIOCore
+import NodeBasics
+
+extension NodeRunner {
+    /// Gives the store each `DeferredSchema` number once all nodes know that schema.
+    func publishSchema() async {
+        guard let store = try? Self.storeURL(options) else { return }
+        var (pause, published) = (Duration.seconds(1), 0)
+        while (try? await Task.sleep(for: pause)) != nil {
+            do {
+                let spoken = try await loops[0].eventLoop.submit { self.loops[0].core.spoken }.get()
+                let number =
+                    spoken >= ProtocolVersion.draws
+                    ? DeferredSchema.latest : DeferredSchema.previous
+                guard spoken >= ProtocolVersion.lifecycle, number > published else { continue }
+                try await BackgroundThread.run { try DeferredSchema.publish(number, in: store) }
+                if number == DeferredSchema.latest { return }
+                (pause, published) = (.seconds(1), number)
+            } catch {
+                // The reconciler warns of a store that fails.
+                log.debug("the schema's number is recorded later", metadata: ["error": "\(error)"])
+                pause = min(pause * 2, .seconds(15))
+            }
+        }
+    }
+}

@@ -1,0 +1,92 @@
+import EdgeReplica
+import EdgeServer
+import EdgeTypes
+import Logging
+import NIOCore
+import Pools
+import Synchronization
+
+/// Runs the node's `AccessMonitor` on the first loop: it keeps the loops' `AccessList`s current, and
+/// saves them.
+final class AccessPoller {
+    private let loop: ServerLoop
+    private let file: AccessFile
+    private var monitor: AccessMonitor
+    private var published: AccessStanding
+
+    init(_ loop: ServerLoop, _ monitor: AccessMonitor, file: AccessFile) {
+        self.loop = loop
+        self.monitor = monitor
+        self.file = file
+        published = monitor.standing
+    }
+
+    /// Polls until the loop halts.
+    func run() {
+        let turn = monitor.tick(
+            nowMs: loop.shared.nowMs, spoken: loop.spoken, isListEmpty: loop.access.isEmpty)
+        publish(nil)
+        if let query = turn.query { ask(query) }
+        if turn.warns, loop.needsAccessList {
+            let effect = monitor.standing == .missing ? "accepts no token" : "goes by its last copy"
+            loop.shared.settings.log?.warning(
+                "cannot read revocations and bans from shard 0, so this node \(effect)")
+        }
+        file.saveIfDue(loop)
+        loop.after(.milliseconds(turn.pauseMs)) { self.run() }
+    }
+
+    private func ask(_ query: AccessFollower) {
+        loop.run(AccessCommand.changes.declared, query.arguments) { [self] answer in
+            guard let update = monitor.take(answer, to: query, nowMs: loop.shared.nowMs) else {
+                return
+            }
+            publish(update.isEmpty ? nil : update)
+            guard monitor.isBehind else { return }
+            // The pause lets the loop read its sockets between two pages.
+            loop.after(.microseconds(200)) { [self] in
+                if let next = monitor.nextQuery(nowMs: loop.shared.nowMs) { ask(next) }
+            }
+        }
+    }
+
+    private func publish(_ update: AccessUpdate?) {
+        loop.shared.accessReadMs.store(monitor.readMs, ordering: .relaxed)
+        let standing = monitor.standing
+        guard update != nil || standing != published else { return }
+        published = standing
+        for peer in loop.peers {
+            peer.eventLoop.execute {
+                peer.accessStanding = standing
+                if let update { peer.apply(update) }
+            }
+        }
+        loop.shared.accessStanding.withLock { $0 = standing }
+    }
+}
+
+extension NodeRunner {
+    /// Starts to follow revocations and bans, and gives a list that is needed two seconds to come.
+    func followAccess() async throws {
+        let saved = AccessFile.read(in: options.dataDirectory, log: log)
+        let monitor = AccessMonitor(
+            saved: saved, verifiesTokens: shared.settings.tokens != nil,
+            newestProtocol: options.newestProtocol, nowMs: shared.nowMs)
+        shared.accessStanding.withLock { $0 = monitor.standing }
+        for loop in loops {
+            try await loop.eventLoop.submit {
+                // Draws wait for this, even if the list is empty.
+                loop.access = saved ?? AccessList()
+                loop.accessStanding = monitor.standing
+            }.get()
+        }
+        let loop = loops[0]
+        try await loop.eventLoop.submit { [directory] in
+            AccessPoller(loop, monitor, file: AccessFile(directory)).run()
+        }.get()
+        for _ in 0..<100 {
+            if try await loop.eventLoop.submit({ loop.accessStanding == .current }).get() { return }
+            try await Task.sleep(for: .milliseconds(20))
+        }
+    }
+}

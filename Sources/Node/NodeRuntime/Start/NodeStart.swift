@@ -1,0 +1,154 @@
+import Arbiters
+import Checkpoints
+import EdgeCore
+import EdgeJournal
+import EdgeLedger
+import EdgeMachine
+import EdgeMemory
+import EdgeRecovery
+import EdgeServer
+import EdgeStores
+import EdgeTypes
+import Foundation
+import Logging
+import NodeBasics
+import Pools
+import Wallets
+
+/// Runs a server's `CheckedRecovery` against its store and its arbiter.
+final class NodeStart: RecoveryHost {
+    /// How long a start waits for the store after the replay, without and with `--accept-loss`.
+    private static let storeSeconds = (usual: 3, accepting: 30)
+
+    private let options: NodeOptions
+    private let directory: JournalDirectory
+    private let store: StoreURL?
+    private let reading: StoreMarks?
+    private var parts: ReplicaParts?
+    private let log: Logger
+
+    private init(
+        _ options: NodeOptions, _ directory: JournalDirectory, _ parts: ReplicaParts?, _ log: Logger
+    )
+        throws
+    {
+        self.options = options
+        self.directory = directory
+        self.parts = parts
+        self.log = log
+        store = try NodeRunner.storeURL(options)
+        reading = store.map { StoreMarks($0) }
+    }
+
+    static func recover(
+        _ options: NodeOptions, _ directory: JournalDirectory, _ parts: inout ReplicaParts?,
+        _ losses: LossBook, _ log: Logger
+    ) throws -> CheckedRecovery {
+        try RestoreFile.rejectUnrestored(options, directory)
+        let start = try NodeStart(options, directory, parts, log)
+        let checked = try CheckedRecovery(start.setup, directory, losses, start)
+        parts = start.parts
+        let recovery = checked.recovery
+        var highest: UInt64 = 0
+        for core in 0..<recovery.cores.count {
+            highest = max(highest, recovery.cores[core].highestOrderNumber)
+        }
+        try RestoreFile.finish(options, directory, highestOrderNumber: highest, log)
+        if let skip = try OrderFloor.read(in: directory)?.drawSkip() {
+            for core in 0..<recovery.cores.count { recovery.cores[core].skipOrderNumbers(skip) }
+        }
+        return checked
+    }
+
+    private var setup: LogSetup {
+        LogSetup(
+            shards: options.shards, role: role, hasStore: store != nil,
+            acceptsLoss: options.acceptsLoss)
+    }
+
+    private var role: LogSetup.Role {
+        guard let cluster = options.cluster else { return .single }
+        guard parts == nil else { return .replica }
+        let own = (0..<options.shards).filter {
+            cluster.owners.isEmpty || Int(cluster.owners[$0]) == cluster.own
+        }
+        return .owner(of: own.map { ShardID($0) })
+    }
+
+    var nowMs: UnixMs { SystemClock.now().wallMs }
+
+    func makeRecovery() -> NodeRecovery { Self.makeRecovery(options, directory, parts, store, log) }
+
+    static func makeRecovery(
+        _ options: NodeOptions, _ directory: JournalDirectory, _ parts: ReplicaParts?,
+        _ store: StoreURL?, _ log: Logger? = nil
+    ) -> NodeRecovery {
+        let cluster = options.cluster
+        var (wallets, cron) = (options.wallets, OptionalRule(isOn: options.isCronStrict))
+        if let log {
+            wallets.selfPayments = wallets.selfPayments.warning(of: "strict-wallets", to: log)
+            wallets.strictRules = wallets.strictRules.warning(of: "strict", to: log)
+            cron = cron.warning(of: "strict-cron", to: log)
+        }
+        return NodeRecovery(
+            shards: options.shards, cores: options.cores, node: cluster?.own ?? 0,
+            nodes: cluster?.nodes.count ?? 1, owners: cluster?.owners ?? [],
+            replica: parts?.start.me, hasStore: store != nil,
+            archiveAfterMs: options.archiveAfterMs,
+            archiveOrdersAfterMs: options.archiveOrdersAfterMs,
+            smallRains: SmallRainSettings(
+                protocolAtStart: min(
+                    options.newestProtocol, cluster == nil ? .max : directory.spoken),
+                openRedPackets: options.openRedPackets),
+            orderSalt: PoolSeed.random().words.0,
+            configure: { [wallets, cron] in
+                ($0.timeZones, $0.groupSecret) = (SystemTimeZones(), PoolSeed.random())
+                $0.awaitsBans = true
+                $0.domains = Domain.all(
+                    timeZones: $0.timeZones, hasStore: $0.hasStore, wallets: wallets,
+                    ambiguousCron: cron)
+            })
+    }
+
+    func storeMarks() -> WatermarkTable? {
+        reading?.wait(
+            seconds: options.acceptsLoss ? Self.storeSeconds.accepting : Self.storeSeconds.usual)
+    }
+
+    /// With etcd, a node gets this far while its database is down. It goes on once its peers have
+    /// taken over every shard whose log only the store could confirm, or the store replies.
+    func awaitStoreMarks(after report: RecoveryReport) throws -> WatermarkTable? {
+        guard options.etcd != nil, let store, let parts, var reading else { return nil }
+        let isIntact = report.wasClean && report.lanes > 0 && report.truncatedFiles.isEmpty
+        let cleanBoot = isIntact ? parts.start.cleanBoot : nil
+        var hasWarned = false
+        while true {
+            let unproven = try? parts.arbiter.read(after: 0).configurations.count {
+                $0.needsStore(toStart: parts.start.me.node, cleanBoot: cleanBoot)
+            }
+            if unproven == 0 { return nil }
+            if !hasWarned {
+                hasWarned = true
+                log.warning(
+                    "this node waits for the store to confirm its logs, or for other replicas to take its shards over",
+                    metadata: unproven.map { ["shards": "\($0)"] })
+            }
+            if reading.hasFailed { reading = StoreMarks(store) }
+            Thread.sleep(forTimeInterval: 1)
+            guard let marks = reading.wait(seconds: 0) else { continue }
+            try RestoreFile.rejectUnrestored(options, directory)
+            return marks
+        }
+    }
+
+    func openStoredHistory() throws -> any StoredHistory {
+        guard let store else { preconditionFailure("a node without a store has no watermarks") }
+        return try StoredLog(store)
+    }
+
+    func soleRecords() -> [SoleRecord] { parts?.start.records ?? [] }
+
+    func othersHoldEveryShard() throws -> Bool { try parts?.othersHoldEveryShard() ?? false }
+
+    func forgetDisk() throws { try parts?.forgetDisk(directory) }
+}

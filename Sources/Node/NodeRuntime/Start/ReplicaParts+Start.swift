@@ -1,0 +1,121 @@
+import Arbiters
+import EdgeCluster
+import EdgeJournal
+import EdgeReconciler
+import EdgeReplica
+import EdgeServer
+import EdgeStores
+import EdgeTypes
+import Logging
+import NodeBasics
+
+extension ReplicaParts {
+    /// nil: a node on its own, or of a cluster without an arbiter. Waits for an arbiter that cannot be
+    /// reached: machines come back from a loss of power in any order.
+    ///
+    /// - Throws: where the arbiter refuses this node, or the disk's records cannot be read.
+    init?(_ options: NodeOptions, _ directory: JournalDirectory, _ log: Logger) async throws {
+        guard var cluster = options.cluster, let plan = cluster.replicas else { return nil }
+        guard let store = try NodeRunner.storeURL(options) else {
+            throw ClusterError(
+                description: "the arbiter is with the store, and DOWNPOUR_STORE_URL says none")
+        }
+        let (sole, lives) = try Self.identity(of: directory, log)
+        let own = cluster.nodes[cluster.own]
+        let founding = cluster.founding(plan)
+        let (asked, known, isCopy) = try await Self.reach(store, own, founding, options, log)
+        cluster.nodes = known.nodes
+        let target = known.target
+        guard let number = cluster.nodes.firstIndex(where: { $0.name == own.name }) else {
+            preconditionFailure("an arbiter that forgets")
+        }
+        cluster.own = number
+        // Later than any before, and no other node's. A new disk knows of none, and an earlier one
+        // may have been numbered by a clock that was ahead, so the arbiter's rows count too.
+        let news = try? asked.read(after: 0)
+        guard news?.facts?.fences(lives, of: UInt64(number)) != true else {
+            throw ClusterError(description: ReplicaEvent.Reason.forgotten.text)
+        }
+        let members = news?.configurations.flatMap(\.members) ?? []
+        let forgotten = news?.facts?.forgotten[UInt16(number)] ?? 0
+        let lastLife = members.filter { $0.node == UInt64(number) }.map(\.boot).max() ?? 0
+        let wallMs = UInt64(clamping: SystemClock.now().wallMs)
+        let lifeMs = max(wallMs, (max(lastLife, sole.boot, forgotten) >> 16) + 1)
+        let life = (lifeMs << 16) | UInt64.random(in: 0..<1 << 16)
+        let start = ReplicaStart(
+            me: ReplicaID(node: UInt64(number), boot: life), target: target,
+            records: sole.records, held: [], lost: [:],
+            acceptsLoss: options.acceptsLoss, lives: lives,
+            cleanBoot: sole.cleanBoot == sole.boot && sole.boot > 0 ? sole.boot : nil)
+        self.init(
+            start: start, arbiter: asked, store: store, disk: DiskThread(directory, sole, log),
+            shipping: ShippingTable(shards: plan.shards), cluster: cluster,
+            registers: isCopy ? Registration(own: own, founding: founding) : nil)
+    }
+
+    /// Between two tries to reach the arbiter.
+    private static let retries = Duration.seconds(1)
+
+    private static func reach(
+        _ store: StoreURL, _ own: ClusterNode, _ founding: ClusterFounding,
+        _ options: NodeOptions, _ log: Logger
+    ) async throws -> (arbiter: any Arbiter, known: ArbiterCopy, isCopy: Bool) {
+        var told: StoreError?
+        while true {
+            do {
+                let arbiter =
+                    try options.etcd.map { try ArbiterMove(from: store, to: $0).open() }
+                    ?? store.openArbiter(mustBeAccepted: false)
+                // Where its name lived last: registering would lead all others here.
+                if let last = try lastPlace(of: own.name, arbiter),
+                    (last.host, last.bus) != (own.host, own.bus)
+                {
+                    try await NameCheck.run(options, at: last)
+                }
+                return try join(arbiter, own, founding, log)
+            } catch let error as StoreError {
+                if error.isArbiterMoved { throw StoreError.arbiterMoved }
+                guard store.isTransient(error) else { throw error }
+                if error != told {
+                    log.warning(
+                        "this node waits for the arbiter, and serves nothing until it replies",
+                        metadata: ["error": "\(error)"])
+                }
+                told = error
+                try await Task.sleep(for: retries)
+            }
+        }
+    }
+
+    /// nil: the arbiter does not know the name, or nobody has accepted its server yet.
+    private static func lastPlace(
+        of name: String, _ arbiter: any Arbiter
+    ) throws(StoreError) -> ClusterNode? {
+        do throws(StoreError) {
+            return try arbiter.read(after: 0).nodes.values.first { $0.name == name }
+        } catch {
+            guard case .otherIdentity = error else { throw error }
+            return nil
+        }
+    }
+
+    /// Registers with the arbiter; where that is a server that nobody has accepted, only reads.
+    private static func join(
+        _ arbiter: any Arbiter, _ own: ClusterNode, _ founding: ClusterFounding, _ log: Logger
+    ) throws(StoreError) -> (arbiter: any Arbiter, known: ArbiterCopy, isCopy: Bool) {
+        do throws(StoreError) {
+            let nodes = try arbiter.register(own, founding: founding)
+            guard let target = try arbiter.target(after: 0) else {
+                preconditionFailure("an arbiter that forgets")
+            }
+            return (arbiter, ArbiterCopy(nodes: nodes, target: target), false)
+        } catch {
+            guard case .otherIdentity = error else { throw error }
+            guard let copy = try arbiter.attend(own) else { throw error }
+            log.warning(
+                "this node serves nothing until an operator has accepted the arbiter's server",
+                metadata: ["error": "\(error)"])
+            return (arbiter, copy, true)
+        }
+    }
+}

@@ -1,0 +1,167 @@
+import EdgeServer
+import EdgeStores
+import EdgeTypes
+import Foundation
+import Logging
+import NodeBasics
+import Rooms
+import StoreRetention
+import Synchronization
+
+/// What the ledger's retention has done on this node, for the metrics.
+package final class ExportCounters: Sendable {
+    fileprivate let moved = Atomic(0)
+    fileprivate let failed = Atomic(0)
+    fileprivate let closedMs = Atomic<Int64>(0)
+
+    /// The time of the last closing of the books, as this node last saw it; 0 if there is none.
+    package var closingMs: Int64 { closedMs.load(ordering: .relaxed) }
+    package var rows: Int { moved.load(ordering: .relaxed) }
+    package var failures: Int { failed.load(ordering: .relaxed) }
+}
+
+/// Deletes expired rows, closes the books, exports closed periods and indexes claims, about once a
+/// minute.
+///
+/// Each job runs in a thread that nothing waits for, so a store that hangs delays neither snapshots
+/// nor a stop.
+struct StoreUpkeep {
+    private let runner: NodeRunner
+    private var jobs: [Job] = []
+    /// These write to tables that an earlier release neither maintains nor backs up.
+    private var lifecycleJobs: [Job] = []
+    private var closingJobs: [Job] = []
+
+    init(_ runner: NodeRunner, _ log: Logger) {
+        self.runner = runner
+        let (options, time) = (runner.options, runner.shared.time)
+        guard let store = try? NodeRunner.storeURL(options) else { return }
+        let messagesMs = options.rooms.messageRetentionMs
+        let timersMs = options.retention.timersMs
+        let everyMs = min(messagesMs, timersMs ?? .max) / 2
+        jobs.append(
+            Job("expired messages and timers are deleted later", everyMs: everyMs, log) {
+                try MessageRetention.prune(store, retentionMs: messagesMs) {
+                    time.forgettingTimeMs(retentionMs: $0)
+                }
+                // The audit of an earlier release would miss the rows.
+                guard let timersMs, runner.shared.spoken(options) >= ProtocolVersion.closings else {
+                    return
+                }
+                try TimerRetention.prune(store, retentionMs: timersMs) {
+                    time.forgettingTimeMs(retentionMs: timersMs)
+                }
+            })
+        if let eventsMs = options.retention.eventsMs {
+            let hasRedis = options.redis != nil
+            jobs.append(
+                Job("expired events are deleted later", everyMs: eventsMs / 4, log) {
+                    try EventRetention.prune(store, retentionMs: eventsMs, keepsOutbox: hasRedis) {
+                        time.forgettingTimeMs(retentionMs: eventsMs)
+                    }
+                })
+        }
+        lifecycleJobs.append(
+            Job("claims are indexed by user later", log) {
+                try ClaimUserIndex.extend(store) { runner.unreconciled < 10_000 }
+            })
+        if let ledgerMs = options.retention.ledgerMs {
+            closingJobs.append(export(store, retentionMs: ledgerMs, log))
+        }
+        closingJobs.append(close(store, log))
+    }
+
+    func startDueJobs() {
+        for job in jobs { job.startIfDue() }
+        guard runner.shared.packsLog(runner.options) else { return }
+        for job in lifecycleJobs { job.startIfDue() }
+        guard runner.shared.spoken(runner.options) >= ProtocolVersion.closings else { return }
+        for job in closingJobs { job.startIfDue() }
+    }
+
+    private func close(_ store: StoreURL, _ log: Logger) -> Job {
+        let (runner, intervalMs) = (runner, runner.options.retention.closingIntervalMs)
+        let closer = BookCloser(intervalMs: intervalMs, node: runner.options.name)
+        return Job("the books are closed later", everyMs: intervalMs / 2, log) {
+            let nowMs = runner.shared.time.now().wallMs
+            guard closer.dueMs(at: nowMs) != runner.exportCounters.closingMs else { return }
+            do {
+                try runner.reconciler?.checkBreaker()
+                var hasClosed = false
+                let lastMs = try closer.run(store) {
+                    runner.shared.time.now().wallMs
+                } made: {
+                    hasClosed = true
+                    runner.exportCounters.closedMs.store($0.beforeMs, ordering: .relaxed)
+                    log.info(
+                        "closed the books",
+                        metadata: [
+                            "before": "\(ChinaTime.text($0.beforeMs))+08:00",
+                            "postings": "\($0.postings)", "wallets": "\($0.wallets)",
+                        ])
+                }
+                runner.exportCounters.closedMs.store(lastMs ?? 0, ordering: .relaxed)
+                // One node is enough. What it leaves undone follows the next closing.
+                if hasClosed { try closer.tidy(store, nowMs: nowMs) }
+            } catch let error as BookCloser.Unbalanced {
+                log.error("cannot close the books", metadata: ["error": "\(error)"])
+            }
+        }
+    }
+
+    private func export(_ store: StoreURL, retentionMs: Int64, _ log: Logger) -> Job {
+        let (time, counters) = (runner.shared.time, runner.exportCounters)
+        let retention = LedgerRetention(
+            retentionMs: retentionMs, directory: runner.options.exportDirectory,
+            node: runner.options.name)
+        let failure: Logger.Message =
+            "cannot export the ledger; rows stay in the store until they are saved"
+        return Job(failure, level: .warning, everyMs: retention.periodMs / 2, log) {
+            var hasFailed = true
+            defer { if hasFailed { counters.failed.add(1, ordering: .relaxed) } }
+            let outcome = try retention.run(store) {
+                time.forgettingTimeMs(retentionMs: retentionMs)
+            }
+            counters.moved.add(outcome.rows, ordering: .relaxed)
+            hasFailed = !outcome.missingFiles.isEmpty
+            for path in outcome.missingFiles {
+                log.error(
+                    "an unfinished export is missing or damaged", metadata: ["file": "\(path)"])
+            }
+            guard let folder = outcome.folder, outcome.rows > 0 else { return }
+            log.info(
+                "exported a closed period of the ledger",
+                metadata: ["folder": "\(folder)", "rows": "\(outcome.rows)"])
+        }
+    }
+
+    private final class Job: Sendable {
+        private let pause: Duration
+        private let work: @Sendable () -> Void
+        /// Nil while a run is under way.
+        private let due: Mutex<ContinuousClock.Instant?>
+
+        /// - Parameter level: of the line `failure`. The reconciler already warns of a failing store.
+        init(
+            _ failure: Logger.Message, level: Logger.Level = .info, everyMs: Int64 = .max,
+            _ log: Logger, _ body: @escaping @Sendable () throws -> Void
+        ) {
+            pause = .milliseconds(min(60_000, everyMs))
+            due = Mutex(.now + pause)
+            work = {
+                do { try body() } catch {
+                    log.log(level: level, failure, metadata: ["error": "\(error)"])
+                }
+            }
+        }
+
+        func startIfDue() {
+            let isDue = due.withLock { $0.map { $0 <= .now } == true && $0.take() != nil }
+            guard isDue else { return }
+            Thread.detachNewThread { [self] in
+                work()
+                due.withLock { $0 = .now + pause }
+            }
+        }
+    }
+}

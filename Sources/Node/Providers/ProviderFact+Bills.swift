@@ -1,0 +1,33 @@
+import Bills
+import EdgeTypes
+import Procedures
+import Wallets
+
+extension ProviderFact {
+    /// What a difference between a bill and the books says. Nil for a line of no money.
+    package init?(_ found: BillComparison.Difference, provider: String, trust: Trust) {
+        let fen = found.bill?.fen ?? found.books?.fen ?? 0
+        guard fen != 0 else { return nil }
+        let kind: Kind =
+            switch found.kind {
+            case .payment: .payment
+            case .refund: .refund
+            case .payout: .payout
+            }
+        self.init(kind, provider: provider, id: found.id, fen: abs(fen), trust: trust)
+        line = found.bill == nil ? .missing : fen < 0 && kind == .payout ? .returned : .listed
+        (payment, timeMs) = (found.payment, found.day.map { BillDay(number: $0).startMs } ?? 0)
+        if found.problem == .repeated { line = .repeated }
+    }
+
+    /// One fact for each day and kind of trade.
+    package static func fees(of bill: Bill, provider: String) -> [ProviderFact] {
+        bill.dailyFees.map { number, kind, fen in
+            let day = BillDay(number: number)
+            var fact = ProviderFact(
+                .fee, provider: provider, id: "\(day):\(kind)", fen: abs(fen), trust: .unknown)
+            (fact.line, fact.timeMs) = (fen < 0 ? .returned : .listed, day.startMs)
+            return fact
+        }
+    }
+}

@@ -1,0 +1,64 @@
+import EdgeStores
+import EdgeTypes
+import Logging
+import NodeBasics
+
+/// The workers of a node's sinks.
+package struct EventSinks: Sendable {
+    package private(set) var workers: [SinkWorker] = []
+    package private(set) var kafka: KafkaSink?
+    package private(set) var webhooks: [WebhookSink] = []
+
+    /// - Parameter startedMs: a time before this process made its first event.
+    package init(
+        _ options: SinkOptions, store url: StoreURL?, _ reconciler: Reconciler?, node: String,
+        isInCluster: Bool, time: NodeTime, startedMs: UnixMs, log: Logger
+    ) throws {
+        guard let url else { return }
+        var sinks: [(name: String, sink: any EventSink, filter: EventFilter)] = []
+        if let kafka = options.kafka {
+            let sink = KafkaSink(kafka, timeoutMs: options.timeoutMs, log: log)
+            self.kafka = sink
+            sinks.append(("kafka", sink, kafka.filter))
+        }
+        for webhook in options.webhooks {
+            let sink = try WebhookSink(webhook, options, time: time)
+            webhooks.append(sink)
+            sinks.append(("webhook:" + webhook.name, sink, webhook.filter))
+        }
+        for (name, sink, filter) in sinks {
+            let store = SinkStore(url, sink: name, node: node, reconciler: reconciler)
+            workers.append(
+                SinkWorker(
+                    name: name, sink: sink, filter: filter, store: store, options: options,
+                    node: node, isInCluster: isInCluster, time: time, startedMs: startedMs, log: log
+                ))
+        }
+    }
+
+    /// Starts the workers, and waits briefly until the store has every sink. A sink that is not
+    /// there when the node crashes would start anew, behind the events of this run.
+    package func start() async {
+        for worker in workers { Task { await worker.run() } }
+        await wait(atMost: .seconds(3)) { await $0.isRegistered }
+    }
+
+    /// Lets sends in progress finish, for a few seconds. The next sender continues from the store.
+    package func stop() async {
+        for worker in workers { await worker.stop() }
+        await wait(atMost: .seconds(2)) { await $0.hasEnded }
+        for worker in workers { await worker.interrupt() }
+        await wait(atMost: .seconds(2)) { await $0.hasEnded }
+    }
+
+    private func wait(
+        atMost limit: Duration, until isDone: @Sendable (SinkWorker) async -> Bool
+    ) async {
+        let deadline = ContinuousClock.now + limit
+        for worker in workers {
+            while await !isDone(worker), ContinuousClock.now < deadline {
+                try? await Task.sleep(for: .milliseconds(10))
+            }
+        }
+    }
+}

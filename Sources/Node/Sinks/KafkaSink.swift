@@ -1,0 +1,158 @@
+import EdgeTypes
+import EventQueues
+import Logging
+import NIOPosix
+import Synchronization
+
+/// Produces events to Kafka, on a thread of its own.
+///
+/// The producer is idempotent and stops at its first failed message, so each partition receives a
+/// prefix of what was queued for it. After any failure the producer is discarded, and a new one
+/// starts at the first event that was not acknowledged. Events can repeat, but none overtakes an
+/// earlier one of its shard and subject. Without idempotence, a subject has one event in flight.
+// SAFETY: `producer` and `options` are used only on the pool's one thread.
+package final class KafkaSink: EventSink, @unchecked Sendable {
+    /// Errors that a record itself causes: corrupt (2), of invalid size (4), too large (10, 18), and
+    /// invalid (87). All others, such as a missing topic or permission, are outages.
+    private static let recordErrors: Set<KafkaProducer.Code> = [2, 4, 10, 18, 87]
+    private static let sizeErrors: Set<KafkaProducer.Code> = [10, 18]
+    /// From the default of Kafka's Java client to that of librdkafka.
+    private static let batchBytes = 16_384...1_000_000
+    /// How long one `send` goes on with further attempts.
+    private static let roundTime = Duration.seconds(2)
+
+    package let pageCount = 2_000
+    package let keepsOrder = true
+    private var options: KafkaOptions
+    private let timeoutMs: Int64
+    private let log: Logger
+    private let thread = NIOThreadPool(numberOfThreads: 1)
+    private let isInterrupted = Atomic(false)
+    private var producer: KafkaProducer?
+
+    init(_ options: KafkaOptions, timeoutMs: Int64, log: Logger) {
+        self.log = log
+        self.options = options
+        self.timeoutMs = timeoutMs
+        thread.start()
+    }
+
+    package func send(_ events: [SinkEvent]) async -> SinkReport {
+        (try? await thread.runIfActive { self.deliver(events) }) ?? SinkReport(count: events.count)
+    }
+
+    /// Connects with other properties after the `send` in progress.
+    package func replace(_ options: KafkaOptions) throws {
+        try options.check()
+        thread.submit { [self] _ in (self.options, producer) = (options, nil) }
+    }
+
+    package func interrupt() { isInterrupted.store(true, ordering: .relaxed) }
+
+    package func rest() async { _ = try? await thread.runIfActive { self.producer = nil } }
+
+    private func deliver(_ events: [SinkEvent]) -> SinkReport {
+        var report = SinkReport(count: events.count)
+        let deadline = ContinuousClock.now + Self.roundTime
+        repeat {
+            var subjects: Set<String> = []
+            let batch = events.indices.filter {
+                guard case .unsent = report.outcomes[$0] else { return false }
+                return options.isIdempotent || subjects.insert(events[$0].subject).inserted
+            }
+            if batch.isEmpty { break }
+            if attempt(batch, of: events, &report) != nil {
+                isolate(events, &report)
+                break
+            }
+        } while mayContinue(report, until: deadline)
+        return report
+    }
+
+    /// Sends the rest one event at a time, because a broker rejects a whole batch for one record.
+    private func isolate(_ events: [SinkEvent], _ report: inout SinkReport) {
+        let deadline = ContinuousClock.now + Self.roundTime
+        var held: Set<String> = []
+        for index in events.indices where !held.contains(events[index].subject) {
+            guard case .unsent = report.outcomes[index] else { continue }
+            if let reason = attempt([index], of: events, &report) {
+                report.outcomes[index] = .rejected(reason)
+                let hint = "; a topic that rejects all records may need enable.idempotence=false"
+                report.failure =
+                    "topic \(options.topic): \(reason)\(options.isIdempotent ? hint : "")"
+                held.insert(events[index].subject)
+            }
+            guard mayContinue(report, until: deadline) else { return }
+        }
+    }
+
+    private func mayContinue(_ report: SinkReport, until deadline: ContinuousClock.Instant) -> Bool
+    {
+        report.outage == nil && deadline > .now && !isInterrupted.load(ordering: .relaxed)
+    }
+
+    /// Halves the batches of later producers. Returns false if they are small already.
+    private func shrinkBatches(below bytes: Int) -> Bool {
+        let smaller = min(bytes, options.batchBytes ?? Self.batchBytes.upperBound) / 2
+        guard Self.batchBytes.contains(smaller) else { return false }
+        options.batchBytes = smaller
+        log.warning(
+            "Kafka rejected a batch as too large, so batches are now smaller; set batch.size below the topic's max.message.bytes",
+            metadata: ["topic": "\(options.topic)", "bytes": "\(smaller)"])
+        return true
+    }
+
+    /// Produces some events and waits for their acknowledgements.
+    ///
+    /// - Returns: the reason, if a record was rejected.
+    private func attempt(
+        _ indices: [Int], of events: [SinkEvent], _ report: inout SinkReport
+    ) -> String? {
+        let open: KafkaProducer
+        do { open = try producer ?? options.makeProducer() } catch {
+            report.outage = "\(error)"
+            return nil
+        }
+        // Put back only if no message is left in it, and no error has stopped it.
+        producer = nil
+        var unqueued: KafkaProducer.Code?
+        var pending = 0
+        for index in indices {
+            let code = open.produce(
+                key: events[index].subject, value: events[index].json, tag: index)
+            guard code == 0 else {
+                unqueued = code
+                break
+            }
+            pending += 1
+        }
+        var errors: [KafkaProducer.Code] = []
+        let deadline = ContinuousClock.now + .milliseconds(timeoutMs)
+        while pending > 0, ContinuousClock.now < deadline, !isInterrupted.load(ordering: .relaxed) {
+            for (index, code) in open.poll(timeoutMs: 50) {
+                pending -= 1
+                if code == 0 { report.outcomes[index] = .delivered } else { errors.append(code) }
+            }
+        }
+        if pending == 0, errors.isEmpty, unqueued.map(Self.recordErrors.contains) ?? true {
+            open.lastError = nil
+            producer = open
+        }
+        if indices.count > 1, errors.contains(where: Self.sizeErrors.contains),
+            shrinkBatches(below: indices.reduce(0) { $0 + events[$1].json.utf8.count })
+        {
+            return nil
+        }
+        if pending == 0, let unqueued { errors.append(unqueued) }
+        if let code = errors.first(where: Self.recordErrors.contains) { return open.text(of: code) }
+        // The broker's codes are positive. The library's own follow from them.
+        if let code = errors.max() {
+            let cause = code > 0 ? nil : open.stoppingError ?? open.lastError
+            report.outage = "topic \(options.topic): \(cause ?? open.text(of: code))"
+        } else if pending > 0, !isInterrupted.load(ordering: .relaxed) {
+            let cause = open.lastError ?? "check the brokers, and that \(options.topic) exists"
+            report.outage = "no acknowledgement within \(timeoutMs) ms: \(cause)"
+        }
+        return nil
+    }
+}

@@ -1,0 +1,226 @@
+import EdgeReconciler
+import EdgeTypes
+import EventQueues
+import RedisSync
+
+/// Chooses a sink's next events, and turns its reports into progress, retries and breaker states.
+///
+/// It tells an outage from a bad event. Failures open the breaker and pause retries, but new events
+/// go on until `suspectLimit` of them have failed in a row. That is an outage: all events wait, no
+/// failure counts against its event, and the dead letters among the suspects are revived.
+struct SinkJudge: Sendable {
+    struct Verdict: Sendable {
+        var progress = SinkProgress()
+        var deliveredCount = 0
+        /// The pause before the next send.
+        var waitMs = 0
+        /// The pause before the next retry; nil if the present one stays.
+        var retryWaitMs: Int?
+    }
+
+    /// Which events may be sent, besides those whose requests are in progress.
+    enum Scope { case none, fresh, all }
+
+    static let suspectLimit = 5
+    private static let deliveredLimit = 100_000
+    /// The sum of an event's waits, which jitter shortens to about three days. It is turned into a
+    /// number of attempts, so neither an outage nor a wrong clock uses it up.
+    private static let patienceMs = 4 * 86_400_000
+
+    private(set) var breaker: CircuitBreaker
+    /// The breaker's last failure; nil after a success.
+    private(set) var error: String?
+    /// Entries whose requests are in progress.
+    private(set) var pending: Set<Int64> = []
+    private let rules: RetryRules
+    private let limitsDeliveries: Bool
+    private let filter: EventFilter
+    /// True from the proof of an outage until the next delivery.
+    private var isDown = false
+    /// Entries of the new events that have failed since the last delivery.
+    private var suspects: [Int64] = []
+    /// The types of the events that have failed, or were probes, since the last delivery.
+    private var triedTypes: Set<String> = []
+    /// Entries that were delivered, while the store does not show it yet. They are not sent again.
+    private var delivered: Set<Int64> = []
+
+    /// No retry is scheduled further ahead.
+    var longestWaitMs: Int64 { Int64(rules.longestMs) }
+
+    init(_ options: SinkOptions, _ filter: EventFilter) {
+        rules = options.retries
+        limitsDeliveries = options.limitsDeliveries
+        self.filter = filter
+        breaker = CircuitBreaker(firstWaitMs: rules.firstMs, longestWaitMs: rules.longestMs)
+    }
+
+    /// Continues from the state that the sender has stored.
+    mutating func adopt(_ health: SinkHealth) {
+        breaker.reset(failures: health.failures)
+        error = health.error
+        (isDown, suspects, pending) = (false, [], [])
+    }
+
+    /// The events to send: all that need it, or one probe if the breaker is open.
+    mutating func choose(from page: SinkPage, _ scope: Scope) -> [SinkEvent] {
+        let started = (page.retries + page.fresh).filter { pending.contains($0.entry) }
+        if scope == .none { return started }
+        var retries = page.retries.filter { needsSending($0) && !pending.contains($0.entry) }
+        var held = page.heldSubjects
+        if page.keepsOrder, scope == .fresh || breaker.state != .closed {
+            var seen: Set<String> = []
+            retries = retries.filter { seen.insert($0.subject).inserted }
+            held.formUnion(seen)
+        }
+        if scope == .fresh { retries = [] }
+        let fresh = page.fresh.filter {
+            needsSending($0) && !pending.contains($0.entry) && !held.contains($0.subject)
+        }
+        guard breaker.state != .closed else { return started + retries + fresh }
+        // An event that has failed before may fail again although the sink works.
+        let isProbing = started.contains { isDown || $0.isNew || fresh.isEmpty }
+        // A receiver may fail for one type only, and a run of that type must not hide the others.
+        let untried = page.keepsOrder ? nil : fresh.first { !triedTypes.contains($0.type) }
+        guard !isProbing,
+            let probe = untried ?? fresh.first ?? retries.min(by: { $0.attempts < $1.attempts })
+        else { return started }
+        triedTypes.insert(probe.type)
+        breaker.beginCall()
+        return started + [probe]
+    }
+
+    private func needsSending(_ event: SinkEvent) -> Bool {
+        !delivered.contains(event.entry) && (event.isRetry || filter.matches(event.type))
+    }
+
+    mutating func judge(
+        _ report: SinkReport, of sent: [SinkEvent], from page: SinkPage, nowMs: UnixMs,
+        random: inout some RandomNumberGenerator
+    ) -> Verdict {
+        precondition(report.outcomes.count == sent.count)
+        var verdict = Verdict()
+        updateBreaker(report, sent, &verdict)
+        if delivered.count > Self.deliveredLimit { delivered = [] }
+        pending = []
+        var failures: [Int64: SinkProgress.Failure] = [:]
+        for (var event, outcome) in zip(sent, report.outcomes) {
+            switch outcome {
+            case .unsent: break
+            case .pending: pending.insert(event.entry)
+            case .delivered:
+                delivered.insert(event.entry)
+                verdict.deliveredCount += 1
+            case .rejected(let reason), .failed(let reason), .deferred(let reason):
+                let limit = deliveries(after: outcome)
+                event.attempts += 1
+                if limit != nil { event.rejections += 1 }
+                let idleMs = Int64(rules.idleMs(deliveries: event.attempts))
+                let leastMs = limitsDeliveries ? idleMs : idleMs / 2
+                failures[event.entry] = SinkProgress.Failure(
+                    event, reason: reason,
+                    dueMs: nowMs + .random(in: leastMs...idleMs, using: &random),
+                    isFinal: event.rejections >= limit ?? .max)
+            }
+        }
+        advance(&verdict.progress, over: page, failures)
+        return verdict
+    }
+
+    /// How many failures make a dead letter; nil if this one does not count against its event.
+    private func deliveries(after outcome: SinkReport.Outcome) -> Int? {
+        guard breaker.state == .closed else { return nil }
+        let usual = Self.patienceMs / rules.longestMs
+        switch outcome {
+        case .rejected: return limitsDeliveries ? rules.deliveries : 1
+        case .failed: return limitsDeliveries ? rules.deliveries : usual
+        case .deferred: return limitsDeliveries ? nil : usual
+        case .delivered, .unsent, .pending: return nil
+        }
+    }
+
+    private mutating func updateBreaker(
+        _ report: SinkReport, _ sent: [SinkEvent], _ verdict: inout Verdict
+    ) {
+        var (isWorking, hasFailure, hasRejection) = (false, false, false)
+        for (event, outcome) in zip(sent, report.outcomes) {
+            switch outcome {
+            case .unsent, .pending: continue
+            case .delivered:
+                (isWorking, isDown, suspects, triedTypes) = (true, false, [], [])
+                continue
+            case .rejected: hasRejection = true
+            case .failed, .deferred: hasFailure = true
+            }
+            triedTypes.insert(event.type)
+            if event.isNew { suspects.append(event.entry) }
+        }
+        if isWorking {
+            breaker.recordSuccess()
+            error = nil
+            verdict.retryWaitMs = 0
+        }
+        let looksDown = suspects.count >= Self.suspectLimit
+        if looksDown {
+            verdict.progress.revived = suspects
+            suspects = []
+        }
+        let probeFailed = breaker.state != .closed && (hasFailure || hasRejection)
+        if looksDown || report.retryAfterMs != nil {
+            isDown = true
+            breaker.trip()
+        } else if report.outage != nil, !hasFailure {
+            // The sink blames no event.
+            isDown = true
+            breaker.recordFailure()
+        } else if probeFailed || (report.outage != nil && !isWorking) {
+            breaker.recordFailure()
+        } else {
+            return
+        }
+        error = report.outage ?? report.failure ?? error
+        verdict.retryWaitMs = report.retryAfterMs ?? breaker.waitMs
+        guard isDown else { return }
+        // A sink that rejects is running, and a good event may follow a run of bad ones.
+        verdict.waitMs = report.retryAfterMs ?? (hasRejection ? rules.firstMs : breaker.waitMs)
+    }
+
+    /// Moves each shard's position up to its first event that still has to be sent. Events that wait
+    /// for a reply or for their subject are copied to the retries, so that the position passes them.
+    private func advance(
+        _ progress: inout SinkProgress, over page: SinkPage,
+        _ failures: [Int64: SinkProgress.Failure]
+    ) {
+        var held = page.heldSubjects
+        for event in page.retries {
+            if let failure = failures[event.entry] { progress.failures.append(failure) }
+            if delivered.contains(event.entry) {
+                progress.finished.append(event.entry)
+            } else if page.keepsOrder {
+                held.insert(event.subject)
+            }
+        }
+        var stopped: Set<ShardID> = []
+        for event in page.fresh where !stopped.contains(event.shard) {
+            if let failure = failures[event.entry] {
+                progress.failures.append(failure)
+                if page.keepsOrder { held.insert(event.subject) }
+            } else if needsSending(event) {
+                guard pending.contains(event.entry) || held.contains(event.subject) else {
+                    stopped.insert(event.shard)
+                    continue
+                }
+                progress.failures.append(
+                    .init(event, reason: SinkEvent.waitingReason, dueMs: 0, isFinal: false))
+            }
+            progress.positions[event.shard] = event.sequence
+        }
+    }
+
+    /// Notes that the store has `progress`.
+    mutating func stored(_ progress: SinkProgress, of page: SinkPage) {
+        delivered.subtract(progress.finished)
+        for event in page.fresh where event.sequence <= progress.positions[event.shard] ?? 0 {
+            delivered.remove(event.entry)
+        }
+    }
+}

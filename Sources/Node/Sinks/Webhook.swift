@@ -1,0 +1,100 @@
+import Authentication
+import Foundation
+import OutboundHTTP
+
+/// An endpoint that gets events, signed as Standard Webhooks 1.0 specifies.
+package struct Webhook: Sendable {
+    private static let mostWebhooks = 16
+    private static let mostKeys = 4
+    private static let leastKeyBytes = 16
+
+    package let name: String
+    package let url: OutboundURL
+    /// The words of its line, without the keys.
+    private let target: [String]
+    /// Every request is signed with each of them, so that a key can be replaced without a gap.
+    package private(set) var keys: [HMACKey] = []
+    private(set) var filter = EventFilter()
+
+    /// Reads one `NAME URL whsec_… [whsec_…] [events=TYPE,…]` a line. `#` begins a comment line.
+    package static func parse(_ text: String) throws(SinkOptions.Problem) -> [Webhook] {
+        var webhooks: [Webhook] = []
+        let lines = text.split(omittingEmptySubsequences: false, whereSeparator: \.isNewline)
+        for (index, line) in lines.enumerated() {
+            let words = line.split(whereSeparator: \.isWhitespace).map { String($0) }
+            guard let first = words.first, !first.hasPrefix("#") else { continue }
+            guard !webhooks.contains(where: { $0.name == first }) else {
+                throw SinkOptions.Problem("line \(index + 1): the name \(first) is used twice")
+            }
+            do { webhooks.append(try Webhook(words)) } catch {
+                throw SinkOptions.Problem("line \(index + 1): \(error)")
+            }
+        }
+        guard (1...mostWebhooks).contains(webhooks.count) else {
+            throw SinkOptions.Problem("give 1 to \(mostWebhooks) webhooks, one a line")
+        }
+        return webhooks
+    }
+
+    private init(_ words: [String]) throws(SinkOptions.Problem) {
+        guard words.count >= 3, Self.isName(words[0]) else {
+            throw SinkOptions.Problem(
+                "expected NAME URL whsec_… [events=TYPE,…], with a name of 1 to 32 of "
+                    + "A-Z a-z 0-9 . _ -")
+        }
+        guard let url = OutboundURL(words[1]) else {
+            throw SinkOptions.Problem("the second word must be an http:// or https:// URL")
+        }
+        name = words[0]
+        self.url = url
+        target = words.filter { !$0.hasPrefix("whsec_") }
+        var rest = words[2...]
+        if let last = rest.last, last.hasPrefix("events=") {
+            filter = try EventFilter(String(last.dropFirst("events=".count)))
+            rest = rest.dropLast()
+        }
+        guard (1...Self.mostKeys).contains(rest.count) else {
+            throw SinkOptions.Problem("give 1 to \(Self.mostKeys) secrets behind the URL")
+        }
+        for word in rest {
+            guard word.hasPrefix("whsec_"),
+                let bytes = Base64URL.decodeKey(String(word.dropFirst("whsec_".count))),
+                bytes.count >= Self.leastKeyBytes
+            else {
+                throw SinkOptions.Problem(
+                    "a secret must be whsec_ and at least \(Self.leastKeyBytes) bytes in Base64, "
+                        + "and events=… must come last; make a secret with `openssl rand -base64 32`"
+                )
+            }
+            keys.append(HMACKey(bytes))
+        }
+    }
+
+    private static func isName(_ name: String) -> Bool {
+        (1...32).contains(name.utf8.count) && !name.hasPrefix("whsec_")
+            && name.allSatisfy { $0.isASCII && ($0.isLetter || $0.isNumber || "._-".contains($0)) }
+    }
+
+    package func isSameTarget(as other: Webhook) -> Bool { target == other.target }
+
+    /// This webhook with the keys of all those that have its name.
+    package func withKeys(of webhooks: [Webhook]) -> Webhook {
+        var (changed, seen) = (self, Set<[UInt8]>())
+        changed.keys = webhooks.filter { $0.name == name }.flatMap(\.keys)
+            .filter { seen.insert($0.bytes).inserted }
+        return changed
+    }
+
+    /// The headers of one attempt.
+    package func headers(id: String, body: [UInt8], nowSeconds: Int64) -> [(String, String)] {
+        let signed = Array("\(id).\(nowSeconds).".utf8) + body
+        let signatures = keys.map { key in
+            "v1," + Data(key.signature(of: signed, .hs256)).base64EncodedString()
+        }
+        return [
+            ("Content-Type", "application/cloudevents+json; charset=UTF-8"), ("webhook-id", id),
+            ("webhook-timestamp", "\(nowSeconds)"),
+            ("webhook-signature", signatures.joined(separator: " ")),
+        ]
+    }
+}

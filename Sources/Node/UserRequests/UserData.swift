@@ -1,0 +1,151 @@
+import EdgeMachine
+import EdgeServer
+import EdgeStores
+import EdgeTypes
+import Logging
+import NIOCore
+import NodeBasics
+import NodeRuntime
+import PersonalData
+import Procedures
+import StoreRetention
+
+/// Exports or erases one user's data in the whole cluster, from one node.
+package struct UserData: Sendable {
+    package enum Failure: Error {
+        /// The user cannot be erased now, and nothing was changed.
+        case inUse([String])
+        /// A shard or the store is not ready.
+        case unavailable(String)
+        /// The erasure has begun, and must be run again.
+        case unfinished(String)
+    }
+
+    /// A finished erasure.
+    package struct Erased: Sendable {
+        package let pseudonym: String
+        /// The changed rows, by table.
+        package let rows: [String: Int]
+        /// The mutes and bans that stay.
+        package let sanctions: [Value]
+        package let poolsInMemory: [String]
+        /// The files in this node's directory of exports that hold the id.
+        package let exports: [String]
+    }
+
+    /// How long to wait for checkpoints while no further shard gets one.
+    private static let checkpointPatience = Duration.seconds(120)
+
+    private let user: UserName
+    private let store: StoreURL
+    private let runner: NodeRunner
+
+    package init(_ user: UserName, store: StoreURL, _ runner: NodeRunner) {
+        self.user = user
+        self.store = store
+        self.runner = runner
+    }
+
+    /// Everything that was acknowledged before the call.
+    package func export() async throws -> Value {
+        let survey = try await askShards(pseudonym: nil)
+        try await settle()
+        let tables = try await BackgroundThread.run { try UserExport.read(user, from: store) }
+        return .map(
+            [.init("user", .text(user.description))] + tables
+                + [.init("restrictions", .array(survey.facts))])
+    }
+
+    /// It may be interrupted anywhere. Another call, on any node, goes on with the same pseudonym.
+    package func erase() async throws -> Erased {
+        // A rain's payout takes two hops: to its escrow, and from there to the winner.
+        for _ in 0..<2 { try await settle() }
+        let survey = try await askShards(pseudonym: nil)
+        let found = try await inStore { try $0.inspect() }
+        let obstacles = found.obstacles + survey.obstacles.filter { !found.obstacles.contains($0) }
+        guard obstacles.isEmpty else { throw Failure.inUse(obstacles) }
+        let drawn = Erasure.pseudonym { UInt64.random(in: 0 ... .max) }
+        let erasure = try await inStore { try $0.begin(pseudonym: drawn) }
+        do { return try await carryOut(erasure, found) } catch {
+            throw Failure.unfinished("\(error)")
+        }
+    }
+
+    private func carryOut(_ erasure: Erasure, _ found: StoreErasure.Findings) async throws -> Erased
+    {
+        let survey = try await askShards(pseudonym: erasure.pseudonym)
+        guard survey.obstacles.isEmpty else { throw Failure.inUse(survey.obstacles) }
+        try await settle()
+        try await renewCheckpoints()
+        let rows = try await inStore { try $0.rewrite(erasure) }
+        let names = [user.description, WalletName(user: user).description] + found.wallets
+        let exports = try await BackgroundThread.run {
+            try LedgerExports.files(in: runner.options.exportDirectory, holding: names)
+        }
+        try await inStore { try $0.finish() }
+        runner.log.info("a user was erased", metadata: ["pseudonym": "\(erasure.pseudonym)"])
+        let sanctions = survey.facts.filter {
+            if case .map(let fields) = $0 { fields.contains { $0.key == "room" } } else { false }
+        }
+        return Erased(
+            pseudonym: erasure.pseudonym.description, rows: rows, sanctions: sanctions,
+            poolsInMemory: found.poolsInMemory, exports: exports)
+    }
+
+    private func askShards(pseudonym: UserName?) async throws -> UserSurvey {
+        let procedure = UserErase(user, pseudonym: pseudonym, shards: runner.options.shards)
+        let loop = runner.loops[0]
+        let answer: CoreAnswer = await withCheckedContinuation { continuation in
+            loop.eventLoop.execute { loop.run(procedure) { continuation.resume(returning: $0) } }
+        }
+        if case .body(let value) = answer, let survey = UserSurvey(value) { return survey }
+        guard case .error(_, let text) = answer else { throw Failure.unavailable("\(answer)") }
+        throw Failure.unavailable(text)
+    }
+
+    /// Waits until the records between shards have arrived, and the store has them.
+    private func settle() async throws {
+        do {
+            guard let shard = try await BooksRepair(runner).settle(store).lagging else { return }
+            throw Failure.unavailable("the store lags behind shard \(shard)")
+        } catch let rejection as BooksRepair.Rejection {
+            throw Failure.unavailable(rejection.detail)
+        }
+    }
+
+    private func renewCheckpoints() async throws {
+        try await inStore { try $0.requestCheckpoints() }
+        var (fewest, deadline) = (Int.max, ContinuousClock.now)
+        while true {
+            try await Task.sleep(for: .milliseconds(500))
+            let shards = try await inStore { try $0.shardsWithoutCheckpoint() }
+            guard let first = shards.first else { return }
+            if shards.count < fewest {
+                (fewest, deadline) = (shards.count, .now + Self.checkpointPatience)
+            }
+            guard ContinuousClock.now < deadline else {
+                throw Failure.unavailable(
+                    "shard \(first) gets no new checkpoint; see `downpour loss show` and its node's log"
+                )
+            }
+        }
+    }
+
+    private func inStore<Result: Sendable>(
+        _ body: @escaping @Sendable (StoreErasure) throws -> Result
+    ) async throws -> Result {
+        try await BackgroundThread.run { try body(StoreErasure(user, in: store)) }
+    }
+}
+
+extension UserData.Failure: CustomStringConvertible {
+    package var description: String {
+        switch self {
+        case .inUse(let obstacles):
+            let more = obstacles.count - UserSurvey.obstacleLimit
+            return obstacles.prefix(UserSurvey.obstacleLimit).joined(separator: "; ")
+                + (more > 0 ? "; and \(more) more" : "")
+        case .unavailable(let text), .unfinished(let text): return text
+        }
+    }
+}

@@ -1,0 +1,92 @@
+import EdgeStores
+
+/// Identifies the server and the data files of an arbiter, to tell a restart from a copy.
+///
+/// MySQL keeps its `server_uuid` with its data. MariaDB derives `server_uid` from its MAC address and
+/// port, so a container gets a new one at each start. Its data is recognised by three facts instead:
+/// a replica has another `server_id`, and a dump or a copy of the files has another directory or
+/// creation time of a table. (MariaDB reports the change time of the table's `.frm` file.)
+///
+/// One of the two names may change at a time. Nodes then store the new pair in `arbiter_state.pin`.
+struct ServerPin: Equatable {
+    /// The acceptance that the pin belongs to. Earlier releases accept a server without updating the
+    /// pin, which makes it void.
+    var generation: Int64 = 0
+    /// The server's name for itself.
+    var server = ""
+    /// The name of its data files; empty if the server's name identifies them.
+    var files = ""
+
+    /// A pin that no server matches.
+    static func revoked(generation: Int64) -> ServerPin { ServerPin(generation: generation) }
+
+    func matches(_ found: ServerPin) -> Bool {
+        (hasName && server == found.server) || (!files.isEmpty && files == found.files)
+    }
+
+    /// False if nothing would tell this server from a copy.
+    var identifiesServer: Bool { hasName || !files.isEmpty }
+
+    /// Every MariaDB that finds no MAC address calls itself `unknown`. A server that shows neither
+    /// a name nor its host and port gets `:`.
+    private var hasName: Bool { !["", "unknown", ":"].contains(server) }
+
+    var text: String { "\(generation)\n\(server)\n\(files)" }
+}
+
+extension ServerPin {
+    init?(text: String) {
+        let parts = text.split(separator: "\n", maxSplits: 2, omittingEmptySubsequences: false)
+        guard parts.count == 3, let generation = Int64(parts[0]) else { return nil }
+        self.init(generation: generation, server: String(parts[1]), files: String(parts[2]))
+    }
+}
+
+/// What a server says about itself. It is filled when the engine's queue is sent.
+final class ServerFacts {
+    /// Global variables, by name.
+    private(set) var variables: [String: String] = [:]
+    private var created: String?
+
+    init(queuedOn engine: MySQLEngine) throws {
+        try engine.queueRead(
+            """
+            SHOW GLOBAL VARIABLES WHERE variable_name IN ('server_uid', 'server_uuid', 'hostname',
+                'port', 'server_id', 'datadir', 'innodb_flush_log_at_trx_commit')
+            """, []
+        ) { [self] row in variables[row.text(0)] = row.text(1) }
+        // A table that no migration alters.
+        try engine.queueRead(
+            """
+            SELECT create_time FROM information_schema.tables
+            WHERE table_schema = database() AND table_name = 'arbiter_cluster'
+            """, []
+        ) { [self] row in created = row.textOrNil(0) }
+    }
+
+    /// The name of MariaDB's data files; empty if the server reports no creation time.
+    var nameOfFiles: String {
+        guard let created, let id = variables["server_id"], let path = variables["datadir"] else {
+            return ""
+        }
+        return "\(id) \(created) \(path)"
+    }
+}
+
+extension MySQLArbiter.Session {
+    func store(_ pin: ServerPin) throws {
+        try engine.queue("UPDATE arbiter_state SET pin = ? WHERE id = 1", [.text(pin.text)])
+    }
+
+    /// Freezes the arbiter for all nodes if another server has the accepted files in an older state.
+    ///
+    /// A disk snapshot looks like a restart. Only a process that has read a later revision can tell.
+    func revokeIfRolledBack() throws {
+        try engine.transaction(.write) {
+            let state = try self.state(engine.forUpdate)
+            guard state.found == state.accepted, isOlder(state), state.current.server != server
+            else { return }
+            try store(.revoked(generation: state.generation))
+        }
+    }
+}

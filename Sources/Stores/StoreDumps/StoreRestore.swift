@@ -1,0 +1,37 @@
+import EdgeStores
+
+/// Loads the rows that `StoreDump` wrote into a new store. All calls block, and throw `StoreError`.
+public enum StoreRestore {
+    /// Reads a file of rows to its end, and writes nothing.
+    public static func check(file: String) throws { try RowsReader.read(file, into: nil) }
+
+    /// Rejects a store that has any of Downpour's tables or files.
+    public static func requireEmpty(_ store: StoreURL) throws {
+        switch store {
+        case .sqlite(let path): try SQLiteLoader.requireEmpty(path)
+        case .mysql(let address): try MySQLLoader(address).requireEmpty()
+        }
+    }
+
+    /// Creates the store with the schema version that the rows have; the first node upgrades it.
+    /// After an error, whatever was created is removed again.
+    ///
+    /// - Parameters:
+    ///   - backup: the backup's id, for `RestoreMarks`.
+    ///   - nodes: the names of the nodes that use the store.
+    public static func load(
+        file: String, into store: StoreURL, backup: Int64, nodes: [String]
+    ) throws {
+        switch store {
+        case .sqlite(let path):
+            try SQLiteLoader(path, withArbiter: true).load(file, backup: backup, nodes: nodes)
+        case .mysql(let address): try MySQLLoader(address).load(file, backup: backup, nodes: nodes)
+        }
+    }
+
+    /// Loads the rows of either engine into a new SQLite file that the audit can read.
+    public static func loadForAudit(file: String, path: String) throws {
+        try SQLiteLoader(path, withArbiter: false).load(file, backup: 0, nodes: [])
+        try SQLStore(path: path).close()
+    }
+}

@@ -1,0 +1,195 @@
+import EdgeLedger
+import EdgeStores
+import EdgeTypes
+import Wallets
+
+/// The money that has moved in a period of about a day, added up in steps.
+///
+/// Each step reads only what the store has got since the one before, or what is left of the period.
+/// So the cost follows the period's own rows, and not the store's history.
+package struct DayTotals: Sendable {
+    package struct Sum: Sendable, Equatable {
+        package var count: Int64 = 0
+        package var fen: Fen = 0
+
+        mutating func add(_ other: Sum) { (count, fen) = (count + other.count, fen &+ other.fen) }
+    }
+
+    /// The sums of the postings from the end of the chunk before until before the id `end`.
+    private struct Chunk {
+        let end: String
+        let sums: [String: Sum]
+    }
+
+    /// A table whose key is the id of an entry, so that a shard's rows are in order of time.
+    private struct Rows {
+        let table: String
+        /// Selects the rows that count.
+        let condition: String
+        /// A row is left out if this column has the id of a trade of these kinds. `Hour` counts it.
+        let trade: (column: String, kinds: [Trade.Kind?])
+        var sum = Sum()
+        /// By shard, the id up to which rows are counted.
+        var counted: [ShardID: Int64] = [:]
+    }
+
+    /// The payments of priced orders and the refunds by `REFUND.CREATE`, until before `endMs`.
+    private struct Hour {
+        let endMs: UnixMs
+        let paid: Sum
+        let refunded: Sum
+    }
+
+    private let period: Range<UnixMs>
+    private let pageRows: Int
+    private var marks = WatermarkTable()
+    private var chunks: [Chunk] = []
+    private var hours: [Hour] = []
+    private var payments = Rows(
+        table: "payments", condition: "outcome IN ('captured', 'late')",
+        trade: ("payment", [.receipt, .charge]))
+    private var refunds = Rows(
+        table: "refunds", condition: "payment IS NULL", trade: ("request", [.repayment]))
+    /// False until a step has reached the end of what the store has.
+    package private(set) var isComplete = false
+
+    package init(_ period: Range<UnixMs>, pageRows: Int = 20_000) {
+        precondition(pageRows >= 4, "a page holds more than one transfer")
+        (self.period, self.pageRows) = (period, pageRows)
+    }
+
+    /// The payments that have bought an order, and the refunds of such payments.
+    package var orders: (paid: Sum, refunded: Sum) {
+        hours.reduce(into: (paid: payments.sum, refunded: refunds.sum)) {
+            $0.paid.add($1.paid)
+            $0.refunded.add($1.refunded)
+        }
+    }
+
+    /// By the kind of the postings. A pair counts once.
+    package var postings: [String: Sum] {
+        var all: [String: Sum] = [:]
+        for chunk in chunks { for (kind, sum) in chunk.sums { all[kind, default: Sum()].add(sum) } }
+        return all
+    }
+
+    /// Reads on, a page at a time, until it is complete or `isOver`. Call it inside a snapshot.
+    package mutating func advance(in history: StoreHistory, isOver: () -> Bool) throws {
+        let newest = try history.watermarks()
+        forgetChunks(changedBy: newest)
+        marks = newest
+        var (paid, refunded) = (payments, refunds)
+        isComplete =
+            try count(&paid, history, isOver) && count(&refunded, history, isOver)
+            && addHours(history, isOver) && addChunks(history, isOver)
+        (payments, refunds) = (paid, refunded)
+    }
+
+    // MARK: Postings
+
+    /// A shard that lags brings postings of the past, but none from before its former watermark.
+    private mutating func forgetChunks(changedBy newest: WatermarkTable) {
+        let times = Set(marks.shards + newest.shards).filter { marks[$0] != newest[$0] }
+            .map { min(marks[$0].timeMs, newest[$0].timeMs) }
+        guard let earliestMs = times.min() else { return }
+        let bound = TransferID.bound(atMs: earliestMs)
+        while let last = chunks.last, last.end > bound { chunks.removeLast() }
+        hours.removeAll { $0.endMs > earliestMs - StoreHistory.pricedPaymentSlackMs }
+    }
+
+    private mutating func addChunks(_ history: StoreHistory, _ isOver: () -> Bool) throws -> Bool {
+        let last = TransferID.bound(atMs: period.upperBound)
+        let range =
+            "FROM postings\(history.engine.using(index: HistoryIndexes.postingsByTransfer)) "
+            + "WHERE transfer >= ? AND transfer < ?"
+        while chunks.last?.end != last {
+            let start = chunks.last?.end ?? TransferID.bound(atMs: period.lowerBound)
+            let end =
+                try history.fetch(
+                    "SELECT transfer \(range) ORDER BY transfer LIMIT 1 OFFSET \(pageRows)",
+                    [.text(start), .text(last)]
+                ) { $0.text(0) }.first ?? last
+            let sums = try history.fetch(
+                "SELECT kind, count(*), CAST(sum(fen) AS SIGNED) \(range) AND fen > 0 GROUP BY kind",
+                [.text(start), .text(end)]
+            ) { ($0.text(0), Sum(count: $0.integer(1), fen: $0.integer(2))) }
+            chunks.append(Chunk(end: end, sums: Dictionary(sums) { first, _ in first }))
+            if end != last, isOver() { return false }
+        }
+        return true
+    }
+
+    // MARK: Payments and refunds of orders
+
+    private mutating func addHours(_ history: StoreHistory, _ isOver: () -> Bool) throws -> Bool {
+        func sum(_ amounts: [Fen]) -> Sum {
+            Sum(count: Int64(amounts.count), fen: amounts.reduce(0, &+))
+        }
+        while hours.last?.endMs != period.upperBound {
+            let startMs = hours.last?.endMs ?? period.lowerBound
+            let time = startMs..<min(startMs + 3_600_000, period.upperBound)
+            let paid = sum(try history.pricedPayments(in: time).map(\.fen))
+            let refunded = sum(try history.repaidFen(in: time))
+            hours.append(Hour(endMs: time.upperBound, paid: paid, refunded: refunded))
+            // An hour that the next step may forget is no progress, so the step goes on after it.
+            let newestMs = marks.shards.map { marks[$0].timeMs }.max() ?? 0
+            let lasts = time.upperBound < newestMs - 2 * StoreHistory.pricedPaymentSlackMs
+            if lasts, paid.count + refunded.count > 0, isOver() { return false }
+        }
+        return true
+    }
+
+    private func count(_ rows: inout Rows, _ history: StoreHistory, _ isOver: () -> Bool) throws
+        -> Bool
+    {
+        let kinds = rows.trade.kinds
+        for shard in marks.shards where marks[shard].timeMs >= period.lowerBound {
+            let end = EntryID.of(shard: shard, sequence: marks[shard].sequence)
+            let isNew = rows.counted[shard] == nil
+            var last = try rows.counted[shard] ?? lastEarlierID(rows.table, upTo: end, history)
+            while last < end {
+                let page = try history.fetch(
+                    "SELECT id, at, fen, \(rows.condition), \(rows.trade.column) "
+                        + "FROM \(rows.table) WHERE id > ? AND id <= ? "
+                        + "ORDER BY id LIMIT \(pageRows)",
+                    [.integer(last), .integer(end)]
+                ) {
+                    (
+                        id: $0.integer(0), ms: $0.integer(1), fen: $0.integer(2),
+                        counts: $0.integer(3) == 1 && !kinds.contains(Trade.kind(ofID: $0.text(4)))
+                    )
+                }
+                for row in page where row.counts && period.contains(row.ms) {
+                    rows.sum.add(Sum(count: 1, fen: row.fen))
+                }
+                last = page.count < pageRows ? end : page[page.count - 1].id
+                if page.last?.ms ?? 0 >= period.upperBound { last = .max }
+                rows.counted[shard] = last
+                if last < end, isOver() { return false }
+            }
+            rows.counted[shard] = last
+            if isNew, isOver() { return false }
+        }
+        return true
+    }
+
+    /// Bisects a shard's ids for the last one before the period. O(log² n).
+    private func lastEarlierID(_ table: String, upTo end: Int64, _ history: StoreHistory) throws
+        -> Int64
+    {
+        var (low, high) = (EntryID.of(shard: EntryID.shard(of: end), sequence: 0), end)
+        while low < high {
+            let middle = low + (high - low + 1) / 2
+            let found = try history.fetch(
+                "SELECT id, at FROM \(table) WHERE id > ? AND id <= ? ORDER BY id DESC LIMIT 1",
+                [.integer(low), .integer(middle)]
+            ) { (id: $0.integer(0), ms: $0.integer(1)) }.first
+            if let found, found.ms >= period.lowerBound {
+                high = found.id - 1
+            } else {
+                low = middle
+            }
+        }
+        return low
+    }
+}

@@ -1,0 +1,51 @@
+import EdgeStores
+import EdgeTypes
+import Wallets
+
+/// The tables of pools have a priced order at its SKU's price. What it has cost, with shipping and
+/// a discount, and what was given back, is in `trades`.
+extension StoreHistory {
+    struct PricedPayment {
+        let order: String
+        let fen: Fen
+        /// With the refunds that are on their way.
+        let refundedFen: Fen
+    }
+
+    /// The most by which the time of a priced order's payment differs from that of its entries.
+    static let pricedPaymentSlackMs: Int64 = 600_000
+
+    /// O(the period's priced orders).
+    func pricedPayments(in period: Range<UnixMs>) throws -> [PricedPayment] {
+        try ownTrades("order_id, fen, refunded", .order, by: "paid_at", in: period) {
+            PricedPayment(order: $0.text(0), fen: $0.integer(1), refundedFen: $0.integer(2))
+        }
+    }
+
+    /// The amounts that `REFUND.CREATE` has given back or recorded, of payments that had bought an
+    /// order. It leaves out those that the provider's refund records with the order itself.
+    func repaidFen(in period: Range<UnixMs>) throws -> [Fen] {
+        try ownTrades("state, reference, fen", .repayment, by: "ended_at", in: period) {
+            row -> Fen in
+            var trade = Trade(id: "", kind: .repayment, provider: Trade.ownProvider, fen: 0)
+            trade.reference = row.text(1)
+            guard row.text(0) == Trade.State.succeeded.rawValue,
+                let way = Repayment(trade)?.plan.way, way != .surplus, way != .receipt
+            else { return 0 }
+            return row.integer(2)
+        }.filter { $0 > 0 }
+    }
+
+    private func ownTrades<T>(
+        _ columns: String, _ kind: Trade.Kind, by time: String, in period: Range<UnixMs>,
+        _ row: (any SQLRow) -> T
+    ) throws -> [T] {
+        try fetch(
+            "SELECT \(columns) FROM trades "
+                + "WHERE provider = ? AND \(time) >= ? AND \(time) < ? AND kind = ?",
+            [
+                .text(Trade.ownProvider), .integer(period.lowerBound), .integer(period.upperBound),
+                .text(kind.rawValue),
+            ], row)
+    }
+}

@@ -1,0 +1,127 @@
+import EdgeLedger
+import EdgeStores
+import EdgeTypes
+
+/// CSV as in RFC 4180, written so that a spreadsheet neither runs a text nor rounds an id.
+enum ExportCSV {
+    /// A spreadsheet keeps this many digits of a number.
+    private static let exactDigits = 15
+    private static let numberKinds: [StoreTable.Kind] = [
+        .integer, .smallInteger, .flag, .userNumber,
+    ]
+
+    /// By table: the column whose sum a manifest has.
+    static let amountColumns = [
+        "postings": "fen", "gifts": "fen", "holds": "fen", "payments": "fen", "refunds": "fen",
+        "claims": "amount", "rains": "amount", "orders": "paid_fen",
+    ]
+    private static let moneyColumns: Set = [
+        "amount", "min_amount", "max_amount", "granted_amount", "price", "balance", "held",
+        "captured",
+    ]
+
+    /// A column for people, made from a stored one.
+    private enum Readable {
+        case date(Int)
+        case yuan(Int)
+        case user(number: Int, text: Int)
+    }
+
+    /// They follow the stored columns.
+    private static func readable(_ table: StoreTable) -> [(name: String, column: Readable)] {
+        let names = table.storedColumns
+        return names.enumerated().compactMap { place, name -> (String, Readable)? in
+            if name == "at" { return ("date", .date(place)) }
+            if name.hasSuffix("_at") { return ("\(name.dropLast(2))date", .date(place)) }
+            if name.hasSuffix("fen") { return ("\(name.dropLast(3))yuan", .yuan(place)) }
+            if moneyColumns.contains(name) { return ("\(name)_yuan", .yuan(place)) }
+            guard name == "user", let text = names.firstIndex(of: "user_text") else { return nil }
+            return ("user_id", .user(number: place, text: text))
+        }
+    }
+
+    /// Without the byte order mark, Excel does not read the file as UTF-8.
+    static func header(_ table: StoreTable) -> [UInt8] {
+        let names = table.storedColumns + readable(table).map(\.name)
+        return Array("\u{feff}\(names.joined(separator: ","))\r\n".utf8)
+    }
+
+    static func lines(_ rows: TableRows) -> [UInt8] {
+        let areNumbers = rows.table.columns.filter { $0.expression == nil }
+            .map { numberKinds.contains($0.kind) }
+        let added = readable(rows.table)
+        var bytes: [UInt8] = []
+        for row in rows.rows {
+            for (place, cell) in row.cells.enumerated() {
+                if place > 0 { bytes.append(UInt8(ascii: ",")) }
+                if let cell { append(cell, isNumber: areNumbers[place], to: &bytes) }
+            }
+            for (_, column) in added {
+                bytes.append(UInt8(ascii: ","))
+                append(column, of: row.cells, to: &bytes)
+            }
+            bytes += "\r\n".utf8
+        }
+        return bytes
+    }
+
+    private static func append(_ column: Readable, of cells: [String?], to bytes: inout [UInt8]) {
+        switch column {
+        case .date(let place):
+            // Some tables write 0 for a time that has not come.
+            guard let timeMs = Int64(cells[place] ?? ""), timeMs > 0 else { return }
+            bytes += ChinaTime.text(timeMs).utf8
+        case .yuan(let place):
+            guard let fen = Int64(cells[place] ?? "") else { return }
+            let (sign, size) = (fen < 0 ? "-" : "", fen.magnitude)
+            append("\(sign)\(size / 100).\(size / 10 % 10)\(size % 10)", isNumber: true, to: &bytes)
+        case .user(let number, let text):
+            if let id = cells[text] ?? cells[number] { append(id, isNumber: false, to: &bytes) }
+        }
+    }
+
+    /// A text that does not begin with a letter gets an apostrophe, and so does a long number.
+    static func append(_ cell: String, isNumber: Bool, to bytes: inout [UInt8]) {
+        if isNumber, cell.utf8.count <= exactDigits { return bytes += cell.utf8 }
+        let quote = UInt8(ascii: "\"")
+        bytes.append(quote)
+        if cell.unicodeScalars.first?.properties.isAlphabetic == false {
+            bytes.append(UInt8(ascii: "'"))
+        }
+        for byte in cell.utf8 {
+            if byte == quote { bytes.append(quote) }
+            bytes.append(byte)
+        }
+        bytes.append(quote)
+    }
+}
+
+extension ExportCSV {
+    /// Reads what `ExportCSV` writes, from pieces of any size.
+    struct Reader {
+        private var cell: [UInt8] = []
+        private var (line, column) = (0, 0)
+        private var (isQuoted, followsQuote) = (false, false)
+
+        /// Calls `body` with the line, the column and the bytes of each cell, without its apostrophe.
+        mutating func take(_ bytes: ArraySlice<UInt8>, _ body: (Int, Int, [UInt8]) -> Void) {
+            for byte in bytes {
+                defer { followsQuote = byte == UInt8(ascii: "\"") }
+                switch byte {
+                case UInt8(ascii: "\""):
+                    if !isQuoted, followsQuote { cell.append(byte) }
+                    isQuoted.toggle()
+                case _ where isQuoted: cell.append(byte)
+                case UInt8(ascii: ","), UInt8(ascii: "\r"):
+                    if cell.first == UInt8(ascii: "'") { cell.removeFirst() }
+                    body(line, column, cell)
+                    cell.removeAll(keepingCapacity: true)
+                    column += 1
+                case UInt8(ascii: "\n"): (line, column) = (line + 1, 0)
+                // Outside quotes, only the byte order mark is not ASCII.
+                default: if byte < 0x80 { cell.append(byte) }
+                }
+            }
+        }
+    }
+}
