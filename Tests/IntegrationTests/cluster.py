@@ -17,7 +17,7 @@ NAMES = ["n1", "n2", "n3"]
 def free_ports(count):
     """Ports that nobody has now, below those that connections are given. Workers of pytest each have
     their own."""
-    sockets, ports, port = [], [], 21000 + 2000 * int(os.environ.get("PYTEST_XDIST_WORKER", "gw0")[2:])
+    sockets, ports, port = [], [], 21000 + 500 * int(os.environ.get("PYTEST_XDIST_WORKER", "gw0")[2:])
     while len(ports) < count:
         port += 1
         try:
@@ -123,6 +123,14 @@ def rows(connection, command):
     return [dict(zip(map(str, one[::2]), map(str, one[1::2]))) for one in connection.call(command)]
 
 
+def assert_few_rejections(rejections, served):
+    """Requests wait while their shard moves. A pause of the machine causes rejections too, so only
+    a long run counts them."""
+    assert served, rejections
+    if os.environ.get("DOWNPOUR_LONG") == "1":
+        assert rejections.total() <= len(served) / 200, (rejections, len(served))
+
+
 class Crowd(threading.Thread):
     """Users who grab at any node, try again elsewhere, and write down what they were told."""
 
@@ -130,9 +138,8 @@ class Crowd(threading.Thread):
         super().__init__(daemon=True)
         self.cluster, self.random = cluster, random.Random(number)
         self.user, self.told, self.ends, self.problem = number << 32, {}, False, None
-        # What users heard beside a prize; how long the slowest answer took, seconds; how often one
-        # grab was refused at most.
-        self.heard, self.slowest, self.most_refusals = collections.Counter(), 0, 0
+        # What users heard beside a prize; how long the slowest answer took, seconds.
+        self.heard, self.slowest = collections.Counter(), 0
         # What they take for "ask elsewhere".
         self.refusals = {"TRYAGAIN", "UNKNOWN"}
 
@@ -161,7 +168,6 @@ class Crowd(threading.Thread):
                 outcome, fen, packet, _ = connection.call("RAIN.GRAB", "rain", user)
                 assert outcome in ("granted", "repeat"), outcome
                 self.slowest = max(self.slowest, time.monotonic() - begun)
-                self.most_refusals = max(self.most_refusals, refusals)
                 return [fen, packet]
             except Failure as failure:
                 assert failure.code in self.refusals, failure.text

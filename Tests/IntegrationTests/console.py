@@ -1,12 +1,12 @@
 """Opens the console in headless Chromium, and finds its parts."""
 
 import functools
-import shutil
 import subprocess
 
 import pytest
 from playwright.sync_api import expect, sync_playwright
 
+from browsers import chromium
 from node import BINARY
 
 PASSWORD = "一个足够长的 password"
@@ -20,10 +20,8 @@ REPORT_VIOLATIONS = """addEventListener("securitypolicyviolation", (event) => {
 
 @pytest.fixture(scope="module")
 def browser():
-    chromium = shutil.which("chromium")
-    assert chromium, "chromium is not installed: see ./topology/install-packages"
     with sync_playwright() as playwright:
-        yield playwright.chromium.launch(executable_path=chromium)
+        yield playwright.chromium.launch(executable_path=chromium())
 
 
 @pytest.fixture

@@ -24,7 +24,7 @@ def provider(request):
     return request.getfixturevalue(request.param)
 
 
-@pytest.fixture(scope="session")
+@pytest.fixture(scope="module")
 def _till(wechat, alipay):
     secrets = ",".join(f"{name}:{wallets.SECRET}" for name in ("acme", "other", "wx", "ali"))
     with shared_nodes() as (_, make):

@@ -1,4 +1,7 @@
-"""Fixtures for the tests of rooms: nodes that the tests share, and viewers that are cleaned up."""
+"""Fixtures for the tests of rooms: nodes that the tests share, and viewers that are cleaned up.
+
+Nodes are shared within one file. Kept for the whole run, they would cost more idle than to start.
+"""
 
 import contextlib
 import itertools
@@ -50,7 +53,7 @@ def show_logs(request, nodes):
     request.node.nodes = [*getattr(request.node, "nodes", []), *nodes]
 
 
-@pytest.fixture(scope="session")
+@pytest.fixture(scope="module")
 def _trio():
     with shared_nodes() as (directory, make):
         yield list(start_cluster(directory, make).nodes.values())
@@ -63,7 +66,7 @@ def trio(_trio, request):
     return _trio
 
 
-@pytest.fixture(scope="session")
+@pytest.fixture(scope="module")
 def _solo():
     with shared_nodes() as (_, make):
         yield make("--room-guests", env={**rooms.SIGNED, "DOWNPOUR_CORS_ORIGINS": SHOP}).start()

@@ -1,12 +1,14 @@
 """Real MariaDB and Redis servers on free loopback ports, ended by pid."""
 
+import atexit
 import itertools
 import os
 import shutil
 import signal
 import subprocess
+import tempfile
 import time
-from functools import cached_property
+from functools import cache, cached_property
 from pathlib import Path
 
 from node import _die_with_parent, downpour, eventually
@@ -52,6 +54,22 @@ class Server:
         assert self.process.poll() is None, (self.directory / "log").read_text()[-3000:]
 
 
+@cache
+def empty_database():
+    """A new server's data directory. Copying it is much quicker than making another."""
+    folder = Path(tempfile.mkdtemp(prefix="dp-", dir="/var/tmp"))
+    atexit.register(shutil.rmtree, folder, ignore_errors=True)
+    make = ([ORACLE, "--no-defaults", "--initialize-insecure"] if ORACLE else
+            [program("mariadb-install-db"), "--no-defaults", "--skip-test-db",
+             "--auth-root-authentication-method=normal"])
+    # A starting server deletes the temporary tables of all others in its tmpdir.
+    subprocess.run([*make, *MariaDB.as_user(), f"--datadir={folder}/data", f"--tmpdir={folder}"],
+                   check=True, capture_output=True, timeout=120)
+    # Oracle's MySQL keeps the server's identity here, and makes a new one without it.
+    (folder / "data/auto.cnf").unlink(missing_ok=True)
+    return folder / "data"
+
+
 class MariaDB(Server):
     """A primary, or a replica of one; user `dp` owns database `dp`."""
 
@@ -65,13 +83,8 @@ class MariaDB(Server):
     def start(self, creates_account=True):
         if not (self.directory / "data").exists():
             self.directory.mkdir(parents=True)
-            make = ([ORACLE, "--no-defaults", "--initialize-insecure"] if ORACLE else
-                    [program("mariadb-install-db"), "--no-defaults", "--skip-test-db",
-                     "--auth-root-authentication-method=normal"])
-            # A starting server deletes the temporary tables of all others in its tmpdir.
-            subprocess.run([*make, *self.as_user(), f"--datadir={self.directory}/data",
-                            f"--tmpdir={self.directory}"],
-                           check=True, capture_output=True, timeout=60)
+            subprocess.run(["cp", "-a", "--sparse=always", empty_database(),
+                            self.directory / "data"], check=True)
         self.launch(
             ORACLE or program("mariadbd"), "--no-defaults", *self.as_user(),
             f"--datadir={self.directory}/data", f"--tmpdir={self.directory}",

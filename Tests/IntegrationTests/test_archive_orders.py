@@ -101,7 +101,7 @@ def heard(node, sku, orders):
     return told
 
 
-@pytest.mark.parametrize("kind", ["sqlite", "maria"])
+@pytest.mark.parametrize("kind", ["sqlite", pytest.param("maria", marks=pytest.mark.long)])
 def test_a_closed_sku_is_the_same_from_the_store(request, directory, make_node, kind):
     env = dict(ARCHIVE)
     if kind == "maria":

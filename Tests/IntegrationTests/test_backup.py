@@ -38,6 +38,7 @@ def source():
         yield node, directory / "first", directory / "second"
 
 
+@pytest.mark.load
 def test_a_node_under_load_is_restored_with_its_archive(directory, make_node):
     options = (*SMALL_SEGMENTS, "--archive-after", "100ms")
     node = make_node("--cores", 4, *options).start()
@@ -221,6 +222,7 @@ def test_a_backup_needs_the_admin_token(directory, start_node):
 
 
 @pytest.mark.long
+@pytest.mark.load
 def test_files_are_pinned_until_the_backup_ends(make_node):
     """It takes a minute until a segment is old enough to be compressed."""
     node = make_node(*SMALL_SEGMENTS).start()

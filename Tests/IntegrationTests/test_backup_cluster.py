@@ -58,6 +58,7 @@ def restore_to_sqlite(cluster, backup, names):
         node.env["DOWNPOUR_STORE_URL"] = url
 
 
+@pytest.mark.load
 def test_a_replicated_cluster_under_load_is_restored_with_mariadb(maria, directory, make_node):
     cluster = Cluster(directory, make_node, replicas=2, shards=16, store=maria.url, env=ENV)
     nodes = start(cluster)
@@ -131,6 +132,7 @@ class OlderNode(http.server.BaseHTTPRequestHandler):
 
 
 @pytest.mark.long
+@pytest.mark.load
 def test_nodes_with_stores_of_their_own_are_all_needed(directory, make_node):
     cluster = Cluster(directory, make_node, shards=16, env=ENV)
     nodes = start(cluster)
@@ -157,6 +159,7 @@ def test_nodes_with_stores_of_their_own_are_all_needed(directory, make_node):
 
 
 @pytest.mark.long
+@pytest.mark.load
 def test_a_node_that_has_failed_over_is_left_out(directory, make_node):
     cluster = Cluster(directory, make_node, replicas=2, shards=16, env=ENV)
     nodes = start(cluster)
@@ -178,6 +181,7 @@ def test_a_node_that_has_failed_over_is_left_out(directory, make_node):
 
 @pytest.mark.long
 @pytest.mark.parametrize("ending", [signal.SIGKILL, signal.SIGTERM])
+@pytest.mark.load
 def test_backups_during_failovers_and_moves_are_right_or_fail(directory, make_node, ending):
     cluster = Cluster(directory, make_node, replicas=2, shards=16, env=ENV)
     nodes = start(cluster)
@@ -214,6 +218,7 @@ def test_backups_during_failovers_and_moves_are_right_or_fail(directory, make_no
 
 @pytest.mark.long
 @pytest.mark.parametrize("is_restored", [True, False])
+@pytest.mark.load
 def test_a_store_that_lags_gets_every_entry_after_a_blackout(directory, make_node, is_restored):
     """Each shard continues with a jump in its sequence, which must not overtake earlier entries."""
     cluster = Cluster(directory, make_node, replicas=2, env=ENV)

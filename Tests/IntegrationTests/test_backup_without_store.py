@@ -14,6 +14,7 @@ from servers import wait_for_lag
 from test_backup_cluster import ENV, destroy, maria, start, targets  # noqa: F401
 
 
+@pytest.mark.load
 def test_a_node_is_restored_only_with_an_earlier_copy_of_its_store(directory, make_node):
     def copy_store(name):
         wait_for_lag([node])
@@ -46,6 +47,7 @@ def test_a_node_is_restored_only_with_an_earlier_copy_of_its_store(directory, ma
 
 
 @pytest.mark.long
+@pytest.mark.load
 def test_a_cluster_is_restored_with_a_dump_of_mariadb(maria, directory, make_node):  # noqa: F811
     cluster = Cluster(directory, make_node, replicas=2, shards=16, store=maria.url, env=ENV)
     nodes = start(cluster)

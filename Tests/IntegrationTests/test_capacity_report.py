@@ -1,12 +1,12 @@
 """The report of `downpour simulate capacity`: as JSON, in a terminal and in headless Chromium."""
 
 import json
-import shutil
 import subprocess
 
 import pytest
 from playwright.sync_api import sync_playwright
 
+from browsers import chromium
 from node import BINARY, ROOT, downpour
 
 RAIN = """  - {name: rain, kind: rain, users: 2000, packets: 2000, amount: 200.00 CNY, slices: 4,
@@ -58,10 +58,8 @@ def calibration(directory):
 
 @pytest.fixture(scope="module")
 def tab():
-    chromium = shutil.which("chromium")
-    assert chromium, "chromium is not installed: see ./topology/install-packages"
     with sync_playwright() as playwright:
-        browser = playwright.chromium.launch(executable_path=chromium)
+        browser = playwright.chromium.launch(executable_path=chromium())
         yield browser.new_page(viewport={"width": 360, "height": 780})
 
 

@@ -12,7 +12,7 @@ from backups import back_up, fails, succeeds
 from cluster import NAMES, Cluster, free_ports
 from etcd_servers import Etcd
 from failover import status, wait_suspended, wait_works
-from node import downpour, eventually
+from node import downpour, eventually, never
 from operators import admin_url
 from resp import Closed, Failure
 from servers import MariaDB, wait_for_lag
@@ -237,8 +237,7 @@ def test_without_the_database_only_proven_logs_are_served(make_etcd, maria, dire
     for node in nodes:
         node.launch()
     eventually(lambda: "waits for the store to confirm" in waiting.log(), 30, "the wait")
-    with pytest.raises(AssertionError):
-        eventually(waiting.ready_path.exists, 3)
+    never(waiting.ready_path.exists, 3)
     waiting.stop(10)
     waiting.launch()
     maria.start()

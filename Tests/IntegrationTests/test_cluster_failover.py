@@ -13,7 +13,7 @@ import rooms
 from backups import succeeds
 from cluster import Cluster, free_ports
 from failover import reading, status, suspended_in_metrics, wait_suspended, wait_works
-from node import eventually
+from node import eventually, never
 from resp import Closed, Connection, Failure
 from servers import MariaDB, wait_for_lag
 
@@ -166,8 +166,7 @@ def test_a_stalled_shard_is_not_blamed_on_a_restored_store(make_maria, directory
     third.kill()
     grab(range(200))
     # The nodes compare the store with their commits every 5 s, and need two comparisons.
-    with pytest.raises(AssertionError):
-        eventually(lambda: "store was restored" in first.log() + second.log(), 17)
+    never(lambda: "store was restored" in first.log() + second.log(), 17)
     assert any(one.request("GET", "/v1/status", listener="admin").json()["lagEntries"]
                for one in (first, second))
     for node in (first, second):

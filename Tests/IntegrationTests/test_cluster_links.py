@@ -122,6 +122,7 @@ def names_the_link(cluster):
 
 
 @pytest.mark.long
+@pytest.mark.load
 def test_shards_leave_one_end_of_a_link_that_drops_everything(
         network, directory, make_node):  # noqa: F811
     cluster = with_rain(Cluster(directory, make_node, network, replicas=2))

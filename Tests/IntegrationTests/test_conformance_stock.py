@@ -4,6 +4,7 @@ import pytest
 
 from conformance import OK, Error, Info, Outcome, Reserve, Rows, now_ms, run
 from node import eventually
+from resp import encode
 
 CREATE = "STOCK.CREATE {p} UNITS 10 PRICE 500 LIMIT 3"
 STOCK_FIELDS = "units available pending sold leased quarantined limit price"
@@ -189,9 +190,12 @@ def test_table(shared, name, table, protocol):
 
 def test_an_expired_hold_gives_its_units_back_and_a_late_payment_takes_them_again(resp, name):
     resp.call(f"STOCK.CREATE {name} UNITS 1 PRICE 100 HOLD 1 SLICES 1")
-    _, order, expires = resp.call(f"STOCK.RESERVE {name} 1 1 q")
-    assert abs(expires - now_ms() - 1000) < 900
-    assert resp.call(f"STOCK.RESERVE {name} 2 1 q")[0] == "soldout"
+    before = now_ms()
+    # In one write, so that the second arrives while the first holds the unit.
+    resp.send(b"".join(encode("STOCK.RESERVE", name, user, 1, "q") for user in (1, 2)))
+    (_, order, expires), second = resp.read(), resp.read()
+    assert before - 100 <= expires - 1000 <= now_ms() + 100
+    assert second[0] == "soldout"
     eventually(lambda: resp.mapping(f"ORDER.INFO {order}")["state"] == "expired",
                what="the expiry")
     assert now_ms() >= expires

@@ -46,7 +46,7 @@ def test_sighup_changes_roles_and_ends_sessions_and_a_bad_file_changes_nothing(
     assert admin(node, "status").status == 401
 
 
-@pytest.fixture(params=["sqlite", "mariadb"])
+@pytest.fixture(params=["sqlite", pytest.param("mariadb", marks=pytest.mark.long)])
 def node(request, directory, start_node):
     if request.param == "sqlite":
         return start_node()

@@ -265,7 +265,8 @@ def test_a_moderator_pins_mutes_deletes_and_bans(shop, open_tab):
     viewer.close()
 
 
-@pytest.mark.parametrize("name, locale, width", [("vi", "zh-CN", 390), ("op", "en", 1280)])
+@pytest.mark.parametrize("name, locale, width", [
+    ("vi", "zh-CN", 390), pytest.param("op", "en", 1280, marks=pytest.mark.long)])
 def test_every_page_fits_and_keeps_text_as_text(shop, open_tab, name, locale, width):
     tab = sign_in(open_tab(shop, locale=locale, width=width), name)
     views = ("rains rains/eve sales sales/tea rooms rooms/stage finance events cluster operations "

@@ -18,6 +18,8 @@ from resp import Failure, encode
 from rooms import command, metric, wait_for
 from test_proxies_tls import certificate
 
+pytestmark = pytest.mark.load
+
 BRIEFLY = ("--max-wait", "200ms")
 # Long enough that no one is shed, even on a busy machine.
 PATIENTLY = ("--request-timeout", "60s", "--max-wait", "30s")

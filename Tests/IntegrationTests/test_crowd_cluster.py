@@ -26,6 +26,7 @@ def primaries(node):
         return {shard["node"] for shard in rows(connection, "SHARDS")}
 
 
+@pytest.mark.load
 def test_a_burst_changes_no_replica_and_fails_nothing_at_another_node(cluster):
     busy, other = cluster.nodes["n1"], cluster.nodes["n2"]
     command(busy, "RAIN.CREATE rain AMOUNT 100000 COUNT 100000 SLICES 16 DURABILITY replicated")

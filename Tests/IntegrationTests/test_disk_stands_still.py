@@ -111,6 +111,7 @@ def wait_served(crowd):
                30, "grants without n2")
 
 
+@pytest.mark.load
 def test_others_go_on_without_a_node_whose_disk_stands_still(disk, cluster):
     with crowd(cluster) as users:
         disk.freeze()
@@ -124,6 +125,7 @@ def test_others_go_on_without_a_node_whose_disk_stands_still(disk, cluster):
 
 @pytest.mark.parametrize("disk", [64], indirect=True)
 @pytest.mark.long
+@pytest.mark.load
 def test_others_go_on_without_a_node_whose_disk_is_full(disk, cluster):
     """Its journal has room for a while: it is filled, too."""
     with crowd(cluster) as users:

@@ -153,7 +153,7 @@ def test_memory_store_events_and_audit_agree_across_restarts(directory, make_nod
     assert audit(node).returncode == 0
 
 
-@pytest.mark.parametrize("kind", ["sqlite", "maria"])
+@pytest.mark.parametrize("kind", ["sqlite", pytest.param("maria", marks=pytest.mark.long)])
 def test_a_cluster_settles_orders_in_memory_and_archived_ones(request, directory, make_node, kind):
     store = None
     if kind == "maria":

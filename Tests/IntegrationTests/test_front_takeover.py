@@ -140,6 +140,7 @@ def site(network, directory, make_node):  # noqa: F811
 
 
 @pytest.mark.parametrize("fault", ["nginx is killed", "the link goes down"])
+@pytest.mark.load
 def test_the_standby_takes_the_address_and_no_grab_is_lost_or_doubled(site, fault):
     cluster, active, standby = site
     links = cluster.network

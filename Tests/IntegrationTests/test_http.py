@@ -398,6 +398,7 @@ def test_a_listener_for_everybody_needs_its_secret(make_node):
         assert node.log().strip(), "it has to say why"
 
 
+@pytest.mark.load
 def test_wrk_gets_nothing_but_answers(shared, resp, name, run_tool, directory):
     resp.call(f"RAIN.CREATE {name} AMOUNT 100000000 COUNT 1000000 DURABILITY memory")
     script = directory / "grab.lua"

@@ -58,6 +58,7 @@ def load(nodes, *arguments, **options):
     return downpour("load", *arguments, "--resp", resp, **options)
 
 
+@pytest.mark.load
 def test_every_user_comes_and_is_told_of(start_node, scenario):
     node = start_node()
     result = load([node], scenario(), "--json", "--prefix", "first-")
@@ -82,6 +83,7 @@ def test_every_user_comes_and_is_told_of(start_node, scenario):
     assert result.stdout.startswith("The SLO holds: ") and "scarce: soldout 300" in result.stdout
 
 
+@pytest.mark.load
 def test_any_node_of_a_cluster_is_asked(directory, make_node, scenario):
     cluster = Cluster(directory, make_node).start()
     result = load(cluster.nodes.values(), scenario(), "--json")
@@ -90,6 +92,7 @@ def test_any_node_of_a_cluster_is_asked(directory, make_node, scenario):
     assert report["nodes"] == 3 and report["pools"][0]["outcomes"] == {"granted": 6000}
 
 
+@pytest.mark.load
 def test_a_node_that_dies_costs_its_users_time_and_no_answer(directory, make_node, scenario):
     cluster = Cluster(directory, make_node, replicas=2).start()
     cluster.wait_settled()

@@ -68,6 +68,7 @@ def expect_every_user_served(result):
 
 
 @pytest.mark.parametrize("tls", [False, True], ids=["plain", "tls"])
+@pytest.mark.load
 def test_each_entrance_carries_the_same_crowd(start_node, directory, tls):
     env, options = dict(KEY), ["--json", "--compare"]
     if tls:
@@ -91,6 +92,7 @@ def test_each_entrance_carries_the_same_crowd(start_node, directory, tls):
         assert result.returncode == 69 and "certificate is not trusted" in result.stderr
 
 
+@pytest.mark.load
 def test_viewers_receive_a_rooms_events_meanwhile(start_node, directory):
     node = start_node(env=KEY)
     path = write(directory, "rooms: [{name: lobby, viewers: 40, events-per-second: 20}]")

@@ -6,7 +6,7 @@ import threading
 
 import pytest
 
-from node import eventually
+from node import BINARY, ROOT, eventually
 
 TRACE = {"traceparent": "00-0af7651916cd43dd8448eb211c80319c-b7ad6b7169203331-01"}
 
@@ -73,3 +73,11 @@ def test_a_full_disk(make_node):
     node = start(make_node, "/dev/full")
     grab(node, 10)
     assert node.stop() == 0
+
+
+def test_only_the_development_build_says_that_it_is_not_for_production(shared):
+    is_development = BINARY.is_relative_to(ROOT / ".build")
+    if not is_development and not BINARY.is_relative_to(ROOT / ".build-production"):
+        pytest.skip("DOWNPOUR_BINARY names a build of an unknown kind")
+    eventually(lambda: "serving" in shared.log())
+    assert ("not for production" in shared.log()) == is_development

@@ -105,6 +105,7 @@ def test_ads_are_picked_by_weight_and_end_with_their_listing(market):
     assert {shown(market.guest, "weights")["id"] for _ in range(20)} == {light["id"]}
 
 
+@pytest.mark.long
 def test_schedules_the_expiry_of_tokens_and_the_click_rate(marketplace):
     market = marketplace.start(ad_click_rate=2)
     guest, ten = market.guest, monday(2)

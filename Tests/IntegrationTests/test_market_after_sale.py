@@ -4,11 +4,11 @@ import csv
 import io
 import json
 import os
-import shutil
 
 import pytest
 from playwright.sync_api import expect, sync_playwright
 
+from browsers import chromium
 from market import DAY_MS, Market
 from market_pictures import png
 from market_shopping import DEPOSIT, check_out, edge, key, money, path, shopper, wait_for
@@ -178,7 +178,7 @@ def test_from_a_new_address_to_an_operators_decision_in_the_browser(market, tmp_
 
     with sync_playwright() as playwright:
         browser = playwright.chromium.launch(
-            executable_path=shutil.which("chromium"), args=["--no-proxy-server"]
+            executable_path=chromium(), args=["--no-proxy-server"]
         )
         page, shop = (phone(user, f"orders/{order['id']}") for user in (buyer, seller))
         moved = {

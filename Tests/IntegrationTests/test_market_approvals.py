@@ -1,11 +1,11 @@
 """An operator's refund above the daily limit, through the pages."""
 
 import json
-import shutil
 
 import pytest
 from playwright.sync_api import expect, sync_playwright
 
+from browsers import chromium
 from market_shopping import DEPOSIT, check_out, path, shopper
 from node import eventually
 
@@ -45,7 +45,7 @@ def test_a_second_operator_approves_a_refund_above_the_limit(marketplace, tmp_pa
 
     with sync_playwright() as playwright:
         browser = playwright.chromium.launch(
-            executable_path=shutil.which("chromium"), args=["--no-proxy-server"])
+            executable_path=chromium(), args=["--no-proxy-server"])
         desk = phone(first, f"orders/{order['id']}")
         decide()
         confirm(desk, "申请审批", {"理由": "<b>已核实</b>"}, "提交申请")

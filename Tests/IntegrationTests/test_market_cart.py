@@ -131,6 +131,7 @@ def test_a_checkout_is_rejected_if_the_total_is_not_what_the_buyer_saw(market):
     assert order["price"] == PRICE + 100
 
 
+@pytest.mark.long
 def test_an_order_keeps_the_price_of_the_weekly_offer(marketplace):
     market = marketplace.start()
     car, price = market.publish(), DEPOSIT - 1

@@ -3,11 +3,11 @@
 import json
 import os
 import re
-import shutil
 
 import pytest
 from playwright.sync_api import expect, sync_playwright
 
+from browsers import chromium
 from market_demo import Demo
 from market_pictures import png
 from node import eventually
@@ -38,7 +38,7 @@ def visit(demo, request):
 
     with sync_playwright() as playwright:
         browser = playwright.chromium.launch(
-            executable_path=shutil.which("chromium"), args=["--no-proxy-server"])
+            executable_path=chromium(), args=["--no-proxy-server"])
         yield open_page
     assert not errors
 

@@ -3,13 +3,13 @@
 import email
 import email.policy
 import re
-import shutil
 
 import pytest
 from aiosmtpd.controller import Controller
 from aiosmtpd.smtp import SMTP
 from playwright.sync_api import expect, sync_playwright
 
+from browsers import chromium
 from cluster import free_ports
 from market import DAY_MS, HOUR_MS, PASSWORD, User
 from market_fixtures import Marketplace
@@ -277,7 +277,7 @@ def test_only_a_fault_of_the_message_gives_a_mail_up(marketplace, request, step,
 def phone():
     with sync_playwright() as playwright:
         browser = playwright.chromium.launch(
-            executable_path=shutil.which("chromium"), args=["--no-proxy-server"])
+            executable_path=chromium(), args=["--no-proxy-server"])
         page = browser.new_page(locale="zh-CN", viewport={"width": 375, "height": 740})
         errors = []
         page.on("pageerror", lambda error: errors.append(error))

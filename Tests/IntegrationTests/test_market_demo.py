@@ -2,7 +2,6 @@
 
 import ctypes
 import os
-import shutil
 import signal
 import socket
 from pathlib import Path
@@ -13,6 +12,7 @@ from urllib.request import Request, urlopen
 import pytest
 from playwright.sync_api import expect, sync_playwright
 
+from browsers import chromium
 from market_demo import Demo
 from node import eventually
 from sandbox import needs_root, run
@@ -191,7 +191,7 @@ def test_on_all_addresses_chat_works_and_nothing_else_is_open(own_network, make_
     assert url in demo.log_tail()
     with sync_playwright() as playwright:
         page = playwright.chromium.launch(
-            executable_path=shutil.which("chromium"), args=["--no-proxy-server"]
+            executable_path=chromium(), args=["--no-proxy-server"]
         ).new_page()
         page.goto(f"{url}#/messages/2")
         page.get_by_label("E-mail").fill(demo.ready["sellerEmail"])

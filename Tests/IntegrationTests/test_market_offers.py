@@ -120,6 +120,7 @@ def test_an_outage_of_several_mondays_ends_in_one_swap(marketplace):
     assert prices(market.guest.get("/v1/offers")) == {car["id"]: 5_000}
 
 
+@pytest.mark.long
 def test_a_copy_whose_clock_is_behind_swaps_to_the_right_week(marketplace):
     market = marketplace.start()
     car = market.publish()

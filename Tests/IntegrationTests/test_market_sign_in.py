@@ -2,13 +2,13 @@
 
 import json
 import os
-import shutil
 from contextlib import closing
 
 import pytest
 from playwright.sync_api import expect, sync_playwright
 
 import providers
+from browsers import chromium
 from market import PASSWORD, User
 from market_demo import Demo
 from market_fixtures import Marketplace
@@ -51,10 +51,8 @@ def shop(module_shop, request):
 
 @pytest.fixture(scope="module")
 def browser():
-    chromium = shutil.which("chromium")
-    assert chromium, "chromium is not installed: see ./topology/install-packages"
     with sync_playwright() as playwright:
-        yield playwright.chromium.launch(executable_path=chromium, args=["--no-proxy-server"])
+        yield playwright.chromium.launch(executable_path=chromium(), args=["--no-proxy-server"])
 
 
 @pytest.fixture

@@ -9,6 +9,7 @@ from pathlib import Path
 import pytest
 from playwright.sync_api import expect, sync_playwright
 
+from browsers import chromium
 from market import PASSWORD, TOKEN_KEY, User
 from market_demo import Demo
 from node import Node, eventually
@@ -35,11 +36,9 @@ def demo():
 
 @pytest.fixture(scope="module")
 def browser():
-    chromium = shutil.which("chromium")
-    assert chromium, "chromium is not installed: see ./topology/install-packages"
     with sync_playwright() as playwright:
         yield playwright.chromium.launch(
-            executable_path=chromium,
+            executable_path=chromium(),
             args=[f"--host-resolver-rules=MAP {HOST} 127.0.0.1", "--no-proxy-server"],
         )
 

@@ -6,7 +6,6 @@ With DOWNPOUR_SCREENSHOTS set to a directory, it saves the pictures of each step
 
 import os
 import re
-import shutil
 import subprocess
 from contextlib import contextmanager
 from urllib.parse import urlsplit
@@ -15,6 +14,7 @@ import pytest
 from playwright.sync_api import expect, sync_playwright
 
 import providers
+from browsers import chromium
 from market import TOKEN_KEY
 from node import Node, eventually
 from sign_in_providers import WECHAT_AGENT, WeChat
@@ -61,7 +61,7 @@ class Shop:
     def phone(self, nickname, path=""):
         """Starts this user's WeChat at a page of the shop, and closes the whole browser after."""
         browser = self.playwright.chromium.launch(
-            executable_path=shutil.which("chromium"), args=["--no-proxy-server"]
+            executable_path=chromium(), args=["--no-proxy-server"]
         )
         try:
             context = browser.new_context(

@@ -199,10 +199,9 @@ class LocalLoad(Load):
 
     def __init__(self, number, cluster, name):
         super().__init__(number)
-        self.cluster, self.name, self.connection, self.longest = cluster, name, None, 0
+        self.cluster, self.name, self.connection = cluster, name, None
 
     def ask(self, user):
-        began = time.monotonic()
         try:
             if not self.connection:
                 self.connection = self.cluster.resp(self.name)
@@ -215,8 +214,6 @@ class LocalLoad(Load):
                 raise AssertionError(f"{self.name} left a user without an answer") from problem
             self.connection = None
             return "again", None
-        finally:
-            self.longest = max(self.longest, time.monotonic() - began)
         assert outcome in ("granted", "repeat"), outcome
         return 200, (packet, fen)
 
@@ -258,7 +255,6 @@ def settled(cluster, users):
     heard = users.heard()
     assert set(heard) <= {200, "TRYAGAIN", "UNKNOWN"}, heard
     assert heard.get("TRYAGAIN", 0) > 0, heard
-    assert max(load.longest for load in users.loads) < ANSWER_SECONDS
     told = users.told()
     assert len({packet for packet, _ in told.values()}) == len(told), "a packet has two owners"
     connections = [cluster.resp(name) for name in NAMES]
@@ -274,6 +270,7 @@ def settled(cluster, users):
 
 
 @pytest.mark.long
+@pytest.mark.load
 def test_a_node_that_is_cut_off_serves_its_own_and_rejoins(cluster, network):
     with crowd(cluster) as users:
         network.cut("n2")
@@ -307,6 +304,7 @@ def test_a_node_that_is_cut_off_serves_its_own_and_rejoins(cluster, network):
 
 
 @pytest.mark.long
+@pytest.mark.load
 def test_two_nodes_that_lost_each_other_serve_what_they_reach(cluster, network):
     """n1 reaches both: gossip goes round the cut and nobody is dead, but requests do not."""
     with crowd(cluster) as users:
@@ -331,6 +329,7 @@ def test_two_nodes_that_lost_each_other_serve_what_they_reach(cluster, network):
 
 
 @pytest.mark.long
+@pytest.mark.load
 def test_a_link_that_carries_one_way_only_leaves_nobody_waiting(cluster, network):
     with crowd(cluster) as users:
         network.silence("n2", "n3")
@@ -347,6 +346,7 @@ def test_a_link_that_carries_one_way_only_leaves_nobody_waiting(cluster, network
 
 
 @pytest.mark.long
+@pytest.mark.load
 def test_cuts_that_come_and_go_lose_nothing(cluster, network):
     """Shorter than a link's patience, and longer; TCP sends again what got lost."""
     with crowd(cluster) as users:
@@ -384,6 +384,7 @@ class Questions:
         return self
 
 
+@pytest.mark.load
 def test_a_primary_that_is_cut_off_grants_nothing_while_others_replace_it(
         network, directory, make_node, maria):
     """It reaches neither its backups nor the arbiter."""

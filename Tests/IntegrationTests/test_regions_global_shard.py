@@ -7,7 +7,7 @@ import pytest
 import rooms
 from cluster import Cluster
 from failover import status
-from node import downpour, eventually
+from node import downpour, eventually, never
 from operators import admin_url
 from rooms import command
 from wallets import fund
@@ -41,6 +41,5 @@ def test_gifts_go_on_in_the_arbiters_region_while_the_other_is_down(directory, m
     for node in far:
         node.kill()
     # The list of revocations would be stale after 10 s.
-    with pytest.raises(AssertionError):
-        eventually(lambda: rooms.metric(near, "downpour_access_list_stale"), 13)
+    never(lambda: rooms.metric(near, "downpour_access_list_stale"), 13)
     assert viewer.rpc("gift.send", room="hall@here", gift="rose", key="k")["balance"] == 990

@@ -24,6 +24,7 @@ def audit(cluster, *options, token="admin-secret", store=True, scheme="http://",
 
 
 @pytest.mark.long
+@pytest.mark.load
 def test_nodes_elsewhere_are_audited_while_they_run(cluster):
     with cluster.nodes["n1"].resp() as resp:
         resp.call("RAIN.CREATE", "rain", "AMOUNT", 10_000_000, "COUNT", 100_000, "SLICES", 16)

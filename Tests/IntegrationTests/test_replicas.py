@@ -11,7 +11,7 @@ import time
 
 import pytest
 
-from cluster import KEY, NAMES, Cluster, Crowd, free_ports, rows
+from cluster import KEY, NAMES, Cluster, Crowd, free_ports, rows, assert_few_rejections
 from node import downpour, eventually
 from resp import Failure
 
@@ -121,6 +121,7 @@ def test_a_killed_node_is_replaced_and_comes_back_as_a_backup(cluster):
     assert int(info["granted"]) + int(info["returned"]) == 600
 
 
+@pytest.mark.load
 def test_nothing_told_is_lost_however_often_nodes_are_killed(cluster):
     packets = 1_000_000
     cluster.nodes["n1"].resp().call(
@@ -161,6 +162,7 @@ def test_nothing_told_is_lost_however_often_nodes_are_killed(cluster):
 
 
 @pytest.mark.long
+@pytest.mark.load
 def test_nodes_are_restarted_one_by_one_with_another_key_and_nobody_is_refused(cluster):
     """Everybody knows the new key before anybody uses it, and uses it before the old one goes."""
     packets = 1_000_000
@@ -187,8 +189,7 @@ def test_nodes_are_restarted_one_by_one_with_another_key_and_nobody_is_refused(c
     # A move takes milliseconds: requests wait for it. Nothing is ever in doubt.
     assert not any(text.startswith("UNKNOWN") for text in heard), heard
     told = {user: prize for one in crowd for user, prize in one.told.items() if prize}
-    assert heard.total() <= len(told) / 200, (heard, len(told))
-    assert max(one.most_refusals for one in crowd) <= 1, heard
+    assert_few_rejections(heard, told)
     print(f"{len(told)} users, {dict(heard)}, slowest {max(one.slowest for one in crowd):.3f} s")
     assert len({packet for _, packet in told.values()}) == len(told), "a packet has two owners"
     connection = cluster.nodes["n2"].resp()

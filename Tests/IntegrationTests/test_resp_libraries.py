@@ -51,7 +51,8 @@ def port(trio, room):
     return trio[1].port("resp")
 
 
-@pytest.mark.parametrize("language", PROGRAMS)
+@pytest.mark.parametrize("language", [
+    pytest.param(name, marks=[] if name == "php" else pytest.mark.long) for name in PROGRAMS])
 def test_the_clients_of_debian(run_tool, port, room, language):
     printed = run_tool(language, *PROGRAMS[language], port, room).stdout
     assert json.loads(printed) == ["master", "granted", "repeat", "granted"]

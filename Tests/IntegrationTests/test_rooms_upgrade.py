@@ -16,6 +16,7 @@ OPENID = "o6_bmjrPTlm6_2sgVt7hMZOPfL2M"
 
 @pytest.mark.parametrize("former", [
     "14", *(pytest.param(one, marks=pytest.mark.long) for one in ("11", "release"))])
+@pytest.mark.load
 def test_rooms_begin_once_all_nodes_are_upgraded(directory, make_node, make_app, former):
     cluster = Cluster(directory, make_node, replicas=2, env=rooms.SIGNED)
     for node in cluster.nodes.values():

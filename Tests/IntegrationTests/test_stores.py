@@ -86,6 +86,7 @@ class Buyers(Crowd):
 
 
 @pytest.mark.long
+@pytest.mark.load
 def test_everything_arrives_once_whoever_is_killed(cluster, maria, mirror):
     packets, units = 1_000_000, 200_000
     operator = cluster.nodes["n1"].resp()

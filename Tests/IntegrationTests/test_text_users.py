@@ -55,7 +55,7 @@ class Store:
         return found
 
 
-@pytest.fixture(params=["sqlite", "mariadb"])
+@pytest.fixture(params=["sqlite", pytest.param("mariadb", marks=pytest.mark.long)])
 def store(request, directory):
     if request.param == "sqlite":
         yield Store(directory / "store.sqlite")

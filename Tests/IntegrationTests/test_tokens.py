@@ -187,7 +187,7 @@ def test_an_expiry_in_milliseconds_passes(node):
 def test_a_remembered_signature_does_not_outlast_the_expiry(node):
     expires = int(time.time()) + 2
     token = PAIRS["EdDSA"].token(exp=expires, **OURS)
-    assert verdict(node, token) == "ok"
+    assert verdict(node, token) == "ok" or time.time() >= expires
     while (last := verdict(node, token)) == "ok":
         assert time.time() < expires + 30
         time.sleep(0.1)

@@ -6,7 +6,7 @@ import threading
 
 import pytest
 
-from cluster import NAMES, Cluster, Crowd
+from cluster import NAMES, Cluster, Crowd, assert_few_rejections
 from node import BINARY, clean_environment, downpour, eventually
 from resp import encode
 from servers import wait_for_lag
@@ -39,6 +39,7 @@ def held(cluster, name):
     return next(node["copies"] for node in nodes if node["name"] == name)
 
 
+@pytest.mark.load
 def test_a_node_is_drained_and_filled_under_load(cluster):
     packets = 1_000_000
     cluster.nodes["n1"].resp().call(
@@ -67,7 +68,7 @@ def test_a_node_is_drained_and_filled_under_load(cluster):
         heard += one.heard
     told = {user: prize for one in crowd for user, prize in one.told.items() if prize}
     assert not any(text.startswith("UNKNOWN") for text in heard), heard
-    assert heard.total() <= len(told) / 200, (heard, len(told))
+    assert_few_rejections(heard, told)
     print(f"{len(told)} users, {dict(heard)}, slowest {max(one.slowest for one in crowd):.3f} s")
     assert len({packet for _, packet in told.values()}) == len(told), "a packet has two owners"
     connection = cluster.nodes["n3"].resp()
@@ -122,6 +123,7 @@ def test_orders_are_paid_while_their_shards_are_copied(directory, make_node, com
 
 @pytest.mark.parametrize("copies", [2, pytest.param(1, marks=pytest.mark.long)])
 @pytest.mark.long
+@pytest.mark.load
 def test_a_node_joins_under_load_and_another_goes_for_good(directory, make_node, copies):
     cluster = Cluster(directory, make_node, replicas=copies, arbiter="store", spare=["n4"])
     cluster.start()

@@ -5,7 +5,7 @@ import pytest
 import rooms
 from backups import succeeds
 from cluster import NAMES, Cluster
-from node import eventually
+from node import eventually, never
 
 
 @pytest.mark.long
@@ -30,8 +30,7 @@ def test_apply_overrides_the_freeze_for_its_own_moves(directory, make_node):
     eventually(all_frozen, 30, "the freeze")
     before, smaller = copies_on_third(), cluster.file_of(["n1", "n2"])
     assert "--ignore-freeze" in succeeds("topology", "apply", smaller, "--no-wait", *admin).stdout
-    with pytest.raises(AssertionError):
-        eventually(lambda: copies_on_third() < before, 3)
+    never(lambda: copies_on_third() < before, 3)
     succeeds("topology", "apply", smaller, "--ignore-freeze", *admin)
     eventually(lambda: copies_on_third() == 0)
     # The freeze has not ended by itself, and counts again once the moves are done.

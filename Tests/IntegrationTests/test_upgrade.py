@@ -6,7 +6,7 @@ import os
 import pytest
 
 import coordination
-from cluster import NAMES, Cluster, Crowd
+from cluster import NAMES, Cluster, Crowd, assert_few_rejections
 from node import downpour, eventually
 from resp import Failure
 
@@ -65,6 +65,7 @@ def ask(connection, *words):
     return eventually(told, 20, f"an answer to {words}")
 
 
+@pytest.mark.load
 def test_a_cluster_is_upgraded_node_by_node_and_nobody_is_refused(cluster, former):
     packets = 1_000_000
     connection = cluster.nodes["n1"].resp()
@@ -120,7 +121,7 @@ def test_a_cluster_is_upgraded_node_by_node_and_nobody_is_refused(cluster, forme
         heard += one.heard
     assert not any(text.startswith("UNKNOWN") for text in heard), heard
     told = {user: prize for one in crowd for user, prize in one.told.items() if prize}
-    assert heard.total() <= len(told) / 200, (heard, len(told))
+    assert_few_rejections(heard, told)
     print(f"{len(told)} users, {dict(heard)}")
     assert len({packet for _, packet in told.values()}) == len(told), "a packet has two owners"
     connection = cluster.nodes["n2"].resp()

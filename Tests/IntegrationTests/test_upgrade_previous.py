@@ -39,6 +39,7 @@ def spend(nodes, turn):
 
 @pytest.mark.long
 @pytest.mark.parametrize("release", RELEASES)
+@pytest.mark.load
 def test_every_domain_serves_while_nodes_are_upgraded_and_one_goes_back(
         directory, make_node, release):
     old = released(release)

@@ -8,7 +8,7 @@ from raw_websocket import PATIENCE_SECONDS
 from room_fixtures import shared_nodes, show_logs, start_cluster
 
 
-@pytest.fixture(scope="session")
+@pytest.fixture(scope="module")
 def _bank():
     with shared_nodes() as (directory, make):
         cluster = start_cluster(directory, make, env={
@@ -34,7 +34,7 @@ def node(bank):
     return bank[0]
 
 
-@pytest.fixture(scope="session")
+@pytest.fixture(scope="module")
 def _forgetful():
     with shared_nodes() as (_, make):
         yield make("--wallet-retention", "1s", env=wallets.SETTINGS).start()
