@@ -8,24 +8,21 @@ import Testing
 struct ClockRuleTests {
     private let hourMs = MarketClock.hourMs
     private let dayMs = MarketClock.dayMs
+    private let startMs = MarketClock.systemMs
 
     /// 10:00 in Shanghai on the Monday that is this many weeks after the latest one.
     private func monday(_ weeks: Int64) -> Int64 {
         let (firstMs, weekMs) = (4 * dayMs + 2 * hourMs, 7 * dayMs)
-        return firstMs + ((MarketClock.systemMs - firstMs) / weekMs + weeks) * weekMs
+        return firstMs + ((startMs - firstMs) / weekMs + weeks) * weekMs
     }
 
-    /// Adds the job that a firing of the weekly timer adds, and waits until no such job is due.
-    private func swap(_ market: TestMarket, firedAtMs: Int64?) async throws {
-        let (database, nowMs) = (market.platform.database, market.platform.clock.nowMs)
-        if let firedAtMs {
-            try await database.write { try Jobs.add("offers", key: String(firedAtMs), in: $0) }
-        }
-        try await waitUntil("the offers are swapped") {
+    /// Adds the job that a firing of the weekly timer adds, and waits until it is done.
+    private func swap(_ market: TestMarket, firedAtMs: Int64) async throws {
+        let (database, key) = (market.platform.database, String(firedAtMs))
+        try await database.write { try Jobs.add("offers", key: key, in: $0) }
+        try await waitUntil("the job is done") {
             try await database.read {
-                try $0.rows(
-                    "SELECT id FROM market_jobs WHERE kind = 'offers' AND due_ms <= \(nowMs)"
-                ).isEmpty
+                try $0.rows("SELECT id FROM market_jobs WHERE job_key = \(key)").isEmpty
             }
         }
     }
@@ -49,7 +46,6 @@ struct ClockRuleTests {
             try market.setClock(toMs: monday(-1) - 30_000)
             try await swap(market, firedAtMs: monday(-2))
             try market.setClock(toMs: monday(-1))
-            try await swap(market, firedAtMs: nil)
             try await waitUntil("the new offer stands") {
                 try await column("price", of: "/v1/offers") == [6_000]
             }
