@@ -64,7 +64,7 @@ package struct ReplicaParts: Sendable {
         if !report.wasClean || report.lanes == 0 { start.cleanBoot = nil }
     }
 
-    /// This life is durable before anybody hears of it.
+    /// Persists this boot before any other node learns of it.
     package func begin(_ directory: JournalDirectory) throws {
         try directory.addLife(start.me.boot, to: start.lives)
         try disk.begin(boot: start.me.boot)
@@ -97,7 +97,7 @@ package struct ReplicaStart: Sendable {
     package var held: [ReplicaAgent.Held?]
     /// Shards whose log on the disk makes no sense, and why.
     package var lost: [ShardID: String]
-    /// Whether it goes on without those that nobody else has.
+    /// Whether the node starts without the lost shards that no other node holds.
     package var acceptsLoss: Bool
     /// The processes that have run on the data directory before this one.
     package var lives: DirectoryLives
