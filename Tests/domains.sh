@@ -11,7 +11,7 @@ domains=(
 select_domain() {
     case $1 in
         pools)
-            domain_units=(PoolsTests EdgeLedgerTests 'EdgeCoreTests:Node|Pool|TextUser|Retirement|Draw|Group')
+            domain_units=(PoolsTests EdgeLedgerTests 'EdgeCoreTests:Node|Pool|TextUser|Retirement|Draw|Group|Layout')
             domain_files=('conformance_*' 'archive*' quarantine 'retired*' text_users values draws)
             ;;
         rains)

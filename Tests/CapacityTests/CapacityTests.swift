@@ -69,7 +69,10 @@ struct CapacityTests {
             let map = SliceMap(definition, pool: PoolKey(rawValue: 0x1234_5678 &+ draw &* 977))
             var taken = [Int64](repeating: 0, count: slices)
             for user in 0..<UInt64(10_000_000) {
-                guard let slice = map.slice(of: user &* 0x9e37_79b9_7f4a_7c15, region: 0) else {
+                guard
+                    let slice = map.slice(
+                        of: PoolUser(numeric: user &* 0x9e37_79b9_7f4a_7c15), region: 0)
+                else {
                     continue
                 }
                 taken[Int(slice)] += 1

@@ -105,6 +105,11 @@ private final class Tour {
         let limits = GroupLimits(wins: 2, dailyInZone: "Asia/Shanghai")
         try await run(.groupSet("day", limits))
         #expect(try await run(.groupInfo("day"))?.limits == limits)
+        #expect(try await run(.groupInfo("day"))?.layout == nil)
+        try await run(.groupSet("wide", limits, layout: true))
+        // The shop repeats a creation without the flag if it got no reply.
+        try await run(.groupSet("wide", limits))
+        #expect(try await run(.groupInfo("wide"))?.layout != nil)
         var options = PoolOptions()
         (options.draw, options.group) = (Draw(round: .seconds(2)), "day")
         let tiers = [RainTier(count: 1, fen: 5, prize: "cup")]

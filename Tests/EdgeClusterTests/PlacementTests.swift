@@ -83,12 +83,15 @@ struct PlacementTests {
         let first = map.parts[0]
         var inFirst = 0
         for user in 0..<UserID(40_000) {
-            let asked = try #require(map.slice(of: user, region: RegionKey.of("b")))
+            let asked = try #require(
+                map.slice(of: PoolUser(numeric: user), region: RegionKey.of("b")))
             #expect(!first.contains(asked))
-            if first.contains(try #require(map.slice(of: user, region: 0))) { inFirst += 1 }
+            if first.contains(try #require(map.slice(of: PoolUser(numeric: user), region: 0))) {
+                inFirst += 1
+            }
         }
         // 30,000 expected, standard error 87.
         #expect(abs(inFirst - 30_000) < 430)
-        #expect(map.slice(of: 1, region: RegionKey.of("c")) == nil)
+        #expect(map.slice(of: PoolUser(numeric: 1), region: RegionKey.of("c")) == nil)
     }
 }

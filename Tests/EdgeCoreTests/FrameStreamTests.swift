@@ -35,7 +35,7 @@ import Testing
         ] {
             var effects = EffectBuffer(capacity: 1)
             effects.replies.append(Reply(ticket: ticket, shape: .outcome, outcome: .repeat))
-            node.pools.mark(0, request, &effects, node.log)
+            node.pools.mark(0, request, nil, &effects, node.log)
             let needsDisk = CommitStream.needsDisk(effects.replies[0].stream)
             #expect(needsDisk == hasWallets)
         }

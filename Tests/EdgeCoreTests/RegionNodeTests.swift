@@ -64,12 +64,12 @@ struct RegionNodeTests {
             for region in regions {
                 for user in 0..<500 as Range<UserID> {
                     let slice = try #require(
-                        map.slice(of: user, region: RegionKey.of(region.name)))
+                        map.slice(of: PoolUser(numeric: user), region: RegionKey.of(region.name)))
                     let shard = Self.placement.shard(of: key, slice: slice)
                     #expect(Self.region(of: shard) == region.name)
                 }
             }
-            #expect(map.slice(of: 1, region: RegionKey.of("east")) == nil)
+            #expect(map.slice(of: PoolUser(numeric: 1), region: RegionKey.of("east")) == nil)
         }
     }
 
@@ -84,7 +84,7 @@ struct RegionNodeTests {
         #expect(map.parts[0].count == 2)
         for user in 0..<100 as Range<UserID> {
             for region in [0, RegionKey.of("west"), RegionKey.of("north")] {
-                let slice = try #require(map.slice(of: user, region: region))
+                let slice = try #require(map.slice(of: PoolUser(numeric: user), region: region))
                 #expect(Self.region(of: Self.placement.shard(of: key, slice: slice)) == "west")
             }
         }
@@ -98,7 +98,9 @@ struct RegionNodeTests {
         #expect(made.regions == Self.regions(["north": 16, "south": 32, "west": 16]))
         // Whoever comes from elsewhere is served too.
         let map = SliceMap(made, pool: PoolKey.of(.rain, "a"))
-        #expect(map.slice(of: 1, region: RegionKey.of("east")) == map.slice(of: 1, region: 0))
+        #expect(
+            map.slice(of: PoolUser(numeric: 1), region: RegionKey.of("east"))
+                == map.slice(of: PoolUser(numeric: 1), region: 0))
         #expect(Self.create(large, on: &node).failure != .exists)
 
         var other = Self.node()

@@ -32,8 +32,7 @@ struct JournalStore: RetiredRows {
                     payments.append((paid.order, paid.payment, false))
                 case .orderRefunded(let refund): refunds.append(refund)
                 case .claim(let claim): grants.append((frame.header, claim))
-                case .retirement(let key, .recorded(let record)): records[key] = record
-                case .retirement(let key, .decided(let request)): records[key]?.add(request)
+                case .retirement(let key, let step): RetiredPool.apply(step, to: &records[key])
                 default: break
                 }
             }

@@ -27,6 +27,29 @@ struct WriterTests {
             onCommit: { gate.commit($0) }, onFatal: onFatal)
     }
 
+    @Test("zeros that are written after the start overwrite no entry")
+    func fillsInTheBackground() throws {
+        let scratch = Scratch()
+        var configuration = JournalConfiguration()
+        configuration.segmentBytes = 5 << 20
+        do {
+            let (directory, gate) = (try Self.open(scratch, configuration), CommitGate())
+            let writer = try Self.writer(directory, gate)
+            var sink = ByteSink()
+            // Each batch is larger than a piece of zeros, and together they reach the spare.
+            for first in stride(from: UInt64(0), to: 100_000, by: 10_000) {
+                Sample.append(first..<(first + 10_000), to: &sink)
+                gate.wait(for: writer.submit(&sink, needsSync: true))
+            }
+            #expect(writer.stop())
+        }
+        var collected = Collected()
+        let report = try Self.open(scratch, configuration).recover { (frame) throws(JournalError) in
+            collected.take(frame)
+        }
+        #expect(report.wasClean && collected.count == 100_000 && collected.wrong == 0)
+    }
+
     @Test("what was committed is read back, across starts, segments and a clean stop")
     func restarts() throws {
         let scratch = Scratch()

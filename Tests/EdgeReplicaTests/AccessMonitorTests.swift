@@ -21,6 +21,24 @@ import Testing
         #expect(monitor.standing == .current)
     }
 
+    @Test("while changes are announced, a node asks on news, after an error, and once a second")
+    func news() throws {
+        var monitor = monitor()
+        func query(_ nowMs: Int64) -> AccessFollower? {
+            monitor.tick(nowMs: nowMs, spoken: newest, isListEmpty: true, hearsNews: true).query
+        }
+        let first = try #require(query(0))
+        _ = monitor.take(.body(.null), to: first, nowMs: 0)
+        #expect(query(200) == nil)
+        monitor.hasNews = true
+        let second = try #require(query(400))
+        _ = monitor.take(.error(.tryAgain, ""), to: second, nowMs: 400)
+        let third = try #require(query(600))
+        _ = monitor.take(.body(.null), to: third, nowMs: 600)
+        #expect(query(1_400) == nil)
+        #expect(query(1_600) != nil)
+    }
+
     @Test("a query without a reply is repeated, and a long silence is reported once")
     func silence() throws {
         var monitor = monitor()

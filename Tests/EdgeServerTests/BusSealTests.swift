@@ -118,8 +118,8 @@ struct BusSealTests {
         knowing.agreed = 4
         #expect(knowing.bytes.withUnsafeBytes { BusHello($0) } == knowing)
         for count in 0..<bytes.count {
-            // Earlier releases do not send the last field.
-            let expected = count == bytes.count - 2 ? hello : nil
+            // Earlier releases do not send the last field, or the last two.
+            let expected = [bytes.count - 4: hello, bytes.count - 2: knowing][count]
             #expect(Array(knowing.bytes[..<count]).withUnsafeBytes { BusHello($0) } == expected)
         }
         for index in bytes.indices {

@@ -199,7 +199,8 @@ struct BusSamples {
                 .archived(random.retiredSlice()), .verify(nonce: random.any()),
                 .live(nonce: random.any()), .drop, .forget,
             ]
-            return .retirement(pool, holder: slice, messages[below(messages.count)])
+            return .retirement(
+                pool, holder: SliceAddress(encoded: slice), messages[below(messages.count)])
         case 18: return .renew(pool, part: random.any())
         case 12:
             var totals = SliceTotals()

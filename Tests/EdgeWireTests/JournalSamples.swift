@@ -107,7 +107,7 @@ struct SampleRandom: RandomNumberGenerator {
         return order
     }
 
-    static let kinds = 42
+    static let kinds = 44
 
     /// One entry of each kind for `kind` in `0 ..< kinds`.
     mutating func entry(_ kind: Int) -> Entry {
@@ -187,9 +187,26 @@ struct SampleRandom: RandomNumberGenerator {
         case 39: .sliceControlled(pool(), slice: any(), controlWithOffer())
         case 40: .retirement(pool(), .recorded(retiredPool()))
         case 41: .retirement(pool(), .decided(.init(hash: any(), value: any())))
+        case 42:
+            .retirement(
+                pool(),
+                .appendix(
+                    .init(
+                        layout: flag() ? Self.layout : nil, firstSlice: any(),
+                        slices: retiredPool().slices)))
+        case 43: .poolCreated(definitionWithLayout(), actor: text())
         case 35: .retirement(pool(), .dropped(recordedAt: any()))
         default: .branch(pool(), any(), branchEntry())
         }
+    }
+
+    private static let layout = SliceLayout(table: [1, 2, 3, 1, 2, 3, 3, 2], shards: [3, 1, 6])
+
+    private mutating func definitionWithLayout() -> PoolDefinition {
+        var pool = definition()
+        (pool.regions, pool.sliceRegions, pool.hasBranches) = ([], [], false)
+        (pool.layout, pool.slices) = (Self.layout, Self.layout.sliceCount)
+        return pool
     }
 
     private mutating func controlWithOffer() -> PoolControl {

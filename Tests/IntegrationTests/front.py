@@ -9,6 +9,7 @@ import http.client
 import os
 import random
 import re
+import shutil
 import signal
 import socket
 import ssl
@@ -17,7 +18,7 @@ import threading
 import time
 
 import tokens
-from node import ROOT, Response, eventually
+from node import ROOT, Response, downpour, eventually
 from resp import Closed, Connection, Failure
 from cluster import KEY
 from test_proxies_tls import certificate
@@ -44,7 +45,8 @@ def own_network():
 def substituted(name, network, replacements):
     """A file of topology/deploy with other addresses; every replacement has to find something."""
     text = (DEPLOY / name).read_text()
-    for old, new in {**replacements, "10.0.0.1": f"{network}.1"}.items():
+    addresses = {"10.0.0.1": f"{network}.1"} if network else {}
+    for old, new in {**replacements, **addresses}.items():
         assert old in text, f"{name} does not say {old!r}"
         text = text.replace(old, new)
     return text
@@ -150,15 +152,13 @@ class Proxy:
         eventually(answers, what=arguments[0])
         return self
 
-    def add_fourth(self):
-        """Each line for n3 is there once more, for n4."""
-        def both(line):
-            return line[0] + line[0].replace("n3", "n4").replace(
-                f"{self.network}.13", f"{self.network}.14")
-        text, count = re.subn(rf"\n *server (n3 )?{re.escape(self.network)}\.13:.*", both,
-                              self.configuration.read_text())
-        assert count > 0
-        self.configuration.write_text(text)
+    def export(self, topology, *options):
+        """Replaces the example's nodes with those of a topology file."""
+        result = downpour("topology", "export", self.PROGRAM, topology, "--to", self.directory,
+                          *options)
+        assert result.returncode == 0, result.stderr
+
+    def reload(self):
         self.process.send_signal(self.RELOAD)
 
     def log(self):
@@ -177,18 +177,22 @@ class Proxy:
 class Nginx(Proxy):
     """deploy/nginx.conf."""
 
+    PROGRAM = "nginx"
+
     def __init__(self, directory, network, port):
         directory.mkdir()
         directory.chmod(0o755)
         super().__init__(directory, port)
         self.network, self.port = network, port
         self.cert, self.key = certificate(directory, "front")
+        self.nodes = directory / "nginx-nodes.conf"
+        self.nodes.write_text(substituted(self.nodes.name, network, {}))
         self.configuration = directory / "nginx.conf"
         self.configuration.write_text(self.text())
 
     def text(self):
         d = self.directory
-        return substituted("nginx.conf", self.network, {
+        return substituted("nginx.conf", None, {
             "user www-data;": "user root;" if os.geteuid() == 0 else "",
             "/run/nginx.pid": f"{d}/nginx.pid",
             "/var/log/nginx/": f"{d}/",
@@ -216,6 +220,7 @@ class Nginx(Proxy):
 class HAProxy(Proxy):
     """deploy/haproxy.cfg."""
 
+    PROGRAM = "haproxy"
     RELOAD = signal.SIGUSR2
 
     def __init__(self, directory, network, port, resp_port, metrics_port):
@@ -226,11 +231,15 @@ class HAProxy(Proxy):
         self.cert, key = certificate(directory, "front")
         self.both = directory / "both.pem"
         self.both.write_text(self.cert.read_text() + key.read_text())
+        self.nodes = directory / "haproxy-nodes.cfg"
+        self.nodes.write_text(substituted(self.nodes.name, network, {}))
+        shutil.copy(DEPLOY / "haproxy-nodes.map", directory)
         self.configuration = directory / "haproxy.cfg"
         self.configuration.write_text(self.text())
 
     def text(self):
-        return substituted("haproxy.cfg", self.network, {
+        return substituted("haproxy.cfg", None, {
+            "/etc/haproxy/haproxy-nodes.map": str(self.directory / "haproxy-nodes.map"),
             "log /dev/log local0": "log stderr format raw local0 notice",
             "    user haproxy\n    group haproxy\n": "",
             "/run/haproxy/admin.sock": str(self.directory / "admin.sock"),
@@ -244,7 +253,7 @@ class HAProxy(Proxy):
         })
 
     def start(self):
-        self.launch("haproxy", "-W", "-db", "-f", self.configuration)
+        self.launch("haproxy", "-W", "-db", "-f", self.configuration, "-f", self.nodes)
         # Servers are up until the first checks have said otherwise.
         return self
 

@@ -241,6 +241,12 @@ def test_a_cluster_is_charted_and_its_topology_change_is_followed(cluster, open_
         return re.fullmatch(r"[1-9][\d,]*", tile(tab, "Packets granted").text_content())
 
     eventually(grabs_at_another_node_are_charted, 60, "a rate of grants")
+
+    def some_grabs_are_local():
+        rooms.command(other, "RAIN.GRAB", "rain", next(users))
+        return re.fullmatch(r"[1-9]\d?(\.\d)?%", tile(tab, "Local grabs").text_content())
+
+    eventually(some_grabs_are_local, 60, "a share of local grabs between none and all")
     expect(tab.get_by_label("Command")).to_contain_text(re.compile("grab", re.IGNORECASE))
     expect(card(tab, "Latency").locator("path").first).to_have_attribute("d", re.compile(r"^M\d"))
 

@@ -179,7 +179,8 @@ def test_a_node_joins_and_is_added_to_the_upstreams_under_load(copies, make_prox
         assert moved.returncode == 0, moved.stderr
         eventually(lambda: held() >= 24, 10, "n4 with shards")
         for proxy in (nginx, haproxy):
-            proxy.add_fourth()
+            proxy.export(copies.file, "--admin", f"{copies.host['n1']}:7603")
+            proxy.reload()
 
         def used():
             return all("n4" in one.nodes for one in users.loads if isinstance(one, HTTPLoad))

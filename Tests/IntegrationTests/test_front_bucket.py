@@ -10,7 +10,7 @@ import rooms
 import tokens
 import wallets
 from cluster import free_ports
-from front import Nginx, own_network
+from front import Nginx, own_network, substituted
 from node import Response, eventually
 from raw_websocket import Rejected
 from test_front_cors import ORIGIN, PREFLIGHT, ask
@@ -31,11 +31,12 @@ def entrance(directory, start_node):
             "DOWNPOUR_PAYMENT_SECRETS": f"acme:{wallets.SECRET}", **settings})
         nginx = Nginx(directory / "nginx", network, *free_ports(1))
         text = nginx.text()
-        for old, new in {"rate=1000r/s": f"rate={rate}", "burst=4000": f"burst={BURST}",
-                         ".12:7600": ".11:7600", ".13:7600": ".11:7600"}.items():
+        for old, new in {"rate=1000r/s": f"rate={rate}", "burst=4000": f"burst={BURST}"}.items():
             assert old in text
             text = text.replace(old, new)
         nginx.configuration.write_text(text)
+        nginx.nodes.write_text(substituted(
+            nginx.nodes.name, network, {".12:7600": ".11:7600", ".13:7600": ".11:7600"}))
         made.append(nginx)
         rooms.command(node, "RAIN.CREATE", "rain", "AMOUNT", 1000, "COUNT", 100)
         return node, nginx.start()

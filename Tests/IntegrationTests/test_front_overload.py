@@ -64,7 +64,7 @@ def site(make_proxies):
         yield nodes, make_proxies(network)
 
 
-def send(proxy, kind, nodes):
+def send(proxy, kind, nodes, query=""):
     """One request's reply, and the number of times that each node got it."""
     for node in nodes:
         node.requests.clear()
@@ -72,7 +72,7 @@ def send(proxy, kind, nodes):
     context = ssl.create_default_context(cafile=proxy.cert)
     with contextlib.closing(http.client.HTTPSConnection(
             "localhost", proxy.port, timeout=15, context=context)) as connection:
-        connection.request(method, path, headers=headers)
+        connection.request(method, path + query, headers=headers)
         return Response(connection.getresponse()), [len(node.requests) for node in nodes]
 
 
@@ -96,3 +96,17 @@ def test_a_viewer_whom_one_node_sheds_gets_in_at_another(site):
         results = [send(proxy, "upgrade", nodes) for _ in range(2 * COUNT)]
         assert {reply.status for reply, _ in results} == {101}
         assert any(tries[0] for _, tries in results)
+
+
+def test_a_hinted_node_gets_the_first_try_and_any_other_node_the_second(site):
+    nodes, proxies = site
+    for proxy in proxies:
+        for kind, accepted in ("grab", 200), ("upgrade", 101):
+            for node in nodes:
+                node.sheds = False
+            [hinted] = {send(proxy, kind, nodes, "?shard=17")[1].index(1) for _ in range(8)}
+            nodes[hinted].sheds = True
+            results = [send(proxy, kind, nodes, "?shard=17") for _ in range(COUNT)]
+            for reply, tries in results:
+                assert (reply.status, tries[hinted], sum(tries)) == (accepted, 1, 2)
+            assert len({tuple(tries) for _, tries in results}) == 2

@@ -9,6 +9,7 @@ import pytest
 
 from cluster import Cluster
 from node import BINARY, clean_environment, downpour, eventually
+from rooms import metric
 
 SCENARIO = """
 kind: capacity
@@ -84,12 +85,27 @@ def test_every_user_comes_and_is_told_of(start_node, scenario):
 
 
 @pytest.mark.load
-def test_any_node_of_a_cluster_is_asked(directory, make_node, scenario):
+def test_users_go_to_their_own_nodes_or_to_any(directory, make_node, scenario):
     cluster = Cluster(directory, make_node).start()
     result = load(cluster.nodes.values(), scenario(), "--json")
     assert result.returncode == 0, result.stdout + result.stderr
     report = json.loads(result.stdout)
     assert report["nodes"] == 3 and report["pools"][0]["outcomes"] == {"granted": 6000}
+
+    def forwarded():
+        return sum(
+            metric(node, "downpour_grabs_forwarded_total") for node in cluster.nodes.values())
+
+    # The first pool is large enough for a layout, and the second has one user.
+    large = scenario(("users: 6k", "users: 600"), ("packets: 8k", "packets: 20k"),
+                     ("memory\n    slices: 4", "memory"), ("users: 4k", "users: 1"))
+    for number, flags in enumerate([["--no-route"], ["--compare"], []]):
+        before = forwarded()
+        result = load(cluster.nodes.values(), large, "--json", "--prefix", f"r{number}-", *flags)
+        assert result.returncode == 0, result.stdout + result.stderr
+        assert json.loads(result.stdout)["routed"] == (not flags)
+        hops = forwarded() - before
+        assert hops > 300 if flags else hops <= 1
 
 
 @pytest.mark.load

@@ -66,7 +66,9 @@ def visit(browser, demo, request):
         page.on("console", check)
         page.on("pageerror", lambda error: problems.append(error))
         page.on("dialog", lambda dialog: (problems.append(dialog.message), dialog.dismiss()))
-        page.on("request", lambda sent: sent.url.startswith(base) or problems.append(sent.url))
+        # The page asks only the shop, and the edge for the user's route.
+        allowed = re.compile(rf"{re.escape(base)}|http://127\.0\.0\.1:\d+/v1/nodes$")
+        page.on("request", lambda sent: allowed.match(sent.url) or problems.append(sent.url))
         page.goto(f"{base}#/{path}")
         return page
 
@@ -580,7 +582,7 @@ def test_serve_has_the_storefront_but_no_play_money(marketplace):
     policy = guest.request("GET", "/").headers["Content-Security-Policy"]
     assert (
         "default-src 'none'; script-src 'self';" in policy
-        and "connect-src 'self' wss://edge.example.com;" in policy
+        and "connect-src 'self' wss://edge.example.com https://edge.example.com/v1/nodes;" in policy
     )
     tag = guest.request("GET", "/store/app.js").headers["ETag"]
     assert guest.request("GET", "/store/app.js", headers={"If-None-Match": tag}).status == 304

@@ -31,7 +31,7 @@ class Prometheus(Server):
         directory.mkdir()
         config = yaml.safe_load((FOLDER / "prometheus.yaml").read_text())
         config["global"] = {"scrape_interval": "1s", "evaluation_interval": "1s"}
-        config["scrape_configs"][0]["static_configs"][0]["targets"] = targets
+        (directory / "prometheus-nodes.yaml").write_text(yaml.safe_dump([{"targets": targets}]))
         (directory / "prometheus.yaml").write_text(yaml.safe_dump(config))
         shutil.copy(FOLDER / "alerts.yaml", directory)
         self.launch(

@@ -339,7 +339,11 @@ def store(node):
 
 @pytest.mark.load
 def test_the_demo_kills_one_of_three_nodes_and_holds():
-    report = demo()
+    report = demo("--packets", 20000, "--users", 24000)
+    local = report["localGrabs"]
+    # Without routing, a third would be local.
+    assert report["rain"]["layout"] and local["share"] > 0.6
+    assert local["share"] == pytest.approx(1 - local["forwarded"] / local["requests"])
     assert [one["node"] for one in report["shares"]] == ["demo-1", "demo-2", "demo-3"]
     # The killed one has nothing any more; its shards and what they gave are the others'.
     assert [one["grants"] > 0 for one in report["shares"]] == [True, False, True]
@@ -347,14 +351,15 @@ def test_the_demo_kills_one_of_three_nodes_and_holds():
     assert report["crash"]["node"] == "demo-2"
     room = report["room"]
     assert room["viewers"] == 300 and room["granted"] >= 225 and room["chatReceived"] >= 600
-    assert [one["before"] for one in room["nodes"]] == [100, 100, 100]
-    assert room["moved"] == 100 and room["nodes"][1]["after"] == 0
+    before = [one["before"] for one in room["nodes"]]
+    assert sum(before) == 300 and min(before) > 60
+    assert room["moved"] == before[1] and room["nodes"][1]["after"] == 0
     assert room["membersBefore"] == [300] * 3 and room["membersAfter"] == [300] * 2
     assert sum(report["outcomes"].values()) == report["users"]
     # Without --rate there was a trial, and the audit's counts leave it out.
     rate = report["rate"]
     assert rate["peak"] == int(rate["trial"]["grants"] / rate["trial"]["seconds"]) > 0
-    half, spread = (rate["peak"] // 200 + 1) * 100, round(20000 / 1.8)
+    half, spread = (rate["peak"] // 200 + 1) * 100, round(24000 / 1.8)
     assert (rate["chosen"], rate["reason"]) == min((half, "measured"), (spread, "smallCrowd"))
     assert (report["audit"]["pools"], report["audit"]["settledRains"]) == (4, 1)
 

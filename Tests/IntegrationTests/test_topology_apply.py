@@ -1,6 +1,7 @@
 """Shards of a running cluster move to where a topology file wants them."""
 
 import collections
+import json
 import subprocess
 import threading
 
@@ -228,9 +229,16 @@ def test_a_cluster_has_an_arbiter_from_its_start_or_never(directory, make_node):
     node.env["DOWNPOUR_STORE_URL"] = f"sqlite:{directory}/shared.sqlite"
     node.launch()
     assert node.wait() == 78 and "arbiter" in node.log()
+    del node.env["DOWNPOUR_STORE_URL"]
+    # `cores` would place the shards differently.
+    old = directory / "old.yaml"
+    old.write_text(text)
+    cluster.file.write_text(text + "cores: 6\n")
+    assert "would reject it" in downpour("topology", "plan", cluster.file, "--from", old).stdout
+    node.launch()
+    assert node.wait() == 78 and "undo that and use --cores" in node.log()
     # Nothing was touched.
     cluster.file.write_text(text)
-    del node.env["DOWNPOUR_STORE_URL"]
     cluster.start()
     assert node.resp().call("RAIN.GRAB rain 1")[:3] == ["repeat", *prize]
 
@@ -373,3 +381,17 @@ def test_nodes_that_are_killed_on_the_way_only_delay_it(cluster):
         connection = cluster.nodes[name].resp()
         for user, prize in list(told.items())[:100]:
             assert insist(connection, "RAIN.GRAB", "rain", user)[:3] == ["repeat", *prize]
+
+
+def test_a_plan_names_the_pools_that_new_nodes_would_not_serve(cluster, directory):
+    with cluster.nodes["n1"].resp() as connection:
+        assert insist(connection, "RAIN.CREATE", "gala", "AMOUNT", 9000, "COUNT", 90, "SLICES", 2)
+    grown = directory / "grown.yaml"
+    grown.write_text(cluster.file.read_text() + "".join(
+        f"      - {{name: x{n}, zone: x{n}, host: 127.0.0.{n}}}\n" for n in (2, 3, 4)))
+
+    def unserved(file):
+        return json.loads(topology(cluster, "plan", file, "--json").stdout)["unservedPools"]
+    eventually(lambda: unserved(grown), 10, "the rain in the plan")
+    assert "! rain gala would have no slice on x" in topology(cluster, "plan", grown).stdout
+    assert unserved(cluster.file) == []

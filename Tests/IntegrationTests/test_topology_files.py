@@ -47,6 +47,8 @@ def test_the_examples_are_sound(file):
     ("replicas: 2", "replicas: 2\ntoken: secret", ":6: unknown key token"),
     ("replicas: 2", "replicas: 2\narbiter: none", ":6: arbiter: replicas above 1"),
     ("replicas: 2", "replicas: 1\narbiter: none\narbiter-region: x", ":7: arbiter-region: the file"),
+    ("replicas: 2", "replicas: 2\ncores: 0", ":6: cores: must be 1 to 64"),
+    ("shards: 64", "shards: 4\ncores: 8", ":10: regions[0].nodes[0]: node n1 has 8 cores"),
     ("name: n3", "name: n1", ":11: regions[0].nodes[2]: node n1 is given twice"),
     ("http: 7610", "http: 99999", ":9: regions[0].nodes[0].http: must be 1 to 65535"),
 ])
@@ -170,3 +172,25 @@ def test_five_hundred_nodes_stay_within_the_bound(tmp_path):
             if "region" in node:
                 low, high = node["share"]
                 assert low - 2 <= node["after"]["replicas"] <= high + 2
+
+
+def test_a_file_without_cores_keeps_its_released_plan():
+    assert plan(REGIONS)["plan"] == "22c0f5a5591a69723f679340ad64b6d1"
+
+
+def test_loops_without_a_shard_get_a_warning(tmp_path):
+    file = tmp_path / "cores.yaml"
+    file.write_text(LOCAL.read_text().replace("name: n1", "name: n1, cores: 2") + "cores: 32\n")
+    nodes = plan(file)["nodes"]
+    assert [len(node["primariesByLoop"]) for node in nodes] == [2, 32, 32]
+    assert [node["idleLoops"] for node in nodes] == [0, 11, 11]
+    text = downpour("topology", "check", file).stdout
+    assert "! 22 event loops lead no shard, on n2 (11 of 32)" in text and "shards: 4096" in text
+
+
+def test_init_writes_cores_and_shards_to_grow(tmp_path):
+    assert downpour("init", tmp_path, "--cores", 65).returncode == 64
+    assert downpour("init", tmp_path, "--nodes", 2, "--cores", 4).returncode == 0
+    report = plan(tmp_path / "topology.yaml")
+    assert report["shards"] == 512 and report["notes"] == []
+    assert [node["primariesByLoop"] for node in report["nodes"]] == [[64] * 4] * 2

@@ -111,7 +111,7 @@ def open_tab(browser, request):
         def check_request(request):
             host = re.escape(demo.url.rsplit(":", 1)[0])
             routes = r":\d+/v1/(nodes(\?region=here)?|cashier|orders/\w+|payments/demo.*)"
-            is_for_a_node = re.fullmatch(host + routes, request.url)
+            is_for_a_node = re.fullmatch(host + routes + r"(\?shard=\d+)?", request.url)
             if not request.url.startswith(demo.url) and not is_for_a_node:
                 problems.append(request.url)
 
@@ -120,7 +120,7 @@ def open_tab(browser, request):
         tab.on("dialog", lambda dialog: (problems.append(dialog.message), dialog.dismiss()))
         tab.on("request", check_request)
         if overload:
-            tab.route_web_socket("**/v1/ws", overload.relay)
+            tab.route_web_socket("**/v1/ws*", overload.relay)
         tab.goto(demo.url + query)
         expect_status(tab, "live")
         return tab
@@ -446,7 +446,7 @@ def test_a_shed_reservation_and_payment_wait_and_keep_their_keys(demo, open_tab)
             "Retry-After": "1", "Access-Control-Allow-Origin": "*",
             "Access-Control-Expose-Headers": "Retry-After"})
 
-    tab.route("**/v1/cashier", shed)
+    tab.route("**/v1/cashier*", shed)
     tab.get_by_role("button", name="去付款").tap()
     expect(tab.locator("#busy")).to_be_visible()
     expect(tab.get_by_role("button", name="确认支付")).to_be_visible()
@@ -499,6 +499,14 @@ def test_a_connection_that_is_turned_away_waits_for_its_time(demo, open_tab):
     expect(tab.locator("#busy")).to_be_hidden()
     _, (shed_at, _), (again_at, _) = overload.of("connect")
     assert again_at - shed_at >= 2
+
+
+def test_the_page_starts_on_its_users_node(demo, open_tab):
+    tab = open_tab(demo)
+    shard = int(re.search(r"/v1/ws\?shard=(\d+)$", tab.evaluate("lastSocket.url"))[1])
+    with urllib.request.urlopen(demo.nodes["demo-1"]["admin"] + "/v1/shards", timeout=30) as reply:
+        primary = json.load(reply)["shards"][shard]["nodes"][0]
+    expect(tab.locator("#status")).to_have_text(primary)
 
 
 def test_events_missed_while_offline_are_recovered_once_on_another_node(demo, open_tab):

@@ -124,6 +124,35 @@ struct GoodsTests {
         }
     }
 
+    @Test("only a large sale of variants has a layout, and its small variant sells too")
+    func layouts() async throws {
+        try await TestShop.with { shop in
+            let edge = shop.market.platform.edge
+            let small = try await dress(shop)
+            #expect(try await edge.call(.groupInfo(sku(small, 1)))?.slices == 1)
+            let product = try await shop.seller.api.call(
+                "POST /v1/products",
+                """
+                {"title":"Socks","variants":[
+                  {"name":"S","price":100,"stock":20000},{"name":"M","price":100,"stock":1}]}
+                """)
+            let ids = column("id", of: product["variants"]).compactMap { $0 }
+            try #require(ids.count == 2)
+            let created = try await shop.seller.api.call(
+                "POST /v1/sales",
+                """
+                {"product":\(try TestShop.id(product)),"limit":1,"variants":[
+                  {"id":\(ids[0]),"units":20000},{"id":\(ids[1]),"units":1}]}
+                """)
+            let large = try await shop.seller.api.call(
+                "POST /v1/sales/\(try TestShop.id(created))/start", "{}")
+            for variant in 1...2 { try await waitUntilOpen(sku(large, variant), shop) }
+            #expect(try await edge.call(.stockInfo(sku(large, 1))).layout != nil)
+            #expect(try await reserve(large, 2, shop).outcome == .reserved)
+            #expect(try await reserve(large, 1, shop).outcome == .limit)
+        }
+    }
+
     @Test("orders that share a shipping fee keep one address")
     func oneAddress() async throws {
         try await TestShop.with { shop in

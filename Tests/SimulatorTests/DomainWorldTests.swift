@@ -59,6 +59,8 @@ struct DomainWorldTests {
         var details: [String] = []
         for seed in 1...UInt64(8) where details.last?.contains(detail) != true {
             let failure = run(["wallets"], faulty: nil, defect: defect, seed: seed)
+            // A red packet is sent again only if a fault hits it, which some seeds lack.
+            if failure == nil, defect == .redPacketPaidTwice { continue }
             details.append(try #require(failure).detail)
         }
         #expect(details.last?.contains(detail) == true, "\(details)")

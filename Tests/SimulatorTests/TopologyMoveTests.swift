@@ -1,8 +1,9 @@
 import EdgeTypes
 import Foundation
-import Simulator
 import TestRun
 import Testing
+
+@testable import Simulator
 
 /// Clusters as topology files describe them, and moves to another one in mid-run.
 @Suite("Worlds with a topology")
@@ -45,6 +46,17 @@ struct TopologyMoveTests {
         let world = RunBundle(Self.scenario(moves: false), seed: seed).run()
         #expect(world.failure == nil)
         #expect(world.moveReport == nil)
+    }
+
+    @Test("pools keep their layouts while shards move", arguments: UInt64(1)...(isLongRun ? 20 : 1))
+    func movesWithLayouts(seed: UInt64) {
+        var scenario = Self.scenario(moves: true)
+        scenario.extras = [.layouts, .textUsers]
+        (scenario.poolsPerNode, scenario.users) = (5, 15)
+        let world = RunBundle(scenario, seed: seed).run()
+        #expect(world.failure == nil && world.moveReport?.done == 6)
+        let layouts = Set(world.histories[0].live.definitions.values.compactMap(\.layout))
+        #expect(layouts.count > 1 || seed > 1)
     }
 
     @Test(

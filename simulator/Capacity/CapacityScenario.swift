@@ -141,6 +141,8 @@ public struct CapacityScenario: Sendable, Hashable {
         public var isSale: Bool { kind == .stock }
         public var durability: Durability = .memory
         public var slices: UInt32
+        /// True if the file names no count of slices, so that a live cluster may choose its own.
+        public var hasAutomaticSlices = false
         /// The index of the region that has all its users and slices; nil: all regions.
         public var region: Int?
         public var limit: UInt32 = 1

@@ -309,6 +309,7 @@ public struct CapacityFile: Sendable {
         if let value = map.optional("slices"), try value.text().lowercased() != "auto" {
             pool.slices = UInt32(try value.count(in: 1...Limits.slices))
         } else {
+            pool.hasAutomaticSlices = true
             pool.slices = PoolDefinition.automaticSlices(
                 units: pool.packets, draw: pool.draw, nodes: nodes,
                 regions: map.optional("region") == nil ? regions : 1)

@@ -19,6 +19,8 @@ public struct RequestBatch: ~Copyable {
     public var spoken: UInt16?
     /// Where they are, where that has changed.
     public var regions: ClusterRegions?
+    /// The layout for new pools, if that has changed.
+    public var layout: ClusterLayout?
     /// What the node allows its shards to do with the time, where that has changed.
     public var time: TimeVerdict?
     /// The commit streams that commit nothing, as bits by their number, where that has changed.
@@ -44,6 +46,7 @@ public struct RequestBatch: ~Copyable {
     @inlinable public var isEmpty: Bool {
         requests.isEmpty && frames.isEmpty && linked.isEmpty && replicas.isEmpty && spoken == nil
             && regions == nil && time == nil && localCalls.isEmpty && stalledStreams == nil
+            && layout == nil
     }
 
     public mutating func append(_ request: Request, payload: Payload) {
@@ -98,6 +101,7 @@ public struct RequestBatch: ~Copyable {
         if !replicas.isEmpty { replicas.removeAll(keepingCapacity: true) }
         spoken = nil
         regions = nil
+        layout = nil
         stalledStreams = nil
         time = nil
     }

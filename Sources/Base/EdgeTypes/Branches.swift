@@ -16,6 +16,31 @@ public enum Holder {
     public static func slice(_ holder: UInt32) -> UInt32 { holder & ~branchBit }
 }
 
+/// Names a `Holder` to a core that may not have the pool's definition.
+public struct SliceAddress: Hashable, Sendable {
+    public let holder: UInt32
+    /// Nil if the shard follows from the pool's name, as it does without a layout.
+    public let shard: ShardID?
+
+    /// In the encoded form, this bit says that bits 16 to 29 are the shard.
+    private static let shardFlag: UInt32 = 1 << 30
+    public static let home = SliceAddress(encoded: 0)
+
+    public init(_ holder: UInt32, layout: SliceLayout?) {
+        self.holder = holder
+        let index = Int(Holder.slice(holder)) - 1
+        shard = layout.flatMap { $0.shards.indices.contains(index) ? $0.shards[index] : nil }
+    }
+
+    public init(encoded: UInt32) {
+        let hasShard = encoded & Self.shardFlag != 0
+        holder = hasShard ? encoded & (Holder.branchBit | 0xffff) : encoded
+        shard = hasShard ? ShardID((encoded >> 16) & 0x3fff) : nil
+    }
+
+    public var encoded: UInt32 { holder | (shard.map { Self.shardFlag | (UInt32($0) << 16) } ?? 0) }
+}
+
 /// Something that happened to a branch: towards the pool's home it is as a slice, towards its slices as a home.
 public enum BranchEntry: Hashable, Sendable {
     case opened(PoolDefinition)

@@ -118,6 +118,8 @@ public struct PoolDefinition: Hashable, Sendable {
     /// nil: first come, first served.
     public var draw: DrawRule?
     public var group: GroupLink?
+    /// nil: hashes of the name place the slices and the users.
+    public var layout: SliceLayout?
 
     public init(
         name: Text64, kind: PoolKind, units: Int64, amountFen: Fen, minFen: Fen, maxFen: Fen,
@@ -170,16 +172,26 @@ extension PoolDefinition {
     /// True if the pool has one slice, and that lies on the shard of its treasury.
     public var liesAtHome: Bool { slices == 1 && group == nil }
 
+    /// The slices that serve users: all but slice 0 of a layout, and those outside the pool's regions.
+    public var servingSlices: [UInt32] {
+        ((layout == nil ? 0 : 1)..<slices).filter {
+            sliceRegions.isEmpty || sliceRegions[Int($0)] < regions.count
+        }
+    }
+
     /// The region in the pool's name.
     public var homeRegion: HomeRegion? { HomeRegion(inID: name.bytes) }
 
     /// Whether every slice is told of and every region has one, where that is told at all.
     public var hasSoundSliceRegions: Bool {
+        if let layout, layout.sliceCount != slices || sliceRegions.isEmpty != regions.isEmpty {
+            return false
+        }
         if sliceRegions.isEmpty { return !hasBranches }
-        let known = Set(sliceRegions)
+        let known = Set(sliceRegions.dropFirst(layout == nil ? 0 : 1))
         return sliceRegions.count == Int(slices) && !regions.isEmpty
             && known.isSuperset(of: regions.indices.map { UInt8(truncatingIfNeeded: $0) })
-            && known.allSatisfy { $0 <= regions.count }
+            && sliceRegions.allSatisfy { $0 <= regions.count }
     }
 }
 

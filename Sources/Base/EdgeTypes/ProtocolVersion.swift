@@ -96,7 +96,11 @@ public enum ProtocolVersion {
     public static let providerFacts: UInt16 = 20
     /// Orders with a price of their own, whose money waits in escrow, and `REFUND.CREATE`.
     public static let pricedOrders: UInt16 = 20
-    public static let newest: UInt16 = 20
+    /// Pools and groups with a `SliceLayout` (snapshot 15), and `Retirement.appendix`.
+    public static let layouts: UInt16 = 21
+    /// Healthy links are probed less often, and shard 0's node announces new revocations.
+    public static let quietMesh: UInt16 = 21
+    public static let newest: UInt16 = 21
 }
 
 /// The protocol versions that a member speaks, both ends included.

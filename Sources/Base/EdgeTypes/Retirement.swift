@@ -7,6 +7,19 @@ public enum Retirement: Hashable, Sendable {
     case dropped(recordedAt: UInt64)
     /// Adds a RESOLVE of a retired SKU to the requests of its record.
     case decided(RetiredPool.OperatorRequest)
+    /// Completes the record before it.
+    indirect case appendix(RetiredAppendix)
+}
+
+/// A part of a record that is too large for one row of the store, which holds 32,767 bytes.
+public struct RetiredAppendix: Hashable, Sendable {
+    public var layout: SliceLayout?
+    public var firstSlice: UInt32
+    public var slices: [RetiredSlice]
+
+    public init(layout: SliceLayout?, firstSlice: UInt32, slices: [RetiredSlice]) {
+        (self.layout, self.firstSlice, self.slices) = (layout, firstSlice, slices)
+    }
 }
 
 /// A message between a pool's home and one of its slices or branches about its retirement.
@@ -53,9 +66,11 @@ public struct RetiredPool: Hashable, Sendable {
 
     /// The most request ids that a record keeps, so that it fits in a journal entry.
     public static let mostRequests = 1_024
-    /// The most slices of a rain that retires, for the same reason.
+    /// The most slices that fit into one entry beside those.
+    public static let slicesPerEntry = 128
+    /// The most slices of a rain that retires without a layout.
     public static let mostRainSlices: UInt32 = 1_024
-    /// The most slices of a SKU that retires. Its INFO visits them one after the other.
+    /// The same for a SKU. Its INFO visits them one after the other.
     public static let mostStockSlices: UInt32 = 32
 
     /// Without a rain's `userSecret`, which no store shows.
@@ -85,10 +100,36 @@ public struct RetiredPool: Hashable, Sendable {
         funded = definition.units
     }
 
-    /// Applies `Retirement.decided`.
-    public mutating func add(_ request: OperatorRequest) {
-        requests.removeAll { $0.hash == request.hash }
-        requests.append(request)
+    /// The record as entries. Its slices are complete only with the last one.
+    public var steps: [Retirement] {
+        guard definition.layout != nil || slices.count > Self.slicesPerEntry else {
+            return [.recorded(self)]
+        }
+        var head = self
+        head.definition.layout = nil
+        head.slices = [slices[0]]
+        var rest = stride(from: 1, to: slices.count, by: Self.slicesPerEntry).map {
+            RetiredAppendix(
+                layout: nil, firstSlice: UInt32($0),
+                slices: Array(slices[$0...].prefix(Self.slicesPerEntry)))
+        }
+        rest[0].layout = definition.layout
+        return [.recorded(head)] + rest.map(Retirement.appendix)
+    }
+
+    /// Applies the next of a pool's stored entries to its record.
+    public static func apply(_ step: Retirement, to record: inout RetiredPool?) {
+        switch step {
+        case .recorded(let pool): record = pool
+        case .decided(let request):
+            record?.requests.removeAll { $0.hash == request.hash }
+            record?.requests.append(request)
+        case .appendix(let appendix):
+            guard record?.slices.count == Int(appendix.firstSlice) else { return }
+            if let layout = appendix.layout { record?.definition.layout = layout }
+            record?.slices += appendix.slices
+        case .dropped: break
+        }
     }
 }
 
@@ -100,7 +141,7 @@ extension PoolDefinition {
     public var retiresBySlice: Bool {
         let most = kind == .stock ? RetiredPool.mostStockSlices : RetiredPool.mostRainSlices
         // A request for a retired pool finds its slices by the name alone, which a group changes.
-        return !isSingleRain && slices <= most && group == nil
+        return !isSingleRain && (slices <= most || layout != nil) && group == nil
     }
 
     /// True for a rain that only the nodes of its home shard need to know.

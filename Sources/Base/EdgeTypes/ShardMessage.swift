@@ -48,7 +48,7 @@ public enum ShardMessage: Sendable {
     case soldOut(PoolKey, SoldOut)
 
     /// Between the home and the slice or branch `holder`, in either direction.
-    case retirement(PoolKey, holder: UInt32, RetirementMessage)
+    case retirement(PoolKey, holder: SliceAddress, RetirementMessage)
 
     /// Whether whoever hears it counts on it for good: it is said once, or tells that what was said
     /// once has come. So does a slice that asks for more: the lease that it had last has come.

@@ -230,7 +230,7 @@ extension BusCodec {
             sink.integer(told.resolution.rawValue)
             sink.text(told.actor)
         case .retirement(let pool, let holder, let message):
-            place(pool, holder, to: &sink)
+            place(pool, holder.encoded, to: &sink)
             write(message, to: &sink)
         case .opened(let pool, let slice): place(pool, slice, to: &sink)
         case .ask(let asked):
@@ -322,7 +322,10 @@ extension BusCodec {
                 Resolve(
                     inquiry: reader.integer(), quarantines: reader.integer(),
                     resolution: JournalCodec.readResolution(&reader), actor: reader.text()))
-        case 24: readRetirement(&reader).map { .retirement(pool, holder: slice, $0) }
+        case 24:
+            readRetirement(&reader).map {
+                .retirement(pool, holder: SliceAddress(encoded: slice), $0)
+            }
         case 20: .resolved(pool, slice: slice, inquiry: reader.integer())
         default: nil
         }

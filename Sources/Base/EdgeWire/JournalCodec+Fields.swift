@@ -140,6 +140,7 @@ extension JournalCodec {
         case .poolMoved: .poolMoved(readMove(&reader))
         case .rainRecorded: .retirement(readPool(&reader), .recorded(readRetiredRain(&reader)))
         case .poolRecorded: .retirement(readPool(&reader), .recorded(readRetiredPool(&reader)))
+        case .retiredAppendix: .retirement(readPool(&reader), .appendix(readAppendix(&reader)))
         case .retiredDecision: .retirement(readPool(&reader), .decided(readRequest(&reader)))
         case .rainDropped: .retirement(readPool(&reader), .dropped(recordedAt: reader.integer()))
         case .record: .record(EnvelopeCodec.readRecord(&reader))
@@ -289,8 +290,10 @@ extension JournalCodec {
     private static let funderFlag: UInt8 = 4
     /// Then come its `eligibility` and `tiers`.
     private static let liveShopFlag: UInt8 = 8
-    /// Its draw, group, excluded tag and prizes come last.
+    /// Its draw, group, excluded tag and prizes come next.
     private static let drawsFlag: UInt8 = 16
+    /// Its layout comes last.
+    private static let layoutFlag: UInt8 = 32
 
     private static let pausedFlag: UInt8 = 1
     /// The control ends with its `offer`.
@@ -307,7 +310,8 @@ extension JournalCodec {
         let shopFlag = definition.needsLiveShop ? liveShopFlag : 0
         let seedFlag = definition.seedWasGiven ? seedGivenFlag : 0
         let rulesFlag = definition.needsDraws ? drawsFlag : 0
-        sink.integer(seedFlag | secretFlag | moneyFlag | shopFlag | rulesFlag)
+        let placeFlag = definition.layout == nil ? 0 : layoutFlag
+        sink.integer(seedFlag | secretFlag | moneyFlag | shopFlag | rulesFlag | placeFlag)
         sink.integer(RegionsByte(definition).rawValue)
         for region in definition.regions {
             sink.text(region.name)
@@ -327,6 +331,7 @@ extension JournalCodec {
         if let funder = definition.funder { sink.wallet(funder) }
         if definition.needsLiveShop { writeShopOptions(of: definition, to: &sink) }
         if definition.needsDraws { writeRules(of: definition, to: &sink) }
+        if let layout = definition.layout { sink.blob(layout.bytes) }
     }
 
     private static func writeShopOptions(
@@ -347,9 +352,7 @@ extension JournalCodec {
         let durability = Durability(rawValue: reader.integer())
         if kind == nil || durability == nil { reader.fail() }
         let flags = reader.integer(UInt8.self)
-        if flags > seedGivenFlag | userSecretFlag | funderFlag | liveShopFlag | drawsFlag {
-            reader.fail()
-        }
+        if flags >= 2 * layoutFlag { reader.fail() }
         let seedWasGiven = flags & seedGivenFlag != 0
         let head = RegionsByte(rawValue: reader.integer())
         if head.count > Limits.regions { reader.fail() }
@@ -398,8 +401,15 @@ extension JournalCodec {
             if kind == .stock, !definition.tiers.isEmpty { reader.fail() }
         }
         if flags & drawsFlag != 0 { readRules(into: &definition, &reader) }
+        if flags & layoutFlag != 0 { definition.layout = readLayout(&reader) }
         if !definition.hasSoundSliceRegions { reader.fail() }
         return definition
+    }
+
+    static func readLayout(_ reader: inout JournalFieldReader) -> SliceLayout? {
+        let layout = SliceLayout(bytes: reader.blob())
+        if layout == nil { reader.fail() }
+        return layout
     }
 
     static func write(_ control: PoolControl, to sink: inout some JournalFieldSink) {

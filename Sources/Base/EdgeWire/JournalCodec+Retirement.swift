@@ -6,6 +6,12 @@ extension JournalCodec {
         switch step {
         case .dropped(let recordedAt): sink.integer(recordedAt)
         case .decided(let request): write(request, to: &sink)
+        case .appendix(let appendix):
+            sink.integer(UInt8(appendix.layout == nil ? 0 : 1))
+            if let layout = appendix.layout { sink.blob(layout.bytes) }
+            sink.integer(appendix.firstSlice)
+            sink.integer(UInt16(appendix.slices.count))
+            for slice in appendix.slices { write(slice, to: &sink) }
         case .recorded(let rain):
             write(rain.definition, to: &sink)
             sink.integer(rain.terms.opensMs)
@@ -62,6 +68,15 @@ extension JournalCodec {
         slice.grantedFen = reader.integer()
         slice.retired = reader.integer()
         return slice
+    }
+
+    static func readAppendix(_ reader: inout JournalFieldReader) -> RetiredAppendix {
+        let layout = reader.flag() ? readLayout(&reader) : nil
+        var appendix = RetiredAppendix(layout: layout, firstSlice: reader.integer(), slices: [])
+        for _ in 0..<reader.integer(UInt16.self) where reader.isIntact {
+            appendix.slices.append(readRetiredSlice(&reader))
+        }
+        return appendix
     }
 
     static func readRetiredPool(_ reader: inout JournalFieldReader) -> RetiredPool {

@@ -108,6 +108,7 @@ public enum JournalCodec {
         case .poolSoldOut: .poolSoldOut
         case .poolResolved: .poolResolved
         case .poolMoved: .poolMoved
+        case .retirement(_, .appendix): .retiredAppendix
         case .retirement(_, .recorded(let pool)):
             pool.slices.isEmpty ? .rainRecorded : .poolRecorded
         case .retirement(_, .decided): .retiredDecision

@@ -58,6 +58,8 @@ public enum JournalKind: UInt8, Sendable, CaseIterable {
     case orderExtended = 47
 
     case branch = 48
+
+    case retiredAppendix = 49
 }
 
 /// Why bytes are no journal entry.

@@ -91,6 +91,8 @@ public struct GroupInfo: Hashable, Sendable {
     public let slices: Int
     /// As `a=60,b=40`; nil if the group tells no regions apart.
     public let regions: String?
+    /// The name of its layout; nil if it has none.
+    public let layout: String?
 
     init(_ reply: Reply) throws {
         name = try reply["name"].text()
@@ -100,6 +102,7 @@ public struct GroupInfo: Hashable, Sendable {
             dailyInZone: try reply["zone"].optional?.text())
         slices = try reply["slices"].count()
         regions = try reply["regions"].optional?.text()
+        layout = try reply["layout"].optional?.text()
     }
 }
 
@@ -112,8 +115,11 @@ extension Command<GroupInfo?> {
 
 extension Command<Void> {
     /// `GROUP.SET`: creates a group, or replaces its limits. Its slices and regions cannot change.
+    ///
+    /// - Parameter layout: true gives a new group the cluster's layout. It excludes `slices`.
     public static func groupSet(
-        _ name: String, _ limits: GroupLimits, slices: Int? = nil, regions: [String: Int]? = nil
+        _ name: String, _ limits: GroupLimits, slices: Int? = nil, regions: [String: Int]? = nil,
+        layout: Bool = false
     ) -> Self {
         let shares = regions?.map { "\($0)=\($1)" }.sorted().joined(separator: ",")
         return Self(
@@ -121,7 +127,7 @@ extension Command<Void> {
                 .option("FEN", limits.fen).option("UNPAID", limits.unpaid)
                 .option("PER", limits.dailyInZone == nil ? nil : "day")
                 .option("ZONE", limits.dailyInZone).option("SLICES", slices)
-                .option("REGIONS", shares))
+                .option("REGIONS", shares).option("LAYOUT", layout ? "current" : nil))
     }
 
     /// `GROUP.DROP`: removes a group. It fails while one of the group's pools is open.

@@ -29,6 +29,16 @@ extension Word<Pool> {
     public static let closed = Self("closed")
 }
 
+extension RainInfo {
+    /// The name of the rain's layout; nil if it has none.
+    public var layout: String? { try? reply["layout"].optional?.text() }
+}
+
+extension StockInfo {
+    /// The name of the SKU's layout; nil if it has none.
+    public var layout: String? { try? reply["layout"].optional?.text() }
+}
+
 /// What an acknowledgement of a pool's command means.
 public enum Durability: String, Sendable { case memory, journal, replicated }
 

@@ -68,7 +68,7 @@ extension PoolMachine {
             return
         }
         let first = effects.replies.count
-        defer { if configuration.isReplicated { mark(first, request, &effects, log) } }
+        defer { if configuration.isReplicated { mark(first, request, payload, &effects, log) } }
         switch request.operation {
         case .grab: preconditionFailure("grabs go in runs")
         case .domain: preconditionFailure("`EdgeNode` gives these to the domains")
@@ -112,7 +112,7 @@ extension PoolMachine {
     /// Expires the holds and closes the pools that are due.
     private mutating func expire(_ log: inout ShardLog, into effects: inout EffectBuffer) {
         holdsChanged = true
-        for local in 0..<books.count
+        for local in stockShards
         where log.shards[local].isServing && books[local].nextDeadlineMs <= log.now.wallMs {
             expireOrders(local, &log, into: &effects)
         }
@@ -129,7 +129,7 @@ extension PoolMachine {
     mutating func earliestDeadlineMs(_ log: borrowing ShardLog) -> UnixMs {
         holdsChanged = false
         var deadline = closings.first?.timeMs ?? .max
-        for local in 0..<books.count where log.shards[local].isServing {
+        for local in stockShards where log.shards[local].isServing {
             deadline = min(deadline, books[local].nextDeadlineMs)
         }
         // A timing wheel in mid-turn returns `.min`, which would overflow when the caller subtracts

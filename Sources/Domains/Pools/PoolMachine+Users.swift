@@ -30,7 +30,7 @@ extension PoolMachine {
     }
 
     /// Finds the shard of a user's claims or orders, from this core's definition of the pool.
-    public func shard(of user: UserID, in pool: PoolKey, region: UInt32) -> UserShard {
+    private func shard(of user: PoolUser, in pool: PoolKey, region: UInt32) -> UserShard {
         guard let index = pools.find(pool) else { return .noPool }
         guard let slice = pools[index].map.slice(of: user, region: region) else { return .noRegion }
         return .at(placement.shard(of: pool, slice: slice, pools))
@@ -44,8 +44,11 @@ extension PoolMachine {
     /// The shard of a user's claims or orders, as far as this core knows the pool.
     public func shard(of user: UserName, in pool: PoolKey, region: UInt32) -> UserShard {
         switch user {
-        case .number(let number): shard(of: number, in: pool, region: region)
-        case .text(let text): shard(of: number(of: text, in: pool), in: pool, region: region)
+        case .number(let number): shard(of: PoolUser(numeric: number), in: pool, region: region)
+        case .text(let text):
+            shard(
+                of: PoolUser(text: text, number: number(of: text, in: pool)), in: pool,
+                region: region)
         }
     }
 

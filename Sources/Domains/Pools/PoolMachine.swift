@@ -33,6 +33,8 @@ public struct PoolMachine: ~Copyable {
 
     /// The SKU slices and orders of each local shard.
     package var books = SlotArray<StockBook>(capacity: 64)
+    /// The local shards that have had a slice of a SKU, in ascending order. Only they have holds.
+    var stockShards: [Int] = []
     /// The pools that close by themselves, soonest first.
     var closings: [(timeMs: UnixMs, pool: PoolKey)] = []
     /// The shards whose holds are being shortened, each with the next order to look at.

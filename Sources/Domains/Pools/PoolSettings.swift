@@ -15,6 +15,7 @@ package struct PoolSettings: Sendable {
     package var orderSalt: UInt64?
     package var groupSecret = Bits256.zero
     package var awaitsBans = false
+    package var takesLayoutAtAnySize = false
     package var zoneOffsetSeconds: @Sendable (String, UnixMs) -> Int? = { _, _ in nil }
     package var compactedRecords = Limits.compactedRecords
 

@@ -28,6 +28,7 @@ struct KnownPool: ~Copyable {
     let key: PoolKey
     /// See `PoolDefinition.placementKey`.
     let placementKey: PoolKey
+    let layout: SliceLayout?
     let draw: DrawRule?
     /// The generation of its group; 0 if it has none.
     let groupGeneration: Int64
@@ -99,6 +100,7 @@ struct KnownPool: ~Copyable {
         self.key = key
         self.control = control
         placementKey = definition.group?.key ?? key
+        layout = definition.layout
         map = SliceMap(definition, pool: key)
         hasRules = definition.hasRules
         draw = definition.draw
@@ -147,6 +149,17 @@ struct KnownPool: ~Copyable {
         let slot = slots[Int(slice)]
         if slot == Self.absent { return nil }
         return slot >= 0 ? Int(slot) : Int(-2 - slot)
+    }
+
+    /// The slice of a request's user; nil if the pool lacks the user's region.
+    ///
+    /// - Precondition: `request.user` is the user's number in this pool.
+    func slice(of request: Request, _ payload: Payload?) -> UInt32? {
+        map.slice(of: PoolUser(request.user, text: payload?.userText), region: request.region)
+    }
+
+    func shard(ofSlice slice: UInt32, _ placement: Placement) -> ShardID {
+        placement.shard(of: placementKey, slice: slice, layout: layout)
     }
 
     /// The index of the treasury at a seat; −1 if this core does not hold it.
@@ -204,6 +217,8 @@ struct PoolTable: ~Copyable {
     private(set) var live = LivePools()
     /// False until a pool with a draw, a group or a named prize has been added.
     private(set) var hasRules = false
+    /// False until a pool has been added whose slices are not placed by its name.
+    private(set) var hasPlacedPools = false
 
     var count: Int { pools.count - free.count }
     /// The upper bound of pool numbers. Some numbers below it are free.
@@ -328,6 +343,7 @@ struct PoolTable: ~Copyable {
     /// unused one of the same name.
     mutating func add(_ definition: PoolDefinition, key: PoolKey, control: PoolControl) -> Int {
         if definition.hasRules { hasRules = true }
+        if definition.group != nil || definition.layout != nil { hasPlacedPools = true }
         var unused = -1
         var last = -1
         var pool = find(key) ?? -1

@@ -18,7 +18,7 @@ extension PoolMachine {
     /// The slice that a numeric user's request is for; nil unless this core serves it.
     package func servedSlice(of request: Request) -> (slot: Int, shard: ShardID)? {
         guard let pool = pools.find(request.pool),
-            let slice = pools[pool].map.slice(of: request.user, region: request.region),
+            let slice = pools[pool].slice(of: request, nil),
             pools[pool].slots[Int(slice)] >= 0
         else { return nil }
         return (

@@ -41,6 +41,7 @@ public struct WalletMachine: ShardStateMachine, ~Copyable {
     var purchaseScan = TableScan()
     var nextPurchasesMs: Int64 = 0
     private var nextFlushMs: Int64 = 0
+    private var nextPayoutsMs: Int64 = 0
     private var nextForgettingMs = UnixMs.max
     private let passing = PassedByAddress()
 
@@ -68,7 +69,6 @@ public struct WalletMachine: ShardStateMachine, ~Copyable {
         (status.stuck, status.cases) = (trades.stuck.count, trades.cases.count)
         let hasAsks = !(charges.asks.isEmpty && finance.asks.isEmpty) && !loss.isSuspended
         let hasWork = hasAsks || !dueCharges.isEmpty || !dueEscrows.isEmpty
-        let flushMs = accounts.transit.count > 0 ? nextFlushMs : Int64.max
         let financeMs = finance.wakeupMs(hasChangedDebts: !accounts.changedDebts.isEmpty)
         let cleaningMs = min(
             min(forgetting.retryMs, financeMs), holdScan.dueMs,
@@ -175,9 +175,16 @@ public struct WalletMachine: ShardStateMachine, ~Copyable {
             forgetReversals(&step)
             if step.timeMs >= nextForgettingMs { forgetRequests(&step) }
         }
-        guard accounts.transit.count > 0, step.monotonicMs >= nextFlushMs else { return }
+        guard step.monotonicMs >= flushMs else { return }
         nextFlushMs = step.monotonicMs + accounts.transit.gatherMs
+        nextPayoutsMs = step.monotonicMs + accounts.transit.payoutGatherMs(shards: step.shards)
         commit(WalletRecordType.flushed.rawValue, &step) { _ in }
+    }
+
+    /// When the transit is sent, by the monotonic clock.
+    private var flushMs: Int64 {
+        guard accounts.transit.count > 0 else { return .max }
+        return accounts.transit.mayGatherPayouts ? nextPayoutsMs : nextFlushMs
     }
 
     public mutating func timeWasSetBack(_ step: inout ShardStep) {

@@ -45,6 +45,24 @@ public struct Placement: Sendable {
         return ShardID(truncatingIfNeeded: (UInt64(home(of: pool)) &+ place) & mask)
     }
 
+    /// The shard of a slice or branch of a pool that may have a layout.
+    @inlinable
+    public func shard(of pool: PoolKey, slice: UInt32, layout: SliceLayout?) -> ShardID {
+        let index = Int(Holder.slice(slice)) - 1
+        guard let layout, layout.shards.indices.contains(index) else {
+            return shard(of: pool, slice: slice)
+        }
+        return layout.shards[index] & ShardID(shards - 1)
+    }
+
+    public func shard(of definition: PoolDefinition, slice: UInt32) -> ShardID {
+        shard(of: definition.placementKey, slice: slice, layout: definition.layout)
+    }
+
+    public func shard(of pool: PoolKey, at address: SliceAddress) -> ShardID {
+        address.shard.map { $0 & ShardID(shards - 1) } ?? shard(of: pool, slice: address.holder)
+    }
+
     @inlinable @inline(__always)
     public func core(of shard: ShardID) -> Int { Int(shard) % cores }
 
@@ -66,181 +84,4 @@ extension GroupLink {
 extension PoolDefinition {
     /// The key that places the pool's slices: its group's, or else its own.
     public var placementKey: PoolKey { group?.key ?? .of(kind.family, name) }
-}
-
-/// The slices of one part of a pool, in ascending order.
-public struct PartSlices: RandomAccessCollection, Sendable {
-    private let first: UInt32
-    private let rowCount: Int
-    /// Empty where they are a row.
-    private let scattered: [UInt32]
-
-    package init(_ row: Range<UInt32>) {
-        first = row.lowerBound
-        rowCount = row.count
-        scattered = []
-    }
-
-    package init(_ scattered: [UInt32]) {
-        first = 0
-        rowCount = 0
-        self.scattered = scattered
-    }
-
-    public var startIndex: Int { 0 }
-    public var endIndex: Int { scattered.isEmpty ? rowCount : scattered.count }
-    public subscript(index: Int) -> UInt32 {
-        scattered.isEmpty ? first + UInt32(index) : scattered[index]
-    }
-
-    /// O(log slices).
-    public func contains(_ slice: UInt32) -> Bool {
-        var (low, high) = (0, count)
-        while low < high {
-            let middle = (low + high) / 2
-            if self[middle] < slice { low = middle + 1 } else { high = middle }
-        }
-        return low < count && self[low] == slice
-    }
-}
-
-/// Which slices serve which users of one pool.
-public struct SliceMap: Sendable {
-    @usableFromInline let salt: UInt64
-    @usableFromInline let sliceCount: UInt32
-    /// Whether users of regions that the pool does not have go where those without one do.
-    private let takesStrangers: Bool
-    @usableFromInline let regions: [Region]
-
-    /// One that the pool tells apart.
-    @usableFromInline
-    struct Region: Sendable {
-        let key: UInt32
-        let slices: PartSlices
-        /// The sum of the weights of those before it.
-        let weightBelow: UInt64
-        let weight: UInt64
-    }
-
-    public init(_ definition: PoolDefinition, pool: PoolKey) {
-        // The pools of a group send a user to the same slice.
-        salt = Hash64.keyed((definition.group?.key ?? pool).rawValue, salt: 3)
-        sliceCount = definition.slices
-        takesStrangers = definition.hasDefaultRegions || definition.regions.count == 1
-        let slices: [PartSlices]
-        if !definition.sliceRegions.isEmpty {
-            slices = Self.parts(definition.sliceRegions, regions: definition.regions.count)
-        } else if definition.regions.count > 1 {
-            slices = Self.rows(definition.regions, slices: definition.slices)
-        } else {
-            slices = []
-        }
-        var below: UInt64 = 0
-        regions = slices.enumerated().map { number, slices in
-            // Behind the regions may come the slices that serve nobody.
-            let share = number < definition.regions.count ? definition.regions[number] : nil
-            defer { below += UInt64(share?.weight ?? 0) }
-            return Region(
-                key: share.map { RegionKey.of($0.name) } ?? 0, slices: slices, weightBelow: below,
-                weight: UInt64(share?.weight ?? 0))
-        }
-    }
-
-    /// Every region gets one slice, the rest go by weight (largest remainder first come).
-    private static func rows(_ shares: [RegionShare], slices: UInt32) -> [PartSlices] {
-        precondition(Int(slices) >= shares.count)
-        let total = shares.reduce(UInt64(0)) { $0 + UInt64($1.weight) }
-        let spare = UInt64(slices) - UInt64(shares.count)
-        var below: UInt64 = 0
-        var first: UInt32 = 0
-        let rows = shares.map { share in
-            let through = below + UInt64(share.weight)
-            let extra = (spare * through) / total - (spare * below) / total
-            below = through
-            defer { first += UInt32(1 + extra) }
-            return PartSlices(first..<(first + UInt32(1 + extra)))
-        }
-        precondition(first == slices)
-        return rows
-    }
-
-    private static func parts(_ regionOf: [UInt8], regions: Int) -> [PartSlices] {
-        var slices = [[UInt32]](repeating: [], count: regions + 1)
-        for (slice, region) in regionOf.enumerated() { slices[Int(region)].append(UInt32(slice)) }
-        if slices[regions].isEmpty { slices.removeLast() }
-        return slices.map { slices in
-            precondition(!slices.isEmpty, "a region without a slice")
-            return PartSlices(slices)
-        }
-    }
-
-    /// The slice that serves `user`: first the region, then a hash.
-    ///
-    /// - Parameter region: the key of the user's home region; 0 where none was given: then a
-    ///   hash of the user over the pool's weights.
-    /// - Returns: nil where the pool's creator named regions, and this is none of them.
-    @inlinable
-    public func slice(of user: UserID, region: UInt32) -> UInt32? {
-        if sliceCount == 1 { return 0 }
-        let hash = Hash64.keyed(user, salt: salt)
-        if regions.isEmpty {
-            return UInt32(truncatingIfNeeded: Hash64.reduce(hash, below: UInt64(sliceCount)))
-        }
-        return sliceByRegion(of: hash, region: region)
-    }
-
-    @usableFromInline
-    func sliceByRegion(of hash: UInt64, region key: UInt32) -> UInt32? {
-        guard let region = region(of: hash, key) else { return nil }
-        let place = Hash64.reduce(hash, below: UInt64(regions[region].slices.count))
-        return regions[region].slices[Int(truncatingIfNeeded: place)]
-    }
-
-    private func region(of hash: UInt64, _ key: UInt32) -> Int? {
-        if key != 0 {
-            if let home = regions.firstIndex(where: { $0.key == key }) { return home }
-            guard takesStrangers else { return nil }
-        }
-        let last = regions[regions.count - 1]
-        let draw = Hash64.reduce(Hash64.mix(hash, salt), below: last.weightBelow + last.weight)
-        return regions.firstIndex { draw < $0.weightBelow + $0.weight }
-    }
-
-    /// The slices of each part, in order: a part is a region, or the whole pool where it tells no
-    /// regions apart.
-    public var parts: [PartSlices] {
-        regions.isEmpty ? [PartSlices(0..<sliceCount)] : regions.map(\.slices)
-    }
-
-    /// By part: beside whom its treasury lies. A branch, or 0: at the home.
-    public func seats(_ definition: PoolDefinition) -> [UInt32] {
-        parts.map { Holder.branch(beside: $0[0]) }.map { definition.has(branch: $0) ? $0 : 0 }
-    }
-
-    /// The units of a pool that go to each part, in order: by region's weight.
-    public func shares(of units: Int64) -> [UnitRange] {
-        guard !regions.isEmpty else { return [UnitRange(start: 0, count: units)] }
-        let last = regions[regions.count - 1]
-        let total = Int64(last.weightBelow + last.weight)
-        return regions.map { region in
-            let low = Self.proportion(units, Int64(region.weightBelow), total)
-            let high = Self.proportion(units, Int64(region.weightBelow + region.weight), total)
-            return UnitRange(start: low, count: high - low)
-        }
-    }
-
-    /// Cuts a range into even parts, in order.
-    package static func split(_ range: UnitRange, into parts: Int) -> [UnitRange] {
-        (0..<parts).map { part in
-            let low = proportion(range.count, Int64(part), Int64(parts))
-            let high = proportion(range.count, Int64(part) + 1, Int64(parts))
-            return UnitRange(start: range.start + low, count: high - low)
-        }
-    }
-
-    /// ⌊units · part / whole⌋ without overflow.
-    private static func proportion(_ units: Int64, _ part: Int64, _ whole: Int64) -> Int64 {
-        let product = UInt64(units).multipliedFullWidth(by: UInt64(part))
-        return Int64(UInt64(whole).dividingFullWidth(product).quotient)
-    }
 }

@@ -69,6 +69,7 @@ public final class JournalWriter: @unchecked Sendable {
         self.onFatal = onFatal
         pending.reserveCapacity(JournalWriter.mostBuffers)
         free.reserveCapacity(2 * JournalWriter.mostBuffers)
+        if preparer.startsUnfilled { file.unfilledOffset = SegmentHeader.bytes }
         thread = Thread { [self] in run() }
     }
 
@@ -182,6 +183,7 @@ public final class JournalWriter: @unchecked Sendable {
         case write(LaneFile.Source)
         case sync
         case mark
+        case fill
         case end
     }
 
@@ -192,6 +194,7 @@ public final class JournalWriter: @unchecked Sendable {
                 case .write(let source): if try !write(source) { return }
                 case .sync: try sync()
                 case .mark: try file.mark()
+                case .fill: try file.fillAhead()
                 case .end:
                     try sync()
                     return
@@ -232,6 +235,7 @@ public final class JournalWriter: @unchecked Sendable {
             } else if file.wantsMark, isDue(lastWriteNs, configuration.markDelayMs) {
                 return .mark
             }
+            if file.unfilledOffset != nil { return .fill }
             isSleeping = true
             if deadlineNs == .max { monitor.wait() } else { monitor.wait(untilNs: deadlineNs) }
             isSleeping = false
@@ -299,7 +303,7 @@ public final class JournalWriter: @unchecked Sendable {
 }
 
 extension JournalDirectory {
-    /// Starts the writer of one core. Blocks for the creation of two segments.
+    /// Starts the writer of one core. Blocks until two segments are reserved.
     ///
     /// - Parameters:
     ///   - boot: from `beginBoot`.

@@ -20,6 +20,8 @@ final class LaneFile {
     private(set) var position: UInt64 = 0
     private let control = RawBuffer(capacity: BatchRecord.bytes)
     private var slices: [iovec] = []
+    /// The segment is only reserved from here on, which makes syncs slower; nil if it needs no zeros.
+    var unfilledOffset: Int?
 
     /// Part of what was submitted: buffers of whole entries, in order.
     struct Source {
@@ -52,6 +54,21 @@ final class LaneFile {
     private var room: Int {
         // Room for the seal is always kept.
         segmentBytes - offset - SealRecord.bytes(ranges: tracker.touchedCount)
+    }
+
+    /// Writes a piece of zeros ahead of the records. It is small, since entries may have to wait for it.
+    func fillAhead() throws(JournalError) {
+        guard let start = unfilledOffset.take().map({ max($0, offset) }), start < segmentBytes
+        else { return }
+        let piece = RawBuffer(capacity: 256 << 10)
+        defer { withExtendedLifetime(piece) {} }
+        piece.region.initializeMemory(as: UInt8.self, repeating: 0)
+        piece.count = min(piece.region.count, segmentBytes - start)
+        do throws(JournalError) { try segment.file.write(piece.bytes, at: start) } catch .noSpace {
+            return
+        }
+        try segment.file.synchronize()
+        unfilledOffset = start + piece.count
     }
 
     /// Writes as much of `source` as the segment holds, as one batch.
@@ -170,6 +187,7 @@ final class LaneFile {
         let name = segment.name
         let size = try seal(.rotated)
         segment = next
+        unfilledOffset = nil
         offset = SegmentHeader.bytes
         durableOffset = offset
         notedOffset = offset

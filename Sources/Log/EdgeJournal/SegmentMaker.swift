@@ -59,7 +59,7 @@ struct SegmentMaker: Sendable {
     }
 
     /// Writes zeros, syncing as it goes so that the writer's own syncs find short queues.
-    private func fill(_ file: borrowing File, _ isHurried: () -> Bool) throws(JournalError) {
+    func fill(_ file: borrowing File, _ isHurried: () -> Bool) throws(JournalError) {
         let piece = RawBuffer(capacity: 1 << 20)
         defer { withExtendedLifetime(piece) {} }
         piece.region.initializeMemory(as: UInt8.self, repeating: 0)

@@ -8,12 +8,16 @@ final class SegmentPreparer: @unchecked Sendable {
     // SAFETY: what changes is guarded by `monitor`, or atomic.
     private let maker: SegmentMaker
     private let retryMs: Int64
+    /// True if `start` only reserves its segments, because writing their zeros would take long.
+    let startsUnfilled: Bool
     private let monitor = Monitor()
     private var ready: PreparedSegment?
     private var nextIndex: UInt32 = 0
     private var trims: [(name: SegmentName, size: Int)] = []
     private var failure: JournalError?
     private var isStopping = false
+    /// A spare that is reserved, and still lacks its zeros.
+    private var unfilled: PreparedSegment?
     private var thread: Thread?
     /// The writer is waiting: leave zeroing aside.
     private let isHurried = Atomic<Bool>(false)
@@ -23,15 +27,18 @@ final class SegmentPreparer: @unchecked Sendable {
     init(directory: JournalDirectory, lane: JournalLane, cores: UInt16) {
         maker = SegmentMaker(directory: directory, lane: lane, cores: cores)
         retryMs = directory.configuration.retryMs
+        startsUnfilled =
+            directory.configuration.zeroFills && directory.configuration.segmentBytes > 4 << 20
     }
 
     /// Makes the lane's first segment and the spare behind it. Where there is no room for the
     /// spare, the lane begins full; where there is none for the first, this throws `noSpace`.
     func start() throws(JournalError) -> PreparedSegment {
-        let first = try maker.make(index: 0)
+        let first = try maker.make(index: 0) { startsUnfilled }
         nextIndex = 1
         do throws(JournalError) {
-            ready = try maker.make(index: 1)
+            let spare = try maker.make(index: 1) { startsUnfilled }
+            if startsUnfilled { unfilled = consume spare } else { ready = consume spare }
         } catch .noSpace {
             isFull.store(true, ordering: .releasing)
         }
@@ -77,6 +84,7 @@ final class SegmentPreparer: @unchecked Sendable {
 
     /// Ends the thread and removes the spare.
     func stop() throws(JournalError) {
+        isHurried.store(true, ordering: .releasing)
         monitor.withLock {
             isStopping = true
             monitor.signal()
@@ -84,6 +92,7 @@ final class SegmentPreparer: @unchecked Sendable {
         thread?.join()
         thread = nil
         if let spare = ready.take() { try maker.discard(spare) }
+        if let spare = unfilled.take() { try maker.discard(spare) }
         if let failure { throw failure }
     }
 
@@ -134,11 +143,22 @@ final class SegmentPreparer: @unchecked Sendable {
         }
     }
 
+    private func prepare(_ index: UInt32) throws(JournalError) -> PreparedSegment {
+        let isHurried = { self.isHurried.load(ordering: .acquiring) }
+        guard let spare = unfilled.take() else {
+            return try maker.make(index: index, isHurried: isHurried)
+        }
+        do throws(JournalError) {
+            try maker.fill(spare.file, isHurried)
+        } catch .noSpace {
+            // The segment is reserved, and zeros only make its syncs faster.
+        }
+        return spare
+    }
+
     private func makeSpare(_ index: UInt32) throws(JournalError) {
         do throws(JournalError) {
-            var made: PreparedSegment? = try maker.make(index: index) {
-                isHurried.load(ordering: .acquiring)
-            }
+            var made: PreparedSegment? = try prepare(index)
             isFull.store(false, ordering: .releasing)
             monitor.withLock {
                 ready = made.take()

@@ -50,14 +50,14 @@ extension DomainHost {
         if nowMs >= resendMs {
             resendMs = .max
             for local in outboxes.indices where outboxes[local].count > 0 {
-                outboxes[local].sendAgain()
+                outboxes[local].sendAgain(sentByMs: nowMs - EffectBuffer.resendMs)
                 sending.append(local)
             }
         }
         for local in sending where log.isLocal(log.shards[local].id) {
             releaseDelivered(local, log, into: &effects)
             let stream = log.shards[local].stream | CommitStream.andDisk
-            for batch in outboxes[local].takeBatches(from: log.shards[local].id) {
+            for batch in outboxes[local].takeBatches(from: log.shards[local].id, nowMs: nowMs) {
                 guard let route = log.route(to: batch.to) else { continue }
                 effects.frames.append(
                     OutboundFrame(to: route, shard: batch.to, frame: .outbox(batch), stream: stream)

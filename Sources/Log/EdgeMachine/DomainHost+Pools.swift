@@ -31,7 +31,7 @@ extension DomainHost {
             machine.observe(item.notice, &step)
             precondition(step.records.isEmpty && step.replies.isEmpty, "observe only changes state")
             enqueueMessages(item.local, isPrimary: machine.isPrimary, log)
-            recount(machine, place)
+            recount(machine, item.local, place)
         }
         log.notices.removeAll(keepingCapacity: true)
     }

@@ -116,7 +116,7 @@ extension DomainHost {
         for (id, machine) in image.machines {
             guard let place = place(of: id) else { preconditionFailure("another core's domain") }
             machines[index(local, place)] = machine
-            recount(machine, place)
+            recount(machine, local, place)
             if place == moneyPlace { log.hasWallets = true }
         }
         if !image.machines.isEmpty || image.outbox.count > 0 { isInUse = true }

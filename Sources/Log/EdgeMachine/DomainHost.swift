@@ -37,8 +37,12 @@ public struct DomainHost: ~Copyable {
     public internal(set) var isInUse = false
     private(set) var waiting = 0
     private var workRenewedMs: Int64 = 0
-    /// No machine has work before these times.
-    var wakeup: (timeMs: UnixMs, monotonicMs: Int64) = (.max, .max)
+    /// By index in `machines`: when a primary has work, by the wall clock and by the monotonic one.
+    private var wallTimes: DueTimes
+    private var monotonicTimes: DueTimes
+    private var wakeup: (timeMs: UnixMs, monotonicMs: Int64) {
+        (wallTimes.earliest, monotonicTimes.earliest)
+    }
     /// The wall-clock time that stands for `wakeup.monotonicMs` in the step's deadline.
     private var announcedMs = UnixMs.max
     /// Reused from call to call.
@@ -50,6 +54,8 @@ public struct DomainHost: ~Copyable {
         self.domains = domains
         moneyPlace = domains.firstIndex(where: \.holdsMoney)
         machines = Array(repeating: nil, count: domains.count * shards)
+        wallTimes = DueTimes(count: domains.count * shards)
+        monotonicTimes = DueTimes(count: domains.count * shards)
         outboxes = Array(repeating: ShardOutbox(), count: shards)
         creditAges = Array(repeating: CreditAges(), count: shards)
         undelivered = Array(repeating: [], count: shards)
@@ -172,7 +178,7 @@ public struct DomainHost: ~Copyable {
         if let origin = record.origin { outboxes[local].didReceive(origin) }
         counters[place].records &+= 1
         enqueueMessages(local, isPrimary: machine.isPrimary, log)
-        recount(machine, place)
+        recount(machine, local, place)
         return true
     }
 
@@ -256,11 +262,17 @@ public struct DomainHost: ~Copyable {
         takeNotices(&log, into: &effects)
         let (wallMs, monotonicMs) = (log.now.wallMs, Int64(log.now.monotonicNs / 1_000_000))
         if wallMs >= wakeup.timeMs || monotonicMs >= wakeup.monotonicMs {
-            wakeup = (.max, .max)
             if monotonicMs - workRenewedMs >= ShardStep.workMs {
                 (step.workLeft, workRenewedMs) = (Self.workPerPeriod, monotonicMs)
             }
-            for index in machines.indices { tick(index, &log, into: &effects) }
+            var index = -1
+            while true {
+                index = min(
+                    wallTimes.firstDue(at: wallMs, from: index + 1),
+                    monotonicTimes.firstDue(at: monotonicMs, from: index + 1))
+                guard index < machines.count else { break }
+                tick(index, &log, into: &effects)
+            }
         }
         sendBatches(&log, into: &effects)
         var dueMs = UnixMs.max
@@ -275,18 +287,25 @@ public struct DomainHost: ~Copyable {
     private mutating func tick(
         _ index: Int, _ log: inout ShardLog, into effects: inout EffectBuffer
     ) {
-        guard let machine = machines[index], machine.isPrimary else { return }
+        guard let machine = machines[index], machine.isPrimary else {
+            return wake(index, at: (.max, .max))
+        }
         let (local, place) = index.quotientAndRemainder(dividingBy: domains.count)
         begin(local, place, log)
         let due = machine.counted.wakeup
         if step.timeMs >= due.timeMs || step.monotonicMs >= due.monotonicMs {
             guard log.isLeased(log.shards[local].id) else {
-                wakeup.monotonicMs = min(wakeup.monotonicMs, step.monotonicMs + 50)
-                return
+                return wake(index, at: (.max, step.monotonicMs + 50))
             }
             machine.tick(&step)
         }
         finish(machine, local, place, &log, into: &effects)
+    }
+
+    private mutating func wake(_ index: Int, at due: (timeMs: UnixMs, monotonicMs: Int64)) {
+        // A timing wheel with work left says `Int64.min`.
+        wallTimes.set(index, to: max(0, due.timeMs))
+        monotonicTimes.set(index, to: max(0, due.monotonicMs))
     }
 
     // MARK: One call of a machine
@@ -350,10 +369,10 @@ public struct DomainHost: ~Copyable {
         }
         enqueueMessages(local, isPrimary: machine.isPrimary, log)
         if !step.signals.isEmpty { passSignals(local, log, into: &effects) }
-        recount(machine, place)
+        recount(machine, local, place)
     }
 
-    mutating func recount(_ machine: AnyMachine, _ place: Int) {
+    mutating func recount(_ machine: AnyMachine, _ local: Int, _ place: Int) {
         let status = machine.status
         counters[place].items += status.items - machine.counted.items
         counters[place].bytes += status.bytes - machine.counted.bytes
@@ -361,10 +380,7 @@ public struct DomainHost: ~Copyable {
         counters[place].cases += status.cases - machine.counted.cases
         waiting += status.waiting - machine.counted.waiting
         machine.counted = status
-        guard machine.isPrimary else { return }
-        // A timing wheel with work left says `Int64.min`.
-        wakeup.timeMs = min(wakeup.timeMs, max(0, status.wakeup.timeMs))
-        wakeup.monotonicMs = min(wakeup.monotonicMs, max(0, status.wakeup.monotonicMs))
+        wake(index(local, place), at: machine.isPrimary ? status.wakeup : (.max, .max))
     }
 }
 

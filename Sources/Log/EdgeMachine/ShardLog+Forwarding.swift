@@ -51,6 +51,22 @@ extension ShardLog {
         effects.forwards.append(Forward(to: route, request: request, payload: payload))
     }
 
+    /// Passes a client's request to another core of this node.
+    ///
+    /// - Returns: false if the request has been forwarded before; nothing is sent then.
+    public mutating func pass(
+        _ request: Request, _ payload: Payload?, toCore other: Int, into effects: inout EffectBuffer
+    ) -> Bool {
+        precondition(other != core)
+        guard request.hops == 0, !goesBack(request, .core(other)) else { return false }
+        var request = request
+        if payload == nil { request.payload = -1 }
+        (request.userText, request.hops) = (-1, 1)
+        counters.forwards &+= 1
+        effects.forwards.append(Forward(to: .core(other), request: request, payload: payload))
+        return true
+    }
+
     /// Takes out the waiting requests whose shard has an owner again, and rejects those that have
     /// waited too long. Complexity: O(waiting requests).
     public mutating func takeMovable(into effects: inout EffectBuffer) -> RequestBatch {

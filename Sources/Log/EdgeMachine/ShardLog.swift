@@ -26,6 +26,8 @@ public struct ShardLog: ~Copyable {
     public var spoken: UInt16
     /// The regions of the nodes; nil if the topology has none.
     public var regions: ClusterRegions?
+    /// The layout for new pools; nil until the node has planned one.
+    public var layout: ClusterLayout?
     /// How far `now` can be trusted.
     public var time = TimeVerdict()
     /// True while the journal has no room for new grants.

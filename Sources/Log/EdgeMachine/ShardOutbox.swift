@@ -37,6 +37,8 @@ struct ShardOutbox: Sendable {
         // Not durable.
         /// How many records of `queue` are on their way.
         var sent = 0
+        /// The first unacknowledged record has waited since this time of the monotonic clock.
+        var waitingSinceMs: Int64 = 0
         var owesAcknowledgement = false
         /// True if the peer is in `pending`.
         var isPending = false
@@ -221,15 +223,18 @@ struct ShardOutbox: Sendable {
     // MARK: Sending
 
     /// Makes the next `takeBatches` begin with each peer's first unacknowledged record.
-    mutating func sendAgain() {
-        for index in peers.indices where !peers[index].queue.isEmpty {
+    ///
+    /// - Parameter sentByMs: peers whose records were sent later, by the monotonic clock, get more time.
+    mutating func sendAgain(sentByMs: Int64 = .max) {
+        for index in peers.indices
+        where !peers[index].queue.isEmpty && peers[index].waitingSinceMs <= sentByMs {
             peers[index].sent = 0
             markPending(index)
         }
     }
 
     /// One batch for each peer that has unsent records or is owed an acknowledgement. O(those peers).
-    mutating func takeBatches(from shard: ShardID) -> [OutboxBatch] {
+    mutating func takeBatches(from shard: ShardID, nowMs: Int64) -> [OutboxBatch] {
         guard !pending.isEmpty else { return [] }
         var batches: [OutboxBatch] = []
         let due = pending.sorted()
@@ -243,6 +248,7 @@ struct ShardOutbox: Sendable {
                     room -= $0.bytes.count
                     return room >= 0
                 })
+            if peers[index].sent == 0, !records.isEmpty { peers[index].waitingSinceMs = nowMs }
             peers[index].sent += records.count
             peers[index].isPending = false
             if peers[index].sent < sendable { markPending(index) }

@@ -27,7 +27,9 @@ public enum SnapshotVersion {
     /// Draws, groups, excluded tags and named prizes.
     public static let draws: UInt32 = 14
 
-    public static let newest = shields
+    /// Pools and groups with a layout.
+    public static let layouts: UInt32 = 15
+    public static let newest = layouts
 }
 
 /// A snapshot's bytes do not hold a shard.

@@ -26,6 +26,7 @@ public struct NodeAddress: Sendable, Hashable {
 ///     cluster: live-cn
 ///     shards: 1024
 ///     replicas: 2
+///     cores: 8
 ///     arbiter: store
 ///     arbiter-region: hangzhou
 ///     regions:
@@ -33,11 +34,11 @@ public struct NodeAddress: Sendable, Hashable {
 ///         weight: 60
 ///         homes: [hangzhou]
 ///         nodes:
-///           - {name: hz-1, zone: a, host: 10.0.0.11, weight: 1.5}
+///           - {name: hz-1, zone: a, host: 10.0.0.11, weight: 1.5, cores: 12}
 ///           - {name: hz-2, zone: b, host: 10.0.0.12, bus: 7702}
 ///
 /// Everything but `weight` (1), `homes`, `arbiter` (`store`), `arbiter-region`, `global-region`,
-/// `public` and ports is required.
+/// `cores`, `public` and ports is required.
 public struct TopologyFile: Sendable {
     /// The format that this reads.
     public static let version = 1
@@ -83,8 +84,9 @@ public struct TopologyFile: Sendable {
             throw arbiter.error(
                 "replicas above 1 need arbiter: store or etcd; change it, or set replicas: 1")
         }
+        let cores = try map.optional("cores").map(Part.coreCount)
         let parts = try regions.list { (value) throws(StrictYAMLError) in
-            try Part.read(value)
+            try Part.read(value, cores: cores)
         }
         let addresses = parts.flatMap { $0.nodes.map(\.address) }
         try checkAddresses(parts)
@@ -137,13 +139,14 @@ private struct Part {
     let region: Topology.Region
     let nodes: [Node]
 
-    static func read(_ value: StrictValue) throws(StrictYAMLError) -> Part {
+    /// - Parameter cores: the default for its nodes.
+    static func read(_ value: StrictValue, cores: Int?) throws(StrictYAMLError) -> Part {
         try value.map { (map) throws(StrictYAMLError) in
             let name = try map.required("name").word()
             let weightMilli = try map.optional("weight").map(weightMilli) ?? 1_000
             let homes = try map.optional("homes")?.list(home) ?? []
             let nodes = try map.required("nodes").list { (value) throws(StrictYAMLError) in
-                try node(value)
+                try node(value, cores: cores)
             }
             return Part(
                 value: value,
@@ -153,19 +156,21 @@ private struct Part {
         }
     }
 
-    private static func node(_ value: StrictValue) throws(StrictYAMLError) -> Node {
+    private static func node(_ value: StrictValue, cores: Int?) throws(StrictYAMLError) -> Node {
         try value.map { (map) throws(StrictYAMLError) in
             let name = try map.required("name").word()
             let zone = try map.required("zone").word()
             let host = try host(map.required("host"))
             let weightMilli = try map.optional("weight").map(weightMilli) ?? 1_000
+            let ownCores = try map.optional("cores").map(coreCount)
             var ports: [UInt16] = []
             for (key, usual) in NodeAddress.defaultPorts {
                 ports.append(try map.optional(key).map(port) ?? usual)
             }
             return Node(
                 value: value,
-                node: Topology.Node(name: name, zone: zone, weightMilli: weightMilli),
+                node: Topology.Node(
+                    name: name, zone: zone, weightMilli: weightMilli, cores: ownCores ?? cores),
                 address: NodeAddress(
                     node: name, host: host, http: ports[0], resp: ports[1], bus: ports[2],
                     admin: ports[3], publicURL: try map.optional("public").map(PublicURL.read)))
@@ -177,6 +182,10 @@ private struct Part {
             throw value.unexpected("a region's name is needed: \(HomeRegion.rule)")
         }
         return home
+    }
+
+    static func coreCount(_ value: StrictValue) throws(StrictYAMLError) -> Int {
+        try value.count(in: 1...Topology.coreLimit)
     }
 
     private static func port(_ value: StrictValue) throws(StrictYAMLError) -> UInt16 {

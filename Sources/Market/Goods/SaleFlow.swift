@@ -25,7 +25,7 @@ struct SaleFlow: Sendable {
         let unannounced = rows.filter { !$0.isAnnounced }
         let group = rows.count > 1 ? lead.sku : nil
         if let group, !unannounced.isEmpty {
-            try await platform.edge.call(.groupSet(group, GroupLimits(wins: Int(lead.limit))))
+            try await SaleGroup.create(group, for: rows, platform)
         }
         for row in unannounced { try await create(row, in: group) }
         for row in rows {

@@ -24,7 +24,7 @@ struct Storefront: Sendable {
         configuration = Configuration(edgeURL: edgeURL, playMoney: isDemo ? PlayMoney.fen : nil)
         let streams = try StreamSettings(platform.settings)
         configuration.streams = streams?.playback
-        let connections = try ["'self'", edgeURL.map(Self.source), streams?.webrtcSource]
+        let connections = try ["'self'", edgeURL.map(Self.sources), streams?.webrtcSource]
             .compactMap { $0 }
         // Only a withdrawal inside WeChat loads its script.
         let hasWeChat = try platform.settings.text("WECHAT_APP_ID") != nil
@@ -45,8 +45,8 @@ struct Storefront: Sendable {
         registry.routes.get("/v1/accounts/{id}/name", name)
     }
 
-    /// The edge's URL as a source of the Content-Security-Policy.
-    private static func source(_ text: String) throws -> String {
+    /// The edge's WebSocket and its list of nodes, as sources of the Content-Security-Policy.
+    private static func sources(_ text: String) throws -> String {
         guard let url = URLComponents(string: text), let scheme = url.scheme,
             ["ws", "wss"].contains(scheme),
             let host = url.encodedHost, !host.isEmpty, url.user == nil, url.fragment == nil,
@@ -57,7 +57,9 @@ struct Storefront: Sendable {
         }
         // The page replaces 0.0.0.0 with its own host, and a policy cannot name an IPv6 address.
         let pattern = host == "0.0.0.0" || host.contains(":") ? "*" : host
-        return "\(scheme)://\(pattern)" + (url.port.map { ":\($0)" } ?? "")
+        let authority = pattern + (url.port.map { ":\($0)" } ?? "")
+        let http = scheme == "wss" ? "https" : "http"
+        return "\(scheme)://\(authority) \(http)://\(authority)/v1/nodes"
     }
 
     private func file(_ name: String?, for call: Call) throws -> Response {

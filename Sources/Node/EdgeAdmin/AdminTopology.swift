@@ -5,6 +5,7 @@ import EdgeTypes
 import Foundation
 import Hummingbird
 import NodeRuntime
+import Pools
 
 /// `/v1/topology`: who holds each shard, who should, and operators' decisions about that.
 enum AdminTopology {
@@ -25,9 +26,14 @@ enum AdminTopology {
     }
 
     static func addReading(to guarded: RouterGroup<BasicRequestContext>, _ runner: NodeRunner) {
-        guarded.get("v1/topology") { _, _ in
+        guarded.get("v1/topology") { request, _ in
             let (cluster, replicas) = try parts(runner)
-            return AdminJSON.response(try await status(runner, cluster, replicas))
+            let pools = request.uri.queryParameters["pools"]
+            guard pools == nil || pools == "0" || pools == "1" else {
+                throw AdminProblem.badRequest("pools must be 0 or 1")
+            }
+            return AdminJSON.response(
+                try await status(runner, cluster, replicas, withPools: pools == "1"))
         }
     }
 
@@ -153,8 +159,20 @@ enum AdminTopology {
         return Int64(bytes / max(1, shards))
     }
 
+    private static func spreadPools(_ runner: NodeRunner) async throws -> Value {
+        let pools = try await runner.loops[0].spreadPools().get()
+        return .array(
+            pools.map { pool in
+                .map([
+                    .init("name", .text("\(pool.name)")), .init("family", .text("\(pool.family)")),
+                    .init("shards", .array(pool.shards.map { .integer(Int64($0)) })),
+                ])
+            })
+    }
+
     private static func status(
-        _ runner: NodeRunner, _ cluster: ClusterService, _ replicas: ReplicaService
+        _ runner: NodeRunner, _ cluster: ClusterService, _ replicas: ReplicaService,
+        withPools: Bool = false
     ) async throws -> Value {
         let standing = try await replicas.standing()
         let isFrozen = try await cluster.numbers().isRebalancingFrozen
@@ -164,7 +182,7 @@ enum AdminTopology {
             .array(numbers.map { .text(names.indices.contains($0) ? names[$0] : "?") })
         }
         let isDone = standing.settled == cluster.plan.shards
-        return .map([
+        var fields: [Value.Field] = [
             .init("cluster", .text(cluster.plan.name)),
             .init("version", .integer(target.version)),
             .init("state", .text(isDone ? "settled" : target.isPaused ? "paused" : "moving")),
@@ -194,7 +212,9 @@ enum AdminTopology {
                             .init("wanted", named(target.members[shard].map { Int($0) })),
                         ])
                     })),
-        ])
+        ]
+        if withPools { fields.append(.init("pools", try await spreadPools(runner))) }
+        return .map(fields)
     }
 
     /// Whoever leads first.

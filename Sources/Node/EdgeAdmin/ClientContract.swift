@@ -97,7 +97,10 @@ struct ClientContract {
             "LiveRooms", [.cursor, .list("rooms", of: RoomReplies.live)], parameters: Self.page)
         add(
             "nodes", .get("/v1/nodes"), "Lists the nearest serving nodes.", "Nodes",
-            [.list("nodes", of: .map("Node", [.text("url"), .text("region")]))],
+            [
+                .list("nodes", of: .map("Node", [.text("url"), .text("region")])),
+                .text("route").orAbsent, .text("node").orNull.orAbsent,
+            ],
             parameters: ["{name: region, in: query, schema: {type: string}}"], needsToken: false)
         let checks = [
             ("healthz", "The process runs."), ("readyz", "The node should get traffic."),

@@ -14,7 +14,8 @@ extension MetricsText {
                 "downpour_member_alive", "gauge", "1 where gossip holds the node for alive.",
                 label, cluster.view.state(number) == .alive ? 1 : 0)
             page.add(
-                "downpour_member_linked_loops", "gauge", "Loops with a link to the node.", label,
+                "downpour_member_linked_loops", "gauge",
+                "Loops that have a link to the node, or can dial one.", label,
                 Double(numbers.reach[number]))
             page.add(
                 "downpour_member_link_broken", "gauge",
@@ -35,6 +36,14 @@ extension MetricsText {
             Double(cluster.unservedShards(reach: numbers.reach)))
         if let failover = cluster.replicas?.failover { addFailover(failover, &page) }
         let loops = numbers.loops
+        page.add(
+            "downpour_grabs_forwarded_total", "counter",
+            "Grabs and reservations that this node sent on to another node.", "",
+            Double(loops.forwardedGrabs))
+        page.add(
+            "downpour_bus_awaiting_links", "gauge", "Messages that wait for a link to be dialed.",
+            "",
+            Double(loops.awaitingLinks))
         page.add(
             "downpour_bus_requests_total", "counter", "Requests between nodes.",
             "direction=\"sent\"", Double(loops.asked))

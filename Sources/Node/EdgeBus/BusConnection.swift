@@ -86,6 +86,7 @@ public final class BusConnection: ChannelInboundHandler, RemovableChannelHandler
     private var swept = NIODeadline.uptimeNanoseconds(0)
     private var timer: RepeatedTask?
     private var sweepStep = TimeAmount.zero
+    private var sweepsSinceWrite = 0
 
     static let recordBytes = BusLimits.messageBytes
 
@@ -170,6 +171,7 @@ public final class BusConnection: ChannelInboundHandler, RemovableChannelHandler
 
     private func writeRecords(_ context: ChannelHandlerContext) {
         out.clear()
+        sweepsSinceWrite = 0
         var done = 0
         var index = 0
         while done < output.count {
@@ -235,6 +237,8 @@ public final class BusConnection: ChannelInboundHandler, RemovableChannelHandler
         guard version >= ProtocolVersion.progress, blocked == nil else { return }
         let bytes = isDialed ? padding : probePadding
         append { BusCodec.encodeProbe(padding: bytes, into: &$0) }
+        // The ping would soon need a write of its own.
+        if !isDialed, let eventLoop { ping(eventLoop.now) }
         flush()
     }
 
@@ -578,8 +582,14 @@ public final class BusConnection: ChannelInboundHandler, RemovableChannelHandler
         isCounted = false
     }
 
-    /// Looks after time: whoever is late, silent or stuck.
-    private func sweep() {
+    /// Ends the connection's own timer. Its owner must call `sweep` at this interval from now on.
+    package func leaveSweepsToOwner(every interval: TimeAmount) {
+        timer?.cancel()
+        (timer, sweepStep) = (nil, interval)
+    }
+
+    /// Ends a connection that is late, silent or stuck, and pings an idle one.
+    package func sweep() {
         guard let context else { return }
         let now = context.eventLoop.now
         let limits = node.limits
@@ -619,13 +629,17 @@ public final class BusConnection: ChannelInboundHandler, RemovableChannelHandler
             node.count { $0.silent += 1 }
             return end(.silent)
         }
-        let probe = TimeAmount.milliseconds(limits.probeMs)
+        // On a link for heartbeats, pings only have to keep it from timing out.
+        let intervals: Int64 = purpose == .work ? 1 : isDialed ? 3 : 2
+        let probe = TimeAmount.milliseconds(intervals * limits.probeMs)
         // Whoever is not read from must still hear that this side lives; and who was dialed is told
         // what must not be old.
         let last = isReadingPaused || !isDialed ? probed : max(heard, probed)
-        if now - last >= probe { ping(now) }
-        // Pings and pongs of an owner that has nothing to say.
-        flush()
+        let isDue = now - last >= probe
+        if isDue { ping(now) }
+        // An owner that sweeps also sends probes or heartbeats, so a pong can wait for the next.
+        sweepsSinceWrite += 1
+        if isDue || timer != nil || sweepsSinceWrite > 2 { flush() }
     }
 
     private func ping(_ now: NIODeadline) {

@@ -15,6 +15,8 @@ public struct BusHello: Hashable, Sendable {
     public var purpose = BusPurpose.work
     /// The protocol that all nodes speak; nil if the sender does not know, or is of an earlier release.
     public var agreed: UInt16?
+    /// The node's event loops; 0 from an earlier release.
+    public var loops: UInt16 = 0
 
     /// - Precondition: name and cluster are not empty, and the boot is not 0.
     public init(
@@ -66,6 +68,7 @@ public struct BusHello: Hashable, Sendable {
         put(owners)
         put(purpose.rawValue)
         put(agreed ?? 0)
+        put(loops)
         return bytes
     }
 
@@ -101,6 +104,9 @@ public struct BusHello: Hashable, Sendable {
         guard offset == bytes.count || offset + 2 <= bytes.count else { return nil }
         let told: UInt16 = offset < bytes.count ? integer(offset) : 0
         agreed = told >= ProtocolVersion.oldest ? told : nil
+        offset += 2
+        guard offset >= bytes.count || offset + 2 <= bytes.count else { return nil }
+        if offset < bytes.count { loops = integer(offset) }
         self.name = name
         self.cluster = cluster
     }

@@ -64,7 +64,7 @@ public final class GossipSocket: @unchecked Sendable {
     private var resolver: Scheduled<Void>?
     private var joinedBy: Set<MemberAddress> = []
     private var clocks: PeerClocks?
-    private var clockTimer: RepeatedTask?
+    private var clockTimer: GridTimer?
     private var hasStarted = false
     private var hasStopped = false
     private let stopPromise: EventLoopPromise<Void>
@@ -360,10 +360,7 @@ public final class GossipSocket: @unchecked Sendable {
     package func exchange(_ clocks: PeerClocks) {
         self.clocks = clocks
         let interval = TimeAmount.milliseconds(NodeClock.queryIntervalMs)
-        clockTimer = eventLoop.scheduleRepeatedTask(
-            initialDelay: .milliseconds(100), delay: interval
-        ) {
-            [weak self] _ in
+        clockTimer = GridTimer(on: eventLoop, every: interval) { [weak self] in
             guard let self else { return }
             let able = members.filter {
                 ($0.state == .alive || $0.state == .suspect)

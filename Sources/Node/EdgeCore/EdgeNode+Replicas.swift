@@ -119,7 +119,9 @@ extension EdgeNode {
                 run(local, now: now, into: &effects) { $0.graceIsOver(of: other, into: &$1) }
             }
         case .remind:
-            for local in 0..<log.shards.count {
+            for local in 0..<log.shards.count where replicas?.marks[local].mayNeedReminder == true {
+                replicas?.marks[local].mayNeedReminder = false
+                guard replicas?.shards[local].needsReminder == true else { continue }
                 run(local, now: now, into: &effects) { $0.remind(into: &$1) }
             }
         }
@@ -153,6 +155,9 @@ extension EdgeNode {
         {
             known.isWhole[local] = after.has(before.primary)
         }
+        known.marks[local].inputs &+= 1
+        known.marks[local].mayNeedReminder = true
+        if isProposing || after != before { known.marks[local].onlyGrantor = nil }
         let todo = known.effects
         known.effects.removeAll(keepingCapacity: true)
         // Were it still held here, the next change would copy the replicas of all shards.
@@ -407,19 +412,27 @@ extension EdgeNode {
         if isNews { leases[node] = Replicas.Lease(boot: other.boot, untilNs: untilNs) }
         replicas?.leases = leases
         guard isNews else { return }
-        for local in 0..<log.shards.count where log.shards[local].isServing { renewLease(local) }
+        for local in 0..<log.shards.count
+        where log.shards[local].isServing {
+            let grantor = replicas?.marks[local].onlyGrantor
+            if grantor == other {
+                log.shards[local].leaseUntilNs = isStalled(local) ? 0 : untilNs
+            } else if grantor == nil || grantor?.node == other.node {
+                renewLease(local)
+            }
+        }
     }
 
     /// A shard's lease is over when that of any of its grantors is, or while it cannot commit.
     mutating func renewLease(_ local: Int) {
         var untilNs: UInt64 = isStalled(local) ? 0 : .max
-        guard let known = replicas else { return log.shards[local].leaseUntilNs = untilNs }
-        for other in known.shards[local].grantors {
+        let leases = replicas?.leases ?? []
+        let grantors = replicas?.shards[local].grantors ?? []
+        replicas?.marks[local].onlyGrantor = grantors.count == 1 ? grantors[0] : nil
+        for other in grantors {
             let node = Int(truncatingIfNeeded: other.node)
-            let hasLease =
-                known.leases.indices.contains(node)
-                && known.leases[node].boot == other.boot
-            untilNs = min(untilNs, hasLease ? known.leases[node].untilNs : 0)
+            let hasLease = leases.indices.contains(node) && leases[node].boot == other.boot
+            untilNs = min(untilNs, hasLease ? leases[node].untilNs : 0)
         }
         log.shards[local].leaseUntilNs = untilNs
     }

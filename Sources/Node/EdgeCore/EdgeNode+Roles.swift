@@ -164,6 +164,18 @@ extension EdgeNode {
         replicas?.shards[placement.localIndex(of: shard)].committed ?? 0
     }
 
+    /// The served shards whose replicas have had an input since the last call with the same `seen`.
+    public func servedShards(changedSince seen: inout [UInt32]) -> [ShardID] {
+        guard let marks = replicas?.marks else { return [] }
+        if seen.isEmpty { seen = marks.map { _ in 0 } }
+        var changed: [ShardID] = []
+        for local in marks.indices where marks[local].inputs != seen[local] {
+            seen[local] = marks[local].inputs
+            if log.shards[local].isServing { changed.append(log.shards[local].id) }
+        }
+        return changed
+    }
+
     /// The epoch at which a local shard's log began here.
     public func born(_ shard: ShardID) -> UInt32 {
         replicas?.born[placement.localIndex(of: shard)] ?? 0

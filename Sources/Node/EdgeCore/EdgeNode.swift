@@ -65,6 +65,7 @@ public struct EdgeNode: ~Copyable {
             pools.noteProtocol(&log, into: &effects)
         }
         if let regions = batch.regions { log.regions = regions }
+        if let layout = batch.layout { log.layout = layout }
         if let streams = batch.stalledStreams { noteStalled(streams) }
         if let time = batch.time { log.time = time }
         // Before anything is appended: what this step asks to be durable is not durable yet.

@@ -36,6 +36,8 @@ public struct NodeConfiguration: Sendable {
     public var groupSecret = Bits256.zero
     /// True if draws wait for the first call of `EdgeNode.setBans`.
     public var awaitsBans = false
+    /// True if small pools take the layout too, as those of a simulation must.
+    public var takesLayoutAtAnySize = false
     /// The zones in which groups count their days.
     public var timeZones: any TimeZoneRules = OnlyUTC()
     /// Orders and payments that a compaction reads in a step, of which there is at most one a millisecond.
@@ -74,6 +76,7 @@ public struct NodeConfiguration: Sendable {
         settings.archiveOrdersAfterMs = archiveOrdersAfterMs
         settings.smallRains = smallRains
         settings.livePools = livePools
+        settings.takesLayoutAtAnySize = takesLayoutAtAnySize
         settings.touchedOrders = touchedOrders
         settings.orderSalt = orderSalt
         (settings.groupSecret, settings.awaitsBans) = (groupSecret, awaitsBans)

@@ -33,6 +33,19 @@ struct Replicas: Sendable {
     /// received; −1 if it has none yet.
     var runs: [Int]
 
+    /// By local shard.
+    var marks: [Marks]
+
+    /// What periodic work reads of every shard. It is small, so that a shard at rest costs little.
+    struct Marks: Sendable {
+        /// Counts the inputs of the shard's replica.
+        var inputs: UInt32 = 0
+        /// False if the replica needed no reminder, and has had no input since.
+        var mayNeedReminder = true
+        /// The node whose lease alone decides the shard's, and its process; nil if that is not known.
+        var onlyGrantor: ReplicaID?
+    }
+
     struct Partner: Sendable {
         var id: ReplicaID
         var bytes: [UInt8] = []
@@ -57,6 +70,7 @@ struct Replicas: Sendable {
         }
         isWhole = Array(repeating: true, count: ids.count)
         isRebuilding = Array(repeating: false, count: ids.count)
+        marks = Array(repeating: Marks(), count: ids.count)
         born = Array(repeating: 0, count: ids.count)
         runs = Array(repeating: -1, count: ids.count)
         recent = RecentEntries(keptBytes: configuration.recentBytes)

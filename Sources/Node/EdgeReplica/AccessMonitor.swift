@@ -20,6 +20,8 @@ package struct AccessMonitor: Sendable {
     private static let eagerPollMs: Int64 = 20
     /// After this many pauses, a query without a reply stops holding back the next one.
     private static let timeoutPolls: Int64 = 5
+    /// The pause between queries while changes are announced. It covers a lost announcement.
+    private static let quietPollMs: Int64 = 1_000
 
     /// It does not age; see `AccessStanding.aged`.
     package private(set) var standing: AccessStanding
@@ -30,6 +32,8 @@ package struct AccessMonitor: Sendable {
     private var askedMs: Int64?
     private var heardMs: Int64
     private var hasWarned = false
+    /// True if the list may have changed since the last query that succeeded was sent.
+    package var hasNews = false
 
     /// - Parameters:
     ///   - saved: the copy from the disk, if there is one.
@@ -43,7 +47,10 @@ package struct AccessMonitor: Sendable {
 
     /// - Parameter spoken: the core's protocol. The oldest one proves nothing, because a core speaks
     ///   it while the cluster's is unknown.
-    package mutating func tick(nowMs: Int64, spoken: UInt16, isListEmpty: Bool) -> Turn {
+    /// - Parameter hearsNews: true if another node announces changes, for which the caller sets `hasNews`.
+    package mutating func tick(
+        nowMs: Int64, spoken: UInt16, isListEmpty: Bool, hearsNews: Bool = false
+    ) -> Turn {
         let isEager = standing != .current && !hasWarned
         var turn = Turn(pauseMs: isEager ? Self.eagerPollMs : AccessFollower.pollMs)
         let first = ProtocolVersion.liveShop
@@ -52,7 +59,8 @@ package struct AccessMonitor: Sendable {
             // The cluster is too old to have a list.
             (heardMs, readMs, standing) = (nowMs, nowMs, .current)
         } else if spoken >= first {
-            if askedMs.map({ nowMs - $0 >= Self.timeoutPolls * turn.pauseMs }) ?? true {
+            let isQuiet = hearsNews && !hasNews && !isBehind && nowMs - readMs < Self.quietPollMs
+            if !isQuiet, askedMs.map({ nowMs - $0 >= Self.timeoutPolls * turn.pauseMs }) ?? true {
                 askedMs = nil
                 turn.query = nextQuery(nowMs: nowMs)
             }
@@ -67,7 +75,7 @@ package struct AccessMonitor: Sendable {
     /// Nil while a query is under way.
     package mutating func nextQuery(nowMs: Int64) -> AccessFollower? {
         guard askedMs == nil else { return nil }
-        askedMs = nowMs
+        (askedMs, hasNews) = (nowMs, false)
         return follower
     }
 
@@ -77,7 +85,10 @@ package struct AccessMonitor: Sendable {
     ) -> AccessUpdate? {
         guard query == follower else { return nil }
         askedMs = nil
-        guard let update = follower.take(answer) else { return nil }
+        guard let update = follower.take(answer) else {
+            hasNews = true
+            return nil
+        }
         (heardMs, hasWarned) = (nowMs, false)
         if follower.isLoaded { standing = .current }
         if follower.hasAllChanges { readMs = nowMs }

@@ -20,6 +20,7 @@ package final class CoreReplicas {
     var incoming: [LinkID: [ShardID: IncomingCopy]] = [:]
     var isPumping = false
     private var publishedNs: UInt64 = 0
+    private var publishedInputs: [UInt32] = []
 
     package init(
         _ me: ReplicaID, core: Int, of cores: Int, pieceBytes: Int = CopyPacer.pieceBytes,
@@ -93,7 +94,7 @@ package final class CoreReplicas {
     /// Tells the reconciler how far each shard that is served here is committed.
     package func publishAll() {
         publishedNs = host.stepNs
-        let served = host.withCore { core in core.shardIDs.filter { core.isServing($0) } }
+        let served = host.withCore { $0.servedShards(changedSince: &publishedInputs) }
         for shard in served { publish(shard) }
     }
 

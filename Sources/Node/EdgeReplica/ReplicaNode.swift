@@ -116,7 +116,8 @@ package final class ReplicaNode {
 
     // MARK: Time
 
-    package func tick() {
+    /// - Parameter isOnGrid: true if ticks follow the wall clock, so that heartbeats can too.
+    package func tick(isOnGrid: Bool = false) {
         guard isRunning else { return }
         watchDisk()
         followDepartures()
@@ -127,7 +128,10 @@ package final class ReplicaNode {
             followTarget()
         }
         tickArbiter()
-        run { agent, nowNs, outputs in agent.tick(nowNs: nowNs, into: &outputs) }
+        // The 10 ms allow for a timer that fires a little early.
+        let phaseNs =
+            isOnGrid ? UInt64((host.machineTime.wallMs &+ 10).magnitude % 1_000) * 1_000_000 : 0
+        run { agent, nowNs, outputs in agent.tick(nowNs: nowNs, phaseNs: phaseNs, into: &outputs) }
         probeIfDue()
         ticks += 1
         guard ticks % 4 == 0 else { return }

@@ -125,6 +125,7 @@ public final class NodeRunner: Sendable {
             .warning(of: "strict-revocations", to: log)
         settings.strictRules = options.wallets.strictRules.warning(of: "strict", to: log)
         settings.rooms.bannedWords?.logWarnings(to: log)
+        options.warnOfUnplannedCores(log)
         DescriptorBudget.fit(
             &settings.limits, cores: options.cores, nodes: cluster?.nodes.count ?? 0, log: log)
         settings.hostNames = cluster?.nodes.map(\.host) ?? []
@@ -209,7 +210,9 @@ public final class NodeRunner: Sendable {
             throw ClusterError(
                 description: "\(path) is of another node, of another cluster, or of a topology "
                     + "with another number of shards or that gives them to other nodes: with `arbiter: none` they stay where they "
-                    + "were created, and a cluster is created with an arbiter or without one")
+                    + "were created, and a cluster is created with an arbiter or without one. "
+                    + "With `arbiter: none`, the key `cores` places shards too: if you added or changed "
+                    + "it, undo that and use --cores. The data is unchanged")
         }
     }
 
@@ -345,9 +348,13 @@ public final class NodeRunner: Sendable {
     /// Takes its part in the cluster, where there is one.
     private func join() async throws {
         guard let plan = options.cluster, let keys = options.clusterKeys else {
+            let members = [[UInt16]](repeating: [0], count: options.shards)
+            let layout = ClusterLayout(members: members, loops: [loops.count], regions: nil)
             for loop in loops {
                 let own = options.newestProtocol
-                try await loop.eventLoop.submit { loop.batch.spoken = own }.get()
+                try await loop.eventLoop.submit {
+                    (loop.batch.spoken, loop.batch.layout) = (own, layout)
+                }.get()
             }
             return
         }

@@ -13,8 +13,7 @@ extension StoreHistory: RetiredRows {
         var record: RetiredPool?
         for text in texts {
             switch JournalCodec.entry(text: text) {
-            case .retirement(pool, .recorded(let found))?: record = found
-            case .retirement(pool, .decided(let request))?: record?.add(request)
+            case .retirement(pool, let step)?: RetiredPool.apply(step, to: &record)
             default: throw StoreError.badRow("retired_rains, pool_key \(key)")
             }
         }

@@ -1,4 +1,6 @@
-/// The demo's simulated viewers, spread evenly over the nodes.
+import EdgeTypes
+
+/// The demo's simulated viewers, each of which starts on its user's node.
 struct DemoAudience: Sendable {
     let viewers: [DemoViewer]
 
@@ -16,12 +18,15 @@ struct DemoAudience: Sendable {
     /// Connects `count` viewers, whose user ids are text. They stay until `leave()`.
     ///
     /// - Parameter reaction: the time that the viewer with a given number takes to grab.
-    init(count: Int, venue: DemoViewer.Venue, reaction: (Int) -> Duration?) {
+    init(count: Int, on cluster: DemoCluster, reaction: (Int) -> Duration?) {
+        let (venue, routes) = (cluster.venue(room: DemoRoom.id), cluster.routes())
         viewers = (0..<count).map { number in
             let (round, place) = number.quotientAndRemainder(dividingBy: Self.names.count)
+            let user = Self.names[place] + (round == 0 ? "" : "-\(round)")
+            let ownNode = UserName(user).flatMap { routes?.node(of: $0) }
             return DemoViewer(
-                user: Self.names[place] + (round == 0 ? "" : "-\(round)"),
-                firstNode: number % venue.ports.count, reaction: reaction(number), venue: venue)
+                user: user, firstNode: ownNode ?? number % venue.ports.count,
+                reaction: reaction(number), venue: venue)
         }
         for viewer in viewers { Task { await viewer.run() } }
     }

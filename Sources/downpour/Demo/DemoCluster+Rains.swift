@@ -11,26 +11,30 @@ extension DemoCluster {
     /// Of a crowd. Few connections make large batches, as an app's back end does.
     var connections: Int { 2 * nodes.count }
 
+    /// Asks the nodes for each user's node. Returns nil if any node will do.
+    func routes() -> UserRoutes? {
+        try? LoadDriver(routingTo: respAddresses, count: nodes.count).lines.routes
+    }
+
     /// Creates a rain and warms it, as an operator does, so that no user waits for a slice's setup.
     ///
     /// - Parameter sponsor: nil makes a rain without wallets.
-    /// - Returns: the number of its slices.
-    @discardableResult
     func createRain(
         _ id: String, packets: Int64, amountFen: Int64, from sponsor: DemoSponsor?
-    ) async throws -> Int64 {
-        // Enough for every node to get its part, as far as there are packets for them.
-        let slices = nodes.count == 1 ? 1 : min(packets, Int64(16 * nodes.count))
-        var draft: [String: Any] = [
-            "id": id, "amount": amountFen, "count": packets, "slices": slices,
-        ]
+    ) async throws {
+        var draft: [String: Any] = ["id": id, "amount": amountFen, "count": packets]
+        if nodes.count == 1 {
+            draft["slices"] = 1
+        } else if !UserRoutes.isLarge(units: packets) {
+            // The rain is too small for a layout, but every node should get a part of it.
+            draft["slices"] = min(packets, Int64(16 * nodes.count))
+        }
         if let sponsor {
             draft["from"] = sponsor.wallet
             draft["durability"] = "journal"
         }
         try await nodes[0].client.retrying("POST", "/v1/rains", draft)
         try await nodes[0].client.retrying("POST", "/v1/rains/\(id)/warm")
-        return slices
     }
 
     /// Compares all nodes' journals with the store, and with Redis if one is given.

@@ -43,6 +43,7 @@ final class DemoCluster: Sendable {
         let tokens = DemoTokens()
         let storeURL = store ?? "sqlite:" + directory.appendingPathComponent("store.sqlite").path
         plan.replicas = 2
+        plan.cores = 1
         plan.httpHost = page?.host
         plan.inheritsTelemetry = true
         plan.settings["DOWNPOUR_STORE_URL"] = storeURL

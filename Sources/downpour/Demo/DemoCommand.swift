@@ -1,9 +1,7 @@
 import ArgumentParser
 import Audit
 import ChildNodes
-import EdgeCluster
 import EdgeLedger
-import EdgeMemory
 import EdgeReconciler
 import EdgeServer
 import EdgeStores
@@ -210,13 +208,14 @@ struct DemoCommand: AsyncParsableCommand {
         let contest = try await DemoContest.play(on: cluster)
         let sponsor = amount <= DemoSponsor.limitFen ? DemoSponsor.main : nil
         try await sponsor?.fund(amount, first)
-        let slices = try await cluster.createRain(
+        try await cluster.createRain(
             "demo-rain", packets: packets, amountFen: amount, from: sponsor)
         _ = try await first.require(
             "POST", "/v1/stock", ["sku": "demo-sku", "units": units, "price": Self.price])
         Console.note(
             "\(users) users are coming for \(packets) packets and \(units) units, "
                 + "over \(Int(pace.seconds.rounded())) s …")
+        let countedBefore = await DemoLocality.read(cluster)
         let watching = min(viewers ?? 300, users / 2)
         let room = watching > 0 ? DemoRoom(viewers: watching, cluster) : nil
         var seen = try await room?.open(rain: "demo-rain")
@@ -251,28 +250,11 @@ struct DemoCommand: AsyncParsableCommand {
         let verdict = try await RainVerify.verify("demo-rain", first)
         return DemoResult(
             users: users, packets: packets, amountFen: amount, units: units, price: Self.price,
-            pace: pace, wanted: wanted(slices, crowd: users - watching), load: load, rain: rain,
+            pace: pace, wanted: min(Int64(users), packets), load: load, rain: rain,
             sale: sale,
             verdict: verdict, payout: payout,
-            shares: shares, crash: crashed, room: seen, contest: contest)
-    }
-
-    /// Packets for which somebody came: a user draws from the slice that their id leads to.
-    ///
-    /// A lower bound: it leaves out the viewers, whose slices depend on a secret of the pool.
-    private func wanted(_ slices: Int64, crowd: Int) -> Int64 {
-        let name: Text64 = "demo-rain"
-        let definition = PoolDefinition(
-            name: name, kind: .spread, units: packets, amountFen: amount, minFen: 1, maxFen: amount,
-            holdMs: 0, slices: UInt32(slices), regions: [], seed: Bits256(0, 0, 0, 0),
-            seedWasGiven: false, commitment: Bits256(0, 0, 0, 0), durability: .journal,
-            initial: PoolTerms())
-        let map = SliceMap(definition, pool: PoolKey.of(.rain, name))
-        var came = [Int64](repeating: 0, count: Int(slices))
-        for user in 0..<crowd {
-            if let slice = map.slice(of: UserID(user), region: 0) { came[Int(slice)] += 1 }
-        }
-        return zip(came, map.shares(of: packets)).reduce(0) { $0 + min($1.0, $1.1.count) }
+            shares: shares, locality: crash.locality?.since(countedBefore), crash: crashed,
+            room: seen, contest: contest)
     }
 }
 
@@ -280,6 +262,10 @@ struct DemoCommand: AsyncParsableCommand {
 final class DemoCrash: Sendable {
     private let cluster: DemoCluster
     private let killed = Mutex<String?>(nil)
+    private let counted = Mutex<DemoLocality?>(nil)
+
+    /// The nodes' counters just before the crash, which takes one node's counters with it.
+    var locality: DemoLocality? { counted.withLock { $0 } }
 
     init(_ cluster: DemoCluster) { self.cluster = cluster }
 
@@ -288,12 +274,14 @@ final class DemoCrash: Sendable {
     func begin() async {
         guard cluster.nodes.count > 1 else { return }
         let node = cluster.nodes[1]
+        let locality = await DemoLocality.read(cluster)
         do { try await cluster.waitUntilLinked() } catch {
             Console.note("\(node.name) is not killed: the others do not have all that it has")
             return
         }
         node.kill()
         killed.withLock { $0 = node.name }
+        counted.withLock { $0 = locality }
         Console.note("\(node.name) was killed with kill -9")
     }
 

@@ -56,6 +56,8 @@ final class DemoRain: Workload {
         UInt64(crowd.arrivalMs[Int(crowd.order[place])]) * 1_000_000
     }
 
+    func user(at place: Int) -> UserID? { UserID(crowd.order[place]) }
+
     func write(_ job: LoadJob, to output: inout ByteBuffer) {
         output.writeImmutableBuffer(head)
         LoadRequests.write(decimal: UInt64(crowd.order[Int(job.number)]), to: &output)

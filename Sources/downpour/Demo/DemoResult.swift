@@ -28,6 +28,8 @@ struct DemoResult {
     /// nil if the rain ran without wallets.
     let payout: DemoSponsor.Payout?
     let shares: [Share]
+    /// From the start of the rain until the crash; nil without a crash.
+    let locality: DemoLocality?
     /// nil: nobody was killed.
     let crash: String?
     /// nil if there were no viewers. Their grabs are part of the rain's outcomes and totals.
@@ -115,10 +117,13 @@ struct DemoResult {
             "wallets": payout.map {
                 ["credited": $0.wallets, "paidFen": $0.paidFen, "returnedFen": $0.returnedFen]
             } ?? NSNull(),
+            "localGrabs": localityDocument,
             "room": room?.document ?? NSNull(), "rate": pace.document, "contest": contest.document,
             "checks": Dictionary(uniqueKeysWithValues: checks.map { ($0.name, $0.holds) }),
         ]
     }
+
+    private var localityDocument: Any { locality?.document ?? NSNull() }
 
     private var delayed: Int { load["delayed"] as? Int ?? 0 }
 
@@ -143,6 +148,7 @@ struct DemoResult {
                 + "available \(sale.integer("available") ?? -1)")
         lines += contest.lines
         lines += shareLines
+        if let locality { lines.append(locality.line) }
         lines += crashLines
         lines += room?.lines ?? []
         lines += ["", "Checks"]

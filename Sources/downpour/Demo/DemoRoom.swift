@@ -14,7 +14,7 @@ struct DemoRoom: Sendable {
     /// Connects the viewers. Three in four grab when the rain is announced, the others at the crash.
     init(viewers: Int, _ cluster: DemoCluster) {
         self.cluster = cluster
-        audience = DemoAudience(count: viewers, venue: cluster.venue(room: Self.id)) {
+        audience = DemoAudience(count: viewers, on: cluster) {
             $0 % 4 == 3 ? nil : .milliseconds(Int.random(in: 0...200))
         }
     }

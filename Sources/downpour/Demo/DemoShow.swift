@@ -51,7 +51,7 @@ struct DemoShow {
         self.bank = bank
         self.units = units
         intervalMs = Int64(rainEverySeconds) * 1_000
-        audience = DemoAudience(count: viewers, venue: cluster.venue(room: DemoRoom.id)) { _ in
+        audience = DemoAudience(count: viewers, on: cluster) { _ in
             .milliseconds(Int.random(in: 300...3_000))
         }
     }

@@ -64,12 +64,12 @@ struct DemoTrial {
         _ count: Int, on cluster: DemoCluster
     ) throws -> (start: ContinuousClock.Instant, wins: [Int64]) {
         // Distinct ids in a scattered order, as a crowd's are: the store's indexes cost more then.
-        let commands = (0..<count).map { "RAIN.GRAB \(rain) \(firstUser + $0 * 7_919 % 1_000_003)" }
-        let driver = try LoadDriver(
-            connectingTo: LoadTarget(resp: LoadTarget.addresses(cluster.respAddresses)),
-            count: cluster.connections)
+        let users = (0..<count).map { (place: Int) in UserID(firstUser + place * 7_919 % 1_000_003)
+        }
+        let commands = users.map { "RAIN.GRAB \(rain) \($0)" }
+        let driver = try LoadDriver(routingTo: cluster.respAddresses, count: cluster.connections)
         let start = ContinuousClock.now
-        let replies = driver.send(commands, bounds: bounds).prefix(driver.sent)
+        let replies = driver.send(commands, users: users, bounds: bounds).prefix(driver.sent)
         let wins = replies.compactMap { reply in
             reply?.outcome == .granted || reply?.outcome == .repeat ? reply?.fen : nil
         }

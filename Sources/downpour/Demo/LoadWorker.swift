@@ -35,8 +35,7 @@ struct LoadWorker: AsyncParsableCommand {
 
     func run() async throws {
         let crowd = Crowd(users: users, spreadMs: spreadMs, earlyShare: earlyShare, seed: seed)
-        let driver = try LoadDriver(
-            connectingTo: LoadTarget(resp: LoadTarget.addresses(resp)), count: connections)
+        let driver = try LoadDriver(routingTo: resp, count: connections)
         let grabs = DemoRain(
             rain, crowd: crowd, keepsAnswers: answers != nil,
             middle: min(users, max(2, packets ?? users)) / 2
@@ -63,7 +62,8 @@ struct LoadWorker: AsyncParsableCommand {
     /// - Returns: the number of replies with each outcome.
     private func sell(_ driver: LoadDriver) -> [String: Int] {
         let reservations = driver.send(
-            (0..<buyers).map { "STOCK.RESERVE \(sku) \($0) 1 r\($0)" }, bounds: Self.bounds)
+            (0..<buyers).map { "STOCK.RESERVE \(sku) \($0) 1 r\($0)" },
+            users: (0..<buyers).map { UserID($0) }, bounds: Self.bounds)
         var commands: [String] = []
         for (buyer, reply) in reservations.enumerated() {
             guard let reply, reply.outcome == .reserved || reply.outcome == .repeat else {

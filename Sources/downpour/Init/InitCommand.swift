@@ -1,4 +1,5 @@
 import ArgumentParser
+import EdgeCluster
 import Foundation
 import TopologyFiles
 
@@ -15,6 +16,7 @@ struct InitCommand: ParsableCommand {
 
     @Argument(help: "The directory to write to; it is created if needed.") var directory = "."
     @Option(help: "Nodes of the cluster: 1 to 16.") var nodes = 3
+    @Option(help: "Event loops of each node: 1 to 64.") var cores = 1
     @Option(help: "The first of the first node's four ports; each further node's are 10 higher.")
     var port = 7_610
     @Flag(help: "Also write the example topologies, scenarios and deployment files to examples/.")
@@ -32,6 +34,9 @@ struct InitCommand: ParsableCommand {
         guard (1...16).contains(nodes) else {
             throw ValidationError("--nodes: expected 1 to 16, got \(nodes)")
         }
+        guard (1...Topology.coreLimit).contains(cores) else {
+            throw ValidationError("--cores: expected 1 to \(Topology.coreLimit), got \(cores)")
+        }
         let highest = 65_536 - nodes * StarterFiles.portsPerNode
         guard (1...highest).contains(port) else {
             throw ValidationError("--port: expected 1 to \(highest), got \(port)")
@@ -43,14 +48,17 @@ struct InitCommand: ParsableCommand {
         let store = folder.appendingPathComponent("store.sqlite").standardized.path
         let accounts = folder.appendingPathComponent("accounts.txt").standardized.path
         var files: [(path: String, bytes: [UInt8])] = [
-            ("topology.yaml", Array(StarterFiles.topology(nodes: nodes, firstPort: port).utf8)),
+            (
+                "topology.yaml",
+                Array(StarterFiles.topology(nodes: nodes, cores: cores, firstPort: port).utf8)
+            ),
             (
                 "secrets.env",
                 Array(StarterFiles.secrets(storePath: store, accountsPath: accounts).utf8)
             ),
             ("accounts.txt", Array(StarterFiles.accounts.utf8)),
             ("pools.yaml", Array(StarterFiles.pools.utf8)),
-            ("scenario.yaml", Array(StarterFiles.scenario.utf8)),
+            ("scenario.yaml", Array(StarterFiles.scenario(cores: cores).utf8)),
         ]
         if examples { files += ExampleFiles.all.map { ("examples/" + $0.path, $0.bytes) } }
         var result = Result()

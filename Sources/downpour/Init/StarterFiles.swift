@@ -1,3 +1,4 @@
+import EdgeCluster
 import EdgeServer
 import Foundation
 
@@ -6,7 +7,7 @@ enum StarterFiles {
     /// Each node takes the first four of this many ports.
     static let portsPerNode = 10
 
-    static func topology(nodes: Int, firstPort: Int) -> String {
+    static func topology(nodes: Int, cores: Int, firstPort: Int) -> String {
         let rows = (0..<nodes).map { index in
             let port = firstPort + index * portsPerNode
             return "      - {name: n\(index + 1), zone: z\(index % 3 + 1), host: 127.0.0.1, "
@@ -17,7 +18,12 @@ enum StarterFiles {
             # name a MariaDB or MySQL store in secrets.env.
             version: 1
             cluster: local
-            shards: 64
+            # The number of shards can never change, and each event loop needs shards of its own.
+            # This is enough for ten times the loops below. If you plan for more, raise it before
+            # the first start: a power of two, about four for each loop, up to 16384.
+            shards: \(Topology.shardsToGrow(loops: nodes * cores))
+            # The event loops of each node, at most one for each CPU. A node may have its own `cores`.
+            cores: \(cores)
             replicas: \(min(nodes, 2))
             # With a managed database, write `arbiter: etcd` and set DOWNPOUR_ETCD_URLS. Otherwise
             # each switchover of the database suspends failover until an operator accepts it.
@@ -89,7 +95,8 @@ enum StarterFiles {
 
         """
 
-    static let scenario = """
+    static func scenario(cores: Int) -> String {
+        """
         # 20,000 users grab 10,000 packets within about five seconds. `downpour simulate capacity`
         # predicts the result, and `downpour load` sends the same users to a live cluster.
         kind: capacity
@@ -97,8 +104,8 @@ enum StarterFiles {
         # The nodes, shards and copies come from the topology, and the rain's terms from its file.
         topology: topology.yaml
         pool-file: pools.yaml
-        # The topology does not say how many event loops a node has.
-        cores: 1
+        # The event loops of each node, as in the topology.
+        cores: \(cores)
 
         pools:
           - name: rain
@@ -111,6 +118,7 @@ enum StarterFiles {
           p99: 500ms
 
         """
+    }
 
     /// A word as a shell reads it back.
     static func quoted(_ word: String) -> String {

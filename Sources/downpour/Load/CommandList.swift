@@ -1,3 +1,4 @@
+import EdgeTypes
 import NIOCore
 
 /// Inline RESP commands that are due at once, or at given times. They may be applied in any order.
@@ -6,10 +7,16 @@ final class CommandList: Workload {
     /// The reply to each command; nil if it got none.
     private(set) var replies: [LoadReply?]
     private let commands: [String]
+    private let users: [UserID]?
     private let dueNs: (Int) -> UInt64
 
-    /// - Parameter dueNs: each command's time from the start, by its place. It must not fall.
-    init(_ commands: [String], dueNs: @escaping (Int) -> UInt64 = { _ in 0 }) {
+    /// - Parameters:
+    ///   - users: the user of each command, if it is to go to that user's node.
+    ///   - dueNs: each command's time from the start, by its place. It must not fall.
+    init(
+        _ commands: [String], users: [UserID]? = nil, dueNs: @escaping (Int) -> UInt64 = { _ in 0 }
+    ) {
+        self.users = users
         self.dueNs = dueNs
         self.commands = commands
         replies = commands.map { _ in nil }
@@ -19,6 +26,7 @@ final class CommandList: Workload {
     var readsFields: Bool { true }
 
     func sendNs(at place: Int) -> UInt64 { dueNs(place) }
+    func user(at place: Int) -> UserID? { users?[place] }
 
     func write(_ job: LoadJob, to output: inout ByteBuffer) {
         output.writeString(commands[Int(job.number)])
@@ -32,8 +40,10 @@ final class CommandList: Workload {
 
 extension LoadDriver {
     /// Sends the commands, 2,048 at a time, and returns the reply to each; nil if it got none.
-    func send(_ commands: [String], bounds: Bounds = .patient) -> [LoadReply?] {
-        let list = CommandList(commands)
+    func send(_ commands: [String], users: [UserID]? = nil, bounds: Bounds = .patient)
+        -> [LoadReply?]
+    {
+        let list = CommandList(commands, users: users)
         var bounds = bounds
         bounds.open = 2_048
         run(list, bounds: bounds)

@@ -35,6 +35,8 @@ struct LoadCommand: ParsableCommand {
     var http = "127.0.0.1:7600"
     @Option(help: "With TLS: a PEM file of the authorities to trust instead of the system's.")
     var tlsCa: String?
+    @Flag(help: "Send users to the nodes in turn, not each to its own. --compare implies this.")
+    var noRoute = false
     @Flag(help: "Also simulate the run, and print the prediction beside the measurement.")
     var compare = false
     @Option(help: "With --compare: a file from `simulate calibrate` instead of the scenario's.")
@@ -94,7 +96,8 @@ struct LoadCommand: ParsableCommand {
         let requests = try LoadRequests(
             wanted, arrivals: ArrivalSchedule(wanted, seed: seed).arrivals, prefix: prefix,
             keys: keys)
-        let lines = LoadLines(requests, target, shared: shared)
+        let lines = LoadLines(
+            requests, target, shared: shared, routes: routes(wanted, target, control))
         guard lines.count + 100 < downpour_raise_file_limit() else {
             throw ValidationError("\(lines.count) connections exceed the limit on open files")
         }
@@ -185,6 +188,22 @@ struct LoadCommand: ParsableCommand {
             throw ValidationError("--tls-ca: \(error)")
         }
         return target
+    }
+
+    private func routes(_ wanted: CapacityScenario, _ target: LoadTarget, _ control: LoadDriver)
+        -> UserRoutes?
+    {
+        // The capacity model sends users to any node, so a run that is compared with it does too.
+        guard !noRoute, !compare else { return nil }
+        let isRESP = wanted.entrance.via == .resp
+        let addresses = isRESP ? target.resp : target.http
+        let routes = UserRoutes(to: addresses, isRESP ? .resp : .http, asking: control)
+        if routes == nil, addresses.count > 1 {
+            Console.note(
+                "downpour load: SHARDS names none of the given addresses, so users go to them in turn"
+            )
+        }
+        return routes
     }
 
     private func checkedPrefix(_ wanted: CapacityScenario) throws -> String {

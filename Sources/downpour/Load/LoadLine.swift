@@ -32,7 +32,8 @@ final class LoadLine {
     /// True once the node has accepted the greeting.
     var isOpen: Bool { socket != nil && greetings == 0 }
 
-    private static let mostReplyBytes = 4 << 20
+    /// Enough for the reply of `SHARDS` in the largest cluster.
+    private static let mostReplyBytes = 16 << 20
 
     init(via: Entrance.Via, role: Role, node: Int) {
         self.via = via

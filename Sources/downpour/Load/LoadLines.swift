@@ -18,6 +18,8 @@ final class LoadLines {
 
     /// Requests whose connection broke. The driver sends them again.
     var lost: [LoadJob] = []
+    /// Nil sends users to the nodes in turn.
+    var routes: UserRoutes?
     /// The connections that stay open for the whole run.
     var count: Int { standing.count }
 
@@ -52,7 +54,11 @@ final class LoadLines {
     /// - Parameters:
     ///   - shared: the users' shared connections to all nodes together.
     ///   - pipelines: false keeps RESP to one request at a time on a connection, as HTTP is.
-    init(_ requests: LoadRequests, _ target: LoadTarget, shared: Int, pipelines: Bool = true) {
+    init(
+        _ requests: LoadRequests, _ target: LoadTarget, shared: Int, pipelines: Bool = true,
+        routes: UserRoutes? = nil
+    ) {
+        self.routes = routes
         let scenario = requests.scenario
         self.target = target
         via = scenario.entrance.via
@@ -65,6 +71,7 @@ final class LoadLines {
             var byUser: [UserID: LoadLine] = [:]
             for arrival in requests.arrivals {
                 let line = byUser[arrival.user] ?? viewer("\(arrival.user)", room: nil, requests)
+                line.node = routes?.node(of: .number(arrival.user)) ?? line.node
                 byUser[arrival.user] = line
                 ownLines.append(line)
             }
@@ -177,7 +184,7 @@ final class LoadLines {
 
     /// Queues a request. A request that finds no open connection joins `lost`.
     func send(_ job: LoadJob, _ workload: some Workload) {
-        let turn = Int(job.number) &+ Int(job.attempts) &+ (job.kind == .check ? 1 : 0)
+        let turn = firstNode(job, workload) &+ Int(job.attempts) &+ (job.kind == .check ? 1 : 0)
         if job.kind == .payment || job.kind == .roomEvent {
             return send(job, workload, over: backEnds, turn: turn, pipelines: true)
         }
@@ -191,6 +198,15 @@ final class LoadLines {
         let line = LoadLine(via: via, role: .single, node: turn % addresses(via).count)
         dial(line)
         if line.socket == nil { lost.append(job) } else { put(job, workload, on: line) }
+    }
+
+    /// Where a request's first attempt goes, modulo the number of nodes.
+    @inline(__always)
+    private func firstNode(_ job: LoadJob, _ workload: some Workload) -> Int {
+        guard let routes, job.kind == .scheduled || job.kind == .check,
+            let user = workload.user(at: Int(job.number)), let node = routes.node(of: .number(user))
+        else { return Int(job.number) }
+        return node
     }
 
     @inline(__always)

@@ -13,6 +13,8 @@ struct LoadReply {
     var isTemporary = false
     /// The numbers of a RESP map, by their keys, if the workload reads them.
     var fields: [String: Int64]?
+    /// The texts of each map in a RESP array of maps, by their keys.
+    var rows: [[String: String]]?
 
     /// An error's first word, or its status.
     var code: String { String(text.prefix { $0 != " " }) }
@@ -57,11 +59,30 @@ struct ReplyReader {
                     word = cursor..<cursor + Int(value)
                     if place == 0 { reply.outcome = outcome(word) } else { reply.text = text(word) }
                     cursor = word.upperBound + 2
+                } else if bytes[item.lowerBound] == UInt8(ascii: "*") {
+                    guard let row = texts(ofMap: value, &cursor) else { return nil }
+                    if reply.rows == nil { reply.rows = [] }
+                    reply.rows?.append(row)
                 }
             }
         }
         position = cursor
         return reply
+    }
+
+    /// Reads the `count` items of a flat map, and returns the values that are text.
+    private func texts(ofMap count: Int64, _ cursor: inout Int) -> [String: String]? {
+        var (texts, key) = ([String: String](), "")
+        for place in 0..<max(0, count) {
+            guard let item = line(&cursor) else { return nil }
+            let length = number(at: item.lowerBound + 1)
+            guard bytes[item.lowerBound] == UInt8(ascii: "$"), length >= 0 else { continue }
+            guard length <= bytes.count - cursor - 2 else { return nil }
+            let word = text(cursor..<cursor + Int(length))
+            if place % 2 == 0 { key = word } else { texts[key] = word }
+            cursor += Int(length) + 2
+        }
+        return texts
     }
 
     // MARK: HTTP

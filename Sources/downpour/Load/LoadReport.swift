@@ -47,6 +47,8 @@ struct LoadReport: Encodable {
     let users: UInt64
     let nodes: Int
     let connections: Int
+    /// True if users were sent to their own nodes, and false if to the nodes in turn.
+    let routed: Bool
     let holds: Bool
     /// One sentence about the SLO.
     let verdict: String
@@ -76,6 +78,7 @@ struct LoadReport: Encodable {
         self.nodes = nodes
         self.connections = connections
         users = scenario.users
+        routed = run.isRouted
         retries = run.driver.retries
         generatorLate = Latency(run.workload.lateness)
         let isShared = scenario.entrance.connections != .each
@@ -154,6 +157,9 @@ struct LoadReport: Encodable {
             "\(scenario): \(Figures.grouped(Int64(users))) users, "
                 + (nodes == 1 ? "one node" : "\(nodes) nodes") + ", \(entrance)",
         ]
+        if nodes > 1 {
+            lines.append("  users went to " + (routed ? "their own nodes" : "the nodes in turn"))
+        }
         lines += Figures.table([heads] + pools.map(\.cells))
         lines += ["", "Outcomes"]
         for pool in pools {

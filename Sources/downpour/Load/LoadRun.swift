@@ -14,6 +14,7 @@ final class LoadRun {
     let driver: LoadDriver
     let workload: ScenarioWorkload
     var tallies: [PoolTally] { workload.tallies }
+    var isRouted: Bool { driver.lines.routes != nil }
     /// Nil for a pool that the cluster did not report on.
     private(set) var books: [Books?] = []
     /// True if no node replied after the last user.
@@ -51,8 +52,10 @@ final class LoadRun {
                 pool.isSale
                 ? "UNITS \(pool.packets) PRICE \(pool.amountFen)"
                 : "AMOUNT \(pool.amountFen) COUNT \(pool.packets) KIND \(pool.kind)"
-            return "\(command) \(size) LIMIT \(pool.limit) SLICES \(pool.slices) "
-                + "DURABILITY \(pool.durability)"
+            let takesLayout =
+                isRouted && pool.hasAutomaticSlices && UserRoutes.isLarge(units: pool.packets)
+            return "\(command) \(size) LIMIT \(pool.limit) "
+                + (takesLayout ? "" : "SLICES \(pool.slices) ") + "DURABILITY \(pool.durability)"
         }
         _ = try require(creations)
         _ = try require(commands("WARM"))

@@ -35,6 +35,7 @@ final class ScenarioWorkload: Workload {
     var awaitsDeliveries: Bool { deliveries < deliveriesDue }
 
     func sendNs(at place: Int) -> UInt64 { requests.arrivals[place].sendNs }
+    func user(at place: Int) -> UserID? { requests.arrivals[place].user }
     func write(_ job: LoadJob, to output: inout ByteBuffer) { requests.write(job, to: &output) }
     func noteSent(_ place: Int, lateNs: UInt64) { lateness.record(lateNs) }
     func noteDelivery() { deliveries += 1 }

@@ -1,3 +1,4 @@
+import EdgeTypes
 import NIOCore
 
 /// One generated request, for as many attempts as it takes.
@@ -30,6 +31,8 @@ protocol Workload: AnyObject {
     var startNs: UInt64 { get }
     /// When a scheduled request is due, counted from `startNs`. It never falls as `place` grows.
     func sendNs(at place: Int) -> UInt64
+    /// The user of a scheduled request; nil if any node may get it.
+    func user(at place: Int) -> UserID?
     func write(_ job: LoadJob, to output: inout ByteBuffer)
     /// Called when a scheduled request is first sent, with the generator's own delay.
     func noteSent(_ place: Int, lateNs: UInt64)
@@ -52,6 +55,7 @@ protocol Workload: AnyObject {
 }
 
 extension Workload {
+    func user(at place: Int) -> UserID? { nil }
     func noteSent(_ place: Int, lateNs: UInt64) {}
     var readsFields: Bool { false }
     func takeDue(atNs nowNs: UInt64, isSending: Bool) -> LoadJob? { nil }

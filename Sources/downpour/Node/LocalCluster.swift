@@ -19,6 +19,8 @@ struct LocalCluster {
     let nodeNames: [String]
     let ports: [Ports]
     var replicas = 1
+    /// The event loops of each node, for the planner. Nil leaves the key out of the topology.
+    var cores: Int?
     /// The `DOWNPOUR_…` variables of all nodes.
     var settings: [String: String] = [:]
     var inheritsTelemetry = false
@@ -99,6 +101,7 @@ struct LocalCluster {
             if let httpHost, DemoAddress.local(httpHost) == httpHost {
                 text += "public: \"http://\(DemoAddress.authority(httpHost, own.http))\", "
             }
+            if let cores { text += "cores: \(cores), " }
             text += "resp: \(own.resp), bus: \(own.bus), admin: \(own.admin)}\n"
         }
         return text

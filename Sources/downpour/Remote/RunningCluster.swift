@@ -3,6 +3,15 @@ import Foundation
 
 /// What a node tells of its cluster's shards: `GET /v1/topology`.
 struct RunningCluster {
+    /// An open pool of several slices.
+    struct Pool {
+        let name: String
+        /// `rain` or `stock`.
+        let family: String
+        /// The shards of the slices that serve users.
+        let shards: [Int]
+    }
+
     let client: AdminClient
     let name: String
     /// Decisions carry the version that they were made for.
@@ -25,13 +34,12 @@ struct RunningCluster {
     private let away: Set<String>
     /// Nodes that should have shards and are not there.
     let missing: [String]
+    /// Empty unless they were requested, and if the node is of an older release.
+    let pools: [Pool]
 
-    init(_ admin: String) async throws {
-        try await self.init(AdminClient(base: admin))
-    }
-
-    init(_ client: AdminClient) async throws {
-        try self.init(client, try await client.require("GET", "/v1/topology"))
+    init(_ client: AdminClient, withPools: Bool = false) async throws {
+        let path = withPools ? "/v1/topology?pools=1" : "/v1/topology"
+        try self.init(client, try await client.require("GET", path))
     }
 
     init(_ client: AdminClient, _ answer: AdminClient.Answer) throws {
@@ -46,6 +54,14 @@ struct RunningCluster {
         let nodes = answer["nodes"] as? [[String: Any]] ?? []
         let shards = answer["shards"] as? [[String: Any]] ?? []
         wanted = shards.map { $0["wanted"] as? [String] ?? [] }
+        pools = (answer["pools"] as? [[String: Any]] ?? []).map { pool in
+            let numbers = (pool["shards"] as? [Any] ?? []).compactMap {
+                ($0 as? NSNumber)?.intValue
+            }
+            return Pool(
+                name: pool["name"] as? String ?? "", family: pool["family"] as? String ?? "",
+                shards: numbers.filter(shards.indices.contains))
+        }
         map = try Self.map(nodes, shards)
         var places: [String: [String]] = [:]
         var missing: [String] = []

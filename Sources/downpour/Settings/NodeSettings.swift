@@ -160,6 +160,9 @@ struct NodeSettings {
         try takeRooms(&options)
         try takeRetention(&options)
         try takeCluster(&options)
+        if let planned = options.cluster?.plannedCores {
+            options.cores = min(planned, ControlGroup.cores)
+        }
         try take("cores") {
             let most = min(64, options.shards)
             options.cores =

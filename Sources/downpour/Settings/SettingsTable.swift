@@ -15,7 +15,8 @@ enum GeneralSection: SettingSection {
             "cores", "n", default: "1",
             """
             Event loops, 1 to 64, and no more than there are shards. `auto` takes the cgroup's CPU \
-            quota, rounded down, or else the cores that the process may use.
+            quota, rounded down, or else the cores that the process may use. \
+            If the topology file gives `cores`, that is the default, up to what `auto` would take.
             """),
         .value(
             "shards", "n", default: "64",

@@ -53,6 +53,9 @@ extension TopologyCommand {
             }
             Console.note(
                 "plan \(plan.hash): \(plan.copies) copies, \(plan.handOvers) hand-overs")
+            for note in TopologyReport(plan: plan, cost: nil, pools: cluster.pools).unusedNotes {
+                Console.note("! " + note)
+            }
             let names = plan.target.nodes
             let isHeaded = try cluster.isHeaded(to: topology)
             let members =
@@ -80,7 +83,7 @@ extension TopologyCommand {
             let deadline = ContinuousClock.now + .seconds(joinTimeout)
             var isAnnounced = false
             while true {
-                let cluster = try await RunningCluster(options.client)
+                let cluster = try await RunningCluster(options.client, withPools: true)
                 let awaited = cluster.awaited(of: topology)
                 if awaited.isEmpty || ContinuousClock.now >= deadline { return cluster }
                 if !isAnnounced {

@@ -12,6 +12,7 @@ struct TopologyCommand: AsyncParsableCommand {
         abstract: "Check a topology file, plan the moves of shards, and carry them out.",
         subcommands: [
             Check.self, Plan.self, Apply.self, Status.self, Pause.self, Resume.self, Abort.self,
+            Export.self,
         ])
 
     /// Reads a file; problems are told, with their line, and end with 65.
@@ -47,7 +48,8 @@ struct TopologyCommand: AsyncParsableCommand {
             abstract: "Validate a topology file, and see how it would spread its shards.",
             discussion: """
                 Exit 0: the file is valid; 65: it is not, and the line and reason are printed.
-                Notes show where the shards of a valid file cannot follow its weights exactly.
+                Notes show where the shards of a valid file cannot follow its weights exactly,
+                and warn of event loops that would lead no shard.
                 """)
 
         @Argument(help: "The topology file.") var file: String
@@ -62,6 +64,13 @@ struct TopologyCommand: AsyncParsableCommand {
                 Console.say(try CapacityInput.json(report.document(withMoves: false)))
             } else {
                 Console.say("\(file) is valid\n\n" + report.text(allNodes: nodes))
+                if topology.regions.contains(where: { $0.nodes.contains { $0.cores == nil } }),
+                    topology.arbiter != .none
+                {
+                    Console.note(
+                        "event loops without a shard are found, and avoided, only for nodes with `cores`"
+                    )
+                }
             }
         }
     }
@@ -74,7 +83,7 @@ struct TopologyCommand: AsyncParsableCommand {
                 running cluster with --admin; without either, it places a new cluster. The same
                 files always give the same plan. Beside the number of copies it shows a lower bound
                 for any plan that is as well balanced. With --admin, sizes are estimated from what
-                one node holds.
+                one node holds, and notes name the open pools that new nodes would not serve.
                 """)
 
         @Argument(help: "The topology file to reach.") var file: String
@@ -105,15 +114,17 @@ struct TopologyCommand: AsyncParsableCommand {
                 try TopologyCommand.plan(from: nil, to: TopologyCommand.read(path).topology).target
             }
             var bytes = shardBytes?.bytes
+            var pools: [RunningCluster.Pool] = []
             if let admin {
-                let cluster = try await RunningCluster(admin)
+                let cluster = try await RunningCluster(AdminClient(base: admin), withPools: true)
                 try cluster.compare(with: target, isStrict: false)
                 map = cluster.map
+                pools = cluster.pools
                 bytes = bytes ?? cluster.shardBytes
             }
             let plan = try TopologyCommand.plan(from: map, to: target)
             let cost = bytes.map { TopologyReport.Cost(shard: $0, rate: rate?.bytes) }
-            let report = TopologyReport(plan: plan, cost: cost)
+            let report = TopologyReport(plan: plan, cost: cost, pools: pools)
             if json {
                 Console.say(try CapacityInput.json(report.document(withMoves: true)))
                 return

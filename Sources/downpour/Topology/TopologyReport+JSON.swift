@@ -14,6 +14,10 @@ extension TopologyReport {
             let before: Counts?
             let after: Counts
             let partners: Int
+            /// Missing if the topology does not give them; so is `primariesByLoop`.
+            let cores: Int?
+            let primariesByLoop: [Int]?
+            let idleLoops: Int
         }
 
         struct Move: Encodable {
@@ -55,6 +59,7 @@ extension TopologyReport {
         let nodes: [Node]
         let globalShard: GlobalShard
         let notes: [String]
+        let unservedPools: [UnservedPool]
         let moves: [Move]?
     }
 
@@ -70,6 +75,7 @@ extension TopologyReport {
             globalShard: Document.GlobalShard(
                 region: global.region, nodes: global.nodes,
                 reason: topology.globalPlace?.reason.rawValue), notes: notes,
+            unservedPools: unservedPools,
             moves: withMoves ? plan.moves.map(move) : nil)
     }
 
@@ -80,7 +86,8 @@ extension TopologyReport {
             weight: isKnown ? Double(row.weightMilli) / 1_000 : nil,
             share: [row.share.lowerBound, row.share.upperBound],
             before: plan.start == nil ? nil : row.before, after: row.after,
-            partners: row.partners)
+            partners: row.partners, cores: row.cores,
+            primariesByLoop: row.cores == nil ? nil : row.loops, idleLoops: row.idleLoops)
     }
 
     private func move(_ move: ShardMove) -> Document.Move {

@@ -15,6 +15,8 @@ struct TopologyReport {
     let plan: ShardMapPlan
     let cost: Cost?
     let rows: [Row]
+    /// Empty unless the plan starts from a running cluster.
+    let pools: [RunningCluster.Pool]
 
     /// What there is to say of a node.
     struct Row {
@@ -29,6 +31,13 @@ struct TopologyReport {
         let before: Counts
         let after: Counts
         let partners: Int
+        /// As the topology gives them.
+        let cores: Int?
+        /// Its primaries after the plan, by event loop: one loop without `cores`, and none if the
+        /// node is emptied.
+        let loops: [Int]
+
+        var idleLoops: Int { loops.count { $0 == 0 } }
 
         /// Replicas it is away from its share.
         var off: Int {
@@ -41,9 +50,10 @@ struct TopologyReport {
         var primaries = 0
     }
 
-    init(plan: ShardMapPlan, cost: Cost?) {
+    init(plan: ShardMapPlan, cost: Cost?, pools: [RunningCluster.Pool] = []) {
         self.plan = plan
         self.cost = cost
+        self.pools = pools
         rows = Self.rows(plan)
     }
 
@@ -53,10 +63,16 @@ struct TopologyReport {
         let (held, led, partners) = (map.replicas(), map.primaries(), map.partners())
         let (heldBefore, ledBefore) = (plan.start?.replicas(), plan.start?.primaries())
         var places = Array(repeating: (Row.gone, "gone", 0), count: map.nodes.count)
+        var cores = [Int?](repeating: nil, count: map.nodes.count)
+        var loops = Array(repeating: [Int](), count: map.nodes.count)
         for region in plan.topology.regions {
             for node in region.nodes {
                 guard let number = map.number(ofNode: node.name) else { continue }
                 places[number] = (region.name, node.zone, node.weightMilli)
+                cores[number] = node.cores
+                guard region.weightMilli > 0, node.weightMilli > 0 else { continue }
+                loops[number] =
+                    node.cores.map { map.primariesByLoop(node: number, cores: $0) } ?? [led[number]]
             }
         }
         return map.nodes.indices.map { node in
@@ -66,7 +82,7 @@ struct TopologyReport {
                 before: Counts(
                     replicas: heldBefore?[node] ?? 0, primaries: ledBefore?[node] ?? 0),
                 after: Counts(replicas: held[node], primaries: led[node]),
-                partners: partners[node])
+                partners: partners[node], cores: cores[node], loops: loops[node])
         }
     }
 
@@ -102,7 +118,23 @@ struct TopologyReport {
                     + "others; worst \(worst.name): "
                     + "\(worst.after.replicas) of \(worst.share.lowerBound)")
         }
-        return notes
+        if changesFixedPlacement {
+            notes.append(
+                "with arbiter: none no shard can move, and this file places shards differently, "
+                    + "so the cluster's nodes would reject it; keep the old nodes, weights and cores"
+            )
+        }
+        return notes + unusedNotes
+    }
+
+    /// Without an arbiter, each node places the shards from its file alone, as for a new cluster.
+    private var changesFixedPlacement: Bool {
+        guard plan.topology.arbiter == .none, let start = plan.start,
+            let placed = try? ShardMapPlanner.plan(from: nil, to: plan.topology).target
+        else { return false }
+        return zip(start.owners, placed.owners).contains {
+            start.nodes[$0.primary] != placed.nodes[$1.primary]
+        }
     }
 
     // MARK: For people
@@ -118,6 +150,7 @@ struct TopologyReport {
         if few.count < rows.count {
             parts.append("\(rows.count - few.count) more nodes: --nodes")
         }
+        let notes = self.notes
         if !notes.isEmpty { parts.append(notes.map { "! " + $0 }.joined(separator: "\n")) }
         return parts.joined(separator: "\n\n")
     }

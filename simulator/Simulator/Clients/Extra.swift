@@ -11,6 +11,8 @@ public enum Extra: String, Sendable, Codable, CaseIterable {
     case relativeTimes = "relative-times"
     /// `LOCK.BREAK`, `TIMER.CANCEL`, and `RATE.TAKE` with a cost.
     case interventions
+    /// Pools without `SLICES` take a layout at any size, and so do some groups.
+    case layouts
 }
 
 extension Scenario {

@@ -46,7 +46,7 @@ struct FaultyPools: PoolWrapper {
                 reply = reserve(request, local, slot, &pools, &log, into: &effects)
             }
             if var reply {
-                reply.stream = pools.stream(of: request, log)
+                reply.stream = pools.stream(of: request, nil, log)
                 effects.replies.append(reply)
                 pools.settle(&log, into: &effects)
                 return start + 1

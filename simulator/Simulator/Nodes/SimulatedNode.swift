@@ -201,6 +201,7 @@ final class SimulatedNode {
             remembered: directory?.spoken ?? 0)
         speak()
         for core in cores.indices { cores[core].batch.regions = world.scenario.clusterRegions }
+        planLayout()
         world.startsLinks(of: index)
         scheduleReconciler(afterNs: 0)
         scheduleFollower(afterNs: 0)
@@ -230,6 +231,7 @@ final class SimulatedNode {
             recentBytes: world.scenario.recentBytes,
             configure: {
                 $0.mutant = world.mutant
+                $0.takesLayoutAtAnySize = world.scenario.has(.layouts)
                 $0.poolWrapper = FaultyPools(world.mutant)
                 if let defect = world.poolDefect { $0.poolWrapper = DefectivePools(defect: defect) }
                 $0.domains = DomainWorkloads.domains(

@@ -187,7 +187,8 @@ final class SimulatedReplicaHost: ReplicaHost {
             world.note("node \(owner.index): the disk is \(isStalled ? "stalled" : "back")")
             world.probe(.diskGivenUp)
         case .foreignTarget: world.fail("arbiter", "node \(owner.index) rejects the target")
-        case .ready, .awaitsProtocol, .arbiterSilent, .storeIncomplete, .targetChanged,
+        case .targetChanged: owner.planLayout()
+        case .ready, .awaitsProtocol, .arbiterSilent, .storeIncomplete,
             .replicasChanged, .reopens,
             .opensWithoutLog, .surveyed:
             break

@@ -19,6 +19,8 @@ final class UpgradeOracle: Oracle {
         case .record where entry.setsTimeBack: ProtocolVersion.clocks
         case .orderExtended(let extended) where extended.requestHash == 0: ProtocolVersion.clocks
         case .record(let record) where record.domain == PoolRecord.domain: ProtocolVersion.draws
+        case .poolCreated(let definition, _) where definition.layout != nil: ProtocolVersion.layouts
+        case .retirement(_, .appendix): ProtocolVersion.layouts
         case .poolCreated(let definition, _) where definition.needsDraws: ProtocolVersion.draws
         case .record: ProtocolVersion.envelopes
         case .stockWithdrawn, .orderExtended: ProtocolVersion.wallets

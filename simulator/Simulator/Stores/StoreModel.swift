@@ -333,9 +333,7 @@ public final class StoreModel: LedgerStore {
             }
             try fold.apply(other.header, other.entry)
             switch other.entry {
-            case .retirement(let pool, .recorded(let rain)): retiredRains[pool] = rain
-            case .retirement(let pool, .decided(let request)): retiredRains[pool]?.add(request)
-            case .retirement(_, .dropped): break
+            case .retirement(let pool, let step): RetiredPool.apply(step, to: &retiredRains[pool])
             case .record(let record):
                 let output = try Projection.output(of: record, other.header)
                 projected.apply(output?.rows ?? [])

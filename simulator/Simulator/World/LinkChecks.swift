@@ -14,6 +14,8 @@ final class LinkChecks {
         var health: LinkHealth
         /// By node: when its data link last delivered.
         var heardNs: [UInt64]
+        var ticks = 0
+        var lastReport: LinkReport?
     }
 
     /// A node with the fault `busSmallOnly` drops longer messages.
@@ -132,6 +134,8 @@ final class LinkChecks {
         let before = process.health.verdict
         let report = process.health.tick(nowNs: nowNs)
         let verdict = process.health.verdict
+        let isDue = process.ticks % 2 == 0 || report != process.lastReport
+        (process.ticks, process.lastReport) = (process.ticks + 1, report)
         processes[me] = process
         if verdict != before { world.note("node \(me): \(verdict)") }
         if !withholdsVerdicts { node.replicas?.node.heed(verdict) }
@@ -140,8 +144,14 @@ final class LinkChecks {
             if process.health.isStuck(peer, heardNs: process.heardNs[peer], nowNs: nowNs) {
                 world.linkLost(me, peer, world.bus.generation(me, peer))
             }
+            let isCalm = process.health.isCalm(peer, nowNs: nowNs)
+            guard isDue || !isCalm else { continue }
             world.send(probe, from: node, 0, to: peer, 0)
-            send(.links(report), from: node, to: peer)
+            if isCalm {
+                world.send(Self.encode(.links(report)), from: node, 0, to: peer, 0)
+            } else {
+                send(.links(report), from: node, to: peer)
+            }
         }
     }
 

@@ -161,7 +161,7 @@ struct NodeBooks {
             .poolTookBack, .poolClosed,
             .poolSoldOut, .poolResolved, .poolMoved:
             applyHome(entry)
-        case .retirement(_, .recorded), .retirement(_, .decided): break
+        case .retirement(_, .recorded), .retirement(_, .decided), .retirement(_, .appendix): break
         case .retirement(let pool, .dropped):
             for slice in 0..<(definitions[pool]?.slices ?? 0) {
                 let key = SliceKey(pool: pool, slice: slice)

@@ -66,7 +66,7 @@ final class NodeHistory {
     private var sliceKeys: [NodeBooks.SliceKey] = []
     private var userKeys: [NodeBooks.UserKey] = []
     private var orderKeys: [OrderID] = []
-    private var maps: [PoolKey: SliceMap] = [:]
+    private var maps: [PoolKey: (map: SliceMap, layout: SliceLayout?)] = [:]
     private var numbers: [PoolKey: Int] = [:]
 
     /// Who serves a shard, and what it has made beyond what is committed.
@@ -418,11 +418,14 @@ final class NodeHistory {
     /// The slice that serves a user; nil as long as the pool is not known.
     func slice(of user: UserID, _ pool: PoolKey, region: String?) -> UInt32? {
         guard let definition = live.definitions[pool] else { return nil }
-        let map = maps[pool] ?? SliceMap(definition, pool: pool)
-        maps[pool] = map
+        // A creation that was lost may have had another layout.
+        let known = maps[pool].flatMap { $0.layout == definition.layout ? $0.map : nil }
+        let map = known ?? SliceMap(definition, pool: pool)
+        maps[pool] = (map, definition.layout)
         let key = region.map { RegionKey.of(Text64($0)) } ?? 0
         let text = UserSpelling.name(of: user, world.scenario).text
-        return map.slice(of: text.map { UserKey(definition).number(of: $0) } ?? user, region: key)
+        let number = text.map { UserKey(definition).number(of: $0) } ?? user
+        return map.slice(of: PoolUser(number, text: text), region: key)
     }
 
     /// Every slice of a rain that was ever there, in order of appearance.
@@ -469,7 +472,7 @@ final class NodeHistory {
 
     /// The shard of a slice; nil as long as the pool is not known.
     func shard(of pool: PoolKey, slice: UInt32) -> ShardID? {
-        live.definitions[pool].map { placement.shard(of: $0.placementKey, slice: slice) }
+        live.definitions[pool].map { placement.shard(of: $0, slice: slice) }
     }
 
     /// An order as it is now, by the number that its user knows.

@@ -59,9 +59,9 @@ extension World {
         return scenario.isCluster ? nodes.contains { $0.crashes > 0 } : nodes[plan.node].crashes > 0
     }
 
-    /// How many slices a pool has: in a cluster that knows its regions, perhaps more than planned.
+    /// How many slices a pool has: with regions or a layout, perhaps more than planned.
     func slicesMade(_ plan: PoolPlan) -> UInt32 {
-        guard scenario.regions > 0 else { return plan.slicesMade }
+        guard scenario.regions > 0 || scenario.has(.layouts) else { return plan.slicesMade }
         return histories[plan.node].live.definitions[plan.key]?.slices ?? plan.slicesMade
     }
 

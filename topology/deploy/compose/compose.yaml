@@ -3,7 +3,7 @@
 #   cd topology/deploy/compose && ./make-secrets && docker compose up --wait
 # Ports are published on 127.0.0.1 only: 8443 is HTTPS, 7601 is RESP and 7603 is the admin API.
 # The addresses are fixed because nginx resolves a name only once. If 172.29.76.0/24 is in use,
-# change it here and in topology.yaml.
+# change it here and in topology.yaml, and run `downpour topology export nginx topology.yaml`.
 
 name: downpour
 
@@ -106,15 +106,18 @@ services:
   nginx:
     image: docker.io/library/nginx:stable
     restart: unless-stopped
-    # The configuration for real machines, with this network's addresses.
+    # The configuration for real machines, with this cluster's nodes.
     command:
       - sh
       - -c
       - >-
-        sed 's/server 10\.0\.0\./server 172.29.76./' /etc/downpour/nginx.conf >/run/nginx.conf &&
+        cp /etc/downpour/nginx.conf /etc/downpour/nginx-nodes.conf /run/ &&
         exec nginx -c /run/nginx.conf -g 'daemon off;'
     ulimits: {nofile: 262144}
-    volumes: ["../nginx.conf:/etc/downpour/nginx.conf:ro", "./tls:/etc/nginx/tls:ro"]
+    volumes:
+      - ../nginx.conf:/etc/downpour/nginx.conf:ro
+      - ./nginx-nodes.conf:/etc/downpour/nginx-nodes.conf:ro
+      - ./tls:/etc/nginx/tls:ro
     networks: {default: {ipv4_address: 172.29.76.10}}
     ports: ["127.0.0.1:8443:443"]
     depends_on: [n1, n2, n3]

@@ -55,7 +55,7 @@ services:
       - >-
         mkdir -p /etc/nginx/downpour.d &&
         sed 's/server 10\.0\.0\./server 172.29.76./' /etc/downpour/nginx-market.conf >/etc/nginx/downpour.d/market.conf &&
-        sed 's/server 10\.0\.0\./server 172.29.76./' /etc/downpour/nginx.conf >/run/nginx.conf &&
+        cp /etc/downpour/nginx.conf /etc/downpour/nginx-nodes.conf /run/ &&
         exec nginx -c /run/nginx.conf -g 'daemon off;'
     volumes: ["../nginx-market.conf:/etc/downpour/nginx-market.conf:ro"]
 

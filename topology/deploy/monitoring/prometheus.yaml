@@ -1,4 +1,5 @@
 # Scrapes the admin listeners of the nodes in ../topology.yaml:
+#   downpour topology export prometheus ../topology.yaml
 #   prometheus --config.file=prometheus.yaml
 # Add your Alertmanager under `alerting`.
 global:
@@ -11,8 +12,8 @@ rule_files: [alerts.yaml]
 scrape_configs:
   # One job is one cluster. The rule DownpourNodeDown has this job's name.
   - job_name: downpour
-    static_configs:
-      - targets: [10.0.0.11:7603, 10.0.0.12:7603, 10.0.0.13:7603]
+    file_sd_configs:
+      - files: [prometheus-nodes.yaml]
   # The copies of the shop, if you run it. The file has DOWNPOUR_MARKET_METRICS_TOKEN.
   # - job_name: market
   #   authorization: {credentials_file: /etc/prometheus/market-token}

@@ -147,7 +147,7 @@ extension PoolMachine {
         _ step: Retirement, _ key: PoolKey, _ header: EntryHeader, _ log: inout ShardLog
     ) throws(ReplayError) {
         switch step {
-        case .recorded: break
+        case .recorded, .appendix: break
         case .decided:
             guard books[placement.localIndex(of: header.shard)].applyRetiredChange(header) else {
                 throw ReplayError(header: header, reason: "a decision about an unknown SKU")
@@ -175,7 +175,7 @@ extension PoolMachine {
     mutating func removeParts(_ pool: Int, on shard: ShardID) {
         let key = pools[pool].key
         for slice in 0..<pools[pool].definition.slices
-        where placement.shard(of: key, slice: slice) == shard {
+        where pools[pool].shard(ofSlice: slice, placement) == shard {
             guard let slot = pools[pool].held(slice) else { continue }
             if pools[pool].definition.kind == .stock {
                 books[placement.localIndex(of: shard)].drop(slot: slot)

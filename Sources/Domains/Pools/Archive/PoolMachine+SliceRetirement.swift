@@ -34,14 +34,18 @@ extension PoolMachine {
         if pools[pool].recordedAt == 0 {
             var record = RetiredPool(treasuries[treasury])
             record.slices = pools[pool].archivedSlices.sorted { $0.key < $1.key }.map(\.value)
-            let header = log.append(.retirement(key, .recorded(record)), to: home, into: &effects)
-            pools[pool].recordedAt = header.sequence
+            let steps = record.steps
+            guard steps.count == 1 || log.spoken >= ProtocolVersion.layouts else { return 0 }
+            for step in steps {
+                pools[pool].recordedAt =
+                    log.append(.retirement(key, step), to: home, into: &effects).sequence
+            }
         } else if archive.isStored(local, upTo: pools[pool].recordedAt) {
             let isAnnounced = isShared(treasury)
             drop(key, pools[pool].recordedAt, local, &log, into: &effects)
             guard isAnnounced else { return 0 }
             messenger.tellEveryone(
-                .retirement(key, holder: 0, .forget), from: home, pools, log, into: &effects)
+                .retirement(key, holder: .home, .forget), from: home, pools, log, into: &effects)
         }
         return 0
     }
@@ -53,7 +57,8 @@ extension PoolMachine {
         var count = 0
         for slice in pools[pool].localSlices {
             guard let state = archivedState(pool, slice) else { continue }
-            send(.archived(state), pools[pool].key, slice, log, into: &effects)
+            let address = SliceAddress(slice, layout: pools[pool].layout)
+            send(.archived(state), pools[pool].key, address, log, into: &effects)
             count += 1
         }
         guard count > 0 else { return 0 }
@@ -65,7 +70,7 @@ extension PoolMachine {
     /// The final state of a slice; nil unless this core holds it and it is archived.
     private func archivedState(_ pool: Int, _ slice: UInt32) -> RetiredSlice? {
         guard let slot = pools[pool].held(slice) else { return nil }
-        var state = RetiredSlice(shard: placement.shard(of: pools[pool].key, slice: slice))
+        var state = RetiredSlice(shard: pools[pool].shard(ofSlice: slice, placement))
         if pools[pool].definition.kind == .stock {
             let local = placement.localIndex(of: state.shard)
             guard books[local].isArchived(slot: slot) else { return nil }
@@ -90,7 +95,7 @@ extension PoolMachine {
     func archivedPool(_ key: PoolKey, on shard: ShardID) -> Int? {
         for pool in pools.all(key) where pools[pool].definition.retiresBySlice {
             let own = (0..<pools[pool].definition.slices).filter {
-                placement.shard(of: key, slice: $0) == shard && pools[pool].held($0) != nil
+                pools[pool].shard(ofSlice: $0, placement) == shard && pools[pool].held($0) != nil
             }
             guard !own.isEmpty, own.allSatisfy({ archivedState(pool, $0) != nil }),
                 pools[pool].treasuries.allSatisfy({
@@ -128,10 +133,11 @@ extension PoolMachine {
     // MARK: Messages
 
     private mutating func send(
-        _ message: RetirementMessage, _ key: PoolKey, _ holder: UInt32, _ log: borrowing ShardLog,
+        _ message: RetirementMessage, _ key: PoolKey, _ address: SliceAddress,
+        _ log: borrowing ShardLog,
         into effects: inout EffectBuffer
     ) {
-        let frame = ShardMessage.retirement(key, holder: holder, message)
+        let frame = ShardMessage.retirement(key, holder: address, message)
         guard let shard = messenger.shard(of: frame, pools) else {
             preconditionFailure("a broadcast")
         }
@@ -139,26 +145,30 @@ extension PoolMachine {
     }
 
     mutating func receive(
-        _ message: RetirementMessage, _ key: PoolKey, _ holder: UInt32, _ log: inout ShardLog,
+        _ message: RetirementMessage, _ key: PoolKey, _ address: SliceAddress,
+        _ log: inout ShardLog,
         into effects: inout EffectBuffer
     ) {
+        let holder = address.holder
         let name = SliceName(pool: key, slice: holder)
         switch message {
         case .archived(let state):
             guard let pool = pools.home(key) else {
-                return confirmRetired(name, log, into: &effects)
+                return confirmRetired(key, address, log, into: &effects)
             }
             if holder < pools[pool].definition.slices { pools[pool].archivedSlices[holder] = state }
         case .verify(let nonce):
-            guard pools.home(key) != nil else { return confirmRetired(name, log, into: &effects) }
-            if isLive(key, log) { send(.live(nonce: nonce), key, holder, log, into: &effects) }
+            guard pools.home(key) != nil else {
+                return confirmRetired(key, address, log, into: &effects)
+            }
+            if isLive(key, log) { send(.live(nonce: nonce), key, address, log, into: &effects) }
         case .live(let nonce):
             if retired.verifications[name]?.nonce == nonce {
                 retired.verifications[name]?.isLive = true
             }
         case .drop:
             retired.verifications[name] = nil
-            let shard = placement.shard(of: key, slice: holder)
+            let shard = placement.shard(of: key, at: address)
             guard shard != placement.home(of: key), let pool = archivedPool(key, on: shard),
                 let state = archivedState(pool, holder)
             else { return }
@@ -175,23 +185,25 @@ extension PoolMachine {
 
     /// The store must have the drop first: a home that is rebuilt without it needs its slices.
     private mutating func confirmRetired(
-        _ name: SliceName, _ log: borrowing ShardLog, into effects: inout EffectBuffer
+        _ key: PoolKey, _ address: SliceAddress, _ log: borrowing ShardLog,
+        into effects: inout EffectBuffer
     ) {
-        let home = placement.home(of: name.pool)
+        let home = placement.home(of: key)
         let local = placement.localIndex(of: home)
-        guard log.isLeased(home), retired.shards[local].others.mayContain(name.pool),
+        guard log.isLeased(home), retired.shards[local].others.mayContain(key),
             archive.isStored(local, upTo: retired.shards[local].droppedAt)
         else { return }
-        send(.drop, name.pool, name.slice, log, into: &effects)
+        send(.drop, key, address, log, into: &effects)
     }
 
     /// True if an `open` may be applied now. Otherwise the home is asked, and the `open` of a live
     /// pool is applied when it is resent.
     mutating func mayOpen(
-        _ key: PoolKey, _ holder: UInt32, _ log: borrowing ShardLog,
+        _ key: PoolKey, _ address: SliceAddress, _ log: borrowing ShardLog,
         into effects: inout EffectBuffer
     ) -> Bool {
-        let local = placement.localIndex(of: placement.shard(of: key, slice: holder))
+        let local = placement.localIndex(of: placement.shard(of: key, at: address))
+        let holder = address.holder
         guard isDropped(key, slice: holder, local) else { return true }
         if Holder.isBranch(holder), pools.treasury(key, seat: holder) != nil { return true }
         let name = SliceName(pool: key, slice: holder)
@@ -202,7 +214,7 @@ extension PoolMachine {
         let time = Hash64.mix(UInt64(bitPattern: log.now.wallMs), log.now.monotonicNs)
         let nonce = retired.verifications[name]?.nonce ?? Hash64.mix(time, configuration.coreID)
         retired.verifications[name] = (nonce, false)
-        send(.verify(nonce: nonce), key, holder, log, into: &effects)
+        send(.verify(nonce: nonce), key, address, log, into: &effects)
         return false
     }
 

@@ -81,9 +81,17 @@ extension RetiredQuestion {
         let map = SliceMap(record.definition, pool: pool)
         let number =
             user.text.map { UserKey(record.definition).number(of: $0) } ?? user.storedNumber
-        guard let slice = map.slice(of: number, region: region) else { return [] }
+        let known = PoolUser(number, text: user.text)
+        guard let slice = map.slice(of: known, region: region) else { return [] }
         guard family == .rain, user.text != nil else { return [slice] }
         let isNamed = record.definition.regions.contains { RegionKey.of($0.name) == region }
+        if record.definition.layout != nil {
+            // The secret has chosen only the region, and only among regions that the creator named.
+            let regions =
+                isNamed || record.definition.hasDefaultRegions ? [] : record.definition.regions
+            let slices = regions.compactMap { map.slice(of: known, region: RegionKey.of($0.name)) }
+            return slices.isEmpty ? [slice] : slices
+        }
         return map.parts.filter { !isNamed || $0.contains(slice) }.flatMap { $0 }
     }
 
@@ -137,7 +145,7 @@ extension RetiredQuestion {
             return error(ticket, .badArgument, "qty must be 1 to \(Limits.unitsPerOrder)")
         }
         if operation == .orders, visit == nil, slice.shard != EntryID.shard(of: last) {
-            return send(SliceVisit(.look, slice: number), ticket)
+            return send(SliceVisit(.look, slice: number, of: record), ticket)
         }
         guard try store.has(slice) else { return behind(ticket) }
         let question = ArchivedOrders(
@@ -152,12 +160,26 @@ extension RetiredQuestion {
 
     // MARK: Totals
 
+    /// Requests that look at all slices of a SKU with a layout at once; empty if none are needed. A
+    /// shell puts their replies into `marks` before it calls `answer`, which else visits them in turn.
+    public func survey(_ ticket: Ticket, _ store: some RetiredRows) throws -> [Request] {
+        guard followsRefunds, operation != .orders, visit == nil, marks == nil,
+            let record = try store.record(of: pool), record.definition.layout != nil
+        else { return [] }
+        return (1..<record.definition.slices).map {
+            Request(
+                ticket: ticket, operation: .poolInfo, family: .stock, pool: pool,
+                amountFen: SliceVisit(.mark, slice: $0, of: record).encoded)
+        }
+    }
+
     /// The visit to a SKU's next slice; nil once all have been looked at. The home is slice 0.
     private func nextLook(_ ticket: Ticket, _ record: RetiredPool) -> Answer? {
         let done = visit ?? SliceVisit(.look)
-        guard family == .stock, done.purpose == .look, done.slice < record.definition.slices - 1
+        guard family == .stock, marks == nil, done.purpose == .look,
+            done.slice < record.definition.slices - 1
         else { return nil }
-        return send(SliceVisit(.look, slice: done.slice + 1), ticket)
+        return send(SliceVisit(.look, slice: done.slice + 1, of: record), ticket)
     }
 
     /// The totals of a SKU's slices, and none for a rain; nil if the store lacks some.
@@ -189,7 +211,7 @@ extension RetiredQuestion {
         case (nil, nil):
             return error(ticket, .badArgument, PoolTexts.nothingQuarantined(record.definition.name))
         case (nil, _?): next = SliceVisit(.begin)
-        case (_?, let slice?): next = SliceVisit(.resolve, slice: UInt32(slice))
+        case (_?, let slice?): next = SliceVisit(.resolve, slice: UInt32(slice), of: record)
         case (_?, nil): next = SliceVisit(.finish)
         }
         return send(next, ticket, asOf: try store.sequence(of: slice(next.slice, of: record).shard))

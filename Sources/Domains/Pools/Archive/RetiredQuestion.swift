@@ -29,6 +29,8 @@ public struct RetiredQuestion: Sendable {
     private(set) var isFromHome = true
     /// The visit that this query is the reply to.
     private(set) var visit: SliceVisit?
+    /// The replies to `survey`, which the store must have too; nil if there was no survey.
+    public var marks: [Int64]?
 
     init(_ request: Request, _ payload: Payload?, last: Int64, shards: Int?, isFromHome: Bool) {
         pool = request.pool

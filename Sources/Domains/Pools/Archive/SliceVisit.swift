@@ -22,14 +22,21 @@ struct SliceVisit: Sendable {
         case resolve
         /// At the home: journals that the RESOLVE is done.
         case finish
+        /// Replies with the `EntryID` to wait for, and nothing else: see `RetiredQuestion.survey`.
+        case mark
     }
 
     let purpose: Purpose
-    let slice: UInt32
+    let address: SliceAddress
+    var slice: UInt32 { address.holder }
 
-    init(_ purpose: Purpose, slice: UInt32 = 0) {
+    init(_ purpose: Purpose, at address: SliceAddress = .home) {
         self.purpose = purpose
-        self.slice = slice
+        self.address = address
+    }
+
+    init(_ purpose: Purpose, slice: UInt32, of record: RetiredPool) {
+        self.init(purpose, at: SliceAddress(slice, layout: record.definition.layout))
     }
 
     /// Returns nil for a request as its client sent it.
@@ -40,10 +47,10 @@ struct SliceVisit: Sendable {
 
     init?(encoded: Fen) {
         guard let purpose = Purpose(rawValue: encoded >> 32) else { return nil }
-        self.init(purpose, slice: UInt32(truncatingIfNeeded: encoded))
+        self.init(purpose, at: SliceAddress(encoded: UInt32(truncatingIfNeeded: encoded)))
     }
 
-    var encoded: Fen { (purpose.rawValue << 32) | Int64(slice) }
+    var encoded: Fen { (purpose.rawValue << 32) | Int64(address.encoded) }
 
     /// True if a refund can change the reply.
     static func applies(to operation: Operation, _ family: PoolFamily) -> Bool {
@@ -58,13 +65,13 @@ extension PoolMachine {
         _ visit: SliceVisit, _ request: Request, _ payload: Payload?, _ log: inout ShardLog,
         into effects: inout EffectBuffer
     ) {
-        let shard = placement.shard(of: request.pool, slice: visit.slice)
+        let shard = placement.shard(of: request.pool, at: visit.address)
         guard log.isLocal(shard) else {
             return log.forward(request, payload, to: shard, into: &effects)
         }
         guard log.isLeased(shard) else { return log.refuseUnleased(request.ticket, into: &effects) }
         let local = placement.localIndex(of: shard)
-        if visit.purpose != .look {
+        if visit.purpose != .look, visit.purpose != .mark {
             var actor = Text64()
             if case .actor(let name) = payload { actor = name }
             let decision = Decision(
@@ -83,6 +90,9 @@ extension PoolMachine {
         }
         log.counters.archivedQuestions &+= 1
         let last = EntryID.of(shard: shard, sequence: lastChange(request.pool, visit.slice, local))
+        if visit.purpose == .mark {
+            return effects.answer(request.ticket, .integer(last), waits: false)
+        }
         let question = RetiredQuestion(
             request, payload, last: last, shards: placement.shards, isFromHome: false)
         effects.passToShell(request.ticket, question.value)

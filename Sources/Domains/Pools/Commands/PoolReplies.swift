@@ -61,7 +61,7 @@ public enum PoolReplies {
         .text("commitment").orAbsent, .text("seed").orNull.orAbsent, .integer("draw").orAbsent,
         .integer("rounds").orAbsent, .integer("draws_at").orNull.orAbsent,
         .text("require").orAbsent, .text("room").orAbsent, .text("exclude").orAbsent,
-        .text("group").orAbsent, .integer("exported_before").orAbsent,
+        .text("group").orAbsent, .integer("exported_before").orAbsent, .text("layout").orAbsent,
     ]
     private static let ofRain: [ReplyField] = [
         .integer("amount"), .integer("count"), .integer("granted"), .integer("granted_fen"),
@@ -84,6 +84,6 @@ public enum PoolReplies {
         [
             .text("name"), .integer("wins").orNull, .integer("fen").orNull,
             .integer("unpaid").orNull, .text("per").orNull, .text("zone").orNull,
-            .integer("slices"), .text("regions").orNull,
+            .integer("slices"), .text("regions").orNull, .text("layout").orAbsent,
         ])
 }

@@ -242,7 +242,7 @@ extension PoolMachine {
         let part = pools[pool].part(of: slice)
         let share = pools[pool].map.shares(of: pools[pool].definition.units)[part]
         let holders = pools[pool].parts[part]
-        let shares = SliceMap.split(share, into: holders.count)
+        let shares = pools[pool].map.split(share, among: holders)
         return holders.firstIndex(of: slice).map { shares[$0].count > 0 } ?? false
     }
 }

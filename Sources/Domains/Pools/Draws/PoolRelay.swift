@@ -41,7 +41,10 @@ public struct PoolRelay: ShardStateMachine, ~Copyable {
         case .groupSet(let group), .groupDropped(let group):
             guard record.origin == nil else { break }
             let placement = Placement(shards: step.shards, cores: 1)
-            let shards = Set((0..<group.slices).map { placement.shard(of: group.key, slice: $0) })
+            let shards = Set(
+                (0..<group.slices).map {
+                    placement.shard(of: group.key, slice: $0, layout: group.layout)
+                })
             for shard in shards.sorted() where shard != step.shard { step.send(record, to: shard) }
         case .entered, .drawn, .roundEnded, .drawClosed, .prize, .periodSet, .released, .roomBan:
             break

@@ -43,6 +43,10 @@ public enum GroupCommand: UInt8, CaseIterable, Sendable {
 
     private static var options: [CommandSpec.Argument] {
         let counts = CommandSpec.Argument.Kind.number(1...UInt64(Limits.unitsPerPool))
+        var layout = CommandSpec.Argument(
+            "layout", .choice(["current"]), .option,
+            help: "Give its pools a slice on each event loop, in place of SLICES.")
+        layout.protocolVersion = ProtocolVersion.layouts
         return [
             .init(
                 "wins", counts, .option, value: "n", help: "The most packets and units of a user."),
@@ -62,6 +66,7 @@ public enum GroupCommand: UInt8, CaseIterable, Sendable {
             .init(
                 "regions", .text, .option, value: "a=60,b=40",
                 help: "Each region's share of its pools."),
+            layout,
         ]
     }
 }

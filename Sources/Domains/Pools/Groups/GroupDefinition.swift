@@ -23,6 +23,7 @@ public struct GroupDefinition: Hashable, Sendable {
     var regions: [RegionShare] = []
     var hasDefaultRegions = false
     var sliceRegions: [UInt8] = []
+    public internal(set) var layout: SliceLayout?
     /// The pools' `userSecret`, so that all of them give a text user the same number.
     var userSecret = Bits256.zero
 
@@ -31,12 +32,14 @@ public struct GroupDefinition: Hashable, Sendable {
     init(name: Text64) { self.name = name }
 
     /// A pool with the group's slices, for the rules that pools have about those.
-    var layout: PoolDefinition {
-        PoolDefinition(
+    var template: PoolDefinition {
+        var pool = PoolDefinition(
             name: name, kind: .equal, units: 1, amountFen: 1, minFen: 1, maxFen: 0, holdMs: 0,
             slices: slices, regions: regions, seed: .zero, seedWasGiven: false, commitment: .zero,
             durability: .journal, initial: PoolTerms(), hasDefaultRegions: hasDefaultRegions,
             sliceRegions: sliceRegions)
+        pool.layout = layout
+        return pool
     }
 
     /// True if asking for these slices and regions agrees with the group's.
@@ -44,7 +47,7 @@ public struct GroupDefinition: Hashable, Sendable {
     /// - Parameter slices: 0 if none were asked for.
     func agrees(slices: UInt32, regions wanted: [RegionShare], shards: Int) -> Bool {
         let isSame =
-            slices == self.slices || PoolMachine.isSame(layout, slices: slices, shards: shards)
+            slices == self.slices || PoolMachine.isSame(template, slices: slices, shards: shards)
         return (slices == 0 || isSame) && (wanted.isEmpty || Set(wanted) == Set(regions))
     }
 
@@ -52,11 +55,13 @@ public struct GroupDefinition: Hashable, Sendable {
     var spelledRegions: String { regions.map { "\($0.name)=\($0.weight)" }.joined(separator: ",") }
 
     /// The error for a request that does not agree with the group's slices.
-    var layoutError: String {
-        "group '\(name)' has SLICES \(slices) and "
+    var slicesError: String {
+        "group '\(name)' has \(layout == nil ? "SLICES \(slices)" : "a LAYOUT") and "
             + (regions.isEmpty ? "no REGIONS" : "REGIONS \(spelledRegions)")
             + ", which cannot differ; leave out SLICES and REGIONS"
     }
+
+    private static let layoutFlag: UInt8 = 2
 
     func write(to fields: inout FieldWriter) {
         fields.put(name)
@@ -69,7 +74,8 @@ public struct GroupDefinition: Hashable, Sendable {
             fields.put(region.name)
             fields.put(Int64(region.weight))
         }
-        fields.put(flag: hasDefaultRegions)
+        fields.put(byte: (hasDefaultRegions ? 1 : 0) | (layout == nil ? 0 : Self.layoutFlag))
+        if let layout { fields.put(blob: layout.bytes) }
         fields.put(blob: sliceRegions)
         let words = userSecret.words
         for word in [words.0, words.1, words.2, words.3] { fields.put(bits: word) }
@@ -87,9 +93,12 @@ public struct GroupDefinition: Hashable, Sendable {
             regions.append(
                 RegionShare(name: reader.text(), weight: UInt32(reader.integer(in: 1...(1 << 30)))))
         }
-        hasDefaultRegions = reader.flag()
+        let flags = reader.byte()
+        hasDefaultRegions = flags & 1 != 0
+        if flags & Self.layoutFlag != 0 { layout = SliceLayout(bytes: reader.blob()) }
+        if flags & ~1 != (layout == nil ? 0 : Self.layoutFlag) { reader.fail() }
         sliceRegions = reader.blob()
         userSecret = Bits256(reader.bits(), reader.bits(), reader.bits(), reader.bits())
-        if regions.count > Limits.regions || !layout.hasSoundSliceRegions { reader.fail() }
+        if regions.count > Limits.regions || !template.hasSoundSliceRegions { reader.fail() }
     }
 }

@@ -41,7 +41,7 @@ extension PoolMachine {
     }
 
     private static func info(_ group: GroupDefinition) -> Value {
-        .map([
+        let fields: [Value.Field] = [
             .init("name", .text(group.name.description)),
             .init("wins", group.wins.map(Value.integer) ?? .null),
             .init("fen", group.fen.map(Value.integer) ?? .null),
@@ -50,7 +50,8 @@ extension PoolMachine {
             .init("zone", group.zone.map(Value.text) ?? .null),
             .init("slices", .integer(Int64(group.slices))),
             .init("regions", group.regions.isEmpty ? .null : .text(group.spelledRegions)),
-        ])
+        ]
+        return .map(fields + (group.layout.map { [.init("layout", .text($0.name))] } ?? []))
     }
 
     private func decideSet(
@@ -61,14 +62,24 @@ extension PoolMachine {
         draft.slices = UInt32(given.number("slices") ?? 0)
         if let text = given.text("regions") { draft.regions = try Self.regions(text) }
         if let text = draft.refusal { throw GroupError(text: text) }
+        let wantsLayout = given["layout"] != nil
+        guard !wantsLayout || draft.slices == 0 else {
+            throw GroupError(text: "give LAYOUT or SLICES, not both")
+        }
         var group: GroupDefinition
         if let known {
+            guard !wantsLayout || known.layout != nil else {
+                throw GroupError(
+                    text:
+                        "group '\(known.name)' was made without LAYOUT; leave it out, or use a new group"
+                )
+            }
             guard
                 known.agrees(slices: draft.slices, regions: draft.regions, shards: placement.shards)
-            else { throw GroupError(text: known.layoutError) }
+            else { throw GroupError(text: known.slicesError) }
             group = known
         } else {
-            group = try newGroup(draft, local, &log)
+            group = try newGroup(draft, wantsLayout: wantsLayout, local, &log)
         }
         group.wins = given.number("wins").map { Int64($0) }
         group.fen = given.number("fen").map { Int64($0) }
@@ -117,7 +128,9 @@ extension PoolMachine {
         return shares
     }
 
-    private func newGroup(_ draft: PoolDraft, _ local: Int, _ log: inout ShardLog)
+    private func newGroup(
+        _ draft: PoolDraft, wantsLayout: Bool, _ local: Int, _ log: inout ShardLog
+    )
         throws(GroupError) -> GroupDefinition
     {
         guard groups[local].count < Limits.groupsPerShard, !log.isStorageFull else {
@@ -129,19 +142,38 @@ extension PoolMachine {
         (group.slices, group.regions) = (
             max(1, draft.slices, UInt32(draft.regions.count)), draft.regions
         )
-        if let text = unknownRegion(group.layout, log) { throw GroupError(text: text) }
-        let layout: PoolDefinition
-        do { layout = try shareAmongRegions(group.layout, group.key, &log) } catch {
-            throw GroupError(code: .tryAgain, text: error.text)
-        }
-        (group.slices, group.sliceRegions) = (layout.slices, layout.sliceRegions)
-        (group.regions, group.hasDefaultRegions) = (layout.regions, layout.hasDefaultRegions)
+        let placed = try placeSlices(of: group, wantsLayout: wantsLayout, &log)
+        (group.slices, group.sliceRegions, group.layout) = (
+            placed.slices, placed.sliceRegions, placed.layout
+        )
+        (group.regions, group.hasDefaultRegions) = (placed.regions, placed.hasDefaultRegions)
         // Generations follow the time, so that they also grow after the log has lost its end.
         let latest = groups[local].latestGeneration(of: log.shards[local].id)
         group.generation = max(latest + 1, log.now.wallMs)
         let random = configuration.groupSecret.key(group.key.rawValue ^ UInt64(group.generation))
         group.userSecret = Bits256(random(0), random(1), random(2), random(3))
         return group
+    }
+
+    private func placeSlices(of group: GroupDefinition, wantsLayout: Bool, _ log: inout ShardLog)
+        throws(GroupError) -> PoolDefinition
+    {
+        if let text = unknownRegion(group.template, log) { throw GroupError(text: text) }
+        guard wantsLayout else {
+            do { return try shareAmongRegions(group.template, group.key, &log) } catch {
+                throw GroupError(code: .tryAgain, text: error.text)
+            }
+        }
+        guard log.layout != nil else {
+            throw GroupError(code: .tryAgain, text: "the node is starting")
+        }
+        guard let placed = withLayout(group.template, log) else {
+            throw GroupError(
+                text:
+                    "LAYOUT needs a name without @, and only REGIONS that have shards in the topology"
+            )
+        }
+        return placed
     }
 
     /// Gives a new pool the slices of its group, and has the listener send the creation again.
@@ -160,13 +192,13 @@ extension PoolMachine {
             return effects.fail(request.ticket, .badArgument, text, waits: false)
         }
         guard group.agrees(slices: wanted.slices, regions: wanted.regions, shards: placement.shards)
-        else { return effects.fail(request.ticket, .badArgument, group.layoutError, waits: false) }
+        else { return effects.fail(request.ticket, .badArgument, group.slicesError, waits: false) }
         var definition = wanted
         (definition.slices, definition.sliceRegions) = (group.slices, group.sliceRegions)
         (definition.regions, definition.hasDefaultRegions) = (
             group.regions, group.hasDefaultRegions
         )
-        definition.userSecret = group.userSecret
+        (definition.userSecret, definition.layout) = (group.userSecret, group.layout)
         definition.group?.generation = group.generation
         effects.passToShell(request.ticket, GroupedCreation.value(definition, actor: actor))
     }

@@ -93,6 +93,7 @@ struct ShardGroups: Sendable {
 
     var isEmpty: Bool { generations.isEmpty }
     var count: Int { tallies.count }
+    var hasLayouts: Bool { tallies.values.contains { $0.group.layout != nil } }
     var mostUsers: Int { tallies.values.map(\.users.count).max() ?? 0 }
 
     /// In an order that is the same in every process.

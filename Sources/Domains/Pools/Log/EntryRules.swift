@@ -53,7 +53,7 @@ extension PoolMachine {
     ) -> String? {
         if let problem = EntryRules.problem(definition, control) { return problem }
         guard slice < definition.slices,
-            placement.shard(of: definition.placementKey, slice: slice) == shard
+            placement.shard(of: definition, slice: slice) == shard
         else {
             return "a slice of another shard"
         }
@@ -75,7 +75,7 @@ extension PoolMachine {
     ) -> String? {
         if let problem = EntryRules.problem(definition, control) { return problem }
         guard seat == 0 || definition.has(branch: seat),
-            placement.shard(of: key, slice: seat) == shard
+            placement.shard(of: key, slice: seat, layout: definition.layout) == shard
         else { return "a treasury of another shard" }
         return pools.treasury(key, seat: seat) == nil && !clashes(definition, key)
             ? nil : "a pool created twice"

@@ -55,9 +55,8 @@ extension PoolMachine {
         of definition: PoolDefinition, _ key: PoolKey, on shard: ShardID
     ) -> [Entry] {
         let first = PoolControl(version: 1, terms: definition.initial)
-        let placed = definition.placementKey
         let here = (0..<definition.slices).filter {
-            placement.shard(of: placed, slice: $0) == shard
+            placement.shard(of: definition, slice: $0) == shard
         }
         let slices = here.filter { openingProblem(definition, key, $0, first, shard) == nil }
         let branches = here.map(Holder.branch(beside:)).filter {

@@ -104,8 +104,9 @@ extension PoolMachine {
         _ entry: BranchEntry, _ key: PoolKey, _ branch: UInt32, _ header: EntryHeader,
         _ log: borrowing ShardLog
     ) throws(ReplayError) {
-        guard Holder.isBranch(branch), placement.shard(of: key, slice: branch) == header.shard
-        else { throw ReplayError(header: header, reason: "no branch of this shard") }
+        guard Holder.isBranch(branch) else {
+            throw ReplayError(header: header, reason: "no branch of this shard")
+        }
         if case .opened(let definition) = entry, key == .of(definition.kind.family, definition.name)
         {
             let control = PoolControl(version: 1, terms: definition.initial)
@@ -116,7 +117,7 @@ extension PoolMachine {
             return
         }
         guard let (_, treasury) = pools.treasury(key, seat: branch),
-            treasuries.follows(entry, treasury)
+            treasuries.shard(of: treasury) == header.shard, treasuries.follows(entry, treasury)
         else {
             throw ReplayError(header: header, reason: "a branch's entry does not follow")
         }

@@ -21,6 +21,9 @@ extension PoolMachine {
     private func version(of shard: ShardID, homes: [Int], isPlain: Bool) -> UInt32 {
         let local = placement.localIndex(of: shard)
         let packed = small.packed.sorted[local].lazy.map(Int.init)
+        if groups[local].hasLayouts || holds(local, homes: homes, where: { $0.layout != nil }) {
+            return SnapshotVersion.layouts
+        }
         if !groups[local].isEmpty || !openReleases(local).isEmpty
             || holds(local, homes: homes, where: \.needsDraws)
             || packed.contains(where: { small.packed.items[$0].needsDraws })

@@ -8,10 +8,11 @@ extension PoolMachine {
     /// Sets the commit stream of a request's replies, from index `first` on. Replies to other
     /// requests that it has released from a wait queue keep their own streams.
     mutating func mark(
-        _ first: Int, _ request: Request, _ effects: inout EffectBuffer, _ log: borrowing ShardLog
+        _ first: Int, _ request: Request, _ payload: Payload?, _ effects: inout EffectBuffer,
+        _ log: borrowing ShardLog
     ) {
         guard first < effects.replies.count else { return }
-        let stream = stream(of: request, log)
+        let stream = stream(of: request, payload, log)
         for index in first..<effects.replies.count
         where effects.replies[index].ticket == request.ticket {
             effects.replies[index].stream = stream
@@ -25,11 +26,13 @@ extension PoolMachine {
     }
 
     /// The stream on which the reply to a request waits.
-    package func stream(of request: Request, _ log: borrowing ShardLog) -> UInt8 {
+    package func stream(of request: Request, _ payload: Payload?, _ log: borrowing ShardLog)
+        -> UInt8
+    {
         switch request.operation {
         case .grab, .claims, .reserve, .orders:
             guard let pool = pools.find(request.pool),
-                let slice = pools[pool].map.slice(of: request.user, region: request.region)
+                let slice = pools[pool].slice(of: request, payload)
             else { return CommitStream.disk }
             let shard = placement.shard(of: request.pool, slice: slice, pools)
             guard placement.core(of: shard) == configuration.core else { return CommitStream.disk }

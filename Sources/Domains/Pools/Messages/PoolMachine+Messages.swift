@@ -19,7 +19,8 @@ extension PoolMachine {
         if let shard = messenger.shard(of: frame, pools), !log.isLocal(shard) { return }
         if small.packed.count > 0 { unpack(frame.poolKey, log) }
         if case .open(let definition, let holder, _) = frame, definition.group == nil,
-            !mayOpen(frame.poolKey, holder, log, into: &effects)
+            !mayOpen(
+                frame.poolKey, SliceAddress(holder, layout: definition.layout), log, into: &effects)
         {
             return
         }
@@ -110,7 +111,7 @@ extension PoolMachine {
             guard pools[held.pool].definition == definition else { return log.rejectFrame() }
             show(held.pool, log)
         } else {
-            let shard = placement.shard(of: definition.placementKey, slice: slice)
+            let shard = placement.shard(of: definition, slice: slice)
             guard openingProblem(definition, key, slice, control, shard) == nil else {
                 return log.rejectFrame()
             }
@@ -155,6 +156,10 @@ extension PoolMachine {
     mutating func place(
         _ slot: Int, _ pool: Int, _ slice: UInt32, _ local: Int, _ log: borrowing ShardLog
     ) {
+        if pools[pool].definition.kind == .stock, !stockShards.contains(local) {
+            stockShards.insert(
+                local, at: stockShards.firstIndex { $0 > local } ?? stockShards.count)
+        }
         if log.isLocal(log.shards[local].id) {
             pools[pool].open(slice, slot)
             show(pool, log)
@@ -325,7 +330,7 @@ extension PoolMachine {
         if let (pool, _) = pools.treasury(key, seat: branch) {
             return pools[pool].definition == definition
         }
-        let shard = placement.shard(of: key, slice: branch)
+        let shard = placement.shard(of: definition, slice: branch)
         let control = PoolControl(version: 1, terms: definition.initial)
         guard treasuryProblem(definition, key, control, seat: branch, shard) == nil else {
             return false

@@ -181,7 +181,7 @@ struct PoolMessenger: ~Copyable {
             return placement.home(of: recall.pool)
         case .outbox(let batch): return batch.from
         case .retirement(let key, let holder, let message):
-            return placement.shard(of: key, slice: message.isForHome ? holder : 0)
+            return placement.shard(of: key, at: message.isForHome ? holder : .home)
         case .swept, .askWinners, .renew: return nil
         case .winners(let winners):
             return placement.shard(of: winners.pool, slice: winners.slice, pools)
@@ -200,14 +200,14 @@ struct PoolMessenger: ~Copyable {
     func shard(of frame: ShardMessage, _ pools: borrowing PoolTable) -> ShardID? {
         switch frame {
         case .open(let definition, let slice, _):
-            return placement.shard(of: definition.placementKey, slice: slice)
+            return placement.shard(of: definition, slice: slice)
         case .control(let key, let slice, _), .returnTaken(let key, let slice, _),
             .inquire(let key, let slice, _), .resolve(let key, let slice, _):
             return placement.shard(of: key, slice: slice, pools)
         case .allotment(let transfer):
             return placement.shard(of: transfer.pool, slice: transfer.slice, pools)
         case .recallBranch(let recall, let branch, _):
-            return placement.shard(of: recall.pool, slice: branch)
+            return placement.shard(of: recall.pool, slice: branch, pools)
         case .opened(let key, let slice), .controlled(let key, let slice, _),
             .allotmentTaken(let key, let slice, _):
             return treasuryShard(key, slice, pools)
@@ -223,7 +223,7 @@ struct PoolMessenger: ~Copyable {
         case .outbox(let batch): return batch.to
         case .retirement(_, _, .forget): return nil
         case .retirement(let key, let holder, let message):
-            return placement.shard(of: key, slice: message.isForHome ? 0 : holder)
+            return placement.shard(of: key, at: message.isForHome ? .home : holder)
         case .announce, .recall, .soldOut, .winners: return nil
         }
     }
@@ -232,7 +232,8 @@ struct PoolMessenger: ~Copyable {
     private func treasuryShard(_ key: PoolKey, _ holder: UInt32, _ pools: borrowing PoolTable)
         -> ShardID
     {
-        placement.shard(of: key, slice: pools.seat(key, for: holder))
+        let seat = pools.seat(key, for: holder)
+        return seat == 0 ? placement.home(of: key) : placement.shard(of: key, slice: seat, pools)
     }
 }
 

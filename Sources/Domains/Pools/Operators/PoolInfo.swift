@@ -52,9 +52,12 @@ enum PoolRules {
         guard let draw = definition.draw else { return nil }
         let (slices, units) = (Int64(definition.slices), definition.units / draw.rounds)
         let most = max(draw.mostSlices(units: definition.units), Int64(definition.regions.count))
-        // Slices that a group has outside its regions serve no users.
-        let idle = definition.sliceRegions.count { Int($0) == definition.regions.count }
-        guard slices - Int64(idle) <= most else {
+        let serving = definition.servingSlices.count
+        if serving > most, definition.layout != nil {
+            return "the group's LAYOUT has \(serving) slices, so a draw needs "
+                + "\(Int64(serving) * DrawRule.unitsPerSlice) units in each round; use a group without LAYOUT"
+        }
+        guard serving <= most else {
             return "a draw has at most one slice for each \(DrawRule.unitsPerSlice) units of a "
                 + "round, which makes \(most) and not \(slices); use "
                 + (definition.group == nil ? "fewer SLICES" : "a group with fewer SLICES")
@@ -210,6 +213,7 @@ enum PoolInfo {
                     "draws_at", isOver ? .null : .integer(draw.drawMs(of: round, startMs: startMs))),
             ]
         }
+        if let layout = definition.layout { fields.append(.init("layout", .text(layout.name))) }
         if let funder = definition.funder {
             fields.append(.init("from", .text(funder.description)))
         }

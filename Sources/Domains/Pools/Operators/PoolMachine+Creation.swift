@@ -44,7 +44,9 @@ extension PoolMachine {
             return effects.fail(request.ticket, .badArgument, problem)
         }
         do {
-            if definition.group == nil {
+            if wanted.slices == 0, let placed = withLayoutIfLarge(definition, log) {
+                definition = placed
+            } else if definition.group == nil {
                 definition = try shareAmongRegions(definition, request.pool, &log)
             }
         } catch { return effects.fail(request.ticket, .tryAgain, error.text) }
@@ -161,6 +163,7 @@ extension PoolDefinition {
             wanted.slices = slices
             wanted.sliceRegions = sliceRegions
             wanted.hasBranches = hasBranches
+            wanted.layout = layout
         }
         if !wanted.seedWasGiven {
             wanted.seed = seed

@@ -39,7 +39,8 @@ extension PoolMachine {
         }
         for index in pools[pool].treasuries where !treasuries[index].isClosed {
             let seat = treasuries[index].seat
-            let shard = seat == 0 ? placement.home(of: key) : placement.shard(of: key, slice: seat)
+            let shard =
+                seat == 0 ? placement.home(of: key) : placement.shard(of: key, slice: seat, pools)
             if served.contains(shard) { gauges.available += treasuries[index].unallotted }
         }
         return gauges

@@ -86,7 +86,7 @@ extension PoolMachine {
 
     /// True if asking for `wanted` slices would give the slices that `made` has.
     static func isSame(_ made: PoolDefinition, slices wanted: UInt32, shards: Int) -> Bool {
-        if made.sliceRegions.isEmpty { return wanted == made.slices }
+        if made.sliceRegions.isEmpty || made.layout != nil { return wanted == made.slices }
         var coverage = coverage(made.regions, wanted: wanted, shards: shards)
         for region in made.sliceRegions {
             if coverage.isWhole { return false }

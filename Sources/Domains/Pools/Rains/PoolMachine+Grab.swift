@@ -60,14 +60,15 @@ extension PoolMachine {
         _ batch: borrowing RequestBatch, _ index: Int, _ log: borrowing ShardLog
     ) -> GrabPlan {
         let pool = batch.requests[index].pool
-        var user = batch.requests[index].user
+        var user = PoolUser(numeric: batch.requests[index].user)
         let text = batch.requests[index].userText
         if text >= 0 {
             guard acceptsTextUsers(log) else {
                 return GrabPlan(slot: GrabPlan.Miss.textTooEarly, hash: 0)
             }
             if lookUp(pool, log) {
-                user = pools[lastPoolIndex].userKey.number(of: batch.userTexts[Int(text)])
+                let number = pools[lastPoolIndex].userKey.number(of: batch.userTexts[Int(text)])
+                user = PoolUser(text: batch.userTexts[Int(text)], number: number)
             }
         }
         if batch.requests[index].ownOnly, lookUp(pool, log), pools[lastPoolIndex].isRestricted,
@@ -93,7 +94,7 @@ extension PoolMachine {
 
     @inline(__always)
     private mutating func plan(
-        _ pool: PoolKey, _ user: UserID, region: UInt32, _ log: borrowing ShardLog
+        _ pool: PoolKey, _ user: PoolUser, region: UInt32, _ log: borrowing ShardLog
     ) -> GrabPlan {
         guard lookUp(pool, log) else { return GrabPlan(slot: GrabPlan.Miss.unknownPool, hash: 0) }
         guard let slice = pools[lastPoolIndex].map.slice(of: user, region: region) else {
@@ -104,13 +105,13 @@ extension PoolMachine {
             let shard = placement.shard(of: pool, slice: slice, pools)
             return GrabPlan(
                 slot: log.isLocal(shard) ? GrabPlan.Miss.notOpened : GrabPlan.Miss.elsewhere,
-                hash: UInt64(shard), user: user)
+                hash: UInt64(shard), user: user.number)
         }
-        let hash = slices[Int(slot)].hash(user)
+        let hash = slices[Int(slot)].hash(user.number)
         slices[Int(slot)].prefetch(hash)
         // Computing the next amounts overlaps with the prefetch.
         if slices[Int(slot)].wantsLookAhead { lookAhead(Int(slot)) }
-        return GrabPlan(slot: slot, hash: hash, user: user)
+        return GrabPlan(slot: slot, hash: hash, user: user.number)
     }
 
     /// Executes one grab: decides, journals, applies and replies.
@@ -304,7 +305,7 @@ extension PoolMachine {
             log.counters.errors &+= 1
             effects.fail(request.ticket, .tryAgain, "the rain is being set up", waits: false)
         default:
-            if isRejectedLocally(request, &log, into: &effects) { return }
+            if isRejectedLocally(request, payload, &log, into: &effects) { return }
             if asksAtHome(request, payload, &log, into: &effects) { return }
             log.forward(request, payload, to: ShardID(plan.hash), into: &effects)
         }
@@ -326,7 +327,8 @@ extension PoolMachine {
         _ request: Request, _ payload: Payload?, _ log: inout ShardLog,
         into effects: inout EffectBuffer
     ) {
-        let plan = plan(request.pool, request.user, region: request.region, log)
+        let user = PoolUser(request.user, text: payload?.userText)
+        let plan = plan(request.pool, user, region: request.region, log)
         guard plan.slot >= 0 else {
             return missed(request, payload, plan, &log, into: &effects)
         }

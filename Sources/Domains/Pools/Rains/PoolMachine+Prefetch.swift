@@ -28,7 +28,8 @@ extension PoolMachine {
             log.owners.prefetch(Int(placement.home(of: pool)))
             return pools.prefetch(lastPoolIndex)
         }
-        guard let slice = pools[lastPoolIndex].map.slice(of: user, region: 0) else { return }
+        guard let slice = pools[lastPoolIndex].map.slice(of: PoolUser(numeric: user), region: 0)
+        else { return }
         if link == .slot {
             log.owners.prefetch(Int(placement.shard(of: pool, slice: slice, pools)))
             return pools[lastPoolIndex].slots.prefetch(Int(slice))

@@ -6,16 +6,20 @@ import EdgeTypes
 /// Connects `RejectionFilters` and `WinnersFilters` with the treasuries and the wait queues.
 extension PoolMachine {
     /// Rejects a request for a remote slice if the pool is sold out and the user is not a winner.
+    /// If another core keeps the slice's filter, the request goes there.
     ///
     /// - Returns: false if the request must be forwarded.
     @inline(never)
     mutating func isRejectedLocally(
-        _ request: Request, _ log: inout ShardLog, into effects: inout EffectBuffer
+        _ request: Request, _ payload: Payload?, _ log: inout ShardLog,
+        into effects: inout EffectBuffer
     ) -> Bool {
         if request.pool == lastPool, lastPoolIndex >= 0, !pools[lastPoolIndex].hasCertificate {
             return false
         }
-        guard let target = rejections.target(of: request, pools, log) else { return false }
+        guard let target = rejections.target(of: request, payload, pools, log) else { return false }
+        let keeper = rejections.keeper(of: target, pools, log)
+        if keeper != log.core { return log.pass(request, payload, toCore: keeper, into: &effects) }
         if rejections.renew(target, &pools, log, into: &effects) {
             repeatSoldOut(request.pool, target.part, &log, into: &effects)
         }

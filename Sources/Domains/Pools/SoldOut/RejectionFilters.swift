@@ -22,6 +22,8 @@ private struct Door: Sendable {
     var filter: BlockedBloom?
     /// Until this time, no user outside the filter can win on the slice.
     var validUntilNs: UInt64 = 0
+    /// How many more requests are forwarded before the filter is worth fetching.
+    var missesLeft: Int64 = 0
 }
 
 /// Local rejection: once a pool is sold out, the core that receives a request for a remote slice
@@ -68,6 +70,10 @@ struct RejectionFilters: ~Copyable {
     private let settings: PoolSettings
 
     private static let mostFilters = 65_536
+    /// Forwarding one request costs about as much as fetching the filter of this many winners.
+    private static let winnersPerMiss: Int64 = 512
+    /// From this size on, the filters of a pool without a layout are not worth a copy on each core.
+    private static let manyWinners: Int64 = 200_000
     /// How long a SKU's filter is valid.
     static let stockLifetimeNs: UInt64 = 400_000_000
     /// The time after which a query without a reply is resent.
@@ -82,12 +88,15 @@ struct RejectionFilters: ~Copyable {
 
     /// The slice and certificate of a request that may be rejected locally; nil if the request must
     /// be forwarded.
-    func target(of request: Request, _ pools: borrowing PoolTable, _ log: borrowing ShardLog)
+    func target(
+        of request: Request, _ payload: Payload?, _ pools: borrowing PoolTable,
+        _ log: borrowing ShardLog
+    )
         -> Target?
     {
         guard request.operation == .grab || request.operation == .reserve,
             let pool = pools.find(request.pool),
-            let slice = pools[pool].map.slice(of: request.user, region: request.region)
+            let slice = pools[pool].slice(of: request, payload)
         else { return nil }
         let part = pools[pool].part(of: slice)
         let soldOut = pools[pool].soldOut[part]
@@ -97,6 +106,17 @@ struct RejectionFilters: ~Copyable {
         return Target(
             pool: pool, slice: slice, part: part, soldOut: soldOut,
             ageNs: log.now.monotonicNs &- pools[pool].soldOutNs[part])
+    }
+
+    /// The core of this node that keeps a slice's filter. The cores divide the filters of a large
+    /// pool among them, if it has enough slices to give each a part.
+    func keeper(of target: Target, _ pools: borrowing PoolTable, _ log: borrowing ShardLog) -> Int {
+        let pool = target.pool
+        guard settings.cores > 1, pools[pool].slots.count > 2 * settings.cores,
+            pools[pool].layout != nil || pools[pool].definition.units >= Self.manyWinners,
+            let route = log.route(to: pools[pool].shard(ofSlice: target.slice, placement))
+        else { return settings.core }
+        return route.isCore ? route.core : Int(target.slice) % settings.cores
     }
 
     /// Replies `soldout` if a valid filter shows that the user is not a winner. Queries the slice's
@@ -110,6 +130,10 @@ struct RejectionFilters: ~Copyable {
         guard target.ageNs < PoolMachine.beliefNs,
             let door = door(target.pool, target.slice, &pools, log)
         else { return false }
+        if list[door]?.missesLeft != 0 {
+            list[door]?.missesLeft -= 1
+            return false
+        }
         let soldOut = target.soldOut
         let isGood = isGood(door, soldOut, log.now.monotonicNs, pools, log)
         if !isGood || isAging(door, log) { ask(door, soldOut, pools, &log, into: &effects) }
@@ -204,7 +228,9 @@ struct RejectionFilters: ~Copyable {
         guard list.count - free.count < Self.mostFilters else { return nil }
         let door = Door(
             name: SliceName(pool: pools[pool].key, slice: slice), pool: pool,
-            usedNs: log.now.monotonicNs)
+            usedNs: log.now.monotonicNs,
+            missesLeft: pools[pool].definition.units / Int64(pools[pool].slots.count)
+                / Self.winnersPerMiss)
         let place: Int
         if let unused = free.popLast() {
             place = unused

@@ -91,13 +91,13 @@ extension PoolMachine {
             askListener(request, payload, pool: pool, into: &effects)
             return nil
         }
-        guard let slice = pools[pool].map.slice(of: request.user, region: request.region) else {
+        guard let slice = pools[pool].slice(of: request, payload) else {
             effects.fail(request.ticket, .badArgument, "no such region")
             return nil
         }
         let shard = placement.shard(of: request.pool, slice: slice, pools)
         guard log.isLocal(shard) else {
-            if isRejectedLocally(request, &log, into: &effects) { return nil }
+            if isRejectedLocally(request, payload, &log, into: &effects) { return nil }
             if asksAtHome(request, payload, &log, into: &effects) { return nil }
             log.forward(request, payload, to: shard, into: &effects)
             return nil

@@ -190,6 +190,13 @@ struct StockLoader: ~Copyable {
         if try integer(UInt8.self) != 0 { definition.userSecret = try bits() }
     }
 
+    private mutating func layout() throws(StockSnapshotError) -> SliceLayout {
+        var bytes: [UInt8] = []
+        for _ in 0..<(try integer(UInt16.self)) { bytes.append(try integer(UInt8.self)) }
+        guard let layout = SliceLayout(bytes: bytes) else { throw .inconsistent("layout") }
+        return layout
+    }
+
     mutating func definition() throws(StockSnapshotError) -> PoolDefinition {
         var definition = PoolDefinition(
             name: try text(), kind: .stock, units: try integer(Int64.self),
@@ -212,14 +219,15 @@ struct StockLoader: ~Copyable {
                 definition.sliceRegions.append(try integer(UInt8.self))
             }
         }
-        guard definition.hasSoundSliceRegions else { throw .inconsistent("regions") }
         definition.seed = try bits()
         let flags = try integer(UInt8.self)
-        guard flags < 16 else { throw .inconsistent("flag") }
+        guard flags < 32 else { throw .inconsistent("flag") }
         definition.seedWasGiven = flags & 1 != 0
         if flags & StockSnapshot.tagFlag != 0 { definition.eligibility.tag = try string() }
         if flags & StockSnapshot.roomFlag != 0 { definition.eligibility.room = try string() }
         if flags & StockSnapshot.rulesFlag != 0 { try rules(of: &definition) }
+        if flags & StockSnapshot.layoutFlag != 0 { definition.layout = try layout() }
+        guard definition.hasSoundSliceRegions else { throw .inconsistent("regions") }
         definition.commitment = try bits()
         guard let durability = Durability(rawValue: try integer(UInt8.self)) else {
             throw .inconsistent("durability")

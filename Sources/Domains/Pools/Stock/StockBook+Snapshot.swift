@@ -146,10 +146,15 @@ extension StockBook {
         if !tag.isEmpty { flags |= StockSnapshot.tagFlag }
         if !room.isEmpty { flags |= StockSnapshot.roomFlag }
         if definition.needsDraws { flags |= StockSnapshot.rulesFlag }
+        if definition.layout != nil { flags |= StockSnapshot.layoutFlag }
         sink.append(integer: flags)
         if !tag.isEmpty { write(Text64(tag), into: &sink) }
         if !room.isEmpty { write(Text64(room), into: &sink) }
         if definition.needsDraws { writeRules(of: definition, into: &sink) }
+        if let layout = definition.layout {
+            sink.append(integer: UInt16(layout.bytes.count))
+            layout.bytes.withUnsafeBytes { sink.append($0) }
+        }
         write(definition.commitment, into: &sink)
         sink.append(integer: definition.durability.rawValue)
         sink.append(integer: definition.initial.opensMs)
@@ -229,4 +234,5 @@ extension StockSnapshot {
     static let roomFlag: UInt8 = 4
     /// Its excluded tag, group, draw and `userSecret` follow those.
     static let rulesFlag: UInt8 = 8
+    static let layoutFlag: UInt8 = 16
 }

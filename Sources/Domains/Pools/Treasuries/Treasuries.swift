@@ -54,7 +54,9 @@ struct Treasuries: ~Copyable {
     func name(of treasury: Int) -> Text64 { list[treasury].definition.name }
 
     func shard(of treasury: Int) -> ShardID {
-        placement.shard(of: list[treasury].pool, slice: list[treasury].seat)
+        placement.shard(
+            of: list[treasury].pool, slice: list[treasury].seat,
+            layout: list[treasury].definition.layout)
     }
 
     /// True if the treasury is still in use and belongs to the shard.

@@ -408,7 +408,7 @@ public struct Treasury: Sendable {
 
     // MARK: Unsolicited allotments
 
-    /// The initial allotments, which spread most of each part evenly over its holders. The units
+    /// The initial allotments, which spread most of each part over its holders. The units
     /// kept back serve slices with above-average demand: they cover random variation plus a margin.
     ///
     /// A treasury keeps back nothing of other regions' shares, so that those regions have their
@@ -429,8 +429,8 @@ public struct Treasury: Sendable {
             else {
                 return []
             }
-            let shares = SliceMap.split(
-                UnitRange(start: first, count: units - kept), into: part.holders.count)
+            let shares = map.split(
+                UnitRange(start: first, count: units - kept), among: part.holders)
             return zip(part.holders, shares).compactMap { slice, share in
                 allotment(
                     slice,

@@ -12,9 +12,13 @@ struct Transit: Sendable {
     static let itemsPerRecord = 100
     /// How many of a record's last parcels are searched for a credit to the same wallet.
     private static let mergeWindow = 4
+    /// More payouts at once would hold up the escrow's loop.
+    private static let mostPayouts = 16_384
 
     private var parcels: [Parcel] = []
     private var gifts: [GiftNote] = []
+    /// How many of the parcels are payouts. Those from a snapshot do not count.
+    private var payouts = 0
     var receipts = PendingReceipts()
 
     var count: Int { parcels.count + gifts.count }
@@ -22,6 +26,15 @@ struct Transit: Sendable {
     /// How long to gather after these items are sent. A quiet shard sends at once. With more than an
     /// item in 4 ms the time grows to 100 ms, and with more than two a millisecond to 250 ms.
     var gatherMs: Int64 { Int64(max(1, min(4 * (count - 1), 100), min(count / 2, 250))) }
+
+    /// The same if only a rain's payouts follow. They end on every shard, at the price of a record
+    /// for each, so a busy slice gathers them for half a millisecond a shard, and at most for 2 s.
+    func payoutGatherMs(shards: Int) -> Int64 {
+        max(gatherMs, Int64(min(4 * (payouts - 1), shards / 2, 2_000)))
+    }
+
+    /// True if `payoutGatherMs` applies.
+    var mayGatherPayouts: Bool { payouts == count && payouts < Self.mostPayouts }
 
     /// True if money is on its way to a matching wallet.
     func pays(_ matches: (WalletName) -> Bool) -> Bool {
@@ -39,6 +52,7 @@ struct Transit: Sendable {
     }
 
     mutating func addPayout(_ fen: Fen, from escrow: WalletName, to user: WalletName) {
+        payouts += 1
         guard case .payout(escrow, let wallet, 0)? = parcels.last, wallet.at(nil) == user else {
             return parcels.append(.payout(escrow: escrow, user: user, fen))
         }
@@ -75,7 +89,7 @@ struct Transit: Sendable {
         }
         parcels.removeAll(keepingCapacity: parcels.capacity <= 4_096)
         receipts.removeAll()
-        gifts = []
+        (gifts, payouts) = ([], 0)
     }
 
     /// Calls `body` with each shard and the places at which it occurs, in ascending order.

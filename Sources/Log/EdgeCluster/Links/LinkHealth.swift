@@ -30,8 +30,10 @@ public struct LinkHealth: Sendable {
         var steadyNs: UInt64 = 0
     }
 
-    /// The interval of `observe` and `tick`, and so of probes and reports.
+    /// The interval of `observe` and `tick`, and of probes and reports unless a link `isCalm`.
     public static let tickNs: UInt64 = 250_000_000
+    /// A link, or a peer's reports, are in doubt after this much silence.
+    public static let doubtNs: UInt64 = 1_000_000_000
     /// The padding of a probe that does not fit into one Ethernet packet.
     public static let probeBytes = 1_536
     /// After this much silence, a link does not count as working.
@@ -139,6 +141,19 @@ public struct LinkHealth: Sendable {
         return last.report.isSteady && last.atNs >= dueNs
     }
 
+    /// True if nothing casts doubt on the links to a node. They then need a probe only with every second
+    /// tick, and so does an unchanged report.
+    ///
+    /// It cannot be every third: peers would notice a dead node so far apart that the reports of the
+    /// last would make the first take its link for broken.
+    public func isCalm(_ node: Int, nowNs: UInt64) -> Bool {
+        guard suspects.isEmpty, nowNs >= steadyFromNs, reports.indices.contains(node),
+            let last = reports[node]
+        else { return false }
+        return last.report.isSteady && last.report.reaches(me) && nowNs < last.atNs + Self.doubtNs
+            && reaches(node, nowNs, withinNs: Self.doubtNs)
+    }
+
     /// Whether a node runs although a link to it is missing, so that dialing should not back off.
     public func isWorthDialing(_ node: Int) -> Bool { suspects[NodeLink(me, node)] != nil }
 
@@ -164,10 +179,10 @@ public struct LinkHealth: Sendable {
         steadyFromNs = max(steadyFromNs, nowNs + Self.silenceNs)
     }
 
-    private func reaches(_ node: Int, _ nowNs: UInt64) -> Bool {
+    private func reaches(_ node: Int, _ nowNs: UInt64, withinNs: UInt64 = silenceNs) -> Bool {
         lanes.allSatisfy { lane in
             node < lane.heardNs.count && lane.heardNs[node] != 0
-                && nowNs < lane.heardNs[node] + Self.silenceNs
+                && nowNs < lane.heardNs[node] + withinNs
         }
     }
 

@@ -33,19 +33,11 @@ extension ReplicaAgent {
         partnersAreKnown = true
         var shares = Array(repeating: false, count: pairs.count)
         var isAsked = Array(repeating: false, count: pairs.count)
-        for shard in rows.indices {
-            let wanted = plan.wanted(ShardID(shard))
-            let members = rows[shard]?.members ?? []
-            guard
-                wanted.contains(UInt16(me.node)) || members.contains(where: { $0.node == me.node })
-            else { continue }
-            for node in wanted where Int(node) < pairs.count { shares[Int(node)] = true }
-            for member in members where Int(member.node) < pairs.count {
-                shares[Int(member.node)] = true
+        for node in summarize().sharers where node < pairs.count { shares[node] = true }
+        if !isAtRest(nowNs) {
+            for case let row? in rows where row.primary == me {
+                probe(row, nowNs, shares, &isAsked)
             }
-        }
-        for shard in rows.indices {
-            if let row = rows[shard], row.primary == me { probe(row, nowNs, shares, &isAsked) }
         }
         for place in pairs.indices where pairs[place] != nil {
             settle(place, shares[place], isAsked[place], nowNs)

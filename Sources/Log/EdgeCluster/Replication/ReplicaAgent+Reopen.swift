@@ -156,7 +156,7 @@ extension ReplicaAgent {
     /// Tells what is here, and goes on with what nobody has more of.
     mutating func reopen(_ nowNs: UInt64, _ outputs: inout [AgentOutput]) {
         let hasWaited = nowNs >= beganNs + Self.substituteNs
-        for shard in orphans.indices {
+        for shard in orphans.indices where orphans[shard] != nil {
             guard let orphan = orphans[shard], let row = rows[shard] else { continue }
             let isEnough = hasWaited && orphan.mine.isComplete
             // This process may have joined while the arbiter still names its predecessor. It then

@@ -60,8 +60,8 @@ public enum AgentOutput: Hashable, Sendable {
 /// - A process of which a later life was heard is over, but its grace is waited for, from when that
 ///   was heard.
 ///
-/// Time is the monotonic clock's. `tick` is O(shards) every 50 ms, everything else O(1) or
-/// O(shards of one process).
+/// Time is the monotonic clock's. `tick` is O(shards) while something is changing. Everything else
+/// is O(1) or O(shards of one process).
 public struct ReplicaAgent: Sendable {
     struct Pair: Sendable {
         var id: ReplicaID
@@ -130,9 +130,14 @@ public struct ReplicaAgent: Sendable {
     /// By node number.
     var pairs: [Pair?]
     /// By shard: the latest that was read or told.
-    public internal(set) var rows: [ShardConfiguration?]
+    public internal(set) var rows: [ShardConfiguration?] {
+        didSet { (summary, rowChanges) = (nil, rowChanges + 1) }
+    }
+    private(set) var rowChanges = 0
+    /// Nil while it is outdated.
+    var summary: ShardSummary?
     /// By shard: who should hold it, whoever should lead first.
-    public internal(set) var plan: ReplicaPlan
+    public internal(set) var plan: ReplicaPlan { didSet { summary = nil } }
     /// By node number: who is about to go. It is given nothing new, and gives away what it has.
     public private(set) var leaving: [Bool]
     /// When the row last changed, by shard.
@@ -223,13 +228,12 @@ public struct ReplicaAgent: Sendable {
     /// shards that they share. To the protocol, that is the same as lost heartbeats.
     private func yields(to node: Int) -> Bool { links.yieldsTo.contains(node) }
 
-    /// By node number: whether some shard's configuration names it. O(shards).
+    /// By node number: whether some shard's configuration names it. O(nodes) after a tick.
     public var members: [Bool] {
         var isMember = Array(repeating: false, count: pairs.count)
-        for case let row? in rows {
-            for member in row.members where Int(member.node) < isMember.count {
-                isMember[Int(member.node)] = true
-            }
+        for member in (summary ?? ShardSummary(self)).processes
+        where Int(member.node) < isMember.count {
+            isMember[Int(member.node)] = true
         }
         return isMember
     }
@@ -510,13 +514,17 @@ public struct ReplicaAgent: Sendable {
     // MARK: Time
 
     /// Some 50 ms have passed.
-    public mutating func tick(nowNs: UInt64, into outputs: inout [AgentOutput]) {
+    ///
+    /// - Parameter phaseNs: a clock that nodes share. Heartbeats are brought forward to its multiples
+    ///   of their interval, so that they arrive together.
+    public mutating func tick(nowNs: UInt64, phaseNs: UInt64 = 0, into outputs: inout [AgentOutput])
+    {
         let isBeaconDue = nowNs >= nextBeaconNs
         // Who is short of copies changes with time, too.
         if isBeaconDue { partnersAreKnown = false }
         findPartners(nowNs)
         if isBeaconDue {
-            nextBeaconNs = nowNs + times.beaconNs
+            nextBeaconNs = nowNs + times.beaconNs - phaseNs % times.beaconNs
             for place in pairs.indices where pairs[place]?.isPartner == true {
                 guard !yields(to: place), let number = pairs[place]?.lease.send(nowNs: nowNs),
                     let id = pairs[place]?.id
@@ -527,7 +535,7 @@ public struct ReplicaAgent: Sendable {
         watch(nowNs, &outputs)
         reconcile(nowNs, &outputs)
         if nowNs >= nextReminderNs {
-            nextReminderNs = nowNs + Self.reminderNs
+            nextReminderNs = nowNs + Self.reminderNs - phaseNs % Self.reminderNs
             outputs.append(.remind)
             inherit(nowNs, &outputs)
             reopen(nowNs, &outputs)
@@ -537,26 +545,18 @@ public struct ReplicaAgent: Sendable {
 
     /// What silence means.
     private mutating func watch(_ nowNs: UInt64, _ outputs: inout [AgentOutput]) {
-        var led: Set<ReplicaID> = []
-        var leading: Set<ReplicaID> = []
-        for row in rows {
-            guard let row else { continue }
-            if row.primary == me {
-                for member in row.members where member != me { led.insert(member) }
-            } else if row.has(me) {
-                leading.insert(row.primary)
-            }
-        }
+        let summary = summarize()
+        var (led, leading) = (summary.backups, summary.primaries)
         if isLeaving(me.node), !hasHeirs(nowNs: nowNs) {
             // All stop at once. Members they stay: whoever is back first goes on.
             led = led.filter { !isLeaving($0.node) }
             leading = leading.filter { !isLeaving($0.node) }
         }
-        for other in led.sorted() where isLost(other, nowNs) { outputs.append(.lost(other)) }
+        for other in led where isLost(other, nowNs) { outputs.append(.lost(other)) }
         for place in pairs.indices where pairs[place]?.isTaking == true {
             if let id = pairs[place]?.id, !leading.contains(id) { pairs[place]?.isTaking = false }
         }
-        for other in leading.sorted() {
+        for other in leading {
             let place = Int(other.node)
             // What was begun is brought to its end: until then it gets no lease.
             let isTaking = pairs[place]?.id == other && pairs[place]?.isTaking == true

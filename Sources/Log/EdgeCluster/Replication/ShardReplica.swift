@@ -149,6 +149,12 @@ public struct ShardReplica: Sendable {
         proposal != nil && !isPrimary && configuration?.primary == primary
     }
 
+    /// False if `remind` has nothing to do.
+    public var needsReminder: Bool {
+        proposal != nil || (role == .primary && learners > 0)
+            || (role == .backup && greetedEpoch < configuration?.epoch ?? 0)
+    }
+
     /// Who is sent every entry as it comes.
     public var streaming: [ReplicaID] {
         followers.filter { $0.position != nil }.map(\.id)

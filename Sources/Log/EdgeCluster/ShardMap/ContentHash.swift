@@ -72,6 +72,8 @@ extension Topology {
                 hash.combine(node.name)
                 hash.combine(node.zone)
                 hash.combine(node.weightMilli)
+                // Negative, so that it differs from the length of the next name.
+                if let cores = node.cores { hash.combine(-cores) }
             }
         }
         return hash

@@ -3,7 +3,7 @@ import EdgeTypes
 /// Puts the shards of each region's `homes` into that region, and spreads them over its primaries.
 /// Puts the global shard into its region, too.
 ///
-/// It runs after the other phases, and only lets two shards trade their places. That changes no
+/// It runs after primaries are chosen, and only lets two shards trade their places. That changes no
 /// node's load or partners, so the plan keeps its rules and its balance.
 struct HomeShards {
     /// By shard.

@@ -142,6 +142,16 @@ extension ShardMap {
         return counts
     }
 
+    /// The shards that a node leads, counted by event loop. O(shards).
+    public func primariesByLoop(node: Int, cores: Int) -> [Int] {
+        precondition(cores >= 1)
+        var counts = Array(repeating: 0, count: cores)
+        for shard in owners.indices where owners[shard].primary == node {
+            counts[shard % cores] += 1
+        }
+        return counts
+    }
+
     /// By node, how many others it shares a shard with. O(shards · partners).
     public func partners() -> [Int] {
         var partners = Array(repeating: [Int](), count: nodes.count)

@@ -259,7 +259,9 @@ private struct Drafting {
             homes.bring(
                 Topology.globalShard, to: number, sparing: region.homeShards(of: topology.shards))
         }
-        let owners = homes.owners
+        var loops = LoopBalance(homes.owners, start: start?.owners, topology, names: nodeNames)
+        loops?.balance()
+        let owners = loops?.owners ?? homes.owners
         guard let start else {
             let made = ShardMap(
                 nodes: nodeNames, regions: regionNames, owners: owners, settledFor: hash)

@@ -12,11 +12,14 @@ public struct Topology: Sendable, Hashable {
         public let zone: String
         /// In thousandths, 0 ... `Topology.weightLimit`; 0 drains the node.
         public let weightMilli: Int
+        /// Its event loops, 1 ... `Topology.coreLimit`. If nil, plans ignore the node's loops.
+        public let cores: Int?
 
-        public init(name: String, zone: String, weightMilli: Int = 1_000) {
+        public init(name: String, zone: String, weightMilli: Int = 1_000, cores: Int? = nil) {
             self.name = name
             self.zone = zone
             self.weightMilli = weightMilli
+            self.cores = cores
         }
     }
 
@@ -53,6 +56,8 @@ public struct Topology: Sendable, Hashable {
     public static let regionLimit = 16
     /// Most copies of a shard.
     public static let replicaLimit = 3
+    /// Most event loops of a node.
+    public static let coreLimit = 64
     /// Largest weight, in thousandths.
     public static let weightLimit = 1_000_000
     /// How many nodes a node shares shards with at most, where zones are of one size: each pair exchanges
@@ -98,6 +103,14 @@ public struct Topology: Sendable, Hashable {
     }
 
     public var nodeCount: Int { regions.reduce(0) { $0 + $1.nodes.count } }
+
+    /// The shards for a new cluster with this many event loops in all: four for each loop of a
+    /// cluster ten times as large, but at least 256 and at most the limit.
+    public static func shardsToGrow(loops: Int) -> Int {
+        var shards = 256
+        while shards < min(loops * 10 * 4, Limits.shards) { shards *= 2 }
+        return shards
+    }
 }
 
 extension Topology {
@@ -150,7 +163,7 @@ extension Topology {
                 return problem(.region(index), "region \(region.name) is given twice")
             }
             for (place, node) in region.nodes.enumerated() {
-                if let reason = reason(against: node) {
+                if let reason = reason(against: node, shards: shards) {
                     return problem(.node(region: index, place), reason)
                 }
                 guard nodeNames.insert(node.name).inserted else {
@@ -190,9 +203,13 @@ extension Topology {
         return nil
     }
 
-    private static func reason(against node: Node) -> String? {
+    private static func reason(against node: Node, shards: Int) -> String? {
         guard isName(node.name) else { return "a node's name \(namesAre)" }
         guard isName(node.zone) else { return "a zone's name \(namesAre)" }
+        if let cores = node.cores, !(1...min(coreLimit, shards)).contains(cores) {
+            return "node \(node.name) has \(cores) cores; use 1 to \(coreLimit), "
+                + "and no more than the \(shards) shards"
+        }
         guard node.weightMilli >= 0, node.weightMilli <= weightLimit else {
             return "weight must be 0 to \(weightLimit / 1_000)"
         }

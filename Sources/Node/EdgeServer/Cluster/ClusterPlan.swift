@@ -22,6 +22,8 @@ public struct ClusterPlan: Sendable, Hashable {
     public var own: Int
     /// Where phones reach this node; nil if they are not to be told.
     public var publicURL: String?
+    /// This node's `cores` in its topology file, if the file gives them.
+    public var plannedCores: Int?
     /// The `homes` of all regions in this node's topology file.
     public var homes: [HomeRegion]
 

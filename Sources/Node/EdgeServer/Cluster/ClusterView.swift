@@ -27,6 +27,12 @@ package final class ClusterView: GossipOwner {
         /// is silent or has restarted.
         var committers: [[Int]] = []
         var versions: SpokenVersions
+        var stateChanges = 0
+        /// By shard: the nodes that should hold it, the primary first.
+        var planned: [[UInt16]] = []
+        /// By node: its event loops, as its last handshake gave them.
+        var loops: [Int: Int] = [:]
+        var isLayoutStale = true
     }
 
     private let log: Logger
@@ -52,6 +58,7 @@ package final class ClusterView: GossipOwner {
             versions: SpokenVersions(
                 own: plan.own, newest: newest, nodes: plan.nodes.count, remembered: remembered))
         known.committers = known.holders
+        known.planned = plan.owners.map { [$0] }
         known.states[plan.nodes[plan.own].name] = .alive
         known.wantedCopies = plan.replicas?.replicas ?? 1
         self.known = Mutex(known)
@@ -66,13 +73,39 @@ package final class ClusterView: GossipOwner {
     /// it is not served.
     package var copies: [[Int]] { known.withLock { $0.holders } }
 
+    /// Grows whenever gossip reports on a node.
+    var stateChanges: Int { known.withLock { $0.stateChanges } }
+
     /// The node that serves a shard; nil where none does now.
-    func owner(of shard: Int) -> ClusterNode? {
+    func owner(of shard: Int) -> ClusterNode? { ownerNumber(of: shard).map { plan.nodes[$0] } }
+
+    func ownerNumber(of shard: Int) -> Int? {
         known.withLock { known in
             guard let number = known.holders[shard].first else { return nil }
-            let node = known.plan.nodes[number]
-            let state = known.states[node.name]
-            return state == .alive || state == .suspect ? node : nil
+            let state = known.states[known.plan.nodes[number].name]
+            return state == .alive || state == .suspect ? number : nil
+        }
+    }
+
+    /// Plans the layout anew if the placement or a node's loops have changed since the last call.
+    ///
+    /// - Parameter ownLoops: also assumed for a node that has not been heard.
+    func changedLayout(ownLoops: Int) -> ClusterLayout? {
+        let known = known.withLock { known -> Known? in
+            guard known.isLayoutStale else { return nil }
+            known.isLayoutStale = false
+            return known
+        }
+        guard let known, !known.planned.isEmpty,
+            known.planned.joined().allSatisfy({ $0 < known.plan.nodes.count })
+        else { return nil }
+        let loops = known.plan.nodes.indices.map { known.loops[$0] ?? ownLoops }
+        return ClusterLayout(members: known.planned, loops: loops, regions: known.plan.regions)
+    }
+
+    func hear(_ number: Int, loops: Int) {
+        known.withLock {
+            if $0.loops.updateValue(loops, forKey: number) != loops { $0.isLayoutStale = true }
         }
     }
 
@@ -214,7 +247,9 @@ package final class ClusterView: GossipOwner {
                     known.plan.nodes[Int(number)] = node
                 }
             }
-            return known.plan == before ? nil : known.plan
+            guard known.plan != before else { return nil }
+            known.isLayoutStale = true
+            return known.plan
         }
     }
 
@@ -222,6 +257,7 @@ package final class ClusterView: GossipOwner {
     func want(_ target: PlacementTarget) {
         known.withLock { known in
             known.retired = target.retired
+            (known.planned, known.isLayoutStale) = (target.members, true)
             known.wantedCopies = target.members.first?.count ?? known.wantedCopies
         }
     }
@@ -244,6 +280,7 @@ package final class ClusterView: GossipOwner {
             let before = known.states[name]
             // Names are as many as members: gossip forgets the dead.
             known.states[name] = state == .unknown ? nil : state
+            known.stateChanges += 1
             return (known.plan.number(of: record.name), before)
         }
         if let number { tellAgent(event.kind, of: number) }

@@ -3,11 +3,11 @@ import EdgeCluster
 /// Decides to which peers a node of a large cluster keeps a heartbeat link.
 ///
 /// Partners need one for their leases. Any other peer gets link reports over the data link, and needs
-/// a heartbeat link only while that is in doubt. Doubt begins 0.75 s before `LinkHealth` stops
+/// a heartbeat link only while that is in doubt. Doubt begins 0.5 s before `LinkHealth` stops
 /// trusting a silent link, so reports have their own link again by then.
 struct HeartbeatDemand {
     /// A data link, or a peer's reports, are in doubt after this much silence.
-    static let doubtNs = 3 * LinkHealth.tickNs
+    static let doubtNs = LinkHealth.doubtNs
     /// A link stays open for this long after it was last needed.
     static let lingerNs: UInt64 = 10_000_000_000
 

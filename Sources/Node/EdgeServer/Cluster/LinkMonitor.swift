@@ -7,6 +7,10 @@ import Synchronization
 /// A node's `LinkHealth`, which all event loops share, and its log lines. Guards itself.
 package final class LinkMonitor: Sendable {
     private let health: Mutex<LinkHealth>
+    /// The nodes to which the first loop has a data link, each with the process that it leads to.
+    let linkedNodes = Mutex<[Int: BootID]>([:])
+    /// The nodes that exchange heartbeats with this one.
+    let partners = Mutex<[Int]>([])
     private let view: ClusterView
     private let log: Logger
 

@@ -12,18 +12,24 @@ import Synchronization
 extension LoopBus {
     /// Runs every `LinkHealth.tickNs`, on the loop.
     func checkLinks() {
+        linkTicks += 1
+        for connection in connections { connection.sweep() }
+        if dialsOnDemand { fitDataLinks() }
         let data = connections.compactMap { connection -> (node: Int, link: BusConnection)? in
             let node = connection.peerNumber
             return connection.purpose == .work && node >= 0 ? (node, connection) : nil
         }
+        let boots = monitor.linkedNodes.withLock { $0 }
         let isReading = !data.contains { $0.link.isReadingPaused }
         let (stuck, missing, heardNs) = monitor.withHealth {
             health, nowNs -> ([Int], [Int], [UInt64]) in
             let times = data.map { nowNs - min(nowNs, $0.link.silenceNs) }
-            var heardNs = links.map { $0?.connection == nil ? 0 : nowNs }
+            var heardNs = links.indices.map {
+                links[$0]?.connection == nil && !demand.isClosed($0) ? 0 : nowNs
+            }
             for (place, item) in data.enumerated() {
                 // A link that an earlier process of the node has left behind does not count.
-                guard item.link.peer?.boot == links[item.node]?.connection?.peer?.boot else {
+                guard item.link.peer?.boot == boots[item.node] else {
                     continue
                 }
                 heardNs[item.node] = min(heardNs[item.node], times[place])
@@ -38,15 +44,26 @@ extension LoopBus {
             )
         }
         for place in stuck { data[place].link.closeAsStuck() }
-        for node in missing {
-            links[node]?.dialNow()
-            if node < beaconLinks.count { beaconLinks[node]?.dialNow() }
+        for node in missing { dialNow(node) }
+        if loop.index == 0, opensOnDemand { fitHeartbeatLinks(heardNs: heardNs) }
+        let hasNews = loop.index == 0 && judgeLinks()
+        let mayRest = spoken ?? 0 >= ProtocolVersion.quietMesh
+        let isCalm = monitor.withHealth { health, nowNs in
+            links.indices.map { mayRest && health.isCalm($0, nowNs: nowNs) }
+        }
+        let isDue = hasNews || linkTicks % 2 == 0
+        for node in beaconLinks.indices where isDue || !isCalm[node] {
+            sendNews(to: node, isCalm: isCalm[node])
         }
         // All loops' links take the same path, so large probes on the first loop's are enough.
-        for item in data { item.link.probe(padding: loop.index == 0 ? LinkHealth.probeBytes : 0) }
-        guard loop.index == 0 else { return }
-        if opensOnDemand { fitHeartbeatLinks(heardNs: heardNs) }
-        judgeLinks()
+        for item in data where isDue || !isCalm[item.node] {
+            item.link.probe(padding: loop.index == 0 ? LinkHealth.probeBytes : 0)
+        }
+    }
+
+    func dialNow(_ node: Int) {
+        if node < links.count { links[node]?.dialNow() }
+        if node < beaconLinks.count { beaconLinks[node]?.dialNow() }
     }
 
     /// Does within a long poll what cannot wait for its end: it renews the leases, and shows the
@@ -63,32 +80,40 @@ extension LoopBus {
         flush()
     }
 
-    private func judgeLinks() {
-        let report = monitor.tick()
-        let card = renewDirectory()
-        if view.spoken >= ProtocolVersion.progress {
-            for (node, link) in beaconLinks.enumerated() {
-                guard
-                    let connection = link?.connection
-                        ?? (opensOnDemand ? links[node]?.connection : nil),
-                    connection.version >= ProtocolVersion.progress
-                else { continue }
-                connection.append { BusCodec.encode(report, into: &$0) }
-                if connection.version >= ProtocolVersion.regionalNames {
-                    connection.append { card.encode(into: &$0) }
-                }
-                connection.flush()
-            }
+    /// Sends the report and the card. While all is calm, they leave with the data link's probe.
+    private func sendNews(to node: Int, isCalm: Bool) {
+        let (data, own) = (links[node]?.connection, beaconLinks[node]?.connection)
+        guard let (report, card) = lastNews, spoken ?? 0 >= ProtocolVersion.progress,
+            let connection = isCalm && data?.outputBytes ?? .max < LinkHealth.probeBytes
+                ? data : own ?? (opensOnDemand ? data : nil),
+            connection.version >= ProtocolVersion.progress
+        else { return }
+        connection.append { BusCodec.encode(report, into: &$0) }
+        if connection.version >= ProtocolVersion.regionalNames {
+            connection.append { card.encode(into: &$0) }
         }
+        if connection === own { connection.flush() }
+    }
+
+    /// - Returns: true if this node's report or card has changed.
+    private func judgeLinks() -> Bool {
+        let news = (monitor.tick(), renewDirectory())
+        let hasChanged = lastNews.map { $0 != news } ?? true
+        lastNews = news
+        renewLayout()
         let verdict = monitor.verdict
         let service = view.replicas.withLock { $0 }
         service?.node.heed(verdict)
+        if let partners = service?.node.agent.partners {
+            monitor.partners.withLock { $0 = partners }
+        }
         var isReady = true
         if !verdict.broken.isEmpty {
             let primaries = service?.primaries ?? plan.owners.map { Int($0) }
             isReady = monitor.withHealth { health, _ in health.isReady(primaries: primaries) }
         }
         loop.shared.setBadlyLinked(!isReady)
+        return hasChanged
     }
 
     func received(_ report: LinkReport, on connection: BusConnection) {
@@ -115,6 +140,31 @@ extension LoopBus {
         guard let card = NodeCard(bytes) else { return statistics.unknown &+= 1 }
         let nowNs = SystemClock.monotonicNs()
         view.directory.withLock { $0.receive(card, from: connection.peerNumber, nowNs: nowNs) }
+    }
+
+    // MARK: Revocations
+
+    /// The key of an empty message for rooms, which says that the list of revocations has changed.
+    static let accessNewsKey = UInt16.max - 2
+
+    /// The node that announces changes of that list, which is shard 0's; nil if none does.
+    package var accessAnnouncer: Int? {
+        spoken ?? 0 >= ProtocolVersion.quietMesh ? view.ownerNumber(of: Topology.globalShard) : nil
+    }
+
+    /// True if announcements arrive from another node. A link that is down or in doubt may lose them.
+    package func hearsAccessNews(from node: Int) -> Bool {
+        node < links.count && links[node]?.connection != nil
+            && monitor.withHealth { $0.isCalm(node, nowNs: $1) }
+    }
+
+    /// On the first loop.
+    package func sendAccessNews() {
+        guard accessAnnouncer == plan.own else { return }
+        for connection in links.compactMap({ $0?.connection }) {
+            connection.append { BusCodec.encodeRooms(key: Self.accessNewsKey, into: &$0) { _ in } }
+            mark(connection)
+        }
     }
 
     // MARK: Heartbeat links on demand
@@ -144,7 +194,7 @@ extension LoopBus {
         if opensOnDemand { onFirstLoop { $0.openHeartbeatLink(to: node) } }
     }
 
-    private func onFirstLoop(_ body: @escaping @Sendable (LoopBus) -> Void) {
+    func onFirstLoop(_ body: @escaping @Sendable (LoopBus) -> Void) {
         guard loop.index != 0, let first = loop.peers.first else { return body(self) }
         first.eventLoop.execute { if let bus = first.bus { body(bus) } }
     }

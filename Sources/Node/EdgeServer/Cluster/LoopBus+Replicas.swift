@@ -6,7 +6,9 @@ import EdgeWire
 /// to, or that cannot be sent, is lost: with the next link, all begins with a greeting.
 extension LoopBus {
     /// The link to a process; nil: there is none now.
-    func connection(to other: ReplicaID) -> BusConnection? { Self.connection(to: other, of: links) }
+    func connection(to other: ReplicaID) -> BusConnection? {
+        dataLink(to: Int(clamping: other.node)).flatMap { $0.peer?.boot == other.boot ? $0 : nil }
+    }
 
     private static func connection(
         to other: ReplicaID, of links: [BusLink?]

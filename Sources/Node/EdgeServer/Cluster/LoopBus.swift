@@ -7,10 +7,11 @@ import Logging
 import NIOCore
 import NodeBasics
 import Pools
+import Synchronization
 
 /// One event loop's links to the other nodes: what it asks them, and what they ask it.
 ///
-/// A loop dials every other node, and sends requests and frames on the links that it has dialed;
+/// A loop sends requests and frames on the links that it has dialed (see `LinkDemand`);
 /// answers come back on the same. What others ask comes on links that they have dialed, is stepped
 /// with the requests of this loop's clients, and is answered once it is durable.
 package final class LoopBus: BusOwner, @unchecked Sendable {
@@ -20,7 +21,7 @@ package final class LoopBus: BusOwner, @unchecked Sendable {
     private let node: BusNode
     let view: ClusterView
     let monitor: LinkMonitor
-    private var linkTimer: RepeatedTask?
+    private var linkTimer: GridTimer?
     let log: Logger
     /// By node's number; nil for this one.
     private(set) var links: [BusLink?] = []
@@ -28,6 +29,10 @@ package final class LoopBus: BusOwner, @unchecked Sendable {
     /// nodes, and a disk that is behind, must not make them look dead.
     private(set) var beaconLinks: [BusLink?] = []
     var heartbeats = HeartbeatDemand()
+    var demand = LinkDemand<() -> Void>()
+    private(set) var hasStopped = false
+    var linkTicks = 0
+    var lastNews: (report: LinkReport, card: NodeCard)?
     /// All that are up, dialed and accepted.
     private(set) var connections: [BusConnection] = []
     private var dirty: [BusConnection] = []
@@ -38,7 +43,7 @@ package final class LoopBus: BusOwner, @unchecked Sendable {
     private var owed = SlotTable<Owed>()
     private var held: [Held<HeldReply>] = []
     /// What the core was told last that all nodes speak.
-    private var spoken: UInt16?
+    private(set) var spoken: UInt16?
     package var statistics = LoopBusStatistics()
     /// The node stops: no more is taken from other nodes, what was taken is answered.
     var isClosing = false
@@ -82,6 +87,7 @@ package final class LoopBus: BusOwner, @unchecked Sendable {
     /// Makes what is missing, and replaces what leads to another address now.
     private func makeLinks() {
         makeLinks(&links, .work)
+        demand.grow(nodes: links.count)
         if loop.index == 0 { makeLinks(&beaconLinks, .beacons) }
     }
 
@@ -102,9 +108,14 @@ package final class LoopBus: BusOwner, @unchecked Sendable {
 
     // MARK: Links
 
-    /// Dials all others, from now on. On the loop.
+    /// Dials the links that are needed, from now on. On the loop.
     package func start() {
-        for link in links + (opensOnDemand ? [] : beaconLinks) { link?.start() }
+        for node in links.indices {
+            if !dialsOnDemand { stopWaiting(for: node) }
+            if !demand.isClosed(node) { links[node]?.start() }
+        }
+        if !opensOnDemand { for link in beaconLinks { link?.start() } }
+        if loop.index == 0 { renewLayout() }
         loop.batch.regions = plan.regions
         loop.homeRegions = plan.regions.homes
         speak()
@@ -112,8 +123,10 @@ package final class LoopBus: BusOwner, @unchecked Sendable {
         monitor.withHealth { health, _ in health.grow(regions: regions) }
         guard linkTimer == nil else { return }
         let interval = TimeAmount.nanoseconds(Int64(LinkHealth.tickNs))
-        linkTimer = loop.eventLoop.scheduleRepeatedTask(initialDelay: interval, delay: interval) {
-            [weak self] _ in self?.checkLinks()
+        // Nodes take turns in groups, so that the probes of a large cluster do not all arrive at once.
+        let phase = TimeAmount.milliseconds(Int64(plan.own / 32 * 50))
+        linkTimer = GridTimer(on: loop.eventLoop, every: interval, phase: phase) { [weak self] in
+            self?.checkLinks()
         }
     }
 
@@ -163,23 +176,42 @@ package final class LoopBus: BusOwner, @unchecked Sendable {
     /// Ends all links for good. On the loop.
     package func stop() {
         isClosing = true
+        hasStopped = true
         linkTimer?.cancel()
+        for node in links.indices { stopWaiting(for: node) }
         for link in links + beaconLinks { link?.close() }
         for connection in connections { connection.close() }
     }
 
-    /// The nodes that this loop can reach.
-    package var reached: [Int] { links.indices.filter { links[$0]?.connection != nil } }
+    func awaitsReply(from node: Int) -> Bool { asked.contains { $0.node == node } }
+
+    /// Gives all loops the layout for new pools, if it has changed. On the first loop.
+    func renewLayout() {
+        guard let layout = view.changedLayout(ownLoops: loop.peers.count) else { return }
+        for peer in loop.peers {
+            peer.eventLoop.execute {
+                (peer.layout, peer.batch.layout) = (layout, layout)
+                peer.scheduleTick()
+            }
+        }
+    }
 
     package func linkUp(_ connection: BusConnection) {
         connections.append(connection)
+        if !hasStopped {
+            connection.leaveSweepsToOwner(every: .nanoseconds(Int64(LinkHealth.tickNs)))
+        }
         hear(connection)
         guard connection.isDialed else {
             if isClosing { sayClosing(connection) }
             // It is there: a dialer that waits after failures need not.
             if let number = plan.number(of: connection.peer?.name) {
-                if number < links.count { links[number]?.dialNow() }
-                if number < beaconLinks.count { beaconLinks[number]?.dialNow() }
+                dialNow(number)
+                onFirstLoop {
+                    $0.dialNow(number)
+                    // The link before this one may have lost an announcement.
+                    if $0.accessAnnouncer == number { $0.loop.onAccessNews?() }
+                }
                 if connection.purpose == .beacons { returnHeartbeatLink(to: number) }
                 replicas?.linkUp(connection, number)
             }
@@ -187,6 +219,8 @@ package final class LoopBus: BusOwner, @unchecked Sendable {
         }
         guard let number = number(of: connection) else { return connection.close() }
         guard connection.purpose == .work else { return }
+        stopWaiting(for: number)
+        if loop.index == 0 { shareLink(to: number, boot: connection.peer?.boot) }
         loop.batch.linked.append(UInt16(number))
         replicas?.linkUp(connection, number)
         loop.scheduleTick()
@@ -196,6 +230,7 @@ package final class LoopBus: BusOwner, @unchecked Sendable {
     private func hear(_ connection: BusConnection) {
         guard let hello = connection.peer, let number = plan.number(of: hello.name) else { return }
         connection.peerNumber = number
+        if hello.loops > 0 { view.hear(number, loops: Int(hello.loops)) }
         let before = view.agreedProtocol
         view.hear(number, hello.versions, agreed: hello.agreed)
         guard view.agreedProtocol != before else { return }
@@ -234,6 +269,12 @@ package final class LoopBus: BusOwner, @unchecked Sendable {
         connections.removeAll { $0 === connection }
         replicas?.linkDown(connection)
         guard connection.isDialed, connection.purpose == .work else { return }
+        if loop.index == 0 {
+            let others = connections.contains {
+                $0.isDialed && $0.purpose == .work && $0.peerNumber == connection.peerNumber
+            }
+            if !others { monitor.linkedNodes.withLock { $0[connection.peerNumber] = nil } }
+        }
         // They were sent, and nobody knows what came of them.
         for request in asked.takeAll(where: { $0.connection === connection }) {
             let reply = Reply(ticket: request.ticket, shape: .error, error: .unknown)
@@ -270,14 +311,21 @@ package final class LoopBus: BusOwner, @unchecked Sendable {
 
     // MARK: Sending
 
-    /// Asks another node.
-    ///
-    /// - Returns: false where it cannot be reached: nothing was sent.
-    func ask(_ forward: Forward) -> Bool {
+    /// Asks another node, or rejects the request if that node cannot be reached.
+    func ask(_ forward: Forward) {
         let node = forward.to.node
-        guard node < links.count, let connection = links[node]?.connection,
-            !connection.isOverloaded, !connection.isQuiet
-        else { return false }
+        if let connection = dataLink(to: node) {
+            if ask(forward, on: connection) { return }
+        } else if awaitLink(to: node, { [unowned self] in ask(forward) }) {
+            return
+        }
+        loop.rejectUnreachable(forward.request.ticket)
+    }
+
+    /// - Returns: false if nothing was sent.
+    private func ask(_ forward: Forward, on connection: BusConnection) -> Bool {
+        let node = forward.to.node
+        guard !connection.isOverloaded, !connection.isQuiet else { return false }
         let id = asked.add(
             Asked(node: node, connection: connection, ticket: forward.request.ticket))
         if let note = loop.tracer?.note(for: forward.request.ticket, id: id) {
@@ -296,6 +344,11 @@ package final class LoopBus: BusOwner, @unchecked Sendable {
             return false
         }
         statistics.asked &+= 1
+        if forward.request.operation == .grab || forward.request.operation == .reserve,
+            forward.request.ticket.connection != Self.ticketSlot
+        {
+            statistics.forwardedGrabs &+= 1
+        }
         mark(connection)
         return true
     }
@@ -310,10 +363,14 @@ package final class LoopBus: BusOwner, @unchecked Sendable {
     }
 
     private func send(_ frame: ShardMessage, _ shard: ShardID, to node: Int) {
-        // Who is slow gets it later: what is not confirmed is sent again.
-        guard node < links.count, let connection = links[node]?.connection,
-            !connection.isOverloaded
-        else { return }
+        guard let connection = dataLink(to: node) else {
+            // A certificate must not age here. The core sends it again when the link is up.
+            guard PoolMachine.isNews(frame, afterNs: .max) else { return }
+            _ = awaitLink(to: node) { [unowned self] in send(frame, shard, to: node) }
+            return
+        }
+        // A slow peer gets it later: what is not confirmed is sent again.
+        guard !connection.isOverloaded else { return }
         if connection.append({ BusCodec.encode(frame, for: shard, into: &$0) }) {
             mark(connection)
         }
@@ -380,6 +437,8 @@ package final class LoopBus: BusOwner, @unchecked Sendable {
             loop.tracer?.receive(note: attached, on: connection)
         case .rooms(let key) where key == NodeCard.key:
             return received(card: attached, on: connection)
+        case .rooms(let key) where key == Self.accessNewsKey:
+            return onFirstLoop { $0.loop.onAccessNews?() }
         case .rooms(let key):
             if !loop.rooms.received(attached, key: key) { statistics.unknown &+= 1 }
         case .closing: fallSilent(connection)
@@ -507,6 +566,10 @@ package struct LoopBusStatistics: Sendable {
     /// Requests that other nodes were asked, and that they asked.
     package var asked: UInt64 = 0
     package var owed: UInt64 = 0
+    /// The grabs and reservations of this node's clients among `asked`.
+    package var forwardedGrabs: UInt64 = 0
+    /// Messages that are waiting for a link to be dialed.
+    package var awaitingLinks: UInt64 = 0
     /// Messages of later versions.
     package var unknown: UInt64 = 0
     /// Certificates that may have been on their way for too long.
@@ -519,6 +582,8 @@ package struct LoopBusStatistics: Sendable {
     package mutating func add(_ other: LoopBusStatistics) {
         asked += other.asked
         owed += other.owed
+        forwardedGrabs += other.forwardedGrabs
+        awaitingLinks += other.awaitingLinks
         unknown += other.unknown
         stale += other.stale
         misplaced += other.misplaced

@@ -29,6 +29,7 @@ extension ReplicaService {
         case .storeIncomplete(false): log.info("the store has what it lacked")
         case .targetChanged(let target):
             view.want(target)
+            loop.bus?.renewLayout()
             log.info(
                 "shards have another target",
                 metadata: ["version": "\(target.version)", "paused": "\(target.isPaused)"])
@@ -47,16 +48,21 @@ extension ReplicaService {
             log.error(
                 "a shard is opened without what it held",
                 metadata: ["shard": "\(shard)", "error": "\(error)"])
-        case .surveyed: publishShards()
+        case .surveyed:
+            publishShards()
+            failover.logChanges()
         }
     }
 
     private func publishShards() {
-        let (agent, nowNs) = (node.agent, machineTime.monotonicNs)
+        let nowNs = machineTime.monotonicNs
+        let source = (node.agent.holdersStamp(nowNs: nowNs), view.stateChanges)
+        if let published, published == source { return }
+        published = source
+        let agent = node.agent
         view.hold(
             agent.rows.indices.map { agent.holders(ShardID($0), nowNs: nowNs) },
             memberCounts: agent.rows.map { $0?.members.count ?? 0 })
-        failover.logChanges()
     }
 
     private func logReplicas(_ row: ShardConfiguration) {

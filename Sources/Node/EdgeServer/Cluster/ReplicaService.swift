@@ -30,7 +30,9 @@ package final class ReplicaService: @unchecked Sendable {
 
     package private(set) lazy var node = makeNode()
     private(set) var gossip: GossipSocket?
-    private var timer: RepeatedTask?
+    private var timer: GridTimer?
+    /// What the holders in `view` were derived from.
+    var published: (stamp: ReplicaAgent.HoldersStamp, stateChanges: Int)?
 
     package init(
         _ parts: ReplicaParts, loops: [NodeLoop], saved: SavedSnapshots, reconciler: Reconciler?,
@@ -68,9 +70,10 @@ package final class ReplicaService: @unchecked Sendable {
 
     package func start(_ gossip: GossipSocket) {
         self.gossip = gossip
-        timer = loop.eventLoop.scheduleRepeatedTask(
-            initialDelay: .zero, delay: .nanoseconds(Int64(ReplicaNode.tickNs))
-        ) { [weak self] _ in self?.tickIfRunning() }
+        timer = GridTimer(on: loop.eventLoop, every: .nanoseconds(Int64(ReplicaNode.tickNs))) {
+            [weak self] in self?.tickIfRunning()
+        }
+        tickIfRunning()
     }
 
     package func stop() {
@@ -83,7 +86,7 @@ package final class ReplicaService: @unchecked Sendable {
     /// A loop whose timers cannot fire, because it is reading a crowd's sockets, calls this itself.
     func tickIfRunning() {
         guard timer != nil else { return }
-        node.tick()
+        node.tick(isOnGrid: true)
         failover.publish(node.probe)
     }
 

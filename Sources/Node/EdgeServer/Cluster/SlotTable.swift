@@ -37,6 +37,10 @@ struct SlotTable<Item> {
         return take(UInt64(generations[Int(slot)]) << 32 | UInt64(slot))
     }
 
+    func contains(where matches: (Item) -> Bool) -> Bool {
+        items.contains { $0.map(matches) == true }
+    }
+
     /// - Complexity: O(items ever held at once).
     mutating func takeAll(where isTaken: (Item) -> Bool) -> [Item] {
         var taken: [Item] = []

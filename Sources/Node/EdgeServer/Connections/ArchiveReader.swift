@@ -30,6 +30,8 @@ public final class ArchiveReader: Sendable {
         /// What `ArchivedOrders` asks for, and how far the store had their shard.
         case orders([StoredOrder], asOf: UInt64)
         case retired(RetiredQuestion.Answer)
+        /// See `RetiredQuestion.survey`.
+        case survey([Request])
         /// The names of closed pools.
         case names([String])
         /// The result of a `RowQuery`.

@@ -1,11 +1,12 @@
-public import EdgeCore
+import EdgeCore
 import EdgeJournal
 import EdgeMachine
 import EdgeMemory
 import EdgeReplica
 import EdgeTypes
-public import NIOCore
+import NIOCore
 import NodeBasics
+import Pools
 
 extension EdgeNode: SteppingCore {}
 
@@ -30,6 +31,10 @@ extension CoreLoop where Core == EdgeNode {
 
     package func readDomainCounters() -> EventLoopFuture<[DomainCounters]> {
         eventLoop.submit { [unowned self] in core.domainCounters }
+    }
+
+    package func spreadPools() -> EventLoopFuture<[SpreadPool]> {
+        eventLoop.submit { [unowned self] in core.pools.spreadPools() }
     }
 
     package func readShardTimes() -> EventLoopFuture<ShardTimes> {

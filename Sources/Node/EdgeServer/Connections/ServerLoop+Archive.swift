@@ -44,7 +44,8 @@ extension ServerLoop {
             case .decide(let request, let payload): askAgain(request, payload)
             }
         case (.nothing(let why), _): refuse(reply.ticket, why)
-        case (.claims, _), (.orders, _), (.retired, _), (.names, _), (.rows, _), (.winners, _):
+        case (.claims, _), (.orders, _), (.retired, _), (.survey, _), (.names, _), (.rows, _),
+            (.winners, _):
             preconditionFailure("an answer to another question")
         }
         closeRun()

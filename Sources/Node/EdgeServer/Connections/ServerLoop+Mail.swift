@@ -79,12 +79,18 @@ extension ServerLoop {
                 let core = forward.to.core
                 precondition(core != Int(index) && core < peers.count)
                 outgoing[core].append(forward)
-            } else if bus?.ask(forward) != true {
-                let reply = Reply(ticket: request.ticket, shape: .error, error: .tryAgain)
-                answered(reply, .text("the node that has it cannot be reached"))
+            } else if let bus {
+                bus.ask(forward)
+            } else {
+                rejectUnreachable(request.ticket)
             }
         }
         closeRun()
+    }
+
+    func rejectUnreachable(_ ticket: Ticket) {
+        let reply = Reply(ticket: ticket, shape: .error, error: .tryAgain)
+        answered(reply, .text("the node that has it cannot be reached"))
     }
 
     private func refuse(_ request: Request, _ text: String) {

@@ -21,7 +21,9 @@ extension ServerLoop {
         guard let archive = shared.settings.archive else {
             return finish(ticket, .error(.tryAgain, Self.noStore))
         }
-        archive.read(seen: [question.last]) { history in
+        archive.read(seen: [question.last] + (question.marks ?? [])) { history in
+            let visits = try question.survey(ticket, history)
+            guard visits.isEmpty else { return .survey(visits) }
             let answer = try question.answer(ticket, from: history)
             return .retired(try ExportedList.checking(answer, of: question.pool, in: history))
         } then: { [self] found in
@@ -35,6 +37,7 @@ extension ServerLoop {
         switch found {
         case .retired(.reply(let reply, let body)): deliver(reply, body: body, needs: .now)
         case .retired(.again(let request, let payload)): askAgain(request, payload)
+        case .survey(let visits): survey(visits[...], ticket, question)
         case .nothing(ArchiveReader.behind)
         where question.followsRefunds && attempt < Self.storeAttempts && !isHalted:
             eventLoop.scheduleTask(in: Self.storePause) { [self] in
@@ -45,6 +48,30 @@ extension ServerLoop {
             deliver(refusal, body: .text(found.problem), needs: .now)
         }
         closeRun()
+    }
+
+    /// Collects the marks of a retired SKU's slices, and then reads the store again.
+    private final func survey(
+        _ visits: ArraySlice<Request>, _ ticket: Ticket, _ question: RetiredQuestion
+    ) {
+        guard !visits.isEmpty else { return askStore(ticket, question) }
+        let some = visits.prefix(Self.shardsAtOnce)
+        var answers: [CoreAnswer] = []
+        for visit in some {
+            ask(visit, payload: nil) { [self] answer in
+                answers.append(answer)
+                guard answers.count == some.count else { return }
+                var (question, marks) = (question, question.marks ?? [])
+                for answer in answers {
+                    guard case .body(.integer(let mark)) = answer else {
+                        return finish(ticket, answer)
+                    }
+                    marks.append(mark)
+                }
+                question.marks = marks
+                survey(visits.dropFirst(some.count), ticket, question)
+            }
+        }
     }
 
     /// Delivers a body or an error that waits for nothing.

@@ -134,6 +134,8 @@ public class ServerLoop: @unchecked Sendable {
     package final var accessStanding = AccessStanding.current
     /// Counts the updates that have changed `access`.
     package final var accessChanges = 0
+    /// On the first loop: called when shard 0's node announces a change of that list.
+    package final var onAccessNews: (() -> Void)?
     final var largestWins = LargestWins()
     final lazy var winners = WinnerLists(self)
     final lazy var prizes = PrizeAnnouncer(self)
@@ -177,6 +179,8 @@ public class ServerLoop: @unchecked Sendable {
     final var cashierWork = CashierWork()
     /// The regions that names may carry. The bus keeps it up to date.
     final var homeRegions: [HomeRegion] = []
+    /// The layout that users are routed by; nil on a lone node. The bus keeps it up to date.
+    final var layout: ClusterLayout?
     final var knownRegions: KnownRegions { KnownRegions(homeRegions, spoken: spoken) }
 
     /// True while only a small rain's home shard knows that it exists.

@@ -49,11 +49,17 @@ extension HTTPConnection {
     /// What every answer ends with: the headers that differ, and `loop.body`.
     func writeRest(_ exchange: HTTPExchange, hasBody: Bool, to sink: inout ByteSink) {
         loop.httpTexts.appendDate(loop.now.wallMs, to: &sink)
+        if let route = exchange.route {
+            sink.append("Downpour-Route: ")
+            route.write(loop.layout, to: &sink)
+            sink.append("\r\n")
+        }
         if let origin = exchange.origin {
             sink.append("Access-Control-Allow-Origin: ")
             sink.append(text: origin)
             sink.append(
                 "\r\nAccess-Control-Expose-Headers: Downpour-Node, Retry-After, Date, Allow, ")
+            if exchange.route != nil { sink.append("Downpour-Route, ") }
             sink.append("WWW-Authenticate\r\n")
             if exchange.isListed { sink.append("Access-Control-Allow-Credentials: true\r\n") }
         }

@@ -10,10 +10,43 @@ extension HTTPConnection {
     func listNodes(for caller: TokenClaims) {
         let named = RequestTarget(fields.target).parameters["region"].flatMap { Text64($0) }
         let region = named.map { RegionKey.of($0) } ?? caller.region
-        let directory = loop.shared.cluster?.directory.withLock { $0 } ?? NodeDirectory()
-        let nodes = directory.list(nearest: region, turn: .random(in: 0 ... .max)).map {
+        let view = loop.shared.cluster
+        let directory = view?.directory.withLock { $0 } ?? NodeDirectory()
+        var nodes = directory.list(nearest: region, turn: .random(in: 0 ... .max))
+        var hints: [Value.Field] = []
+        if let view, let layout = loop.layout,
+            let route = current.route ?? routeOfUserHeader(layout)
+        {
+            let shard = layout.servingShard(ofUserShard: route.shard, region: route.region)
+            let number = view.ownerNumber(of: Int(shard))
+            let node = number.map { view.plan.nodes[$0] }
+            // A region that the request names comes first, even before the user's node.
+            if let node, let card = number.flatMap(directory.card), card.isServing,
+                let url = card.publicURL,
+                named == nil || node.region == nodes.first?.region
+            {
+                nodes =
+                    [(url, node.region)]
+                    + nodes.filter { $0.url != url }.prefix(max(0, nodes.count - 1))
+            }
+            var text = ByteSink(capacity: 128)
+            route.write(layout, to: &text)
+            hints.append(.init("route", .text(String(decoding: text.bytes, as: UTF8.self))))
+            hints.append(.init("node", node.map { .text($0.name) } ?? .null))
+        }
+        let listed = nodes.map {
             Value.map([.init("url", .text($0.url)), .init("region", .text($0.region))])
         }
-        reply(json: .map([.init("nodes", .array(nodes)), .init("now", .integer(loop.now.wallMs))]))
+        reply(
+            json: .map(
+                [.init("nodes", .array(listed)), .init("now", .integer(loop.now.wallMs))] + hints))
+    }
+
+    /// This route needs no token, so `X-User` has not been read yet.
+    private func routeOfUserHeader(_ layout: ClusterLayout) -> RouteHint? {
+        guard loop.shared.settings.acceptsUserHeader, let name = fields.user,
+            let caller = TokenClaims(name: name, region: 0, expiresSeconds: .max)
+        else { return nil }
+        return RouteHint(caller, shards: layout.slices.table.count)
     }
 }

@@ -125,6 +125,9 @@ extension HTTPConnection {
             fields.authorization == nil
             && (route == .nodes || route == .rooms && loop.shared.settings.rooms.admitsGuests)
         guard let caller = isGuest ? Self.guest : authenticate() else { return }
+        if !isGuest, let shards = loop.layout?.slices.table.count {
+            current.route = RouteHint(caller, shards: shards)
+        }
         guard isGuest || admits(caller, to: route) else { return }
         if let waitMs = throttle(isGuest ? nil : caller.user) {
             loop.statistics.throttled &+= 1

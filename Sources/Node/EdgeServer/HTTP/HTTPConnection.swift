@@ -359,4 +359,6 @@ struct HTTPExchange {
     /// The verified `Authorization` of a grab or a reserve, if its token has `tags` or `info`.
     var authorization: String?
     var pool = PoolKey(rawValue: 0)
+    /// Nil for a guest, and on a lone node.
+    var route: RouteHint?
 }

@@ -24,7 +24,9 @@ extension RoomLoop {
             return pass(outbound.message, key: outbound.key)
         }
         let node = Int(outbound.node)
-        guard node < links.links.count, let link = links.links[node]?.connection,
+        let link = links.dataLink(to: node)
+        if link == nil, links.awaitLink(to: node, { [self] in send(outbound) }) { return }
+        guard let link,
             link.outputBytes < Self.linkBytes,
             link.append({
                 BusCodec.encodeRooms(key: outbound.key, into: &$0) {

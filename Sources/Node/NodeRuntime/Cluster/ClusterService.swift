@@ -54,9 +54,10 @@ public final class ClusterService: Sendable {
         lanes: [JournalLane], view: ClusterView, replicas: ReplicaService?, log: Logger
     ) async throws -> ClusterService {
         let own = plan.nodes[plan.own]
-        let hello = BusHello(
+        var hello = BusHello(
             name: Text64(own.name), boot: boot, cluster: Text64(plan.name),
             shards: UInt32(shards), versions: view.ownVersions, owners: plan.ownersKey)
+        hello.loops = UInt16(loops.count)
         let node = BusNode(hello, keys: keys)
         node.agreedProtocol = view.agreedProtocol
         let links = LinkMonitor(view, loops: loops.count, log)

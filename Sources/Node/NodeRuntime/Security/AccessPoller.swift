@@ -13,18 +13,29 @@ final class AccessPoller {
     private let file: AccessFile
     private var monitor: AccessMonitor
     private var published: AccessStanding
+    private var announcer: Int?
 
     init(_ loop: ServerLoop, _ monitor: AccessMonitor, file: AccessFile) {
         self.loop = loop
         self.monitor = monitor
         self.file = file
         published = monitor.standing
+        loop.onAccessNews = { [weak self] in self?.takeNews() }
+    }
+
+    private func takeNews() {
+        monitor.hasNews = true
+        if let query = monitor.nextQuery(nowMs: loop.shared.nowMs) { ask(query) }
     }
 
     /// Polls until the loop halts.
     func run() {
+        let former = exchange(&announcer, with: loop.bus?.accessAnnouncer)
+        // While shard 0 changed its node, neither may have announced a change.
+        if announcer != former { monitor.hasNews = true }
         let turn = monitor.tick(
-            nowMs: loop.shared.nowMs, spoken: loop.spoken, isListEmpty: loop.access.isEmpty)
+            nowMs: loop.shared.nowMs, spoken: loop.spoken, isListEmpty: loop.access.isEmpty,
+            hearsNews: announcer.flatMap { loop.bus?.hearsAccessNews(from: $0) } ?? false)
         publish(nil)
         if let query = turn.query { ask(query) }
         if turn.warns, loop.needsAccessList {
@@ -42,7 +53,8 @@ final class AccessPoller {
                 return
             }
             publish(update.isEmpty ? nil : update)
-            guard monitor.isBehind else { return }
+            if update.changesVerdicts { loop.bus?.sendAccessNews() }
+            guard monitor.isBehind || monitor.hasNews else { return }
             // The pause lets the loop read its sockets between two pages.
             loop.after(.microseconds(200)) { [self] in
                 if let next = monitor.nextQuery(nowMs: loop.shared.nowMs) { ask(next) }

@@ -5,7 +5,7 @@ import EdgeWire
 
 /// The table `retired_rains`: the final state of rains and SKUs that have left the nodes' memory.
 ///
-/// `record` is the journal entry as text. A pool's last record counts, with the decisions after it.
+/// `record` is the journal entry as text. A pool's last record counts, with the entries after it.
 enum RetiredRains {
     private static let table = SQLTable(.retiredRains, .replace)
     /// How many rains one scan of a shard's claims looks for.

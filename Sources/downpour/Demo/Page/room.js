@@ -1,5 +1,6 @@
 // A small client for one Downpour room at a time. It speaks Centrifugo's JSON protocol over a WebSocket,
 // moves to another node when the connection breaks, and recovers the events that it missed.
+// It starts on the user's node, which needs no other node for a grab, and never leaves a working connection.
 // It also receives and acknowledges the messages of the user's inbox.
 
 import { backOffMs, Retries, retryAfterMs, sleep, waitMsIn } from "./retries.js";
@@ -9,8 +10,11 @@ const LIST_TIMEOUT_MS = 2000;
 const FIRST_RECONNECT_MS = 500;
 // A page cannot read the Retry-After of a rejected upgrade, so it backs off as far as a node may ask.
 const LONGEST_RECONNECT_MS = 10_000;
+const HINTED_ATTEMPTS = 3; // After so many failures in a row, any node will do.
 const TOKEN_EXPIRED = 109;
 const OFFLINE = { code: 0, message: "not connected", temporary: true };
+
+const httpURL = (node, path) => new URL(path, String(node.url).replace(/^ws/, "http"));
 
 export class Room {
   retries = new Retries(); // The page's HTTP requests to the node share it, and so its waits.
@@ -19,7 +23,8 @@ export class Room {
   #socket;
   #node;
   #region; // The viewer's, or else that of the first node that was asked.
-  #listed = []; // The serving nodes, nearest first, as of the last GET /v1/nodes.
+  #listed = []; // The serving nodes, the best first, as of the last GET /v1/nodes.
+  #route; // The query by which a balancer finds the user's node, such as "shard=17".
   #signedIn = false;
   #isClosed = false;
   #wasTurnedAway = false; // True from a node's request to connect later until a connection succeeds.
@@ -54,7 +59,13 @@ export class Room {
 
   // The address of a route on the node in use.
   urlOf(path) {
-    return new URL(path, this.#node.url.replace(/^ws/, "http"));
+    return this.#routed(httpURL(this.#node, path));
+  }
+
+  #routed(address) {
+    const url = new URL(address);
+    if (this.#route && this.#failures < HINTED_ATTEMPTS) url.search += (url.search ? "&" : "") + this.#route;
+    return url;
   }
 
   close() {
@@ -119,9 +130,9 @@ export class Room {
     } catch {
       return this.#reconnect(renew);
     }
-    this.#node = this.#session.isBalanced ? this.#session.nodes[0] : await this.#chooseNode();
+    this.#node = await (this.#session.isBalanced ? this.#useBalancer() : this.#chooseNode());
     if (this.#isClosed) return;
-    const socket = (this.#socket = new WebSocket(this.#node.url));
+    const socket = (this.#socket = new WebSocket(this.#routed(this.#node.url)));
     socket.onopen = () =>
       this.#call("connect", { token: this.#session.token }, (result) => this.#connected(result))
         .catch((error) => this.#drop(socket, error));
@@ -134,29 +145,50 @@ export class Room {
     this.#watchPings();
   }
 
-  // The nearest serving node, other than the one that was just used. After several failures any
-  // known node will do, since this phone may not reach the nearest ones.
+  // A node rejects an expired token, but lists the nodes without one.
+  async #fetchNodes(url) {
+    const signal = AbortSignal.timeout(LIST_TIMEOUT_MS);
+    const response = await fetch(url, { signal, headers: { Authorization: `Bearer ${this.#session.token}` } });
+    return response.status === 401 ? fetch(url, { signal }) : response;
+  }
+
+  // The route does not depend on which nodes serve, so a reconnect does not wait for it.
+  async #useBalancer() {
+    const [balancer] = this.#session.nodes;
+    if (this.#route) return balancer;
+    const asking = this.#fetchNodes(httpURL(balancer, "/v1/nodes"))
+      .then(async (response) => (this.#route = (await response.json()).route ?? this.#route))
+      .catch(() => {}); // Without a route, the balancer picks any node.
+    if (!this.#node) await asking;
+    return balancer;
+  }
+
+  // The user's node or else the nearest serving one, other than the one that was just used. After
+  // several failures any known node will do, since this phone may not reach the nearest ones.
   async #chooseNode() {
     const isOther = (node) => node.url !== this.#node?.url;
     const known = [...this.#session.nodes, ...this.#listed].filter(isOther);
     const any = known[Math.floor(Math.random() * known.length)] ?? this.#node;
     let waitMs = 0;
     try {
-      const url = new URL("/v1/nodes", any.url.replace(/^ws/, "http"));
+      const url = httpURL(any, "/v1/nodes");
       this.#region = this.#session.region ?? this.#region;
       if (this.#region) url.searchParams.set("region", this.#region);
-      const response = await fetch(url, { signal: AbortSignal.timeout(LIST_TIMEOUT_MS) });
+      const response = await this.#fetchNodes(url);
       waitMs = retryAfterMs(response);
-      const { nodes } = await response.json();
+      const { nodes, route, node: ownName } = await response.json();
+      this.#route = route ?? this.#route;
       this.#region ??= nodes[0]?.region;
       this.#listed = nodes.map((node) => {
         const url = `${node.url.replace(/^http/, "ws")}/v1/ws`;
         return this.#session.nodes.find((one) => one.url === url) ?? { name: new URL(url).host, url };
       });
+      // Nodes without a public address are not listed, but the session may know them by name.
+      if (!nodes.length && ownName) this.#listed = this.#session.nodes.filter(({ name }) => name === ownName);
     } catch {
       // The last list stays.
     }
-    const node = (this.#failures < 3 && this.#listed.find(isOther)) || any;
+    const node = (this.#failures < HINTED_ATTEMPTS && this.#listed.find(isOther)) || any;
     if (waitMs && node.url === any.url) await this.#backOff(waitMs);
     return node;
   }

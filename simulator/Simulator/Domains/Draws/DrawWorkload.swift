@@ -48,12 +48,14 @@ final class DrawWorkload: DomainWorkload {
     }
 
     private func begin() {
+        let hasLayouts = driver.world.scenario.has(.layouts)
+        let wide = hasLayouts ? "COUNT 900 DRAW 3" : "COUNT 200 DRAW 3 SLICES 2"
         let pools = [
             Pool(
                 family: .rain, id: "waves",
                 options: "AMOUNT 600 COUNT 6 LIMIT 2 DRAW 2 ROUNDS 3 CLOSES +6s "
                     + "TIERS 2x0=coupon EXCLUDE \(Self.riskTag)"),
-            Pool(family: .rain, id: "wide", options: "AMOUNT 900 COUNT 200 DRAW 3 SLICES 2"),
+            Pool(family: .rain, id: "wide", options: "AMOUNT 900 \(wide)"),
             Pool(family: .stock, id: "lot", options: "UNITS 4 PRICE 5 HOLD 2 DRAW 2 ROUNDS 2"),
             Pool(family: .stock, id: Self.refilled, options: "UNITS 1 HOLD 2 DRAW 1"),
             Pool(family: .rain, id: "day-1", options: "AMOUNT 4000 COUNT 40 LIMIT 9 GROUP day"),
@@ -65,7 +67,8 @@ final class DrawWorkload: DomainWorkload {
         oracle.expect(group: "day", wins: 3, fen: 250, unpaid: 2)
         oracle.expect(group: "dress", wins: 1, fen: nil, unpaid: nil)
         let groups = [
-            "group.set day wins 3 fen 250 unpaid 2 slices \(2 + driver.below(2))",
+            "group.set day wins 3 fen 250 unpaid 2 "
+                + (hasLayouts ? "layout current" : "slices \(2 + driver.below(2))"),
             "group.set dress wins 1", "group.set spare wins 1 per day", "group.drop spare",
         ]
         run(groups[...]) { [unowned self] in for pool in pools { open(pool) } }
@@ -83,7 +86,10 @@ final class DrawWorkload: DomainWorkload {
             if let value = result?.value { return then(value) }
             if driver.world.lost.lastNs != nil { return then(.null) }
             // An upgrade may leave a node behind for good, and then there are no draws.
-            let isOld = driver.world.nodes.contains { $0.newestVersion < ProtocolVersion.draws }
+            let needed =
+                driver.world.scenario.has(.layouts)
+                ? ProtocolVersion.layouts : ProtocolVersion.draws
+            let isOld = driver.world.nodes.contains { $0.newestVersion < needed }
             if isOld, !driver.isBusy { return openPools = 0 }
             driver.after(ms: 50 + driver.below(200)) { [unowned self] in insist(line, then: then) }
         }

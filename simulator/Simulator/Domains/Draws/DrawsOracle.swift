@@ -248,7 +248,9 @@ final class DrawsOracle: Oracle {
         for user in (pool.entrants[drawMs] ?? []).subtracting(winners).subtracting(passed).sorted()
         {
             let id = UserText(user).map { UserKey(definition).number(of: $0) } ?? UserID(user) ?? 0
-            guard map.slice(of: id, region: 0) == number else { continue }
+            guard map.slice(of: PoolUser(id, text: UserText(user)), region: 0) == number else {
+                continue
+            }
             if slice.servedAfter.contains(round) {
                 fail(world, "\(user) has lost in \(place), and a latecomer was served")
             }

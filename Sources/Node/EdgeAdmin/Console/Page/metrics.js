@@ -7,8 +7,10 @@ const KEPT_MS = 300_000;
 const BUCKET = "downpour_command_duration_seconds_bucket";
 const COUNT = "downpour_command_duration_seconds_count";
 const SHED = "downpour_admission_shed_total";
+const FORWARDED = "downpour_grabs_forwarded_total";
+const GRAB_COMMANDS = ["rain.grab", "stock.reserve"];
 const PREFIXES = [
-  "downpour_grabs_total", "downpour_order_commands_total",
+  "downpour_grabs_", "downpour_order_commands_total",
   "downpour_store_lag_", "downpour_connections{", "downpour_room_connections", "downpour_ready",
   "downpour_journal_full", "downpour_breaker_open", "downpour_clock_problem", "downpour_clock_shards_ahead",
   "downpour_access_list_stale", "downpour_admission_", "downpour_failover_suspended",
@@ -96,6 +98,8 @@ export async function sample() {
       waitSeconds: nodeLanes.length ? Math.max(...nodeLanes.map((lane) => lane.waitSeconds)) : null,
       shed: nodeRates && total(nodeRates, SHED),
       requests: nodeRates && (total(nodeRates, COUNT) ?? 0),
+      grabs: nodeRates && GRAB_COMMANDS.reduce((sum, name) => sum + (nodeRates.get(`${COUNT}{command="${name}"}`)?.value ?? 0), 0),
+      forwarded: nodeRates && total(nodeRates, FORWARDED),
       lagSeconds: total(samples, "downpour_store_lag_seconds"),
       lagEntries: total(samples, "downpour_store_lag_entries"),
       connections: total(samples, "downpour_connections"),

@@ -14,6 +14,7 @@ import { overloadCard, overloadWarnings } from "./overload.js";
 const OUTCOMES = [["granted", "c2"], ["reserved", "c0"], ["paid", "c4"], ["soldout", "c1"]];
 const PERCENTILES = [[t("median"), 0.5, "c2"], ["99%", 0.99, "c1"], ["99.9%", 0.999, "c3"]];
 const MOST_LINES = 8;
+const LOCAL_GRABS_MS = 10_000;
 
 const known = (values) => values.filter((value) => value !== null);
 const sum = (values) => (known(values).length ? known(values).reduce((a, b) => a + b) : null);
@@ -40,6 +41,16 @@ function byOutcome() {
     ...OUTCOMES.map(([name, color]) => line(word(name), color, (outcome) => outcome === name)),
     line(t("other"), "grey", (outcome) => !OUTCOMES.some(([name]) => name === outcome)),
   ];
+}
+
+/** A forwarded grab counts when it is sent, and a request when it ends, so the share spans several points. */
+function localGrabsTile() {
+  const nodes = points.filter((point) => points.at(-1).at - point.at < LOCAL_GRABS_MS)
+    .flatMap((point) => [...point.nodes.values()]).filter((node) => node.grabs !== null);
+  const [grabs, forwarded] = ["grabs", "forwarded"].map((field) => sum(nodes.map((node) => node[field])));
+  // A node of an earlier release does not count what it forwards.
+  const isKnown = grabs > 0 && nodes.every((node) => node.forwarded !== null);
+  return [t("Local grabs"), isKnown ? format.percent(Math.max(0, 1 - forwarded / grabs), 1) : "–", t("not forwarded, last 10 s")];
 }
 
 function warnings({ scrape, status, cluster }) {
@@ -120,6 +131,7 @@ export function overview() {
           failoverTile(data.cluster?.failover),
           [t("Requests"), format.count(sum(ofNodes(last, "requests"))), t("a second")],
           [t("Packets granted"), format.count(last.outcomes.get("granted")), t("a second")],
+          ...(data.cluster ? [localGrabsTile()] : []),
           [t("Latency, 99%"), format.duration(percentile(last, "", 0.99)), t("of all commands")],
           [t("Store lag"), format.duration(most(ofNodes(last, "lagSeconds"))), t("{0} entries", format.count(sum(ofNodes(last, "lagEntries"))))],
           [t("Connections"), format.count(sum(ofNodes(last, "connections"))), t("{0} WebSockets", format.count(sum(ofNodes(last, "viewers"))))]),

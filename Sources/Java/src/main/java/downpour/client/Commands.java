@@ -278,14 +278,14 @@ public final class Commands {
      */
     public static GroupSetCall groupSet(String name) {
         return new GroupSetCall(new String[] {Check.id("GROUP.SET", "name", name), null, null, null,
-                null, null, null, null});
+                null, null, null, null, null});
     }
 
     /** A call of GROUP.SET. */
     public static final class GroupSetCall extends Call<Void> {
         private static final Signature<Void> SIGNATURE = new Signature<>("GROUP.SET", Retry.SAFE,
-                new String[] {null, "WINS", "FEN", "UNPAID", "PER", "ZONE", "SLICES", "REGIONS"},
-                -1, -1, reply -> null);
+                new String[] {null, "WINS", "FEN", "UNPAID", "PER", "ZONE", "SLICES", "REGIONS",
+                "LAYOUT"}, -1, -1, reply -> null);
 
         private GroupSetCall(String[] values) {
             super(SIGNATURE, values);
@@ -330,6 +330,14 @@ public final class Commands {
         /** Each region's share of its pools. */
         public GroupSetCall regions(String regions) {
             return new GroupSetCall(with(7, Check.text("GROUP.SET", "regions", regions)));
+        }
+
+        /** The values of LAYOUT. */
+        public enum Layout { CURRENT }
+
+        /** Give its pools a slice on each event loop, in place of SLICES. */
+        public GroupSetCall layout(GroupSetCall.Layout layout) {
+            return new GroupSetCall(with(8, Check.choice("GROUP.SET", "layout", layout)));
         }
     }
 

@@ -213,8 +213,8 @@ public final class Replies {
     }
 
     /**
-     * Null where they do not apply: wins, fen, unpaid, per, zone, regions. reply() has all that
-     * the node has sent.
+     * Null where they do not apply: wins, fen, unpaid, per, zone, regions, layout. reply() has
+     * all that the node has sent.
      */
     public record Group(String name, Long wins, Long fen, Long unpaid, String per, String zone, long
             slices, String regions, Reply reply) {
@@ -230,6 +230,8 @@ public final class Replies {
                     reply.get("regions").orNull(r0 -> r0.text()),
                     reply);
         }
+
+        public String layout() { return reply.get("layout").orNull(r0 -> r0.text()); }
     }
 
     /** Null where they do not apply: captured, ended. reply() has all that the node has sent. */
@@ -559,7 +561,8 @@ public final class Replies {
 
     /**
      * Null where they do not apply: commitment, seed, draw, rounds, drawsAt, require, room,
-     * exclude, group, exportedBefore, from, tiers. reply() has all that the node has sent.
+     * exclude, group, exportedBefore, layout, from, tiers. reply() has all that the node has
+     * sent.
      */
     public record Rain(String id, String kind, State state, long pending, long leased, long
             returned, long quarantined, long limit, long opens, long closes, long slices, long lost,
@@ -614,6 +617,8 @@ public final class Replies {
 
             private static final Map<String, State> byWord = words(values());
         }
+
+        public String layout() { return reply.get("layout").orNull(r0 -> r0.text()); }
     }
 
     /** reply() has all that the node has sent. */
@@ -840,7 +845,7 @@ public final class Replies {
 
     /**
      * Null where they do not apply: commitment, seed, draw, rounds, drawsAt, require, room,
-     * exclude, group, exportedBefore. reply() has all that the node has sent.
+     * exclude, group, exportedBefore, layout. reply() has all that the node has sent.
      */
     public record Stock(String id, String kind, State state, long pending, long leased, long
             returned, long quarantined, long limit, long opens, long closes, long slices, long lost,
@@ -889,6 +894,8 @@ public final class Replies {
 
             private static final Map<String, State> byWord = words(values());
         }
+
+        public String layout() { return reply.get("layout").orNull(r0 -> r0.text()); }
     }
 
     /** reply() has all that the node has sent. */

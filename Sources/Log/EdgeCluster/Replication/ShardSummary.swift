@@ -1,0 +1,73 @@
+import EdgeTypes
+
+/// What a node's ticks need to know of all configurations, so that they need not read each.
+struct ShardSummary: Sendable {
+    /// The backups of the shards that this process leads, and the primaries of those that it backs up.
+    let backups: [ReplicaID]
+    let primaries: [ReplicaID]
+    /// The members of all shards.
+    let processes: [ReplicaID]
+    /// The nodes that share a shard with this one, or should.
+    let sharers: Set<Int>
+    /// True if every shard exists, and those led here are as the plan wants them.
+    let isSettled: Bool
+
+    /// O(shards).
+    init(_ agent: ReplicaAgent) {
+        let me = agent.me
+        var (backups, primaries, processes) = (Set<ReplicaID>(), Set<ReplicaID>(), Set<ReplicaID>())
+        var (sharers, isSettled) = (Set<Int>(), true)
+        for (shard, row) in agent.rows.enumerated() {
+            let (wanted, members) = (agent.plan.wanted(ShardID(shard)), row?.members ?? [])
+            for member in members { processes.insert(member) }
+            if wanted.contains(UInt16(me.node)) || members.contains(where: { $0.node == me.node }) {
+                for node in wanted { sharers.insert(Int(node)) }
+                for member in members { sharers.insert(Int(member.node)) }
+            }
+            guard let row else {
+                isSettled = false
+                continue
+            }
+            if row.primary == me {
+                for member in members where member != me { backups.insert(member) }
+                isSettled =
+                    isSettled && members.count == agent.plan.replicas && agent.isSettled(row.shard)
+            } else if row.has(me) {
+                primaries.insert(row.primary)
+            }
+        }
+        (self.backups, self.primaries) = (backups.sorted(), primaries.sorted())
+        (self.processes, self.sharers, self.isSettled) = (processes.sorted(), sharers, isSettled)
+    }
+}
+
+extension ReplicaAgent {
+    /// Equal stamps mean that `holders` is the same for every shard.
+    public struct HoldersStamp: Equatable, Sendable {
+        fileprivate let rowChanges: Int
+        fileprivate let isHeard: [Bool]
+    }
+
+    /// O(1) until a configuration or the plan changes.
+    mutating func summarize() -> ShardSummary {
+        let current = summary ?? ShardSummary(self)
+        summary = current
+        return current
+    }
+
+    /// True if no shard needs a change or a stand-in from this process. O(partners).
+    mutating func isAtRest(_ nowNs: UInt64) -> Bool {
+        let summary = summarize()
+        func stays(_ id: ReplicaID) -> Bool {
+            alive(Int(id.node), nowNs) == id && !isLeaving(id.node) && !isSidelined(id.node)
+        }
+        return summary.isSettled && stays(me) && summary.backups.allSatisfy(stays)
+    }
+
+    /// O(nodes) after a tick.
+    public func holdersStamp(nowNs: UInt64) -> HoldersStamp {
+        let processes = (summary ?? ShardSummary(self)).processes
+        return HoldersStamp(
+            rowChanges: rowChanges, isHeard: processes.map { alive(Int($0.node), nowNs) == $0 })
+    }
+}

@@ -1,0 +1,52 @@
+import ChildNodes
+import Foundation
+
+/// How many grabs and reservations the nodes got from clients, and how many of them they forwarded.
+struct DemoLocality: Sendable {
+    private var requests: Int64 = 0
+    private var forwarded: Int64 = 0
+
+    private static let forwardedSeries = "downpour_grabs_forwarded_total"
+    /// These count on the node that the client sent the request to.
+    private static let requestSeries = ["rain.grab", "stock.reserve"].map {
+        "downpour_command_duration_seconds_count{command=\"\($0)\"}"
+    }
+
+    /// Sums the nodes' counters. Returns nil for a single node, or if a node does not report them.
+    static func read(_ cluster: DemoCluster) async -> DemoLocality? {
+        guard cluster.nodes.count > 1 else { return nil }
+        var sum = DemoLocality()
+        for node in cluster.nodes {
+            guard let page = await node.client.ask("/metrics", timeoutSeconds: 30)?.text,
+                let forwarded = value(of: forwardedSeries, in: page)
+            else { return nil }
+            sum.forwarded += forwarded
+            for series in requestSeries { sum.requests += value(of: series, in: page) ?? 0 }
+        }
+        return sum
+    }
+
+    private static func value(of series: String, in page: String) -> Int64? {
+        guard let name = page.range(of: "\n\(series) ", options: .literal) else { return nil }
+        return Double(page[name.upperBound...].prefix { $0 != "\n" }).flatMap { Int64(exactly: $0) }
+    }
+
+    /// The increase since an earlier reading; nil without that reading, or without any request.
+    func since(_ earlier: DemoLocality?) -> DemoLocality? {
+        guard let earlier, requests > earlier.requests else { return nil }
+        var increase = self
+        increase.requests -= earlier.requests
+        increase.forwarded -= earlier.forwarded
+        return increase
+    }
+
+    /// A request in flight counts as forwarded before it counts as a request.
+    private var share: Double { Double(max(0, requests - forwarded)) / Double(requests) }
+
+    var document: [String: Any] { ["requests": requests, "forwarded": forwarded, "share": share] }
+
+    var line: String {
+        String(format: "  local grabs: %.1f %%", (share * 1_000).rounded(.down) / 10)
+            + " of the \(Figures.grouped(requests)) before the crash were not forwarded"
+    }
+}

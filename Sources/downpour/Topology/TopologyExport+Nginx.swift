@@ -1,0 +1,128 @@
+// nginx cannot choose an upstream's server by name, and an upstream for each node would count
+// failures and connections apart from the others. So a hint is mapped to a key that nginx's `hash`
+// sends to the hinted node, and requests with and without a hint share all lists and retry rules.
+extension TopologyExport {
+    /// One for each value of a hexadecimal digit of the random `$request_id`. With a single key,
+    /// all users of a dead or overloaded node would go to the same other node.
+    private static let keysPerNode = 16
+
+    /// The maps and upstreams that nginx.conf includes.
+    var nginxFiles: [File] {
+        [file("nginx-nodes.conf", upstreams + hintMaps + keyMaps)]
+    }
+
+    private var upstreams: [[String]] {
+        let rotated = Array(nodes.dropFirst()) + [nodes[0]]
+        let (first, next) = (["hash $downpour_key"], ["hash $downpour_next_key"])
+        let viewers = "max_fails=3 fail_timeout=2s"
+        let requests = viewers + " max_conns=4096"
+        // nginx closes an idle connection before the node does, which is after 75 s.
+        func keepalive(_ count: Int) -> [String] {
+            ["keepalive \(count)", "keepalive_timeout 60s", "keepalive_requests 1000000"]
+        }
+        let idle = max(256, 8 * nodes.count)
+        return [
+            upstream("downpour", first + keepalive(idle), nodes, requests),
+            upstream("downpour_next", next + keepalive(idle / 4), rotated, requests),
+            upstream("downpour_viewers", first, nodes, viewers),
+            upstream("downpour_viewers_next", next, rotated, viewers),
+            upstream("downpour_ready", [], nodes, "max_fails=0"),
+        ]
+    }
+
+    private func upstream(
+        _ name: String, _ settings: [String], _ servers: [Node], _ options: String
+    ) -> [String] {
+        var lines = ["zone \(name) \(256 * (1 + nodes.count / 64))k;"]
+        lines += settings.map { $0 + ";" }
+        lines += servers.map { "server \($0.address($0.http)) \(options);  # \($0.name)" }
+        return Self.block("upstream \(name)", lines)
+    }
+
+    private var hintMaps: [[String]] {
+        var regions: [String] = []
+        var hints: [String] = []
+        for (number, table) in routes.enumerated() {
+            // A plain key would ignore case, and two regions may differ in nothing else.
+            let pattern = table.region.map { "\"~^\(Self.pattern(of: $0))$\"" } ?? "default"
+            regions.append("\(pattern) \(number);")
+            for case (let shard, let node?) in table.nodeOfShard.enumerated() {
+                hints.append("\(shard)/\(number) \(node);")
+            }
+        }
+        let size = max(2_048, 2 * hints.count, 2 * nodes.count * Self.keysPerNode)
+        return [
+            ["map_hash_max_size \(size);", "map_hash_bucket_size 512;"],
+            Self.block("map $arg_region $downpour_region", regions),
+            ["# The hinted node's place in the first upstream, from 0."]
+                + Self.block("map $arg_shard/$downpour_region $downpour_node", Self.rows(hints)),
+        ]
+    }
+
+    private var keyMaps: [[String]] {
+        let keys = Self.hashKeys(servers: nodes.count)
+        var first: [String] = []
+        var next: [String] = []
+        for node in nodes.indices {
+            for digit in 0..<Self.keysPerNode {
+                // In the rotated lists the node itself is at `node - 1`, which this never reaches.
+                let other = (node + digit % max(1, nodes.count - 1)) % nodes.count
+                let entry = "\(node)/\(String(digit, radix: 16))"
+                first.append("\(entry) \(keys[node][digit]);")
+                next.append("\(entry) \(keys[other][digit]);")
+            }
+        }
+        func map(_ variable: String, _ entries: [String]) -> [String] {
+            Self.block(
+                "map $downpour_node/$downpour_digit \(variable)",
+                ["default $request_id;"] + Self.rows(entries))
+        }
+        return [
+            ["# A random digit, which spreads a failed node's users over the other nodes."]
+                + Self.block("map $request_id $downpour_digit", ["\"~^(.)\" $1;"]),
+            ["# Keys that `hash` sends to the hinted node, if each server has one address."]
+                + map("$downpour_key", first),
+            ["# Keys that it sends to another node, for the second try."]
+                + map("$downpour_next_key", next),
+        ]
+    }
+
+    /// By server: numbers for which `hash` chooses that server among so many of equal weight.
+    ///
+    /// nginx documents its method as that of Cache::Memcached: bits 16 to 30 of the key's CRC-32.
+    private static func hashKeys(servers: Int) -> [[Int]] {
+        precondition((1...0x8000).contains(servers))
+        var keys = [[Int]](repeating: [], count: servers)
+        var missing = servers * keysPerNode
+        var key = 0
+        while missing > 0 {
+            key += 1
+            var crc = UInt32.max
+            for byte in String(key).utf8 {
+                crc ^= UInt32(byte)
+                for _ in 0..<8 { crc = (crc >> 1) ^ ((crc & 1) * 0xEDB8_8320) }
+            }
+            let server = Int((~crc >> 16) & 0x7FFF) % servers
+            guard keys[server].count < keysPerNode else { continue }
+            keys[server].append(key)
+            missing -= 1
+        }
+        return keys
+    }
+
+    /// A regular expression for a region's name in a query, where a colon may be percent-encoded.
+    private static func pattern(of region: String) -> String {
+        let special: [Character: String] = [".": "[.]", ":": "(?::|%3[Aa])"]
+        return region.map { special[$0] ?? String($0) }.joined()
+    }
+
+    private static func rows(_ entries: [String]) -> [String] {
+        stride(from: 0, to: entries.count, by: 8).map {
+            entries[$0...].prefix(8).joined(separator: " ")
+        }
+    }
+
+    private static func block(_ head: String, _ lines: [String]) -> [String] {
+        ["\(head) {"] + lines.map { "    \($0)" } + ["}"]
+    }
+}

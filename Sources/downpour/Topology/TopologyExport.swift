@@ -1,0 +1,47 @@
+/// A cluster's nodes and the users that each serves, to be written as files for other programs.
+struct TopologyExport {
+    struct Node {
+        let name: String
+        /// A DNS name or an address, without brackets.
+        let host: String
+        let http: UInt16
+        let resp: UInt16
+        let admin: UInt16
+
+        func address(_ port: UInt16) -> String {
+            host.utf8.contains(UInt8(ascii: ":")) ? "[\(host)]:\(port)" : "\(host):\(port)"
+        }
+    }
+
+    /// Where the hints of one region lead.
+    struct Routes {
+        /// nil for hints that name no region.
+        let region: String?
+        /// By user's shard: an index of `nodes`, or nil if the user's node is not listed.
+        let nodeOfShard: [Int?]
+    }
+
+    struct File {
+        let name: String
+        let text: String
+    }
+
+    let cluster: String
+    /// Never empty.
+    let nodes: [Node]
+    let routes: [Routes]
+
+    /// The targets for `file_sd_configs` in prometheus.yaml.
+    var prometheusFiles: [File] {
+        let targets = nodes.map { "    - \"\($0.address($0.admin))\"  # \($0.name)" }
+        return [file("prometheus-nodes.yaml", [["- targets:"] + targets])]
+    }
+
+    /// A file of paragraphs, each a list of lines, under a comment that says where it came from.
+    func file(_ name: String, _ paragraphs: [[String]]) -> File {
+        let header =
+            "# Written by `downpour topology export` for the cluster \(cluster). Do not edit."
+        let parts = [header] + paragraphs.map { $0.joined(separator: "\n") }
+        return File(name: name, text: parts.joined(separator: "\n\n") + "\n")
+    }
+}

@@ -1,0 +1,92 @@
+import ArgumentParser
+import EdgeCluster
+import Foundation
+import TopologyFiles
+
+extension TopologyCommand {
+    struct Export: AsyncParsableCommand {
+        static let configuration = CommandConfiguration(
+            abstract: "Write the lists of nodes for nginx, HAProxy or Prometheus.",
+            discussion: """
+                The example configurations read these files. A balancer's files also map the hint \
+                in a URL (?shard=17) to the user's node. The topology file alone gives the map of \
+                a new cluster, so use --admin once you have run `topology apply`. Each file is \
+                replaced atomically, and its path is printed. Reload the balancer afterwards.
+                """)
+
+        enum Program: String, CaseIterable, ExpressibleByArgument {
+            case nginx, haproxy, prometheus
+        }
+
+        @Argument(help: "The program that reads the files.") var program: Program
+        @Argument(help: "The topology file, which gives the nodes and their addresses.")
+        var file: String
+        @Option(help: "The directory to write to, which must exist.") var to = "."
+        @Option(help: "The admin API of a node: take the map from the running cluster.")
+        var admin: String?
+        @Option(help: "List only the nodes of this region.") var region: String?
+
+        func validate() throws {
+            var isDirectory: ObjCBool = false
+            guard FileManager.default.fileExists(atPath: to, isDirectory: &isDirectory),
+                isDirectory.boolValue
+            else { throw ValidationError("--to: '\(to)' is not a directory") }
+        }
+
+        func run() async throws {
+            let source = try TopologyCommand.read(file)
+            let nodes = try listedNodes(of: source)
+            let routes =
+                program == .prometheus
+                ? [] : try await placement(of: source.topology).routes(to: nodes)
+            let export = TopologyExport(
+                cluster: source.topology.cluster, nodes: nodes, routes: routes)
+            switch program {
+            case .nginx: try write(export.nginxFiles)
+            case .haproxy: try write(export.haproxyFiles)
+            case .prometheus: try write(export.prometheusFiles)
+            }
+        }
+
+        private func listedNodes(of source: TopologyFile) throws -> [TopologyExport.Node] {
+            let regions = source.topology.regions.filter { !$0.nodes.isEmpty }
+            let chosen = regions.filter { region == nil || $0.name == region }
+            if let region, chosen.isEmpty {
+                let known = regions.map(\.name).joined(separator: ", ")
+                Console.note(
+                    "downpour topology: \(file) has no nodes in region '\(region)'; use one of: \(known)"
+                )
+                throw Exit.badInput
+            }
+            let names = Set(chosen.flatMap(\.nodes).map(\.name))
+            return source.addresses.filter { names.contains($0.node) }.map {
+                TopologyExport.Node(
+                    name: $0.node, host: $0.host, http: $0.http, resp: $0.resp, admin: $0.admin)
+            }
+        }
+
+        private func placement(of topology: Topology) async throws -> TopologyExport.Placement {
+            // Without an arbiter no shard ever moves, so the file is all there is to know.
+            if topology.arbiter != .none {
+                if let admin { return try await .init(running: topology, admin: admin) }
+                Console.note(
+                    "this is the map of a new cluster; after `topology apply`, export with --admin")
+            }
+            return try .init(new: topology)
+        }
+
+        private func write(_ files: [TopologyExport.File]) throws {
+            for file in files {
+                let path = to + (to.hasSuffix("/") ? "" : "/") + file.name
+                do {
+                    try file.text.write(toFile: path, atomically: true, encoding: .utf8)
+                } catch {
+                    Console.note(
+                        "downpour topology: cannot write \(path): \(error.localizedDescription)")
+                    throw Exit.configuration
+                }
+                Console.say(path)
+            }
+        }
+    }
+}

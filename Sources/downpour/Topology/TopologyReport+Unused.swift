@@ -1,0 +1,79 @@
+import EdgeCluster
+
+/// Warnings of loops and nodes that a plan leaves without work.
+extension TopologyReport {
+    /// An open pool, and the new nodes that would lead none of its slices.
+    struct UnservedPool: Encodable {
+        let name: String
+        let family: String
+        let nodes: [String]
+    }
+
+    /// A node is new if the plan gives it its first shards to lead.
+    var unservedPools: [UnservedPool] {
+        let new = rows.indices.filter {
+            rows[$0].before.primaries == 0 && rows[$0].after.primaries > 0
+        }
+        return pools.compactMap { pool in
+            let serving = Set(pool.shards.map { plan.target.owners[$0].primary })
+            let nodes = new.filter { !serving.contains($0) }.map { rows[$0].name }
+            return nodes.isEmpty
+                ? nil : UnservedPool(name: pool.name, family: pool.family, nodes: nodes)
+        }
+    }
+
+    var unusedNotes: [String] { idleLoopNotes + unservedPoolNotes + layoutNotes }
+
+    private var layoutNotes: [String] {
+        guard plan.handOvers > 0, !pools.isEmpty else { return [] }
+        return [
+            "existing groups and open pools (\(Self.listed(pools.map(\.name)))) keep their slices, "
+                + "so their load may be uneven, and more of their grabs forwarded"
+        ]
+    }
+
+    private var idleLoopNotes: [String] {
+        let idle = rows.filter { $0.idleLoops > 0 }
+        let short = idle.filter { $0.after.primaries < $0.loops.count }
+        let uneven = idle.filter { $0.after.primaries >= $0.loops.count }
+        func note(_ rows: [Row], _ advice: String) -> [String] {
+            guard !rows.isEmpty else { return [] }
+            let count = rows.reduce(0) { $0 + $1.idleLoops }
+            let subject = count == 1 ? "1 event loop leads" : "\(count) event loops lead"
+            let nodes = Self.listed(
+                rows.map { "\($0.name) (\($0.idleLoops) of \($0.loops.count))" })
+            return ["\(subject) no shard, on \(nodes): \(advice)"]
+        }
+        let (shards, loops) = (plan.topology.shards, rows.reduce(0) { $0 + $1.loops.count })
+        let roomy = Topology.shardsToGrow(loops: loops)
+        let ifNew =
+            plan.start == nil && roomy > shards
+            ? "; if the cluster has never run, write shards: \(roomy) instead" : ""
+        let advice =
+            shards < loops
+            ? "\(shards) shards are too few for \(loops) loops, and a cluster cannot change their number. Use fewer nodes or lower cores"
+            : "these nodes lead fewer shards than they have loops. Raise their weight or their region's, or lower their cores"
+        return note(short, advice + ifNew)
+            + note(
+                uneven,
+                "a shard runs on loop shard % cores, and no shard for these loops can move there. "
+                    + "Try another value of cores, such as an odd one" + ifNew)
+    }
+
+    private var unservedPoolNotes: [String] {
+        let unserved = unservedPools
+        guard !unserved.isEmpty else { return [] }
+        return unserved.map {
+            "\($0.family) \($0.name) would have no slice on \(Self.listed($0.nodes))"
+        } + [
+            "an open pool keeps its slices, so new nodes without one forward its requests; "
+                + "add nodes before you create a large pool"
+        ]
+    }
+
+    private static func listed(_ names: [String]) -> String {
+        let shown = names.prefix(6)
+        let rest = names.count - shown.count
+        return shown.joined(separator: ", ") + (rest > 0 ? " and \(rest) more" : "")
+    }
+}

@@ -1,0 +1,18 @@
+# Pools and groups take layouts only once every node has been upgraded.
+kind: faults
+name: layouts-upgrade
+nodes: 3
+cluster: true
+replicas: 2
+cores: 2
+shards: 8
+users: 4
+pools: 1
+opens: 1s
+crowd: 10s
+patience: 120s
+domains: [draws]
+upgrade: 20
+snapshots: 2500ms
+extras: [layouts, text-users]
+faults: {from: 1ms, until: 10s, most: 1}
