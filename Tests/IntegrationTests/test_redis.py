@@ -42,7 +42,7 @@ def consume(server):
             stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True,
             env=clean_environment(environment))
         os.set_blocking(process.stdout.fileno(), False)
-        process.seen = []
+        process.printed = ""
         started.append(process)
         return process
 
@@ -53,9 +53,10 @@ def consume(server):
 
 
 def lines(process):
-    while line := process.stdout.readline():
-        process.seen.append(line.strip())
-    return process.seen
+    """The complete lines so far. With PYTHONUNBUFFERED, a line arrives in pieces."""
+    while piece := process.stdout.readline():
+        process.printed += piece
+    return process.printed.split("\n")[:-1]
 
 
 def metric(node, name):
@@ -114,7 +115,7 @@ def test_a_consumer_gets_every_event_and_dead_letters_are_replayed(server, node,
         resp.call("ORDER.PAY", order, "p1", 100)
     billing = consume("billing", FAIL_TYPE="order.paid")
     eventually(lambda: len(lines(billing)) == 2, what="two reservations")
-    assert all("order.reserved" in line for line in billing.seen)
+    assert all("order.reserved" in line for line in lines(billing))
     assert not server.client.exists("cache:stock:s")
 
     # Three tries: at once, after a second, after two more; then it is due for the last time.
@@ -135,7 +136,7 @@ def test_a_consumer_gets_every_event_and_dead_letters_are_replayed(server, node,
     assert again.returncode == 0 and again.stdout == "0 replayed\n"
     healed = consume("billing", "two")
     eventually(lambda: lines(healed), what="the replayed event")
-    assert healed.seen == [f"{letter['id']} order.paid {order}"]
+    assert lines(healed) == [f"{letter['id']} order.paid {order}"]
     eventually(lambda: server.client.xlen("downpour:events") == 0, what="all trimmed")
     assert metric(node, "downpour_redis_dead_letters") >= 0
     assert metric(node, "downpour_redis_buried_events_total") == 1
