@@ -1,0 +1,156 @@
+"""Downpour's nodes and their MariaDB, all on the servers' core."""
+
+import json
+import re
+import secrets
+import subprocess
+from argparse import Namespace
+from collections import Counter
+from collections.abc import Sequence
+from contextlib import ExitStack
+from typing import Any
+
+from ..generators import Sample
+from ..peers import MEAN_FEN, http_request
+from ..process import BenchError, Server, free_port
+from ..regions.cluster import LISTENERS, insist
+from ..resp import Connection
+from ..rows import Context
+from ..tokens import KEY
+from ..wallets.servers import database
+from .model import BASELINE, Load, Shape
+from .users import request, shard_of
+
+GRANTED = re.compile(r'(?m)^downpour_grabs_total\{core="(\d+)",outcome="granted"\} (\S+)')
+SENT = re.compile(r'(?m)^downpour_bus_requests_total\{direction="sent"\} (\S+)')
+
+
+def fields(reply: list[Any]) -> dict[str, Any]:
+    return dict(zip(reply[::2], reply[1::2]))
+
+
+class Cluster:
+    def __init__(self, context: Context, options: Namespace, shape: Shape,
+                 stack: ExitStack) -> None:
+        self.context, self.options, self.shape, self.stack = context, options, shape, stack
+        self.binary = options.baseline if shape.side == BASELINE else context.binary
+        self.directory = stack.enter_context(context.directory())
+        store, port, self.sql = stack.enter_context(database(context, 50 * shape.nodes))
+        self.databases = [store]
+        self.sql("CREATE DATABASE edge; CREATE USER edge@'127.0.0.1'; "
+                 "GRANT ALL ON edge.* TO edge@'127.0.0.1'; SET GLOBAL userstat = 1")
+        self.env = {"DOWNPOUR_STORE_URL": f"mysql://edge@127.0.0.1:{port}/edge",
+                    "DOWNPOUR_CLUSTER_KEY": secrets.token_hex(32)}
+        if not options.no_tokens:
+            self.env["DOWNPOUR_TOKEN_KEY"] = KEY
+        self.names = [f"n{node + 1}" for node in range(shape.nodes)]
+        self.ports = [{one: free_port() for one in LISTENERS} for _ in self.names]
+        self.http_ports = [ports["http"] for ports in self.ports]
+        self.placement = self._write_topology() if shape.nodes > 1 else f"--shards={shape.shards}"
+        self.servers = [self.launch(node) for node in range(shape.nodes)]
+        self.settle()
+        # A node serves before it has migrated a new store, and the views come last.
+        self.servers[0].wait_until(
+            lambda: "v1_wallets" in self.sql("SHOW TABLES FROM edge"), timeout=60, pause=0.25)
+
+    def _write_topology(self) -> str:
+        """Returns the flag that names the file. Older executables reject the key `cores`."""
+        text = (f"version: 1\ncluster: bench\nshards: {self.shape.shards}\nreplicas: 2\n"
+                "arbiter: store\nregions:\n  - name: here\n    nodes:\n")
+        for node, name in enumerate(self.names):
+            ports = ", ".join(f"{one}: {port}" for one, port in self.ports[node].items())
+            text += f"      - {{name: {name}, zone: z{node % 3}, host: 127.0.0.1, {ports}}}\n"
+        path = self.directory / "topology.yaml"
+        path.write_text(f"{text}cores: {self.shape.loops}\n")
+        if subprocess.run([str(self.binary), "topology", "check", path], capture_output=True,
+                          timeout=60, check=False).returncode:
+            path.write_text(text)
+            if self.shape.side != BASELINE:
+                print(f"{self.shape}: `topology check` rejects `cores`, so the key is left out")
+        return f"--topology={path}"
+
+    def launch(self, node: int) -> Server:
+        name = self.names[node]
+        words = [self.binary, "node", self.placement, "--name", name, "--insecure",
+                 "--data", self.directory / name, "--cores", self.shape.loops,
+                 *(f"--{one}=127.0.0.1:{port}" for one, port in self.ports[node].items())]
+        server = Server(name, words, self.context.server_core, self.directory, self.env)
+        self.stack.enter_context(server)
+        return server
+
+    def _admin(self, node: int, path: str) -> str:
+        return str(http_request(self.ports[node]["admin"], "GET", path)[1].decode())
+
+    def settle(self) -> None:
+        """Waits until every node serves, and all shards are where they are planned."""
+        def is_settled() -> bool:
+            if "\ndownpour_ready 1" not in self._admin(node, "/metrics"):
+                return False
+            if self.shape.nodes == 1:
+                return True
+            view = json.loads(self._admin(node, "/v1/cluster"))
+            plan = json.loads(self._admin(node, "/v1/topology"))
+            return bool(view.get("short") == 0 and plan.get("settled") == self.shape.shards
+                        and all(one["linked"] for one in view["nodes"]))
+
+        for node in range(self.shape.nodes):
+            self.servers[node].wait_until(is_settled, timeout=180, pause=0.25)
+
+    def call(self, *words: object, node: int = 0) -> Any:
+        with Connection(self.ports[node]["resp"]) as connection:
+            return insist(connection, *words)
+
+    def open_rain(self, load: Load, grabs: int) -> None:
+        self.settle()
+        self.rain, packets = f"{load.rain}-{load.route}", max(1_000_000, 2 * grabs)
+        # Each of these gains one row for each win.
+        self.tables = ["claims"]
+        payer = []
+        if load.rain == "funded":
+            self.tables.append("wallets")
+            payer = ["FROM", "external:bank"]
+        self.call("RAIN.CREATE", self.rain, "AMOUNT", packets * MEAN_FEN, "COUNT", packets, *payer)
+        self.call("RAIN.WARM", self.rain)
+        self.sql("FLUSH TABLE_STATISTICS")
+        self.rows_before = self._rows()
+        self.granted_before, self.sent_before = self._counters()
+
+    def requests(self, users: Sequence[int]) -> list[tuple[int, bytes]]:
+        primaries = {int(row["shard"]): row["node"] for row in map(fields, self.call("SHARDS"))}
+        if not set(primaries.values()) <= set(self.names):
+            raise BenchError("a shard has no primary")
+        path = f"/v1/rains/{self.rain}/grab"
+        return [(self.names.index(primaries[shard_of(user, self.shape.shards)]),
+                 request(path, user, not self.options.no_tokens)) for user in users]
+
+    def _rows(self) -> list[int]:
+        counts = self.sql(";".join(f"SELECT count(*) FROM edge.{one}" for one in self.tables))
+        return [int(count) for count in counts.split()]
+
+    def may_have_stored(self, grabs: int) -> bool:
+        changed = fields(self.sql(
+            "SELECT table_name, rows_changed FROM information_schema.table_statistics").split())
+        return all(int(changed.get(table, 0)) >= grabs for table in self.tables)
+
+    def has_stored(self, grabs: int) -> bool:
+        return all(now - before >= grabs for now, before in zip(self._rows(), self.rows_before))
+
+    def _counters(self) -> tuple[Counter[tuple[int, str]], float]:
+        """The grants by node and loop, and the requests that were sent to other nodes."""
+        pages = [self._admin(node, "/metrics") for node in range(self.shape.nodes)]
+        granted = Counter({(node, loop): int(float(count)) for node, page in enumerate(pages)
+                           for loop, count in GRANTED.findall(page)})
+        return granted, sum(float(count) for page in pages for count in SENT.findall(page))
+
+    def verify(self, grabs: int) -> Sample:
+        by_loop, sent = self._counters()
+        by_loop -= self.granted_before
+        if (granted := int(fields(self.call("RAIN.INFO", self.rain))["granted"])) != grabs:
+            raise BenchError(f"the rain has granted {granted} packets for {grabs} wins")
+        by_node: Counter[int] = Counter()
+        for (node, _), count in by_loop.items():
+            by_node[node] += count
+        even = grabs / self.shape.nodes
+        return {"forwarded_percent": 100 * (sent - self.sent_before) / grabs,
+                "busiest_node": max(by_node.values()) / even,
+                "busiest_loop": max(by_loop.values()) / even * self.shape.loops}

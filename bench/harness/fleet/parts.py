@@ -1,0 +1,111 @@
+"""The parts of a run: which fleets are started, and what is compared."""
+
+import statistics
+import sys
+from argparse import Namespace
+from collections.abc import Iterator
+from contextlib import ExitStack, contextmanager
+from dataclasses import replace
+
+from ..rows import Context
+from . import report
+from .cluster import Cluster
+from .failover import gaps_seconds
+from .model import BASELINE, OURS, PEER, Fleet, Load, Rows, Shape
+from .peer import Peer
+from .rounds import Clocks, Rain, idle_ms, rest
+
+PLAIN = Load("plain", "routed")
+
+
+class Run:
+    def __init__(self, context: Context, options: Namespace) -> None:
+        self.context, self.options = context, options
+        self.failures: list[str] = []
+        self.ratios: list[tuple[str, float]] = []
+        self.by_size: Rows = {}
+
+    @contextmanager
+    def _attempt(self, name: str) -> Iterator[ExitStack]:
+        """Reports a failure and lets the run go on."""
+        try:
+            with ExitStack() as stack:
+                yield stack
+        except Exception as error:
+            self.failures.append(name)
+            print(f"{name} FAILED: {type(error).__name__}: {error}", file=sys.stderr)
+
+    def _measure(self, shapes: list[Shape], rains: list[str]) -> Rows:
+        """Starts the fleets once. They take turns in the rounds of each load."""
+        routes = self.options.routes if shapes[0].nodes > 1 else ["routed"]
+        name = " and ".join(map(str, shapes))
+        rows: Rows = {}
+        idle: list[Clocks] = []
+        with self._attempt(name) as servers:
+            fleets: list[Fleet] = [
+                Peer(self.context, shape, servers) if shape.side == PEER
+                else Cluster(self.context, self.options, shape, servers) for shape in shapes]
+            for load in (Load(rain, route) for rain in rains for route in routes):
+                with self._attempt(f"{name} {load}") as stack:
+                    running = [Rain(self.context, self.options, one, load, stack) for one in fleets]
+                    idle = idle or rest(fleets, self.options.idle_seconds)
+                    if self.options.pids:
+                        print("pids", ",".join(
+                            str(server.pid) for one in fleets for server in one.servers))
+                    for _ in range(self.options.rounds):
+                        for rain, clocks in zip(running, idle):
+                            rain.round(clocks)
+                    for shape, rain in zip(shapes, running):
+                        rows[shape, load] = rain.figures()
+                        print(report.line(f"{shape} {load}", rows[shape, load]))
+        return rows
+
+    def _builds(self, nodes: int, loops: int = 1) -> list[Shape]:
+        sides = [OURS, BASELINE] if self.options.baseline else [OURS]
+        return [Shape(side, nodes, self.options.shards, loops) for side in sides]
+
+    def sizes(self) -> None:
+        for nodes in self.options.nodes:
+            ours = Shape(OURS, nodes, self.options.shards)
+            shapes = self._builds(1) if nodes == 1 else [ours]
+            self.by_size |= self._measure(shapes, self.options.rains)
+            if not self.options.no_peer:
+                self.by_size |= self._measure([replace(ours, side=PEER)], ["plain"])
+        for compare in (report.against_peer, report.growth, report.shares, report.against_baseline):
+            self.ratios += compare(self.by_size)
+
+    def loops(self) -> None:
+        rows = self._measure(self._builds(3, loops=4), self.options.rains)
+        self.ratios += [*report.shares(rows), *report.against_baseline(rows)]
+
+    def shards(self) -> None:
+        few, many = Shape(OURS, 3, 64), Shape(OURS, 3, 4096)
+        # Not in turns: the larger cluster's idle work would slow down only the smaller one.
+        rows = self._measure([few], ["funded"]) | self._measure([many], ["funded"])
+        for shape, load in rows:
+            if shape == many:
+                for figure in ("cpu_us", "burst_us"):
+                    self.ratios += report.ratio(rows, (many, load), (few, load), figure)
+
+    def idle(self) -> None:
+        costs = []
+        for shape in self._builds(12):
+            with self._attempt(f"{shape} idle") as stack:
+                cluster = Cluster(self.context, self.options, shape, stack)
+                costs.append(idle_ms(cluster, rest([cluster], self.options.idle_seconds)[0]))
+                print(report.line(f"{shape} no rain", {"idle_ms": costs[-1]}))
+        if len(costs) == 2:
+            self.ratios.append(("an idle node among 12, against the baseline", costs[0] / costs[1]))
+
+    def failover(self) -> None:
+        gaps = []
+        for shape in self._builds(3):
+            with self._attempt(f"{shape} failover") as stack:
+                cluster = Cluster(self.context, self.options, shape, stack)
+                cluster.open_rain(PLAIN, 0)
+                samples = gaps_seconds(cluster, self.options.rounds)
+                gaps.append(statistics.median(samples))
+                print(f"{shape} failover: a gap of {gaps[-1]:.2f} s "
+                      f"({min(samples):.2f} to {max(samples):.2f})")
+        if len(gaps) == 2:
+            self.ratios.append(("the failover's gap, against the baseline", gaps[0] / gaps[1]))
