@@ -506,6 +506,7 @@ if !coreOnly {
                 "EdgeCluster", "EdgeCore", "EdgeJournal", "EdgeLedger", "EdgeMachine", "EdgeMemory",
                 "EdgeReconciler", "EdgeRecovery", "EdgeReplica", "EdgeServer", "EdgeStores",
                 "EdgeTypes", "EdgeWire", "JSON", "NodeBasics", "Pools", "Procedures", "Providers",
+                "EventQueues",
                 "RedisStore", "RedisSync", "Rooms", "Sinks", "StoreDumps", "StoreQueries",
                 "StoreRetention", "Wallets", "WordFilter",
                 .product(name: "Logging", package: "swift-log"),

@@ -19,6 +19,9 @@ struct CommandCoverageTests {
     private static let exempt: [DeclaredName: String] = [
         .command("events.read"): "it only reads and leases events in the SQL store",
         .command("events.ack"): "it only changes a consumer group in the SQL store",
+        .command("events.extend"): "it only changes a consumer group in the SQL store",
+        .command("events.nack"): "it only changes a consumer group in the SQL store",
+        .command("events.set"): "it only changes a consumer group in the SQL store",
         .command("events.drop"): "it only deletes a consumer group from the SQL store",
     ]
 

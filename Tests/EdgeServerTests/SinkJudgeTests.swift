@@ -7,8 +7,8 @@ import Testing
 struct SinkJudgeTests {
     private var judge = SinkJudge(SinkOptions(), EventFilter())
 
-    private func event(_ entry: Int64, _ subject: String = "s", failures: Int = 0) -> SinkEvent {
-        SinkEvent(
+    private func event(_ entry: Int64, _ subject: String = "s", failures: Int = 0) -> QueuedEvent {
+        QueuedEvent(
             entry: entry, type: "order.paid", subject: subject, timeMs: 0, json: "\(entry)",
             isRetry: failures > 0, isNew: failures == 0, attempts: failures, rejections: failures)
     }
@@ -61,7 +61,7 @@ struct SinkJudgeTests {
     @Test("a run of failures of one type does not hide an event of another")
     mutating func otherType() {
         _ = send(SinkPage(fresh: (1...5).map { event($0) }), .failed("500"))
-        let other = SinkEvent(entry: 7, type: "payment.paid", subject: "p", timeMs: 0, json: "7")
+        let other = QueuedEvent(entry: 7, type: "payment.paid", subject: "p", timeMs: 0, json: "7")
         var page = SinkPage(fresh: [event(6), other], keepsOrder: true)
         let ordered = judge.choose(from: page, .all)
         page.keepsOrder = false

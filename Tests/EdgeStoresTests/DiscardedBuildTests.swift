@@ -13,14 +13,14 @@ struct DiscardedBuildTests {
     private let database: String
     private let address: MySQLAddress
 
-    /// A database that lacks the last migration's index of postings.
+    /// A database that lacks migration 17's index of postings.
     init() throws {
         server = try MariaServer.shared.get()
         database = try server.newDatabase()
         address = try server.address(database)
         try MySQLSchema.store.prepare(address)
         try maria(server, database, "ALTER TABLE postings DROP KEY postings_by_transfer")
-        try maria(server, database, "DELETE FROM schema_migrations ORDER BY number DESC LIMIT 1")
+        try maria(server, database, "DELETE FROM schema_migrations WHERE number >= 17")
     }
 
     private static func beginReport(_ connection: MySQLConnection) throws {

@@ -301,7 +301,7 @@ struct HistoryTests {
         let kept = EntryID.of(shard: shard, sequence: own[3].sequence)
         func delete(after: Int64, upTo: Int64, olderThanMs: UnixMs = .max) throws -> Int {
             try rows.deleteEvents(
-                ofShard: shard, after: after, upTo: upTo, olderThanMs: olderThanMs)
+                in: [(after + 1)...upTo], olderThanMs: olderThanMs)
         }
         let first = EntryID.of(shard: shard, sequence: 0)
         #expect(try delete(after: first, upTo: last, olderThanMs: 0) == 0)

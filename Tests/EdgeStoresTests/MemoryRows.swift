@@ -163,22 +163,20 @@ final class MemoryRows: Sendable {
             }
         }
 
-        func events(ofShard shard: ShardID, after: Int64, limit: Int) -> [EventRow] {
-            rows.content.withLock { content in
-                Array(
-                    content.events.values.filter { event in
-                        EntryID.shard(of: event.id) == shard && event.id > after
-                    }.sorted { $0.id < $1.id }.prefix(limit))
+        func events(after entries: [Int64], limit: Int) -> [[EventRow]] {
+            let events = rows.content.withLock { $0.events.values.sorted { $0.id < $1.id } }
+            return entries.map { after in
+                let all = EntryID.all(of: EntryID.shard(of: after))
+                return Array(events.filter { $0.id > after && all.contains($0.id) }.prefix(limit))
             }
         }
 
         func deleteEvents(
-            ofShard shard: ShardID, after: Int64, upTo: Int64, olderThanMs: UnixMs
+            in ranges: [ClosedRange<Int64>], olderThanMs: UnixMs
         ) -> Int {
             rows.content.withLock { content in
                 let gone = content.events.values.filter { event in
-                    EntryID.shard(of: event.id) == shard && event.id > after
-                        && event.id <= upTo && event.timeMs < olderThanMs
+                    ranges.contains { $0.contains(event.id) } && event.timeMs < olderThanMs
                 }
                 for event in gone { content.events[event.id] = nil }
                 return gone.count

@@ -169,8 +169,7 @@ struct RedisStoreTests {
             defer { rows.close() }
             return try rows.watermarks().shards.allSatisfy { shard in
                 try rows.events(
-                    ofShard: shard, after: EntryID.of(shard: shard, sequence: 0), limit: 1
-                ).isEmpty
+                    after: [EntryID.of(shard: shard, sequence: 0)], limit: 1)[0].isEmpty
             }
         }
         #expect(follower.stop())

@@ -92,11 +92,8 @@ struct SchemaTests {
         try tamper(path, "DROP TABLE retired_rains")
         try tamper(path, "DROP TABLE archived_slices")
         try tamper(path, "DROP TABLE archived_claims")
-        for table in ["groups", "positions", "deliveries"] {
-            try tamper(path, "DROP TABLE event_\(table)")
-        }
-        for table in ["sinks", "sink_positions", "sink_retries"] {
-            try tamper(path, "DROP TABLE \(table)")
+        for table in QueueTables.groups.names + QueueTables.sinks.names {
+            try tamper(path, "DROP TABLE IF EXISTS \(table)")
         }
         try tamper(path, "DELETE FROM schema_migrations WHERE number > 1")
         try tamper(path, "PRAGMA user_version = 1")
@@ -121,7 +118,7 @@ struct SchemaTests {
 
     @Test(
         "Connections that migrate at once leave a store that opens",
-        arguments: [DeferredSchema.earlier, DeferredSchema.previous])
+        arguments: [DeferredSchema.earlier, DeferredSchema.previous, DeferredSchema.latest])
     func overtaken(found: Int) throws {
         let scratch = try Scratch()
         let path = scratch.file()

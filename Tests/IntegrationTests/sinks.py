@@ -108,7 +108,9 @@ class Receiver:
         self.server.server_close()
 
     def accepted(self):
-        return sorted(one.event["subject"] for one in self.requests if one.status == 204)
+        bodies = [one.event for one in self.requests if one.status == 204]
+        return sorted(event["subject"] for body in bodies
+                      for event in (body if isinstance(body, list) else [body]))
 
     def wait_for(self, subjects, timeout=20):
         eventually(lambda: set(self.accepted()) >= set(subjects), timeout, "the events")

@@ -44,16 +44,23 @@ def test_the_store_shows_its_new_schema_only_with_the_new_protocol(directory, st
     assert versions(node, directory / "between") == (2, 16)
     succeeds("backup", "verify", directory / "between")
     assert node.stop() == 0
-    del node.options[-2:]
+    node.options[-1] = 20
     node.start()
     eventually(lambda: shown() == 17)
-    assert versions(node, directory / "after") == (2, 17)
+    assert versions(node, directory / "later") == (2, 17)
+    succeeds("backup", "verify", directory / "later")
+    assert node.stop() == 0
+    del node.options[-2:]
+    node.start()
+    eventually(lambda: shown() == 18)
+    assert versions(node, directory / "after") == (2, 18)
 
 
 @pytest.mark.long
 @pytest.mark.parametrize("engine", ["sqlite", "mariadb"])
 @pytest.mark.parametrize("release, protocol, formats",
-                         [(RELEASES[0], 16, (1, 14)), (RELEASES[1], 19, (2, 16))])
+                         [(RELEASES[0], 16, (1, 14)), (RELEASES[1], 19, (2, 16)),
+                          (RELEASES[2], 20, (2, 17))])
 def test_each_release_reads_the_others_backup_around_a_rollback(
         request, directory, make_node, engine, release, protocol, formats):
     def previous(*words):
@@ -84,4 +91,4 @@ def test_each_release_reads_the_others_backup_around_a_rollback(
     backups.check_restored(restored.start(), [], env=env)
     # The node gives the store its new number a moment after it has started.
     paths = (directory / f"after-{attempt}" for attempt in itertools.count())
-    eventually(lambda: versions(restored, next(paths)) == (2, 17), 60)
+    eventually(lambda: versions(restored, next(paths)) == (2, 18), 60)

@@ -297,6 +297,9 @@ def coordination(send):
     for _ in range(2):
         send("RATE.TAKE", key="k", count=1, period=60_000)
     event = listed(send, "EVENTS.READ", "events", group="g")[0]
+    send("EVENTS.SET", group="g", attempts=5)
+    send("EVENTS.EXTEND", group="g", ids=event[0])
+    send("EVENTS.NACK", group="g", ids=event[0])
     send("EVENTS.ACK", group="g", id=event[0])
     send("EVENTS.DROP", group="g")
 

@@ -1,4 +1,4 @@
-"""EVENTS.READ, EVENTS.ACK and EVENTS.DROP: consumer groups on the store's outbox."""
+"""The EVENTS commands: consumer groups on the store's outbox."""
 
 import json
 from concurrent.futures import ThreadPoolExecutor
@@ -6,11 +6,13 @@ from concurrent.futures import ThreadPoolExecutor
 import pytest
 
 from cluster import Cluster, free_ports
-from node import eventually
-from operators import operate_json
+from node import downpour, eventually
+from operators import operate, operate_json
 from resp import Failure, encode
 from servers import MariaDB
+from sinks import Receiver, dead_letters, metric
 from test_replicas import insist
+from test_upgrade_previous import RELEASES, released
 
 PAST_MS = 1_700_000_000_000
 
@@ -68,9 +70,39 @@ def test_a_group_keeps_its_place_and_gets_unacknowledged_events_again(start_node
         assert len(read(connection, "a")) == 9
 
 
+def test_an_operator_sees_and_replays_the_event_that_a_group_gave_up_on(start_node):
+    node = start_node()
+    with node.resp() as connection:
+        assert connection.call("EVENTS.SET g TYPES timer.* ATTEMPTS 2") == 1
+        assert connection.call("EVENTS.SET g") == 0
+        connection.call("RAIN.CREATE r AMOUNT 100 COUNT 2")
+        connection.call("RAIN.CLOSE r")
+        fire(connection, "bad")
+        for number in (1, 2):
+            [(key, text)] = insist(connection, "EVENTS.READ", "g", "WAIT", 9000, "COUNTED", "yes")
+            assert json.loads(text)["deliveries"] == number
+            assert connection.call("EVENTS.EXTEND", "g", key) == 1
+            assert connection.call("EVENTS.NACK", "g", key, "REASON", "没有\n地址") == 1
+        [letter] = dead_letters("--data", node.data)
+        assert (letter["group"], letter["deliveries"], letter["reason"]) == ("g", 2, "没有 地址")
+        eventually(lambda: read(connection, "g") == {}
+                   and metric(node, "downpour_groups_measured") == 1
+                   and metric(node, 'downpour_group_dead_letters{group="g"}') == 1)
+        for result in (operate(node, "cluster", "status", check=False),
+                       downpour("outbox", "groups", "--data", node.data)):
+            row = result.stdout.splitlines()[-1].split()
+            assert (row[0], row[-3:]) == ("g", ["0", "0", "1"])
+        path = f"/v1/sinks/g/events/{key}/replay"
+        assert node.request("POST", path, listener="admin").status == 200
+        assert read(connection, "g") == {key: "bad"}
+
+
 def test_invalid_arguments_are_rejected(resp):
     for words in (
         ["EVENTS.READ", "a b"],
+        ["EVENTS.SET", "g", "TYPES", "order.payed"],
+        ["EVENTS.NACK", "g", "1-1", "DELAY", 3_600_001],
+        ["EVENTS.EXTEND", "g", "1-1-1"],
         ["EVENTS.READ", "g", "COUNT", 0],
         ["EVENTS.READ", "g", "WAIT", 30001],
         ["EVENTS.ACK", "g", "1-1", "x"],
@@ -119,3 +151,44 @@ def test_readers_at_all_nodes_share_the_events_of_a_group(directory, make_node, 
             eventually(lambda: read(connection, "again", "COUNT", 1000)).keys()
         )
         assert connection.call("EVENTS.DROP", "again") == 1
+
+
+@pytest.mark.long
+def test_groups_and_sinks_keep_their_places_through_an_upgrade(directory, make_node, request):
+    maria = MariaDB(directory / "maria", free_ports(1)[0]).start()
+    request.addfinalizer(maria.kill)
+    with Receiver() as shop:
+        bad = {"t0": 422, "t1": 500}
+        shop.reply = lambda event: bad.get(event["subject"], 204)
+        cluster = Cluster(directory, make_node, replicas=2, store=maria.url,
+                          env={**shop.env, "DOWNPOUR_EVENT_BACKOFF": "20ms:200ms"})
+        nodes = list(cluster.nodes.values())
+        for node in nodes:
+            node.binary = released(RELEASES[2])
+        cluster.start().wait_settled()
+        names, leased = [], {}
+        for upgraded in [None, *nodes]:
+            if upgraded:
+                assert upgraded.stop() == 0
+                upgraded.binary = None
+                upgraded.start()
+                cluster.wait_settled()
+            # Each node acknowledges what the one before it has delivered.
+            for node in nodes:
+                with node.resp() as connection:
+                    for _ in range(4):
+                        names.append(f"t{len(names)}")
+                        insist(connection, "TIMER.SET", names[-1], "AT", PAST_MS)
+                    events = read_all(connection, "g", 4, "LEASE", 600_000)
+                    assert set(events.values()) == set(names[-4:])
+                    assert not leased or insist(connection, "EVENTS.ACK", "g", *leased) == 4
+                    leased = events
+        with nodes[0].resp() as connection:
+            assert insist(connection, "EVENTS.SET", "g", "ATTEMPTS", 3) == 0
+            assert maria.number_of("SELECT count(*) FROM event_deliveries") == 0
+            assert insist(connection, "EVENTS.ACK", "g", *leased) == 4
+        bad.clear()
+        replay = downpour("outbox", "replay", "--all", env={"DOWNPOUR_STORE_URL": maria.url})
+        assert replay.stdout == "1 replayed\n"
+        shop.wait_for(names, 60)
+        assert shop.accepted() == sorted(names)

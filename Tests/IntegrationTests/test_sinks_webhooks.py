@@ -236,6 +236,8 @@ def test_bad_settings_are_explained_without_their_secrets(directory):
         (check(f"shop {url} whsec_t0ps3cret"), "at least 16 bytes"),
         (check(f"{good}\n{good}"), "line 2: the name shop is used twice"),
         (check(f"{good} events=order.payed"), "matches no type"),
+        (check(f"{good} batch=1"), "from 2 to 1000"),
+        (check(f"{good} batch=2 batch=3"), "once each"),
         (check(good, "--kafka-topic", "t"), "needs --kafka-brokers"),
         (check(good, "--kafka-brokers", "127.0.0.1:99999"), "must be 1 to 65535"),
         (check(good, "--kafka-brokers", "127.0.0.1,[::1]:0"), "the port of [::1]:0"),
@@ -401,3 +403,56 @@ def test_an_event_that_hangs_delays_no_other_and_survives_a_kill(start_node, rec
     receiver.reply = lambda event: 204
     node.start()
     receiver.wait_for(["slow"])
+
+
+def test_bad_events_are_singled_out_of_signed_batches(start_node, receiver):
+    bad = {"t03": 422, "t17": 500}
+    receiver.reply = lambda events: max(bad.get(one["subject"], 204) for one in events)
+    node = start_node()
+    fire(node, *NAMES)
+    eventually(lambda: count_rows(node, "outbox") == len(NAMES))
+    assert node.stop() == 0
+    node.env = {"DOWNPOUR_WEBHOOKS": receiver.env["DOWNPOUR_WEBHOOKS"] + " batch=16 events=timer.*"}
+    node.options += [*QUICK, "--sink-start", "oldest"]
+    node.start()
+    wait_for(node, SHOP, state="closed", deadLetters=1, retrying=1)
+    assert [one["event"]["subject"] for one in dead_letters("--data", node.data)] == ["t03"]
+    del bad["t17"]
+    eventually(lambda: receiver.accepted() == [name for name in NAMES if name != "t03"])
+    assert max(len(one.event) for one in receiver.requests) == 16
+    bodies = {}
+    for one in receiver.requests:
+        assert one.headers["Content-Type"].startswith("application/cloudevents-batch+json")
+        assert Webhook(receiver.secret).verify(one.body, one.headers) == one.event
+        assert bodies.setdefault(one.headers["webhook-id"], one.body) == one.body
+
+
+@pytest.mark.long
+def test_nodes_share_a_webhook_within_its_concurrency(directory, make_node, receiver, request):
+    maria = MariaDB(directory / "maria", free_ports(1)[0]).start()
+    request.addfinalizer(maria.kill)
+    running, peaks = [], []
+
+    def reply(events):
+        running.append(events)
+        peaks.append(len(running))
+        time.sleep(0.05)
+        running.pop()
+        return 204
+
+    receiver.reply = reply
+    hooks = {"DOWNPOUR_WEBHOOKS": receiver.env["DOWNPOUR_WEBHOOKS"] + " batch=2"}
+    cluster = Cluster(directory, make_node, replicas=2, store=maria.url, env=hooks).start()
+    cluster.wait_settled()
+    first, *others = cluster.nodes.values()
+    eventually(lambda: len(breaker(first, SHOP)["senders"]) == 3)
+    names = [f"t{number:03}" for number in range(600)]
+    fire(first, *names[:300])
+    receiver.wait_for(names[:300])
+    counter = f'downpour_sink_delivered_total{{sink="{SHOP}"}}'
+    eventually(lambda: all(metric(node, counter) > 0 for node in cluster.nodes.values()))
+    assert receiver.accepted() == names[:300] and max(peaks) <= 8
+    fire(first, *names[300:])
+    first.kill()
+    receiver.wait_for(names, 60)
+    eventually(lambda: sorted(breaker(others[0], SHOP)["senders"]) == ["n2", "n3"], 30)

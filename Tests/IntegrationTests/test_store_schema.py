@@ -16,7 +16,7 @@ from node import eventually
 from servers import ORACLE, MariaDB
 
 RELEASED = Path(__file__).with_name("released_schemas")
-NEWEST = 17
+NEWEST = 18
 ADDED_INDEXES = {"rains_by_age", "rains_by_amount", "stock_by_age", "stock_by_price",
                  "payments_by_id", "postings_by_transfer", "holds_by_state", "holds_by_wallet",
                  "holds_by_payee", "gifts_by_host", "provider_payments_by_wallet", "rooms_by_host",

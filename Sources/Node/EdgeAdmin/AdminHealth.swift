@@ -7,6 +7,7 @@ import Foundation
 import Hummingbird
 import NodeRuntime
 import RedisStore
+import Sinks
 import StoreQueries
 import Synchronization
 
@@ -137,6 +138,7 @@ enum AdminHealth {
         }
         if let redis = runner.follower?.status { fields += MetricsText.fields(redis) }
         fields.append(MetricsText.field(await runner.breakers()))
+        fields.append(MetricsText.field(groups: await runner.groupWatch?.groups()))
         let clock = AdminClock.fields(try await runner.clockReport(), runner)
         fields.append(.init("clock", .map(clock)))
         return fields
@@ -274,6 +276,7 @@ enum MetricsText {
         try await addLimits(runner, &text)
         addStore(runner, &text)
         addBreakers(await runner.breakers(), &text)
+        if let watch = runner.groupWatch { addGroups(await watch.groups(), &text) }
         addLosses(runner.losses, &text)
         text.add(
             "downpour_store_log_held", "gauge",

@@ -8,7 +8,7 @@ import NodeBasics
 import NodeRuntime
 import Sinks
 
-/// The events that Kafka and webhooks have not accepted.
+/// The events that consumer groups and sinks have not accepted.
 enum AdminSinks {
     private static let countLimit: Int64 = 200
 
@@ -40,19 +40,19 @@ enum AdminSinks {
             .init("id", .text(letter.id)), .init("group", .text(letter.group)),
             .init("deliveries", .integer(Int64(letter.deliveries))),
             .init("reason", .text(letter.reason)), .init("time", .integer(letter.timeMs)),
-            .init("event", .text(letter.event)),
+            .init("event", .text(letter.event)), .init("in_store", .boolean(letter.isInStore)),
         ])
     }
 
-    /// Nil if this node has no sink.
+    /// Nil if this node has no store.
     static func withCatalog<Result: Sendable>(
-        _ runner: NodeRunner, _ body: @escaping @Sendable (SinkCatalog) throws -> Result
+        _ runner: NodeRunner, _ body: @escaping @Sendable (QueueCatalog) throws -> Result
     ) async throws -> Result? {
-        guard !runner.options.sinks.isEmpty, let store = try NodeRunner.storeURL(runner.options)
+        guard let store = try NodeRunner.storeURL(runner.options)
         else { return nil }
         do {
             try runner.reconciler?.checkBreaker()
-            return try await BackgroundThread.run { try body(SinkCatalog(store)) }
+            return try await BackgroundThread.run { try body(QueueCatalog(store)) }
         } catch {
             throw AdminProblem(status: .serviceUnavailable, code: "try-again", detail: "\(error)")
         }
@@ -60,14 +60,14 @@ enum AdminSinks {
 
     private static func change(
         _ context: BasicRequestContext, _ runner: NodeRunner,
-        _ body: @escaping @Sendable (SinkCatalog, _ id: String, _ sink: String) throws -> Bool
+        _ body: @escaping @Sendable (QueueCatalog, _ id: String, _ sink: String) throws -> Bool
     ) async throws -> Response {
         let id = try context.parameters.require("id")
         let sink = try context.parameters.require("sink").removingPercentEncoding ?? ""
         guard try await withCatalog(runner, { try body($0, id, sink) }) == true else {
             throw AdminProblem(
                 status: .notFound, code: "not-found",
-                detail: "\(id) is neither a retry nor a dead letter of the sink \(sink)")
+                detail: "\(id) is neither a retry nor a dead letter of \(sink)")
         }
         return AdminJSON.response(.map([.init("ok", .boolean(true))]))
     }
@@ -76,15 +76,15 @@ enum AdminSinks {
     static let contract = """
           /v1/retries:
             get:
-              summary: The oldest events that Kafka and webhooks will be sent again.
+              summary: The oldest events that consumer groups and sinks will be sent again.
               parameters:
                 - {name: count, in: query, schema: {type: integer, minimum: 1, maximum: 200}}
               responses:
                 "200": {$ref: "#/components/responses/done"}
                 "400": {$ref: "#/components/responses/problem"}
                 "503": {$ref: "#/components/responses/problem"}
-        \(entry("replay", "Send a sink's dead letter or retry now."))
-        \(entry("discard", "Delete a sink's dead letter or retry."))
+        \(entry("replay", "Send a group's or sink's dead letter or retry now."))
+        \(entry("discard", "Delete a group's or sink's dead letter or retry."))
         """
 
     private static func entry(_ action: String, _ summary: String) -> String {

@@ -38,6 +38,7 @@ extension MetricsText {
             ]
             if let sink = breaker.sink {
                 fields.append(.init("sender", sink.sender.map { Value.text($0) } ?? .null))
+                fields.append(.init("senders", .array(sink.senders.map { .text($0) })))
                 fields.append(.init("retrying", .integer(sink.retrying)))
                 fields.append(.init("dead_letters", .integer(sink.deadLetters)))
             }

@@ -1,10 +1,23 @@
 import EdgeReconciler
+import EdgeServer
 import EdgeStores
+import EdgeTypes
 import RedisStore
 import RedisSync
 import Sinks
 
 extension NodeRunner {
+    func startEvents() async {
+        let isUpgraded = { @Sendable [weak shared, options] in
+            shared?.spoken(options) ?? 0 >= ProtocolVersion.layouts
+        }
+        eventFeed?.attach(reconciler, isUpgraded: isUpgraded)
+        await sinks.start(isUpgraded: isUpgraded)
+    }
+
+    /// Nil without a store.
+    package var groupWatch: GroupWatch? { sinks.groups }
+
     package func breakers() async -> [BreakerStatus] {
         var found: [BreakerStatus] = []
         if let store = reconciler?.status {

@@ -15,11 +15,13 @@ extension NodeRunner {
             do {
                 let spoken = try await loops[0].eventLoop.submit { self.loops[0].core.spoken }.get()
                 let number =
-                    spoken >= ProtocolVersion.draws
-                    ? DeferredSchema.latest : DeferredSchema.previous
+                    spoken >= ProtocolVersion.layouts
+                    ? DeferredSchema.current
+                    : spoken >= ProtocolVersion.draws
+                        ? DeferredSchema.latest : DeferredSchema.previous
                 guard spoken >= ProtocolVersion.lifecycle, number > published else { continue }
                 try await BackgroundThread.run { try DeferredSchema.publish(number, in: store) }
-                if number == DeferredSchema.latest { return }
+                if number == DeferredSchema.current { return }
                 (pause, published) = (.seconds(1), number)
             } catch {
                 // The reconciler warns of a store that fails.

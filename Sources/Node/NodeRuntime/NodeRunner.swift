@@ -108,7 +108,9 @@ public final class NodeRunner: Sendable {
             }
         }
         archive = history.map { ArchiveReader($0) }
-        eventFeed = try Self.storeURL(options).map { EventFeed($0, time: time) }
+        eventFeed = try Self.storeURL(options).map {
+            EventFeed($0, deadLimit: options.sinks.deadLimit, time: time)
+        }
         var settings = try Self.settings(options)
         settings.time = time
         settings.clock = { time.now() }
@@ -173,7 +175,6 @@ public final class NodeRunner: Sendable {
                 traces?.didStore($0.ranges)
                 follower?.take($0)
             })
-        eventFeed?.obeyBreaker(of: reconciler)
         sinks = try EventSinks(
             options.sinks, store: Self.storeURL(options), reconciler, node: options.name,
             isInCluster: options.cluster != nil, time: time, startedMs: settings.profile.startedMs,
@@ -187,7 +188,7 @@ public final class NodeRunner: Sendable {
         Self.report(report, recovery.snapshots, log)
         follower?.start()
         reconciler?.start()
-        await sinks.start()
+        await startEvents()
     }
 
     func removeReadyFile() { Self.removeReadyFile(options) }

@@ -4,8 +4,9 @@ import EdgeTypes
 /// The state of the store or of one sink, as operators see it.
 package struct BreakerStatus: Sendable {
     package struct Sink: Sendable {
-        /// The node that sends the events; nil if none does, and for Redis, to which all nodes send.
+        /// The first of `senders`; nil if none does, and for Redis, to which all nodes send.
         package var sender: String?
+        package var senders: [String] = []
         package var retrying: Int64 = 0
         package var deadLetters: Int64
         /// Counted by this process.

@@ -6,9 +6,13 @@ package protocol EventSink: Sendable {
     var pageCount: Int { get }
     /// True if a subject's later events must wait while one of its events is retried.
     var keepsOrder: Bool { get }
+    /// The most nodes that send at the same time.
+    var senderLimit: Int { get }
 
     /// Sends some or all of `events`. It is not called again before it has returned.
-    func send(_ events: [SinkEvent]) async -> SinkReport
+    ///
+    /// - Parameter partitions: all that this node holds.
+    func send(_ events: [QueuedEvent], holding partitions: Partitions) async -> SinkReport
     /// Makes a `send` in progress return soon. The node is stopping.
     func interrupt()
     /// Closes connections. A later `send` opens them again.

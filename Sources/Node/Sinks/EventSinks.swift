@@ -1,12 +1,14 @@
 import EdgeStores
 import EdgeTypes
+import EventQueues
 import Logging
 import NodeBasics
 
-/// The workers of a node's sinks.
+/// The workers of a node's sinks, and its watch over consumer groups.
 package struct EventSinks: Sendable {
     package private(set) var workers: [SinkWorker] = []
     package private(set) var kafka: KafkaSink?
+    package private(set) var groups: GroupWatch?
     package private(set) var webhooks: [WebhookSink] = []
 
     /// - Parameter startedMs: a time before this process made its first event.
@@ -15,6 +17,7 @@ package struct EventSinks: Sendable {
         isInCluster: Bool, time: NodeTime, startedMs: UnixMs, log: Logger
     ) throws {
         guard let url else { return }
+        groups = GroupWatch(url, reconciler, time: time)
         var sinks: [(name: String, sink: any EventSink, filter: EventFilter)] = []
         if let kafka = options.kafka {
             let sink = KafkaSink(kafka, timeoutMs: options.timeoutMs, log: log)
@@ -27,10 +30,13 @@ package struct EventSinks: Sendable {
             sinks.append(("webhook:" + webhook.name, sink, webhook.filter))
         }
         for (name, sink, filter) in sinks {
-            let store = SinkStore(url, sink: name, node: node, reconciler: reconciler)
+            let store = {
+                SinkStore(url, sink: name, node: node, reconciler: reconciler, isUrgent: $0)
+            }
             workers.append(
                 SinkWorker(
-                    name: name, sink: sink, filter: filter, store: store, options: options,
+                    name: name, sink: sink, filter: filter, store: store(false),
+                    seatStore: store(true), options: options,
                     node: node, isInCluster: isInCluster, time: time, startedMs: startedMs, log: log
                 ))
         }
@@ -38,8 +44,10 @@ package struct EventSinks: Sendable {
 
     /// Starts the workers, and waits briefly until the store has every sink. A sink that is not
     /// there when the node crashes would start anew, behind the events of this run.
-    package func start() async {
-        for worker in workers { Task { await worker.run() } }
+    ///
+    /// - Parameter isUpgraded: says whether every node of the cluster knows partitions.
+    package func start(isUpgraded: @escaping @Sendable () -> Bool) async {
+        for worker in workers { Task { await worker.run(isUpgraded: isUpgraded) } }
         await wait(atMost: .seconds(3)) { await $0.isRegistered }
     }
 

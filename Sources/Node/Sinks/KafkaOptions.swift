@@ -1,3 +1,4 @@
+import EventQueues
 import Foundation
 
 /// Where and how events are produced to Kafka.

@@ -23,6 +23,7 @@ package final class KafkaSink: EventSink, @unchecked Sendable {
 
     package let pageCount = 2_000
     package let keepsOrder = true
+    package let senderLimit = Partitions.count
     private var options: KafkaOptions
     private let timeoutMs: Int64
     private let log: Logger
@@ -37,7 +38,7 @@ package final class KafkaSink: EventSink, @unchecked Sendable {
         thread.start()
     }
 
-    package func send(_ events: [SinkEvent]) async -> SinkReport {
+    package func send(_ events: [QueuedEvent], holding _: Partitions) async -> SinkReport {
         (try? await thread.runIfActive { self.deliver(events) }) ?? SinkReport(count: events.count)
     }
 
@@ -51,7 +52,7 @@ package final class KafkaSink: EventSink, @unchecked Sendable {
 
     package func rest() async { _ = try? await thread.runIfActive { self.producer = nil } }
 
-    private func deliver(_ events: [SinkEvent]) -> SinkReport {
+    private func deliver(_ events: [QueuedEvent]) -> SinkReport {
         var report = SinkReport(count: events.count)
         let deadline = ContinuousClock.now + Self.roundTime
         repeat {
@@ -70,7 +71,7 @@ package final class KafkaSink: EventSink, @unchecked Sendable {
     }
 
     /// Sends the rest one event at a time, because a broker rejects a whole batch for one record.
-    private func isolate(_ events: [SinkEvent], _ report: inout SinkReport) {
+    private func isolate(_ events: [QueuedEvent], _ report: inout SinkReport) {
         let deadline = ContinuousClock.now + Self.roundTime
         var held: Set<String> = []
         for index in events.indices where !held.contains(events[index].subject) {
@@ -106,7 +107,7 @@ package final class KafkaSink: EventSink, @unchecked Sendable {
     ///
     /// - Returns: the reason, if a record was rejected.
     private func attempt(
-        _ indices: [Int], of events: [SinkEvent], _ report: inout SinkReport
+        _ indices: [Int], of events: [QueuedEvent], _ report: inout SinkReport
     ) -> String? {
         let open: KafkaProducer
         do { open = try producer ?? options.makeProducer() } catch {

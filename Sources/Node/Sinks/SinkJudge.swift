@@ -10,7 +10,7 @@ import RedisSync
 /// failure counts against its event, and the dead letters among the suspects are revived.
 struct SinkJudge: Sendable {
     struct Verdict: Sendable {
-        var progress = SinkProgress()
+        var progress = QueueProgress()
         var deliveredCount = 0
         /// The pause before the next send.
         var waitMs = 0
@@ -34,7 +34,7 @@ struct SinkJudge: Sendable {
     private(set) var pending: Set<Int64> = []
     private let rules: RetryRules
     private let limitsDeliveries: Bool
-    private let filter: EventFilter
+    let filter: EventFilter
     /// True from the proof of an outage until the next delivery.
     private var isDown = false
     /// Entries of the new events that have failed since the last delivery.
@@ -62,7 +62,7 @@ struct SinkJudge: Sendable {
     }
 
     /// The events to send: all that need it, or one probe if the breaker is open.
-    mutating func choose(from page: SinkPage, _ scope: Scope) -> [SinkEvent] {
+    mutating func choose(from page: SinkPage, _ scope: Scope) -> [QueuedEvent] {
         let started = (page.retries + page.fresh).filter { pending.contains($0.entry) }
         if scope == .none { return started }
         var retries = page.retries.filter { needsSending($0) && !pending.contains($0.entry) }
@@ -89,12 +89,12 @@ struct SinkJudge: Sendable {
         return started + [probe]
     }
 
-    private func needsSending(_ event: SinkEvent) -> Bool {
+    private func needsSending(_ event: QueuedEvent) -> Bool {
         !delivered.contains(event.entry) && (event.isRetry || filter.matches(event.type))
     }
 
     mutating func judge(
-        _ report: SinkReport, of sent: [SinkEvent], from page: SinkPage, nowMs: UnixMs,
+        _ report: SinkReport, of sent: [QueuedEvent], from page: SinkPage, nowMs: UnixMs,
         random: inout some RandomNumberGenerator
     ) -> Verdict {
         precondition(report.outcomes.count == sent.count)
@@ -102,7 +102,7 @@ struct SinkJudge: Sendable {
         updateBreaker(report, sent, &verdict)
         if delivered.count > Self.deliveredLimit { delivered = [] }
         pending = []
-        var failures: [Int64: SinkProgress.Failure] = [:]
+        var failures: [Int64: QueueProgress.Failure] = [:]
         for (var event, outcome) in zip(sent, report.outcomes) {
             switch outcome {
             case .unsent: break
@@ -116,7 +116,7 @@ struct SinkJudge: Sendable {
                 if limit != nil { event.rejections += 1 }
                 let idleMs = Int64(rules.idleMs(deliveries: event.attempts))
                 let leastMs = limitsDeliveries ? idleMs : idleMs / 2
-                failures[event.entry] = SinkProgress.Failure(
+                failures[event.entry] = QueueProgress.Failure(
                     event, reason: reason,
                     dueMs: nowMs + .random(in: leastMs...idleMs, using: &random),
                     isFinal: event.rejections >= limit ?? .max)
@@ -139,7 +139,7 @@ struct SinkJudge: Sendable {
     }
 
     private mutating func updateBreaker(
-        _ report: SinkReport, _ sent: [SinkEvent], _ verdict: inout Verdict
+        _ report: SinkReport, _ sent: [QueuedEvent], _ verdict: inout Verdict
     ) {
         var (isWorking, hasFailure, hasRejection) = (false, false, false)
         for (event, outcome) in zip(sent, report.outcomes) {
@@ -187,8 +187,8 @@ struct SinkJudge: Sendable {
     /// Moves each shard's position up to its first event that still has to be sent. Events that wait
     /// for a reply or for their subject are copied to the retries, so that the position passes them.
     private func advance(
-        _ progress: inout SinkProgress, over page: SinkPage,
-        _ failures: [Int64: SinkProgress.Failure]
+        _ progress: inout QueueProgress, over page: SinkPage,
+        _ failures: [Int64: QueueProgress.Failure]
     ) {
         var held = page.heldSubjects
         for event in page.retries {
@@ -210,14 +210,14 @@ struct SinkJudge: Sendable {
                     continue
                 }
                 progress.failures.append(
-                    .init(event, reason: SinkEvent.waitingReason, dueMs: 0, isFinal: false))
+                    .init(event, reason: QueuedEvent.waitingReason, dueMs: 0, isFinal: false))
             }
             progress.positions[event.shard] = event.sequence
         }
     }
 
     /// Notes that the store has `progress`.
-    mutating func stored(_ progress: SinkProgress, of page: SinkPage) {
+    mutating func stored(_ progress: QueueProgress, of page: SinkPage) {
         delivered.subtract(progress.finished)
         for event in page.fresh where event.sequence <= progress.positions[event.shard] ?? 0 {
             delivered.remove(event.entry)

@@ -6,15 +6,11 @@ import NodeBasics
 
 /// Carries events from the store's outbox to one sink.
 ///
-/// Every node runs a worker for each sink, and the one that holds the sink's lease sends. The others
-/// take the lease once they have seen it unchanged for `leaseTime` on their own clocks.
+/// Every node runs a worker for each sink. Those that have one of its seats share its partitions.
 package actor SinkWorker {
     private static let pollMs = 100
     private static let tickMs = 500
-    private static let renewalTime = Duration.seconds(2)
-    /// A sender starts nothing this long after its last renewal.
-    private static let sendingTime = Duration.seconds(5)
-    private static let leaseTime = Duration.seconds(8)
+
     /// The sink's connections are closed after this long without an event.
     private static let restTime = Duration.seconds(300)
 
@@ -22,6 +18,8 @@ package actor SinkWorker {
     private let node: String
     private let sink: any EventSink
     private let store: SinkStore
+    /// A connection of its own, so that no page delays a renewal.
+    private let seatStore: SinkStore
     private let time: NodeTime
     private let log: Logger
     private let deadLimit: Int
@@ -33,17 +31,17 @@ package actor SinkWorker {
 
     private var judge: SinkJudge
     private var health = SinkHealth()
-    private var sender: String?
-    /// Set while this node holds the lease.
-    private var renewedAt: ContinuousClock.Instant?
-    private var seen: (beat: Int64, since: ContinuousClock.Instant)?
-    private var claimsFrom = ContinuousClock.now
+    private var seats: SinkSeats
+    /// Set while this node is a sender.
+    private var seat: (number: Int, renewedAt: ContinuousClock.Instant)?
+    private var releasedAt: ContinuousClock.Instant?
     private var retriesFrom = ContinuousClock.now
     private var random = SystemRandomNumberGenerator()
     private var openSince: ContinuousClock.Instant?
     private var lastSend: ContinuousClock.Instant?
     private var storeFailures = 0
     private var storeError: String?
+    private var measureError: String?
     private var deliveredCount: UInt64 = 0
     private var deadCount: UInt64 = 0
     private var isStopping = false
@@ -54,12 +52,15 @@ package actor SinkWorker {
 
     init(
         name: String, sink: any EventSink, filter: EventFilter, store: SinkStore,
-        options: SinkOptions, node: String, isInCluster: Bool, time: NodeTime, startedMs: UnixMs,
+        seatStore: SinkStore, options: SinkOptions, node: String, isInCluster: Bool, time: NodeTime,
+        startedMs: UnixMs,
         log: Logger
     ) {
         self.name = name
         self.sink = sink
         self.store = store
+        self.seatStore = seatStore
+        seats = SinkSeats(node: node)
         self.time = time
         self.log = log
         self.node = node
@@ -72,21 +73,32 @@ package actor SinkWorker {
     package var status: BreakerStatus {
         var status = BreakerStatus(
             target: name, state: judge.breaker.state, failures: judge.breaker.failures,
-            error: judge.error ?? storeError, lagMs: health.lagMs)
+            error: judge.error ?? storeError ?? (seat?.number == 0 ? measureError : nil),
+            lagMs: health.lagMs)
+        for other in seats.others.map(\.health) where other.failures > status.failures {
+            (status.failures, status.error) = (other.failures, other.error)
+            status.state = CircuitBreaker.State(failures: other.failures)
+        }
+        var senders = seats.others.compactMap(\.sender)
+        if let seat { senders.insert(node, at: seats.others.count { $0.seat < seat.number }) }
         status.sink = BreakerStatus.Sink(
-            sender: sender, retrying: health.retrying, deadLetters: health.deadLetters,
+            sender: senders.first, retrying: health.retrying, deadLetters: health.deadLetters,
             deliveredCount: deliveredCount, deadCount: deadCount)
+        status.sink?.senders = senders
         return status
     }
 
-    /// Runs until `stop`, and then releases the lease.
-    func run() async {
-        async let leasing: Void = keepLease()
+    /// Runs until `stop`, and then gives up the seat.
+    func run(isUpgraded: @escaping @Sendable () -> Bool) async {
+        async let sitting: Void = keepSeat(isUpgraded: isUpgraded)
+        async let measuring: Void = measure()
         await deliver()
-        await leasing
+        await sitting
+        await measuring
         await release()
         await sink.rest()
         await store.close()
+        await seatStore.close()
         hasEnded = true
     }
 
@@ -99,11 +111,11 @@ package actor SinkWorker {
 
     private nonisolated var nowMs: UnixMs { time.now().wallMs }
 
-    /// Ends early at a stop, and when this node gains or loses the lease.
+    /// Ends early at a stop, and when this node gains or loses a seat.
     private func pause(_ ms: Int) async {
         let end = ContinuousClock.now + .milliseconds(ms)
-        let wasSender = renewedAt != nil
-        while !isStopping, wasSender == (renewedAt != nil), ContinuousClock.now < end {
+        let wasSender = seat != nil
+        while !isStopping, wasSender == (seat != nil), ContinuousClock.now < end {
             try? await Task.sleep(for: min(end - ContinuousClock.now, .milliseconds(Self.pollMs)))
         }
     }
@@ -119,12 +131,14 @@ package actor SinkWorker {
         storeError = "\(error)"
     }
 
-    // MARK: The lease
+    // MARK: The seat
 
-    private func keepLease() async {
+    private func keepSeat(isUpgraded: @Sendable () -> Bool) async {
         while !isStopping {
             do {
-                if renewedAt == nil { try await watch() } else { try await renew() }
+                try await renew()
+                try await watch()
+                try await claim(limit: isUpgraded() ? sink.senderLimit : 1)
                 storeFailures = 0
                 storeError = nil
             } catch {
@@ -134,46 +148,77 @@ package actor SinkWorker {
         }
     }
 
+    private func renew() async throws {
+        let now = ContinuousClock.now
+        guard let held = seat, now - held.renewedAt >= SinkSeats.renewalTime else { return }
+        if try await report(seat: held.number, releases: false) {
+            seat?.renewedAt = now
+        } else {
+            seat = nil
+        }
+    }
+
     private func watch() async throws {
         // A sink that was dropped while this node runs starts again from the present.
         if isRegistered { startMs = self.nowMs }
-        let row = try await store.run { [startMs] in try $0.row(startMs: startMs) }
+        let rows = try await seatStore.run { [startMs] in try $0.seats(startMs: startMs) }
         isRegistered = true
-        health = row.health
-        sender = row.sender
-        judge.adopt(row.health)
-        let now = ContinuousClock.now
-        if seen?.beat != row.beat { seen = (row.beat, now) }
-        let isFree = row.sender == nil || row.sender == node
-        guard isFree || now - (seen?.since ?? now) >= Self.leaseTime, now >= claimsFrom,
-            try await store.run({ try $0.claim(row, nowMs: self.nowMs) })
-        else { return }
-        renewedAt = now
-        sender = node
-        openSince = nil
-        log.info("this node sends a sink's events", metadata: ["sink": "\(name)"])
+        seats.observe(rows, at: .now)
+        if seat?.number != 0 { health = rows[0].health }
+        if seat == nil { judge.adopt(seats.others.isEmpty ? rows[0].health : SinkHealth()) }
     }
 
-    private func renew() async throws {
-        health = try await store.run { try $0.measure(nowMs: self.nowMs) }
+    private func claim(limit: Int) async throws {
         let now = ContinuousClock.now
-        guard let last = renewedAt, now - last >= Self.renewalTime else { return }
-        let isKept = try await report(releases: false)
-        if renewedAt != nil { renewedAt = isKept ? now : nil }
+        // A node that could not reach the sink stays away for a while, unless nobody else sends.
+        let absence = seats.others.isEmpty ? SinkSeats.renewalTime : (patience ?? .zero) * 10
+        if releasedAt.map({ now - $0 >= absence }) ?? true,
+            let row = seats.vacancy(holding: seat?.number, limit: limit),
+            try await seatStore.run({ [node] in try $0.assign(row, to: node, nowMs: self.nowMs) })
+        {
+            let former = seat
+            (seat, openSince, releasedAt) = ((row.seat, now), nil, nil)
+            log.info("this node sends a sink's events", metadata: ["sink": "\(name)"])
+            if let former { _ = try await report(seat: former.number, releases: true) }
+        }
+        // That frees their partitions too.
+        for row in seats.abandoned {
+            _ = try await seatStore.run { try $0.assign(row, to: nil, nowMs: self.nowMs) }
+        }
     }
 
     private func release() async {
-        guard renewedAt != nil else { return }
-        renewedAt = nil
-        claimsFrom = ContinuousClock.now + Self.renewalTime
-        _ = try? await report(releases: true)
+        guard let held = seat.take() else { return }
+        releasedAt = .now
+        _ = try? await report(seat: held.number, releases: true)
+        await store.close()
     }
 
-    private func report(releases: Bool) async throws -> Bool {
+    private func report(seat: Int, releases: Bool) async throws -> Bool {
         health.failures = judge.breaker.failures
         health.error = judge.error
-        return try await store.run { [health] in
-            try $0.report(health, releases: releases, nowMs: self.nowMs)
+        return try await seatStore.run { [health] in
+            try $0.report(health, seat: seat, releases: releases, nowMs: self.nowMs)
+        }
+    }
+
+    /// Takes about a tenth of the connection's time at most.
+    private func measure() async {
+        while !isStopping {
+            let start = ContinuousClock.now
+            if seat?.number == 0 {
+                do {
+                    let standing = try await store.run { try $0.measure(nowMs: self.nowMs) }
+                    health.lagMs = standing.lagMs
+                    health.retrying = Int64(standing.retrying)
+                    health.deadLetters = Int64(standing.deadLetters)
+                    measureError = nil
+                } catch {
+                    measureError = "the lag is unknown: \(error)"
+                }
+            }
+            await pause(
+                min(Self.tickMs + Int(start.duration(to: .now) / .microseconds(100)), 5_000))
         }
     }
 
@@ -183,8 +228,8 @@ package actor SinkWorker {
         while !isStopping {
             let now = ContinuousClock.now
             var waitMs = Self.pollMs
-            if let renewedAt, now - renewedAt < Self.sendingTime { waitMs = await sendPage() }
-            if let last = lastSend, renewedAt == nil || now - last >= Self.restTime {
+            if let seat, now - seat.renewedAt < SinkSeats.sendingTime { waitMs = await sendPage() }
+            if let last = lastSend, seat == nil || now - last >= Self.restTime {
                 lastSend = nil
                 await sink.rest()
             }
@@ -206,21 +251,28 @@ package actor SinkWorker {
         let horizonMs = self.nowMs + judge.longestWaitMs + TimeVerdict.toleranceMs
         let page: SinkPage
         do {
-            page = try await store.run { [sink] in
+            page = try await store.run { [sink, filter = judge.filter, pending = judge.pending] in
                 try $0.page(
-                    count: sink.pageCount, dueMs: dueMs, horizonMs: horizonMs,
-                    keepsOrder: sink.keepsOrder)
+                    count: sink.pageCount, filter: filter, dueMs: dueMs, horizonMs: horizonMs,
+                    keepsOrder: sink.keepsOrder, busy: Partitions(entries: pending))
             }
         } catch {
             noteStore(error)
             return Self.tickMs
         }
-        if page.fresh.isEmpty, page.retries.isEmpty { return Self.pollMs }
+        if page.fresh.isEmpty, page.retries.isEmpty {
+            // The events that this node has failed on are now another sender's.
+            if !wasClosed, !seats.others.isEmpty, !page.isSkipped {
+                judge.adopt(SinkHealth())
+                openSince = nil
+            }
+            return page.isSkipped ? 0 : Self.pollMs
+        }
         let scope: SinkJudge.Scope = isStopping ? .none : retriesFrom <= .now ? .all : .fresh
         let events = judge.choose(from: page, scope)
         var report = SinkReport(count: 0)
         if !events.isEmpty {
-            report = await sink.send(events)
+            report = await sink.send(events, holding: page.partitions)
             lastSend = ContinuousClock.now
         }
         let verdict = judge.judge(
@@ -233,7 +285,7 @@ package actor SinkWorker {
         return max(verdict.waitMs, isStored ? 0 : Self.tickMs)
     }
 
-    private func commit(_ progress: SinkProgress, of page: SinkPage) async -> Bool {
+    private func commit(_ progress: QueueProgress, of page: SinkPage) async -> Bool {
         if progress.isEmpty { return true }
         do {
             let buried = try await store.run { [deadLimit] in

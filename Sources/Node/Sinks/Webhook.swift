@@ -1,4 +1,5 @@
 import Authentication
+import EventQueues
 import Foundation
 import OutboundHTTP
 
@@ -15,8 +16,10 @@ package struct Webhook: Sendable {
     /// Every request is signed with each of them, so that a key can be replaced without a gap.
     package private(set) var keys: [HMACKey] = []
     private(set) var filter = EventFilter()
+    /// The most events of one request, if the receiver takes batches.
+    private(set) var batchSize: Int?
 
-    /// Reads one `NAME URL whsec_… [whsec_…] [events=TYPE,…]` a line. `#` begins a comment line.
+    /// Reads one `NAME URL whsec_… [whsec_…] [events=TYPE,…] [batch=N]` a line. `#` begins a comment.
     package static func parse(_ text: String) throws(SinkOptions.Problem) -> [Webhook] {
         var webhooks: [Webhook] = []
         let lines = text.split(omittingEmptySubsequences: false, whereSeparator: \.isNewline)
@@ -39,7 +42,7 @@ package struct Webhook: Sendable {
     private init(_ words: [String]) throws(SinkOptions.Problem) {
         guard words.count >= 3, Self.isName(words[0]) else {
             throw SinkOptions.Problem(
-                "expected NAME URL whsec_… [events=TYPE,…], with a name of 1 to 32 of "
+                "expected NAME URL whsec_… [events=TYPE,…] [batch=N], with a name of 1 to 32 of "
                     + "A-Z a-z 0-9 . _ -")
         }
         guard let url = OutboundURL(words[1]) else {
@@ -49,9 +52,20 @@ package struct Webhook: Sendable {
         self.url = url
         target = words.filter { !$0.hasPrefix("whsec_") }
         var rest = words[2...]
-        if let last = rest.last, last.hasPrefix("events=") {
-            filter = try EventFilter(String(last.dropFirst("events=".count)))
-            rest = rest.dropLast()
+        var options = ["events=", "batch="]
+        while let last = rest.last, let option = options.first(where: last.hasPrefix) {
+            let value = String(rest.removeLast().dropFirst(option.count))
+            options.removeAll { $0 == option }
+            if option == "events=" {
+                do { filter = try EventFilter(value) } catch {
+                    throw SinkOptions.Problem("\(error)")
+                }
+            } else {
+                guard let size = Int(value), (2...1_000).contains(size) else {
+                    throw SinkOptions.Problem("batch= takes a number from 2 to 1000")
+                }
+                batchSize = size
+            }
         }
         guard (1...Self.mostKeys).contains(rest.count) else {
             throw SinkOptions.Problem("give 1 to \(Self.mostKeys) secrets behind the URL")
@@ -63,7 +77,8 @@ package struct Webhook: Sendable {
             else {
                 throw SinkOptions.Problem(
                     "a secret must be whsec_ and at least \(Self.leastKeyBytes) bytes in Base64, "
-                        + "and events=… must come last; make a secret with `openssl rand -base64 32`"
+                        + "and events=… and batch=… must come last, once each; "
+                        + "make a secret with `openssl rand -base64 32`"
                 )
             }
             keys.append(HMACKey(bytes))
@@ -91,8 +106,9 @@ package struct Webhook: Sendable {
         let signatures = keys.map { key in
             "v1," + Data(key.signature(of: signed, .hs256)).base64EncodedString()
         }
+        let format = batchSize == nil ? "cloudevents" : "cloudevents-batch"
         return [
-            ("Content-Type", "application/cloudevents+json; charset=UTF-8"), ("webhook-id", id),
+            ("Content-Type", "application/\(format)+json; charset=UTF-8"), ("webhook-id", id),
             ("webhook-timestamp", "\(nowSeconds)"),
             ("webhook-signature", signatures.joined(separator: " ")),
         ]

@@ -1,3 +1,4 @@
+import Authentication
 import EdgeTypes
 import EventQueues
 import Foundation
@@ -5,20 +6,27 @@ import HTTPCalls
 import NodeBasics
 import OutboundHTTP
 
-/// Posts each event to a webhook, several at a time.
+/// Posts events to a webhook, alone or in batches, over several connections.
 package struct WebhookSink: EventSink {
-    package let pageCount = 500
+    package let pageCount: Int
+    package let senderLimit: Int
     package let keepsOrder = false
     private let current: Reloadable<Webhook>
     private var webhook: Webhook { current.value }
     private let requests: WebhookRequests
     private let poster: HTTPPoster
     private let time: NodeTime
+    /// The connections of all senders together.
+    private let concurrency: Int
 
     init(_ webhook: Webhook, _ options: SinkOptions, time: NodeTime) throws {
         self.time = time
         current = Reloadable(webhook)
-        requests = WebhookRequests(concurrency: options.webhookConcurrency)
+        requests = WebhookRequests(batchSize: webhook.batchSize ?? 1)
+        concurrency = options.webhookConcurrency
+        pageCount = webhook.batchSize.map { min(250 * $0, 4_000) } ?? 500
+        // A sender needs enough connections for one busy shard, and to pass a request that hangs.
+        senderLimit = max(1, concurrency / (webhook.batchSize == nil ? 8 : 2))
         poster = try HTTPPoster(webhook.url, timeoutMs: options.timeoutMs, replyLimitBytes: 8 << 10)
     }
 
@@ -27,18 +35,32 @@ package struct WebhookSink: EventSink {
         current.replace(with: webhook.withKeys(of: webhooks))
     }
 
-    package func send(_ events: [SinkEvent]) async -> SinkReport {
-        await requests.send(events) { await post($0) }
+    package func send(_ events: [QueuedEvent], holding partitions: Partitions) async -> SinkReport {
+        await requests.send(events, concurrency: max(1, partitions.share(of: concurrency))) {
+            await post($0)
+        }
     }
 
     // Requests end at their timeout, and idle connections close by themselves.
     package func interrupt() {}
     package func rest() async { await requests.forgetResults() }
 
-    private func post(_ event: SinkEvent) async -> SinkReport {
-        let body = Array(event.json.utf8)
+    private func post(_ events: [QueuedEvent]) async -> SinkReport {
+        guard webhook.batchSize != nil else {
+            return await post(Array(events[0].json.utf8), id: events[0].id)
+        }
+        let body = Array(("[" + events.map(\.json).joined(separator: ",") + "]").utf8)
+        // Receivers skip an id that they know, so only the same events may have the same one.
+        let digest = HMACKey(Array("batch".utf8)).signature(of: body, .hs256).prefix(16)
+        var report = await post(
+            body, id: "batch-" + digest.map { String(format: "%02x", $0) }.joined())
+        report.outcomes = Array(repeating: report.outcomes[0], count: events.count)
+        return report
+    }
+
+    private func post(_ body: [UInt8], id: String) async -> SinkReport {
         let nowSeconds = time.now().wallMs / 1_000
-        let headers = webhook.headers(id: event.id, body: body, nowSeconds: nowSeconds)
+        let headers = webhook.headers(id: id, body: body, nowSeconds: nowSeconds)
         var report = SinkReport(count: 1)
         let reply: HTTPReply
         do { reply = try await poster.post(body, headers: headers) } catch {

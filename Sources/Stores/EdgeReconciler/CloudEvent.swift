@@ -5,10 +5,25 @@ import JSON
 /// An event as other systems read it: CloudEvents 1.0 in JSON, the same as the store's `v1_events`.
 package enum CloudEvent {
     package static func json(_ row: EventRow) -> String {
-        #"{"specversion":"1.0","id":""# + row.name + #"","source":"/downpour","type":"#
-            + quoted(row.type) + #","subject":"# + quoted(row.subject.description)
-            + #","time":""# + time(row.timeMs)
-            + #"","datacontenttype":"application/json","data":"# + row.data + "}"
+        var text = ""
+        text.reserveCapacity(row.data.utf8.count + 256)
+        text += #"{"specversion":"1.0","id":""#
+        text += row.name
+        text += #"","source":"/downpour","type":"#
+        addQuoted(row.type, to: &text)
+        text += #","subject":"#
+        addQuoted(row.subject.description, to: &text)
+        text += #","time":""#
+        text += time(row.timeMs)
+        text += #"","datacontenttype":"application/json","data":"#
+        text += row.data
+        text += "}"
+        return text
+    }
+
+    /// Adds the extension attribute `deliveries` to a result of `json`.
+    package static func json(_ event: String, deliveries: Int) -> String {
+        String(event.dropLast()) + #","deliveries":\#(deliveries)}"#
     }
 
     /// RFC 3339 in UTC, with milliseconds.
@@ -30,19 +45,35 @@ package enum CloudEvent {
         let day = dayOfYear - (153 * shifted + 2) / 5 + 1
         let month = shifted < 10 ? shifted + 3 : shifted - 9
         let year = yearOfEra + era * 400 + (month <= 2 ? 1 : 0)
-        let date = "\(padded(year, 4))-\(padded(month, 2))-\(padded(day, 2))"
-        let clock =
-            "\(padded(rest / 3_600_000, 2)):\(padded(rest / 60_000 % 60, 2)):"
-            + "\(padded(rest / 1_000 % 60, 2)).\(padded(rest % 1_000, 3))"
-        return "\(date)T\(clock)Z"
+        return String(unsafeUninitializedCapacity: 24) { text in
+            var end = 0
+            func add(_ value: Int64, width: Int, then separator: Unicode.Scalar) {
+                var value = value.magnitude
+                for place in (end..<end + width).reversed() {
+                    text[place] = UInt8(ascii: "0") + UInt8(value % 10)
+                    value /= 10
+                }
+                text[end + width] = UInt8(ascii: separator)
+                end += width + 1
+            }
+            add(min(year, 9_999), width: 4, then: "-")
+            add(month, width: 2, then: "-")
+            add(day, width: 2, then: "T")
+            add(rest / 3_600_000, width: 2, then: ":")
+            add(rest / 60_000 % 60, width: 2, then: ":")
+            add(rest / 1_000 % 60, width: 2, then: ".")
+            add(rest % 1_000, width: 3, then: "Z")
+            return end
+        }
     }
 
-    private static func padded(_ value: Int64, _ width: Int) -> String {
-        let text = String(value)
-        return String(repeating: "0", count: max(0, width - text.utf8.count)) + text
-    }
-
-    private static func quoted(_ text: String) -> String {
-        JSONWriter.quoted(text, lineFeed: .hexadecimal)
+    private static func addQuoted(_ value: String, to text: inout String) {
+        guard value.utf8.allSatisfy({ (0x23..<0x7f).contains($0) && $0 != UInt8(ascii: "\\") })
+        else {
+            return text += JSONWriter.quoted(value, lineFeed: .hexadecimal)
+        }
+        text += "\""
+        text += value
+        text += "\""
     }
 }

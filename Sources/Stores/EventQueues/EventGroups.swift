@@ -1,223 +1,188 @@
 import EdgeLedger
-import EdgeMachine
 import EdgeReconciler
 import EdgeStores
 import EdgeTypes
 
-/// Consumer groups that read the store's `outbox` at least once.
-///
-/// A group has one position for each shard. An event that was delivered stays in `event_deliveries`
-/// until it is acknowledged. All of this is in the store, and every change locks the group's row, so
-/// any number of nodes can serve one group.
+/// The queues that clients read with the `EVENTS` commands. Any number of nodes can serve one group.
 ///
 /// Used from one thread at a time. Its methods block.
-public final class EventGroups {
-    public struct Delivery: Sendable, Equatable {
-        public let id: String
-        /// The CloudEvent.
-        public let json: String
-    }
-
+package final class EventGroups {
     /// The group does not exist, and the store has `groupLimit` others.
-    public struct TooManyGroups: Error {}
+    package struct TooManyGroups: Error {}
+    /// Older nodes would ignore a group's options.
+    package struct UpgradeInProgress: Error {}
 
-    public static let groupLimit = 1_024
-    /// A group with this many unacknowledged events gets no new ones.
-    public static let deliveryLimit = 10_000
-    /// A read ends with the event that reaches this size.
-    private static let readBytes = 256 << 10
-
-    static let tables = FeatureTables.eventGroups
-    /// No lease lasts beyond an hour. One that ends later than this was given by a wrong clock, and is
-    /// over.
-    private static let leaseHorizonMs: Int64 = 61 * 60_000
-    private static let groups = SQLTable(StoreTable(tables[0]), .refuse)
-    private static let positions = SQLTable(StoreTable(tables[1]), .replace)
-    private static let deliveries = SQLTable(StoreTable(tables[2]), .replace)
-
-    private let engine: any SQLEngine
-    private var reader: LedgerReader { LedgerReader(engine: engine) }
-    private var scanner: OutboxScanner
-    /// The shard that the previous read ended with. The next one starts behind it, so none starves.
-    private var lastShard = ShardID.max
-
-    public init(_ store: StoreURL) throws(StoreError) {
-        let engine = try store.openForWriting()
-        self.engine = engine
-        scanner = OutboxScanner(engine)
+    struct Options {
+        var filter = EventFilter()
+        var attemptLimit: Int?
     }
 
-    deinit { engine.close() }
+    package static let groupLimit = 1_024
 
-    /// Delivers the events whose lease has ended, and then new ones. Creates the group if necessary.
-    ///
-    /// - Parameter skipsHistory: a new group starts behind the events that the store has.
-    public func read(
-        _ group: String, count: Int, leaseMs: Int64, skipsHistory: Bool, nowMs: UnixMs
-    ) throws -> [Delivery] {
-        // An idle reader takes no write lock, which would delay the reconciler.
-        let isIdle = try engine.transaction(.snapshot) {
-            try exists(group, locking: false) && overdue(group, limit: 1, nowMs: nowMs).isEmpty
-                && (unread(group).isEmpty || room(in: group) <= 0)
-        }
-        if isIdle { return [] }
-        return try engine.transaction(.write) {
-            if try !exists(group, locking: true) {
-                try create(group, skipsHistory: skipsHistory, nowMs: nowMs)
-            }
-            var page = Page(count: count)
-            try addOverdue(to: &page, group, nowMs: nowMs)
-            try addUnread(to: &page, group)
-            if page.entries.isEmpty { return [] }
-            try engine.write(Self.deliveries, rows: page.entries.count) { index, sink in
-                sink.put(group)
-                sink.put(page.entries[index])
-                sink.put(nowMs + leaseMs)
-            }
-            return page.deliveries
-        }
+    /// True once no node before cluster protocol 21 can serve a group.
+    package var isUpgraded = true
+
+    let connection: QueueConnection
+    let scanner: OutboxScanner
+    private let deadLimit: Int
+
+    /// - Parameter deadLimit: the most dead letters of one group.
+    package convenience init(_ store: StoreURL, deadLimit: Int = .max) throws(StoreError) {
+        self.init(try store.openForWriting(), deadLimit: deadLimit)
     }
 
-    /// - Parameter entries: from `entry(of:)`.
-    /// - Returns: how many of them were delivered and not acknowledged yet.
-    public func acknowledge(_ group: String, entries: [Int64]) throws -> Int {
-        try engine.transaction(.write) {
-            guard try exists(group, locking: true) else { return 0 }
-            return try forget(entries, group)
-        }
-    }
-
-    /// - Returns: false if there is no such group.
-    public func drop(_ group: String) throws -> Bool {
-        try engine.transaction(.write) {
-            guard try exists(group, locking: true) else { return false }
-            for table in Self.tables {
-                try engine.run("DELETE FROM \(table.name) WHERE name = ?", [.text(group)])
-            }
-            return true
-        }
+    init(_ engine: any SQLEngine, deadLimit: Int) {
+        connection = QueueConnection(engine)
+        scanner = OutboxScanner(connection)
+        self.deadLimit = deadLimit
     }
 
     /// The entry of an event's id, which is `shard-sequence`; nil if the text is no such id.
-    public static func entry(of id: Substring) -> Int64? {
-        let parts = id.split(separator: "-", omittingEmptySubsequences: false)
-        guard parts.count == 2, let shard = ShardID(parts[0]), Int(shard) < Limits.shards,
-            let sequence = UInt64(parts[1]), sequence < (1 << 48)
+    package static func entry(of id: Substring) -> Int64? {
+        let bytes = id.utf8
+        guard let dash = bytes.firstIndex(of: UInt8(ascii: "-")),
+            let shard = ShardID(Substring(bytes[..<dash])), Int(shard) < Limits.shards,
+            let sequence = UInt64(Substring(bytes[dash...].dropFirst())), sequence < (1 << 48)
         else { return nil }
         return EntryID.of(shard: shard, sequence: sequence)
     }
 
-    // MARK: Filling a page
-
-    private struct Page {
-        let count: Int
-        private(set) var entries: [Int64] = []
-        private(set) var deliveries: [Delivery] = []
-        private var bytes = 0
-
-        init(count: Int) { self.count = count }
-
-        var room: Int { bytes < EventGroups.readBytes ? count - entries.count : 0 }
-
-        mutating func add(_ event: EventRow) {
-            let json = CloudEvent.json(event)
-            entries.append(event.id)
-            deliveries.append(Delivery(id: event.name, json: json))
-            bytes += json.utf8.count
-        }
+    /// - Returns: how many of the events were delivered and not acknowledged yet.
+    package func acknowledge(_ group: String, entries: [Int64]) throws -> Int {
+        try setLeases(queue(group), entries, toMs: nil, nowMs: 0)
     }
 
-    private func addOverdue(to page: inout Page, _ group: String, nowMs: UnixMs) throws {
-        var deleted: [Int64] = []
-        for entry in try overdue(group, limit: page.room, nowMs: nowMs) where page.room > 0 {
-            var event: EventRow?
-            try engine.read(
-                "SELECT entry_id, type, subject, time, data FROM outbox WHERE entry_id = ?",
-                [.integer(entry)]
-            ) { event = try LedgerTables.event($0) }
-            if let event { page.add(event) } else { deleted.append(entry) }
-        }
-        try forget(deleted, group)
+    /// - Returns: how many of the events a reader had.
+    package func extend(_ group: String, entries: [Int64], leaseMs: Int64, nowMs: UnixMs) throws
+        -> Int
+    {
+        try setLeases(queue(group), entries, toMs: leaseMs, nowMs: nowMs)
     }
 
-    private func addUnread(to page: inout Page, _ group: String) throws {
-        var allowed = try room(in: group)
-        let shards = try unread(group)
-        let first = shards.firstIndex { $0.shard > lastShard } ?? 0
-        for (shard, position, last) in shards[first...] + shards[..<first] {
-            let limit = min(page.room, allowed)
-            guard limit > 0 else { return }
-            let events = try reader.events(of: shard, after: position, limit: limit)
-            // Without events, another program has deleted the rows up to `last`.
-            var reached = last
-            for event in events where page.room > 0 {
-                page.add(event)
-                reached = EntryID.sequence(of: event.id)
-                allowed -= 1
+    /// - Parameter failure: the reason; nil if the reader has not tried the events.
+    /// - Returns: how many of the events a reader had.
+    package func giveBack(
+        _ group: String, entries: [Int64], delayMs: Int64, failure: String?, nowMs: UnixMs
+    ) throws -> Int {
+        let queue = queue(group)
+        return try takeTurn(queue, Partitions(entries: entries), nowMs: nowMs) {
+            try [scanner.events(entries), queue.copies(of: entries)]
+        } then: { turn, events in
+            events.flatMap(\.all).count { turn.giveBack($0, delayMs: delayMs, failure: failure) }
+        } ?? 0
+    }
+
+    /// Changes the options that are not nil. `attempts` of 0 mean no limit.
+    ///
+    /// - Returns: true if the group is new.
+    package func configure(
+        _ group: String, filter: EventFilter?, attempts: Int?, skipsHistory: Bool, nowMs: UnixMs
+    ) throws -> Bool {
+        let hasOptions = filter != nil || attempts != nil
+        guard isUpgraded || !hasOptions else { throw UpgradeInProgress() }
+        let queue = queue(group)
+        let isNew = try prepare(queue, skipsHistory: skipsHistory, nowMs: nowMs)
+        guard hasOptions else { return isNew }
+        try connection.change {
+            let (_, stored) = try connection.fetch {
+                try (queue.registration(locking: true), queue.options())
             }
-            try move(group, to: [(shard, reached)])
-            lastShard = shard
+            guard let before = stored.all.first else {
+                throw StoreError.locked("\(group) was just dropped")
+            }
+            try queue.engine.write(QueueTables.groupOptions, rows: 1) { _, sink in
+                sink.put(group)
+                sink.put((filter ?? before.filter).text)
+                sink.put(orNull: Int64(attempts ?? before.attemptLimit ?? 0))
+            }
         }
+        return isNew
     }
 
-    // MARK: Queries
+    /// - Returns: false if there is no such group.
+    package func drop(_ group: String) throws -> Bool { try queue(group).drop() }
 
-    private func exists(_ group: String, locking: Bool) throws -> Bool {
-        let query = "SELECT 1 FROM event_groups WHERE name = ?" + (locking ? engine.forUpdate : "")
-        return try !engine.integers(query, [.text(group)]).isEmpty
+    func queue(_ group: String) -> EventQueue {
+        EventQueue(connection: connection, tables: .groups, name: group)
     }
 
-    private func create(_ group: String, skipsHistory: Bool, nowMs: UnixMs) throws {
-        guard try engine.integers("SELECT COUNT(*) FROM event_groups", [])[0] < Self.groupLimit
-        else {
-            throw TooManyGroups()
-        }
-        try engine.write(Self.groups, rows: 1) { _, sink in
-            sink.put(group)
-            sink.put(nowMs)
-        }
-        if skipsHistory { try move(group, to: unread(group).map { ($0.shard, $0.last) }) }
-    }
-
-    private func move(_ group: String, to places: [(shard: ShardID, sequence: UInt64)]) throws {
-        try scanner.move(group, in: Self.positions, to: places)
-    }
-
-    /// The shards that have events behind the group's position, in order.
-    private func unread(_ group: String) throws -> [OutboxScanner.Backlog] {
-        let positions = try scanner.positions(of: group, in: Self.positions)
-        return try scanner.backlog(behind: positions)
-    }
-
-    private func overdue(_ group: String, limit: Int, nowMs: UnixMs) throws -> [Int64] {
-        try engine.integers(
-            """
-            SELECT entry_id FROM event_deliveries WHERE name = ? AND (due_at <= ? OR due_at > ?)
-            ORDER BY due_at, entry_id LIMIT ?
-            """,
-            [
-                .text(group), .integer(nowMs), .integer(nowMs + Self.leaseHorizonMs),
-                .integer(Int64(limit)),
-            ])
-    }
-
-    /// How many more unacknowledged events the group may have.
-    private func room(in group: String) throws -> Int {
-        let query = "SELECT COUNT(*) FROM event_deliveries WHERE name = ?"
-        return try Self.deliveryLimit - Int(engine.integers(query, [.text(group)])[0])
-    }
-
+    /// Creates the group and its partitions, as far as they are missing. Returns true if it is new.
     @discardableResult
-    private func forget(_ entries: [Int64], _ group: String) throws -> Int {
-        // One statement serves any number of entries: the last one fills the remaining places.
-        let width = 32
-        let marks = Array(repeating: "?", count: width).joined(separator: ", ")
-        return try stride(from: 0, to: entries.count, by: width).reduce(0) { count, start in
-            let values = (start..<start + width).map { entries[min($0, entries.count - 1)] }
-            return try count
-                + engine.run(
-                    "DELETE FROM event_deliveries WHERE name = ? AND entry_id IN (\(marks))",
-                    [.text(group)] + values.map { .integer($0) })
+    func prepare(_ queue: EventQueue, skipsHistory: Bool, nowMs: UnixMs) throws -> Bool {
+        let creation = try queue.create(startMs: skipsHistory ? .max : 0, limit: Self.groupLimit) {
+            try queue.engine.queue(
+                "INSERT INTO event_groups (name, created_at) VALUES (?, ?)",
+                queue.key + [.integer(nowMs)])
+        }
+        if creation == .tooMany { throw TooManyGroups() }
+        if isUpgraded {
+            try connection.change {
+                let (group, stored) = try connection.fetch {
+                    try (queue.registration(locking: true), StoredLeases(queue))
+                }
+                if !group.all.isEmpty, !stored.isSplit { try stored.split() }
+            }
+        }
+        return creation == .created
+    }
+
+    private func setLeases(
+        _ queue: EventQueue, _ entries: [Int64], toMs leaseMs: Int64?, nowMs: UnixMs
+    ) throws -> Int {
+        try takeTurn(queue, Partitions(entries: entries), nowMs: nowMs, fetching: {}) { turn, _ in
+            let entries = Set(entries)
+            let others = Array(entries).filter { !turn.setLease(of: $0, toMs: leaseMs) }
+            let retries = try connection.fetch { try queue.copies(of: others) }.all
+            return entries.count - others.count
+                + retries.count { turn.setLease(of: $0, toMs: leaseMs) }
+        } ?? 0
+    }
+
+    /// Locks some partitions, lets `body` apply the rules, and stores the result.
+    ///
+    /// - Parameter queries: they share the round trip that takes the locks.
+    /// - Returns: nil if there is no such group.
+    func takeTurn<Fetched, Result>(
+        _ queue: EventQueue, _ partitions: Partitions, nowMs: UnixMs,
+        fetching queries: () throws -> Fetched,
+        then body: (inout GroupTurn, Fetched) throws -> Result
+    ) throws -> Result? {
+        // The group may have no partitions yet, and may get them between two attempts.
+        for isSplit in isUpgraded ? [true, false, true] : [false, true] {
+            let result = try connection.change { () -> Result? in
+                let (stored, options, fetched) = try connection.fetch {
+                    if !isSplit { _ = try queue.registration(locking: true) }
+                    let stored =
+                        try isSplit ? StoredLeases(queue, locking: partitions) : StoredLeases(queue)
+                    return try (stored, queue.options(), queries())
+                }
+                guard let options = options.all.first, stored.isSplit == isSplit else { return nil }
+                var turn = GroupTurn(
+                    leases: try stored.leases().ends, attemptLimit: options.attemptLimit,
+                    keepsRetries: isSplit, nowMs: nowMs)
+                let result = try body(&turn, fetched)
+                try stored.store(turn.leases)
+                try queue.store(turn.progress, deadLimit: deadLimit, nowMs: nowMs)
+                return result
+            }
+            if let result { return result }
+        }
+        return nil
+    }
+}
+
+extension EventQueue {
+    /// A group's options; no row if it does not exist.
+    func options() throws -> Rows<EventGroups.Options> {
+        try connection.rows(
+            """
+            SELECT o.types, o.attempts FROM event_groups g
+            LEFT JOIN event_options o ON o.name = g.name WHERE g.name = ?
+            """, key
+        ) { row in
+            EventGroups.Options(
+                filter: EventFilter(unchecked: row.textOrNil(0) ?? "*"),
+                attemptLimit: row.integerOrNil(1).map { Int($0) })
         }
     }
 }

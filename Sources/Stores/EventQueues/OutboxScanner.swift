@@ -1,70 +1,168 @@
 import EdgeLedger
+import EdgeReconciler
 import EdgeStores
 import EdgeTypes
 
-/// Finds the shards that have events behind a reader's positions.
+/// Entries of one shard, some of which may have an event.
 ///
-/// A shard's entries commit in order, together with its watermark, so a position never passes a row
-/// that commits later.
-struct OutboxScanner {
-    typealias Backlog = (shard: ShardID, position: UInt64, last: UInt64)
+/// A shard's entries commit in order, together with its watermark. So no event appears later in a
+/// range that ends at the watermark.
+struct OutboxRange {
+    static let condition = "entry_id BETWEEN ? AND ?"
 
-    private let engine: any SQLEngine
-    /// For each shard, its last event as of a watermark. It saves idle readers a query a shard.
-    private var latest: [ShardID: (watermark: UInt64, event: UInt64)] = [:]
+    let shard: ShardID
+    var after: UInt64
+    let last: UInt64
 
-    init(_ engine: any SQLEngine) { self.engine = engine }
+    var count: Int { Int(last - after) }
 
-    /// The positions of the reader `name`, from a table of `name`, `shard` and `sequence`.
-    func positions(of name: String, in table: SQLTable) throws -> [ShardID: UInt64] {
-        var positions: [ShardID: UInt64] = [:]
-        try engine.read("SELECT shard, sequence FROM \(table.name) WHERE name = ?", [.text(name)]) {
-            positions[ShardID(clamping: $0.integer(0))] = UInt64(clamping: $0.integer(1))
-        }
-        return positions
+    /// The parameters of `condition`.
+    var bounds: [SQLValue] {
+        [after + 1, last].map { .integer(EntryID.of(shard: shard, sequence: $0)) }
     }
 
-    func move(
-        _ name: String, in table: SQLTable, to places: [(shard: ShardID, sequence: UInt64)]
-    ) throws {
-        if places.isEmpty { return }
-        try engine.write(table, rows: places.count) { index, sink in
-            sink.put(name)
-            sink.put(Int64(places[index].shard))
-            sink.put(Int64(places[index].sequence))
-        }
+    static func anyOf(_ ranges: [OutboxRange]) -> String {
+        ranges.map { _ in condition }.joined(separator: " OR ")
     }
+}
 
-    /// In the order of the shards.
-    mutating func backlog(behind positions: [ShardID: UInt64]) throws -> [Backlog] {
-        let watermarks = try LedgerReader(engine: engine).watermarks()
-        var found: [Backlog] = []
-        for shard in watermarks.shards.sorted() {
-            let watermark = watermarks[shard].sequence
-            if latest[shard]?.watermark != watermark {
-                latest[shard] = (watermark, try lastEvent(of: shard, upTo: watermark))
+/// Reads a page of events from any number of shards, in at most two round trips.
+final class OutboxScanner {
+    /// A page while it is filled.
+    final class Page {
+        /// In order within each shard. Of a run of unwanted events only the last is here, without
+        /// its JSON, so that the reader's position can pass them.
+        private(set) var events: [QueuedEvent] = []
+        /// True if there may be further events.
+        fileprivate(set) var hasMore = false
+        fileprivate private(set) var rowCount = 0
+        fileprivate private(set) var room: Int
+        private var bytesLeft: Int
+        private let filter: EventFilter
+
+        init(count: Int, bytes: Int, filter: EventFilter) {
+            (room, bytesLeft, self.filter) = (count, bytes, filter)
+        }
+
+        fileprivate var isFull: Bool { room <= 0 || bytesLeft <= 0 }
+
+        fileprivate func add(_ row: any SQLRow) throws {
+            rowCount += 1
+            let (entry, type) = (row.integer(0), row.text(1))
+            if let last = events.last, last.json.isEmpty, last.shard == EntryID.shard(of: entry) {
+                events.removeLast()
             }
-            let last = latest[shard]?.event ?? 0
-            let position = positions[shard] ?? 0
-            if last > position { found.append((shard, position, last)) }
+            guard filter.matches(type) else {
+                return events.append(
+                    .init(entry: entry, type: type, subject: "", timeMs: 0, json: ""))
+            }
+            let event = QueuedEvent(try LedgerTables.event(row))
+            room -= 1
+            bytesLeft -= event.json.utf8.count
+            events.append(event)
         }
-        return found
     }
 
-    /// The sequence of a shard's last event up to an entry and before a time; 0 if there is none.
-    func lastEvent(
-        of shard: ShardID, upTo sequence: UInt64, beforeMs: UnixMs = .max
-    ) throws -> UInt64 {
-        // `+ 0` keeps the server from choosing the index on `time`.
-        let found = try engine.integers(
-            """
-            SELECT entry_id FROM outbox WHERE entry_id > ? AND entry_id <= ? AND time + 0 < ?
-            ORDER BY entry_id DESC LIMIT 1
-            """,
-            [
-                .integer(EntryID.of(shard: shard, sequence: 0)),
-                .integer(EntryID.of(shard: shard, sequence: sequence)), .integer(beforeMs),
-            ])
-        return found.first.map { EntryID.sequence(of: $0) } ?? 0
+    /// The most rows that a page passes over in search of wanted events.
+    private static let rowLimit = 20_000
+    /// A restore changes the outbox, so what was learnt about it is forgotten after this time.
+    private static let memoryTime = Duration.seconds(10)
+
+    private let connection: QueueConnection
+    /// For each shard, a range that has no event. It saves idle readers from looking again.
+    private var empty: [ShardID: OutboxRange] = [:]
+    /// For each reader, the rows that its last page took for each event that it asked for.
+    private var rowsPerEvent: [String: Double] = [:]
+    private var forgetsAt = ContinuousClock.now
+
+    init(_ connection: QueueConnection) { self.connection = connection }
+
+    private var select: String {
+        "SELECT entry_id, type, subject, time, data FROM outbox\(connection.engine.byKey) WHERE "
+    }
+
+    func events(_ entries: [Int64]) throws -> QueueConnection.Rows<QueuedEvent> {
+        try connection.rows(select + "entry_id", in: entries) {
+            QueuedEvent(try LedgerTables.event($0))
+        }
+    }
+
+    func fill(_ page: Page, from backlog: [OutboxRange], reader: String) throws {
+        var ranges = candidates(backlog)[...]
+        if ranges.isEmpty || page.isFull { return }
+        let (count, rate) = (Double(page.room), rowsPerEvent[reader] ?? 1)
+        let budget = min(Int((count * rate).rounded(.up)), Self.rowLimit)
+
+        // First only as many ranges as could fill the page, so that it has few partitions.
+        var (whole, left) = ([OutboxRange](), budget)
+        while let next = ranges.first, next.count < left {
+            whole.append(ranges.removeFirst())
+            left -= next.count
+        }
+        var rest = try read([(whole, budget), (Array(ranges.prefix(1)), left)], into: page)
+        rest += ranges.dropFirst()
+        if !page.isFull, !rest.isEmpty {
+            rest = try read([(rest, max(page.room, budget - page.rowCount))], into: page)
+        }
+        page.hasMore = !rest.isEmpty
+        let taken = Double(page.rowCount) / count
+        rowsPerEvent[reader] = page.isFull ? taken : page.hasMore ? max(1, taken * 8) : nil
+    }
+
+    /// By partition, from a random shard on, so that none starves and readers seldom meet.
+    private func candidates(_ backlog: [OutboxRange]) -> [OutboxRange] {
+        if forgetsAt <= .now {
+            (empty, rowsPerEvent, forgetsAt) = ([:], [:], .now + Self.memoryTime)
+        }
+        var partitions = [[OutboxRange]](repeating: [], count: Partitions.count)
+        for range in backlog {
+            if let known = empty[range.shard], known.last == range.last, known.after <= range.after
+            {
+                continue
+            }
+            partitions[Int(range.shard) % Partitions.count].append(range)
+        }
+        return partitions.shuffled().flatMap { ranges -> ArraySlice<OutboxRange> in
+            let first = ranges.indices.randomElement() ?? 0
+            return ranges[first...] + ranges[..<first]
+        }
+    }
+
+    /// One round trip.
+    ///
+    /// - Returns: what is left of the ranges that were not read to their end.
+    private func read(_ queries: [(ranges: [OutboxRange], limit: Int)], into page: Page) throws
+        -> [OutboxRange]
+    {
+        var statements: [(ranges: [OutboxRange], rowsLeft: Int)] = []
+        try connection.fetch {
+            for query in queries {
+                let end = page.rowCount + query.limit
+                for ranges in connection.statements(for: query.ranges) {
+                    let (index, limit) = (statements.count, page.isFull ? 0 : end - page.rowCount)
+                    statements.append((ranges, limit))
+                    guard limit > 0 else { continue }
+                    try connection.engine.queueRead(
+                        select + OutboxRange.anyOf(ranges) + " ORDER BY entry_id LIMIT ?",
+                        ranges.flatMap(\.bounds) + [.integer(Int64(limit))]
+                    ) { row in
+                        if page.isFull { return statements[index].rowsLeft = 0 }
+                        statements[index].rowsLeft -= 1
+                        try page.add(row)
+                    }
+                }
+            }
+        }
+        var reached: [ShardID: UInt64] = [:]
+        for event in page.events { reached[event.shard] = event.sequence }
+        var rest: [OutboxRange] = []
+        for (ranges, rowsLeft) in statements {
+            for var range in ranges {
+                range.after = reached[range.shard] ?? range.after
+                guard range.count > 0 else { continue }
+                if rowsLeft > 0 { empty[range.shard] = range } else { rest.append(range) }
+            }
+        }
+        return rest
     }
 }

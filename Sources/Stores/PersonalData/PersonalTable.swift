@@ -61,6 +61,7 @@ package struct PersonalTable: Sendable {
         Self("room_events", .renamed, .event, ["data"]),
         Self("outbox", .renamed, .event, ["data"], by: .eventIndex),
         Self("sink_retries", .renamed, .event, ["body"]),
+        Self("event_retries", .renamed, .event, ["body"]),
         Self("operator_actions", .renamed, .event, ["data"]),
         wallets,
     ]
@@ -91,7 +92,7 @@ package struct PersonalTable: Sendable {
         only condition: String? = nil, by search: Search = .scan
     ) {
         let tables =
-            ProjectedTables.declared + SinkTables.declared + [Self.outbox, StoredActions.table]
+            ProjectedTables.declared + QueueTables.declared + [Self.outbox, StoredActions.table]
         guard let table = tables.first(where: { $0.name == name }) else {
             preconditionFailure("there is no table \(name)")
         }

@@ -103,23 +103,14 @@ package final class SQLRowsSource: RowsSource {
         }
     }
 
-    package func events(
-        ofShard shard: ShardID, after: Int64, limit: Int
-    ) throws(StoreError) -> [EventRow] {
-        try run {
-            try reader.events(of: shard, after: EntryID.sequence(of: after), limit: limit)
-        }
+    package func events(after entries: [Int64], limit: Int) throws(StoreError) -> [[EventRow]] {
+        try run { try reader.events(after: entries, limit: limit) }
     }
 
-    private static let deletedAtOnce = 10_000
-
-    package func deleteEvents(
-        ofShard shard: ShardID, after: Int64, upTo: Int64, olderThanMs: UnixMs
-    ) throws(StoreError) -> Int {
-        try run {
-            try reader.deleteEvents(
-                after: after, upTo: upTo, olderThanMs: olderThanMs, limit: Self.deletedAtOnce)
-        }
+    package func deleteEvents(in ranges: [ClosedRange<Int64>], olderThanMs: UnixMs)
+        throws(StoreError) -> Int
+    {
+        try run { try reader.deleteEvents(in: ranges, olderThanMs: olderThanMs, limit: 10_000) }
     }
 
     /// Kept among the cursors, where no lane is called so.

@@ -180,16 +180,19 @@ extension RedisCycle {
         var runs: [EventPublisher.Run] = []
         var done: Set<ShardID> = []
         var room = isShortOfMemory ? Self.eventsInShortage : Int.max
-        for (shard, mark) in zip(shards, marks) where room > 0 {
-            let from = UInt64(clamping: mark.integer ?? 0)
+        let starts = zip(shards, marks).map {
+            EntryID.of(
+                shard: $0, sequence: min(UInt64(clamping: $1.integer ?? 0), store[$0].sequence))
+        }
+        let pages = try source.events(after: starts, limit: min(room, Self.eventsAtOnce))
+        for (start, page) in zip(starts, pages) where room > 0 {
+            let (shard, from) = (EntryID.shard(of: start), EntryID.sequence(of: start))
             guard from < store[shard].sequence else {
                 done.insert(shard)
                 continue
             }
             let limit = min(room, Self.eventsAtOnce)
-            let events = try source.events(
-                ofShard: shard, after: EntryID.of(shard: shard, sequence: from),
-                limit: limit)
+            let events = Array(page.prefix(limit))
             room -= events.count
             var to = max(
                 store[shard].sequence, events.last.map { EntryID.sequence(of: $0.id) } ?? 0)
@@ -272,6 +275,7 @@ extension RedisCycle {
         let source = try opened()
         let trimmed = try EventTrimmer.trimmed(connection)
         var kept = try EventTrimmer.kept(connection)[...]
+        var ranges: [ClosedRange<Int64>] = []
         for (shard, sequence) in trimmed {
             kept = kept.drop { $0.shard < shard }
             var after: UInt64 = 0
@@ -280,12 +284,12 @@ extension RedisCycle {
             for end in ends {
                 defer { after = end }
                 guard end > after + 1 else { continue }
-                let count = try source.deleteEvents(
-                    ofShard: shard, after: EntryID.of(shard: shard, sequence: after),
-                    upTo: EntryID.of(shard: shard, sequence: end - 1),
-                    olderThanMs: nowMs - settings.retentionMs)
-                publish { $0.deletedEvents += UInt64(count) }
+                let first = EntryID.of(shard: shard, sequence: after + 1)
+                ranges.append(first...EntryID.of(shard: shard, sequence: end - 1))
             }
         }
+        if ranges.isEmpty { return }
+        let count = try source.deleteEvents(in: ranges, olderThanMs: nowMs - settings.retentionMs)
+        publish { $0.deletedEvents += UInt64(count) }
     }
 }

@@ -52,23 +52,17 @@ public protocol RowsSource: AnyObject {
     /// where there is no index over shards: ask for many shards at once.
     func slices(ofShards shards: [ShardID]) throws(StoreError) -> ShardSlices
 
-    /// Events of the outbox in the order of their ids.
-    ///
-    /// - Parameter after: the `EntryID` they come after.
-    func events(
-        ofShard shard: ShardID, after: Int64, limit: Int
-    ) throws(StoreError) -> [EventRow]
+    /// For each `EntryID`, the next events of its shard, in order and at most `limit`.
+    func events(after entries: [Int64], limit: Int) throws(StoreError) -> [[EventRow]]
 
     /// Deletes events of the outbox.
     ///
     /// - Parameters:
-    ///   - after: the `EntryID` they come after.
-    ///   - upTo: the last one's.
+    ///   - ranges: of `EntryID`s, each within one shard.
     ///   - olderThanMs: those of this time or later stay.
     /// - Returns: how many were deleted.
-    func deleteEvents(
-        ofShard shard: ShardID, after: Int64, upTo: Int64, olderThanMs: UnixMs
-    ) throws(StoreError) -> Int
+    func deleteEvents(in ranges: [ClosedRange<Int64>], olderThanMs: UnixMs) throws(StoreError)
+        -> Int
 
     /// Groups that read the events, as far as they are kept here.
     func eventGroups() throws(StoreError) -> [String]

@@ -21,7 +21,7 @@ enum BreakerTable {
                 reports.append((member["name"] as? String ?? "", breaker))
             }
         }
-        // A sink's sender knows best. The other nodes repeat what it has stored.
+        // A sink's first sender knows best. The other nodes repeat what it has stored.
         let senders = reports.filter { $0.breaker["sender"] as? String == $0.node }
         let sent = Set(senders.compactMap { $0.breaker["target"] as? String })
         var rows: [Row] = []
@@ -32,7 +32,7 @@ enum BreakerTable {
             let index = rows.firstIndex { $0.target == target && $0.state == state } ?? rows.count
             if index == rows.count { rows.append(Row(target: target, state: state)) }
             var row = rows[index]
-            row.nodes.append(node)
+            row.nodes += (sent.contains(target) ? breaker["senders"] as? [String] : nil) ?? [node]
             row.lagMs = max(row.lagMs, (breaker["lagMs"] as? NSNumber)?.int64Value ?? 0)
             if let count = (breaker["deadLetters"] as? NSNumber)?.int64Value {
                 row.deadLetters = max(row.deadLetters ?? 0, count)

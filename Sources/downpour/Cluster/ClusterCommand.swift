@@ -43,6 +43,9 @@ struct ClusterStatus: AsyncParsableCommand {
             members[index]["shardsPossiblyLost"] = lag.possiblyLost
             members[index]["shardsAwaitingStore"] = lag.awaitingStore
             members[index]["breakers"] = try JSONSerialization.jsonObject(with: lag.breakers)
+            members[index]["consumerGroups"] = try lag.groups.map {
+                try JSONSerialization.jsonObject(with: $0)
+            }
             members[index]["clock"] = lag.clock?.object
             members[index]["storeWarning"] = lag.storeWarning
             members[index]["failover"] = lag.failover?.object
@@ -84,6 +87,7 @@ struct ClusterStatus: AsyncParsableCommand {
             (status.integer($0) ?? 0) > 0
         }
         member["clock"] = status["clock"]
+        member["consumerGroups"] = status["consumerGroups"]
         member["storeWarning"] = status.string("storeWarning")
         let clocks = ClockReading(status["clock"]).map { ClockReading.findings([$0]) } ?? []
         if options.json {
@@ -111,8 +115,8 @@ struct ClusterStatus: AsyncParsableCommand {
         if let warning = members.compactMap({ $0["storeWarning"] as? String }).first {
             Console.say("warning: \(warning)")
         }
-        let lines = BreakerTable.lines(members)
-        if !lines.isEmpty { Console.say("\n" + lines.joined(separator: "\n")) }
+        for lines in [BreakerTable.lines(members), GroupTable.lines(members: members)]
+        where !lines.isEmpty { Console.say("\n" + lines.joined(separator: "\n")) }
     }
 
     static func isWell(_ member: [String: Any]) -> Bool {
@@ -146,6 +150,7 @@ struct ClusterStatus: AsyncParsableCommand {
         var awaitingStore: Int64
         /// A JSON array.
         var breakers: Data
+        var groups: Data?
         /// Nil if the node's release does not report it.
         var clock: ClockReading?
         var failover: FailoverReading?
@@ -177,7 +182,10 @@ struct ClusterStatus: AsyncParsableCommand {
                         waiting: told.integer("shardsWaiting") ?? 0,
                         possiblyLost: told.integer("shardsPossiblyLost") ?? 0,
                         awaitingStore: told.integer("shardsAwaitingStore") ?? 0,
-                        breakers: breakers ?? Data("[]".utf8), clock: ClockReading(told["clock"]),
+                        breakers: breakers ?? Data("[]".utf8),
+                        groups: (told["consumerGroups"] as? [Any]).flatMap {
+                            try? JSONSerialization.data(withJSONObject: $0)
+                        }, clock: ClockReading(told["clock"]),
                         failover: FailoverReading(told["failover"]))
                     return (index, lag)
                 }

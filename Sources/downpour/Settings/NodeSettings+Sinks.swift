@@ -1,4 +1,5 @@
 import EdgeReconciler
+import EventQueues
 import RedisSync
 import Sinks
 
@@ -48,6 +49,8 @@ extension NodeSettings {
         try take(name) { text in
             if let missing { throw Complaint("needs \(missing); set that, or remove \(name)") }
             do { try body(text) } catch let problem as SinkOptions.Problem {
+                throw Complaint(problem.description)
+            } catch let problem as EventFilter.UnknownType {
                 throw Complaint(problem.description)
             }
         }

@@ -11,16 +11,16 @@ struct OutboxCommand: ParsableCommand {
         abstract: "List and replay dead letters: events that a consumer or sink failed to process.",
         discussion: """
             Set DOWNPOUR_REDIS_URL as on the nodes for the dead letters of Redis Streams, and \
-            DOWNPOUR_STORE_URL or --data for those of Kafka and webhooks. With _FILE appended, \
+            DOWNPOUR_STORE_URL or --data for those of groups and sinks. With _FILE appended, \
             each variable names a file that holds the URL.
             """,
-        subcommands: [List.self, Replay.self, Discard.self, Sinks.self, Drop.self])
+        subcommands: [List.self, Replay.self, Discard.self, Groups.self, Sinks.self, Drop.self])
 
     struct List: ParsableCommand {
         static let configuration = CommandConfiguration(
             abstract: "Show dead letters, oldest first, with the consumer's reason.")
         @Flag(help: "Print one JSON document, with the events.") var json = false
-        @Flag(help: "Show the events that Kafka and webhooks will be sent again instead.")
+        @Flag(help: "Show the events that groups and sinks will get again instead.")
         var retrying = false
         @OptionGroup var sources: OutboxSources
 
@@ -77,7 +77,7 @@ struct OutboxCommand: ParsableCommand {
         static let configuration = CommandConfiguration(
             abstract: "Deliver dead letters again, under the same event ids.",
             discussion: """
-                A letter of Kafka or a webhook goes to that sink only. In Redis, all groups see the \
+                A letter in the store goes to its own group or sink only. In Redis, all groups see the \
                 event again; those that processed it before recognise its id. Events that were already replayed are skipped.
                 """)
         @Argument(help: "Ids of events, as list shows them.") var ids: [String] = []
@@ -127,8 +127,8 @@ struct OutboxCommand: ParsableCommand {
 
     struct Discard: ParsableCommand {
         static let configuration = CommandConfiguration(
-            abstract: "Give up on events that a sink retries, or delete its dead letters.")
-        @Argument(help: "kafka, or webhook:NAME.") var sink: String
+            abstract: "Give up on events that are being retried, or delete dead letters.")
+        @Argument(help: "A consumer group, kafka, or webhook:NAME.") var sink: String
         @Argument(help: "Ids of events, as list shows them.") var ids: [String]
         @OptionGroup var sources: OutboxSources
 
@@ -140,6 +140,20 @@ struct OutboxCommand: ParsableCommand {
                     Console.note("\(id) is neither a retry nor a dead letter of \(sink)")
                 }
                 if !unknown.isEmpty { throw Exit.failed }
+            }
+        }
+    }
+
+    struct Groups: ParsableCommand {
+        static let configuration = CommandConfiguration(
+            abstract: "Show how far each consumer group is behind.")
+
+        @OptionGroup var sources: OutboxSources
+
+        func run() throws {
+            try sources.withStore { catalog in
+                let groups = try catalog.groups(nowMs: UnixMs(Date().timeIntervalSince1970 * 1_000))
+                for line in GroupTable.lines(groups) { Console.say(line) }
             }
         }
     }

@@ -6,7 +6,7 @@ import Foundation
 import RedisStore
 import RedisSync
 
-/// Where `downpour outbox` finds dead letters: in Redis, and in the store for Kafka and webhooks.
+/// Where `downpour outbox` finds dead letters: in Redis, and in the store for groups and sinks.
 struct OutboxSources: ParsableArguments {
     @Option(help: "The data directory of a node that has no DOWNPOUR_STORE_URL.") var data: String?
 
@@ -14,7 +14,7 @@ struct OutboxSources: ParsableArguments {
     ///
     /// - Returns: the exit code of the one that failed, which was reported. The other still runs.
     func visit(
-        inRedis: (RedisConnection) throws -> Void, inStore: (SinkCatalog) throws -> Void
+        inRedis: (RedisConnection) throws -> Void, inStore: (QueueCatalog) throws -> Void
     ) throws -> ExitCode? {
         let address = try redisAddress()
         let url = try storeURL()
@@ -30,8 +30,8 @@ struct OutboxSources: ParsableArguments {
             failure = error.exit
         }
         do {
-            if let url { try inStore(SinkCatalog(url)) }
-        } catch StoreError.olderSchema(let found, _, _) where found > 0 {
+            if let url { try inStore(QueueCatalog(url)) }
+        } catch StoreError.olderSchema(let found, _, _) where (1..<14).contains(found) {
             // The nodes of that schema have no sinks.
         } catch let error as StoreError {
             Console.note("downpour outbox: \(error)")
@@ -40,11 +40,11 @@ struct OutboxSources: ParsableArguments {
         return failure
     }
 
-    func withStore(_ body: (SinkCatalog) throws -> Void) throws {
+    func withStore(_ body: (QueueCatalog) throws -> Void) throws {
         guard let url = try storeURL() else {
             throw Self.misconfigured("set DOWNPOUR_STORE_URL as on the nodes, or give --data")
         }
-        do { try body(SinkCatalog(url)) } catch let error as StoreError {
+        do { try body(QueueCatalog(url)) } catch let error as StoreError {
             Console.note("downpour outbox: \(error)")
             throw error.exit
         }

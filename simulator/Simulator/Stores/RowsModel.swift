@@ -116,21 +116,27 @@ final class RowsModelSource: RowsSource {
             watermarks: try store.watermarks())
     }
 
-    func events(
-        ofShard shard: ShardID, after: Int64, limit: Int
-    ) throws(StoreError) -> [EventRow] {
-        Array(
-            try rows().events.elements.lazy.map(\.value).filter { event in
-                EntryID.shard(of: event.id) == shard && event.id > after
-            }.prefix(limit))
+    func events(after entries: [Int64], limit: Int) throws(StoreError) -> [[EventRow]] {
+        let events = try rows().events.elements.map(\.value)
+        return entries.map { after in
+            let shard = EntryID.shard(of: after)
+            return Array(
+                events.filter { EntryID.shard(of: $0.id) == shard && $0.id > after }.prefix(limit))
+        }
     }
 
-    func deleteEvents(
-        ofShard shard: ShardID, after: Int64, upTo: Int64, olderThanMs: UnixMs
-    ) throws(StoreError) -> Int {
+    func deleteEvents(in ranges: [ClosedRange<Int64>], olderThanMs: UnixMs) throws(StoreError)
+        -> Int
+    {
         _ = try rows()
-        return store.rows?.deleteEvents(
-            ofShard: shard, after: after, upTo: upTo, olderThanMs: olderThanMs) ?? 0
+        var count = 0
+        for range in ranges {
+            count +=
+                store.rows?.deleteEvents(
+                    ofShard: EntryID.shard(of: range.lowerBound), after: range.lowerBound - 1,
+                    upTo: range.upperBound, olderThanMs: olderThanMs) ?? 0
+        }
+        return count
     }
 
     func eventGroups() throws(StoreError) -> [String] { try rows().groups }

@@ -507,6 +507,51 @@ tests:
           - exp_labels: {severity: warning, job: downpour, instance: n2, target: store}
             exp_annotations: {summary: "n2 has paused its calls to store."}
 
+  - name: DownpourGroupBehind
+    interval: 30s
+    input_series:
+      - series: 'downpour_group_lag_seconds{job="other",instance="n1",group="shipping"}'
+        values: 2x30
+      - series: 'downpour_group_lag_seconds{job="downpour",instance="n2",group="shipping"}'
+        values: 400x30
+    alert_rule_test:
+      - {alertname: DownpourGroupBehind, eval_time: 285s, exp_alerts: []}
+      - alertname: DownpourGroupBehind
+        eval_time: 7m
+        exp_alerts:
+          - exp_labels: {severity: warning, job: downpour, group: shipping}
+            exp_annotations: {summary: "An event of the consumer group shipping has waited for over five minutes."}
+
+  - name: DownpourGroupDeadLetters
+    interval: 30s
+    input_series:
+      - series: 'downpour_group_dead_letters{job="other",instance="n1",group="shipping"}'
+        values: 0x30
+      - series: 'downpour_group_dead_letters{job="downpour",instance="n2",group="shipping"}'
+        values: 1x30
+    alert_rule_test:
+      - {alertname: DownpourGroupDeadLetters, eval_time: 285s, exp_alerts: []}
+      - alertname: DownpourGroupDeadLetters
+        eval_time: 7m
+        exp_alerts:
+          - exp_labels: {severity: warning, job: downpour, group: shipping}
+            exp_annotations: {summary: "Some events of the consumer group shipping have become dead letters."}
+
+  - name: DownpourGroupsUnmeasured
+    interval: 30s
+    input_series:
+      - series: 'downpour_groups_measured{job="other",instance="n1"}'
+        values: 1x30
+      - series: 'downpour_groups_measured{job="downpour",instance="n2"}'
+        values: 0x30
+    alert_rule_test:
+      - {alertname: DownpourGroupsUnmeasured, eval_time: 285s, exp_alerts: []}
+      - alertname: DownpourGroupsUnmeasured
+        eval_time: 7m
+        exp_alerts:
+          - exp_labels: {severity: warning, job: downpour}
+            exp_annotations: {summary: "No node can read how far the consumer groups are behind."}
+
   - name: DownpourSinkBehind
     interval: 30s
     input_series:

@@ -241,6 +241,27 @@ groups:
         annotations:
           summary: "Some events for {{ $labels.sink }} have become dead letters."
 
+      - alert: DownpourGroupBehind
+        expr: max by (job, group) (downpour_group_lag_seconds) > 300
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "An event of the consumer group {{ $labels.group }} has waited for over five minutes."
+
+      - alert: DownpourGroupDeadLetters
+        expr: max by (job, group) (downpour_group_dead_letters) > 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "Some events of the consumer group {{ $labels.group }} have become dead letters."
+
+      - alert: DownpourGroupsUnmeasured
+        expr: max by (job) (downpour_groups_measured) == 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "No node can read how far the consumer groups are behind."
+
       - alert: DownpourRedisDown
         expr: downpour_redis_connected == 0
         for: 2m

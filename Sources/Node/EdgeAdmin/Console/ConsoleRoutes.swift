@@ -9,6 +9,7 @@ import NodeBasics
 import NodeRuntime
 import RedisStore
 import RedisSync
+import Sinks
 import StoreQueries
 
 /// The routes that the console reads in addition to those of the command line.
@@ -104,13 +105,23 @@ enum ConsoleRoutes {
                 redisError = .text("\(error)")
             }
         }
-        var listed =
-            try await AdminSinks.withCatalog(runner) { try $0.deadLetters(limit: count) } ?? []
+        var listed: [ListedLetter] = []
+        var storeError = Value.null
+        do {
+            listed =
+                try await AdminSinks.withCatalog(runner) { try $0.deadLetters(limit: count) } ?? []
+        } catch let problem as AdminProblem where runner.options.sinks.isEmpty {
+            // Without sinks, this route has always replied while the store is down.
+            storeError = .text(problem.detail)
+        }
         listed += letters.map { ListedLetter($0) }
         listed.sort { $0.timeMs < $1.timeMs }
         let rows = listed.prefix(count).map(AdminSinks.value)
         return AdminJSON.response(
-            .map([.init("letters", .array(rows)), .init("redisError", redisError)]))
+            .map([
+                .init("letters", .array(rows)), .init("redisError", redisError),
+                .init("storeError", storeError),
+            ]))
     }
 
     /// The entries under `paths` in the OpenAPI document.

@@ -61,9 +61,8 @@ extension ServerLoop {
             case .walletHistory:
                 let history = try HistoryQuery(given)
                 read(history.query, reply: { .body(history.reply($0)) }, then: then)
-            case .eventsRead: run(EventCommand.read, given, then: then)
-            case .eventsAck: run(EventCommand.ack, given, then: then)
-            case .eventsDrop: run(EventCommand.drop, given, then: then)
+            case .eventsRead, .eventsAck, .eventsDrop:
+                runEventCommand(command.spec, given, then: then)
             }
         } catch {
             then(.error(.badArgument, error.description))

@@ -3,7 +3,7 @@ import EdgeWire
 
 /// The commands with which consumer groups read the store's events. They belong to no shard.
 package enum EventCommand: CaseIterable, Sendable {
-    case read, ack, drop
+    case read, ack, extend, nack, set, drop
 
     package static let help = "Read and acknowledge events as a consumer group."
     /// The most events of one read, and of one acknowledgement.
@@ -11,6 +11,8 @@ package enum EventCommand: CaseIterable, Sendable {
 
     package var spec: CommandSpec {
         let group = CommandSpec.Argument("group", .id, help: "The consumer group's name.")
+        let ids = CommandSpec.Argument(
+            "ids", .text, help: "Up to \(Self.countLimit) events' ids, separated by commas.")
         var spec =
             switch self {
             case .read:
@@ -33,6 +35,24 @@ package enum EventCommand: CaseIterable, Sendable {
                     route: .post("/v1/events/{group}/ack"),
                     help: "Acknowledges events, so that they are not delivered again.",
                     replyHelp: "The number of them that were not acknowledged yet.")
+            case .extend:
+                CommandSpec(
+                    "events.extend", [group, ids, Self.lease], role: .pay,
+                    reply: .value(.integer("extended")), route: .post("/v1/events/{group}/extend"),
+                    help: "Gives events that are taking long a new lease, counted from now.",
+                    replyHelp: "The number of them that a reader had.")
+            case .nack:
+                CommandSpec(
+                    "events.nack", [group, ids] + Self.nackOptions, role: .pay,
+                    reply: .value(.integer("returned")), route: .post("/v1/events/{group}/nack"),
+                    help: "Gives events back, to be delivered again or to become dead letters.",
+                    replyHelp: "The number of them that a reader had.")
+            case .set:
+                CommandSpec(
+                    "events.set", [group] + Self.groupOptions, role: .pay,
+                    reply: .value(.flag("created")), route: .post("/v1/events/{group}/set"),
+                    help: "Creates a group, or changes the options that are given.",
+                    replyHelp: "1 if the group is new, and otherwise 0.")
             case .drop:
                 CommandSpec(
                     "events.drop", [group], role: .operator, reply: .value(.flag("dropped")),
@@ -41,14 +61,11 @@ package enum EventCommand: CaseIterable, Sendable {
                     replyHelp: "1, or 0 if there was no such group.")
             }
         spec.isSafeToRepeat = self != .drop
-        spec.inListener =
-            switch self {
-            case .read: .eventsRead
-            case .ack: .eventsAck
-            case .drop: .eventsDrop
-            }
+        spec.inListener = .eventsRead
         return spec
     }
+
+    static let byName = Dictionary(uniqueKeysWithValues: allCases.map { ($0.spec.name, $0) })
 
     private static let readOptions: [CommandSpec.Argument] = [
         .init(
@@ -57,11 +74,39 @@ package enum EventCommand: CaseIterable, Sendable {
         .init(
             "wait", .number(0...30_000), .option, value: "ms", default: "0",
             help: "How long to wait if there is no event (0)."),
+        lease, start,
         .init(
-            "lease", .number(1...3_600_000), .option, value: "ms", default: "30000",
-            help: "When the events are delivered again, unless they are acknowledged (30000)."),
-        .init(
-            "start", .choice(["oldest", "next"]), .option, default: "oldest",
-            help: "The event that a new group starts with (oldest)."),
+            "counted", .choice(["yes", "no"]), .option, default: "no",
+            help: "Whether each event says in `deliveries` how often it was delivered (no)."),
     ]
+
+    private static let nackOptions: [CommandSpec.Argument] = [
+        .init(
+            "delay", .number(0...3_600_000), .option, value: "ms", default: "0",
+            help: "When the events are delivered again (0)."),
+        .init(
+            "reason", .text, .option, value: "text",
+            help: "What went wrong, for operators. The first 200 bytes are kept."),
+        .init(
+            "untried", .choice(["yes", "no"]), .option, default: "no",
+            help: "Whether the reader never began them, so that this delivery does not count (no)."),
+    ]
+
+    private static let groupOptions: [CommandSpec.Argument] = [
+        .init(
+            "types", .text, .option, value: "list",
+            help: "The types that it gets, as in `order.paid,refund.*`. A new group gets `*`."),
+        .init(
+            "attempts", .number(0...1_000_000), .option, value: "n",
+            help: "The failed deliveries that make a dead letter. With 0, as at first, none do."),
+        start,
+    ]
+
+    private static let lease = CommandSpec.Argument(
+        "lease", .number(1...3_600_000), .option, value: "ms", default: "30000",
+        help: "When the events are delivered again, unless they are acknowledged (30000).")
+
+    private static let start = CommandSpec.Argument(
+        "start", .choice(["oldest", "next"]), .option, default: "oldest",
+        help: "The event that a new group starts with (oldest).")
 }

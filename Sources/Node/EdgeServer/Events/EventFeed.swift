@@ -6,47 +6,44 @@ import EdgeWire
 import EventQueues
 import Foundation
 import NIOCore
-import NIOPosix
 import NodeBasics
 import Synchronization
 
-/// Runs the `EVENTS` commands against the store, on one thread of its own that may block.
-// SAFETY: `groups` is used only on the pool's one thread.
-public final class EventFeed: @unchecked Sendable {
+/// Runs the `EVENTS` commands against the store.
+public final class EventFeed: Sendable {
     /// The most commands in progress, including reads that wait.
     private static let commandLimit = 256
     /// How often a waiting read looks at the store, which other nodes write to as well.
     private static let pollInterval = Duration.milliseconds(100)
-    /// A command that has waited this long for the thread is rejected.
-    private static let queueTimeout = Duration.seconds(2)
+    /// How long a read passes over unwanted events, beyond its `WAIT`.
+    private static let searchTime = Duration.milliseconds(500)
 
-    private let store: StoreURL
     private let time: NodeTime
-    private let thread = NIOThreadPool(numberOfThreads: 1)
+    private let connections: EventConnections
     private let commandCount = Atomic(0)
     private let isStopping = Atomic(false)
-    private let reconciler = Mutex<Reconciler?>(nil)
-    /// Opened at the first command, and again after an error.
-    private var groups: EventGroups?
+    private let node = Mutex<(reconciler: Reconciler?, isUpgraded: @Sendable () -> Bool)>(
+        (nil, { false }))
+    /// When a waiting read of each idle group looks next. The others need not look as well.
+    private let nextPolls = Mutex<[String: ContinuousClock.Instant]>([:])
 
-    public init(_ store: StoreURL, time: NodeTime) {
+    /// - Parameter deadLimit: the most dead letters of one group.
+    public init(_ store: StoreURL, deadLimit: Int, time: NodeTime) {
         self.time = time
-        self.store = store
-        thread.start()
+        connections = EventConnections(store, deadLimit: deadLimit)
     }
 
-    /// Makes commands fail at once while the store's breaker is open.
-    package func obeyBreaker(of reconciler: Reconciler?) {
-        self.reconciler.withLock { $0 = reconciler }
+    /// - Parameters:
+    ///   - reconciler: commands fail at once while its breaker is open.
+    ///   - isUpgraded: says whether every node of the cluster knows partitions.
+    package func attach(_ reconciler: Reconciler?, isUpgraded: @escaping @Sendable () -> Bool) {
+        node.withLock { $0 = (reconciler, isUpgraded) }
     }
 
     /// Makes reads that wait reply now, so that their connections can close.
     package func endWaits() { isStopping.store(true, ordering: .relaxed) }
 
-    package func stop() async {
-        _ = try? await thread.runIfActive { self.groups = nil }
-        try? await thread.shutdownGracefully()
-    }
+    package func stop() async { await connections.stop() }
 
     func run(_ command: EventCommand, _ given: CommandArguments) async -> CoreAnswer {
         let running = commandCount.add(1, ordering: .relaxed).newValue
@@ -54,16 +51,12 @@ public final class EventFeed: @unchecked Sendable {
         guard running <= Self.commandLimit else {
             return .error(.tryAgain, "this node is running \(Self.commandLimit) EVENTS commands")
         }
-        let group = given.text("group") ?? ""
         do {
-            switch command {
-            case .read: return .body(.array(try await read(group, given)))
-            case .ack:
-                let entries = try Self.entries(given.text("id") ?? "")
-                let count = try await withGroups { try $0.acknowledge(group, entries: entries) }
-                return .body(.integer(Int64(count)))
-            case .drop: return .body(.integer(try await withGroups { try $0.drop(group) } ? 1 : 0))
-            }
+            return .body(try await reply(to: command, given))
+        } catch is EventGroups.UpgradeInProgress {
+            return .error(.tryAgain, "a group can have options once every node is upgraded")
+        } catch let error as EventFilter.UnknownType {
+            return .error(.badArgument, error.description)
         } catch let error as ArgumentError {
             return .error(.badArgument, error.description)
         } catch is EventGroups.TooManyGroups {
@@ -76,27 +69,82 @@ public final class EventFeed: @unchecked Sendable {
         }
     }
 
+    private var nowMs: UnixMs { time.now().wallMs }
+
+    private func reply(to command: EventCommand, _ given: CommandArguments) async throws -> Value {
+        let group = given.text("group") ?? ""
+        let count: Int
+        switch command {
+        case .read: return .array(try await read(group, given))
+        case .ack:
+            let entries = try Self.entries(given.text("id") ?? "")
+            count = try await withGroups { try $0.acknowledge(group, entries: entries) }
+        case .extend:
+            let entries = try Self.entries(given.text("ids") ?? "")
+            let leaseMs = Int64(given.number("lease") ?? 30_000)
+            count = try await withGroups {
+                try $0.extend(group, entries: entries, leaseMs: leaseMs, nowMs: self.nowMs)
+            }
+        case .nack:
+            let entries = try Self.entries(given.text("ids") ?? "")
+            let reason = (given.text("reason") ?? "").utf8.prefix(200).map { max($0, 0x20) }
+            let failure =
+                given.text("untried") == "yes" ? nil : String(decoding: reason, as: UTF8.self)
+            count = try await withGroups {
+                try $0.giveBack(
+                    group, entries: entries, delayMs: Int64(given.number("delay") ?? 0),
+                    failure: failure, nowMs: self.nowMs)
+            }
+        case .set:
+            let filter = try given.text("types").map { try EventFilter($0) }
+            count = try await withGroups {
+                try $0.configure(
+                    group, filter: filter, attempts: given.number("attempts").map { Int($0) },
+                    skipsHistory: given.text("start") == "next", nowMs: self.nowMs) ? 1 : 0
+            }
+        case .drop: count = try await withGroups { try $0.drop(group) ? 1 : 0 }
+        }
+        return .integer(Int64(count))
+    }
+
     private func read(_ group: String, _ given: CommandArguments) async throws -> [Value] {
         let deadline = ContinuousClock.now + .milliseconds(given.number("wait") ?? 0)
+        let isCounted = given.text("counted") == "yes"
         while true {
-            let deliveries = try await withGroups {
+            let page = try await withGroups {
                 try $0.read(
                     group, count: Int(given.number("count") ?? 100),
                     leaseMs: Int64(given.number("lease") ?? 30_000),
-                    skipsHistory: given.text("start") == "next",
-                    nowMs: self.time.now().wallMs)
+                    skipsHistory: given.text("start") == "next", nowMs: self.nowMs)
             }
-            let left = deadline - ContinuousClock.now
-            guard deliveries.isEmpty, left > .zero, !isStopping.load(ordering: .relaxed) else {
-                return deliveries.map { .array([.text($0.id), .text($0.json)]) }
+            guard page.deliveries.isEmpty, !isStopping.load(ordering: .relaxed) else {
+                nextPolls.withLock { $0[group] = nil }
+                return page.deliveries.map {
+                    let json = isCounted ? CloudEvent.json($0.json, deliveries: $0.number) : $0.json
+                    return .array([.text($0.id), .text(json)])
+                }
             }
-            try await Task.sleep(for: min(left, Self.pollInterval))
+            if page.hasMore, deadline + Self.searchTime > .now { continue }
+            repeat {
+                let left = deadline - ContinuousClock.now
+                guard left > .zero, !isStopping.load(ordering: .relaxed) else { return [] }
+                try await Task.sleep(for: min(left, Self.pollInterval))
+            } while !takePoll(of: group)
+        }
+    }
+
+    private func takePoll(of group: String) -> Bool {
+        nextPolls.withLock { polls in
+            if let next = polls[group], next > .now { return false }
+            if polls.count > Self.commandLimit { polls = [:] }
+            polls[group] = .now + Self.pollInterval
+            return true
         }
     }
 
     private static func entries(_ list: String) throws -> [Int64] {
-        let ids = list.split(separator: ",", omittingEmptySubsequences: false)
-        let entries = ids.compactMap(EventGroups.entry)
+        let ids = list.utf8.split(separator: UInt8(ascii: ","), omittingEmptySubsequences: false)
+        let entries = ids.compactMap { EventGroups.entry(of: Substring($0)) }
         guard entries.count == ids.count, ids.count <= EventCommand.countLimit else {
             throw ArgumentError("give 1 to \(EventCommand.countLimit) ids of events, such as 12-7")
         }
@@ -106,26 +154,22 @@ public final class EventFeed: @unchecked Sendable {
     private func withGroups<Result: Sendable>(
         _ body: @escaping @Sendable (EventGroups) throws -> Result
     ) async throws -> Result {
-        try reconciler.withLock { $0 }?.checkBreaker()
-        let queuedAt = ContinuousClock.now
-        return try await thread.runIfActive { [self] in
-            guard ContinuousClock.now - queuedAt < Self.queueTimeout else {
-                throw StoreError.locked("earlier EVENTS commands are taking too long")
-            }
-            let open = try groups ?? EventGroups(store)
-            groups = open
-            do { return try body(open) } catch let error as StoreError {
-                groups = nil
-                throw error
-            }
+        let (reconciler, isUpgraded) = node.withLock { $0 }
+        try reconciler?.checkBreaker()
+        return try await connections.run {
+            $0.isUpgraded = isUpgraded()
+            return try body($0)
         }
     }
 }
 
 extension ServerLoop {
-    final func run(
-        _ command: EventCommand, _ given: CommandArguments, then: @escaping (CoreAnswer) -> Void
+    final func runEventCommand(
+        _ spec: CommandSpec, _ given: CommandArguments, then: @escaping (CoreAnswer) -> Void
     ) {
+        guard let command = EventCommand.byName[spec.name] else {
+            preconditionFailure("\(spec.name) is no EVENTS command")
+        }
         guard let feed = shared.settings.events else {
             return then(.error(.badArgument, "this node has no store, and so no events"))
         }

@@ -4,6 +4,7 @@ import EdgeJournal
 import EdgeMachine
 import EdgeServer
 import EdgeTypes
+import EventQueues
 import Logging
 import NIOCore
 import NodeBasics
@@ -91,6 +92,10 @@ package final class LimitWatch: Sendable {
         }
         for sink in await runner.breakers().compactMap(\.sink) {
             use.note("dead_letters", Int(sink.deadLetters), of: options.sinks.deadLimit)
+        }
+        for group in await runner.groupWatch?.known ?? [] {
+            use.note("dead_letters", group.deadLetters, of: options.sinks.deadLimit)
+            use.note("unacknowledged_events", group.open, of: QueueStanding.openLimit)
         }
         return use
     }

@@ -1,6 +1,7 @@
 import EdgeServer
 import EdgeStores
 import EdgeTypes
+import EventQueues
 import Foundation
 import Logging
 import NodeBasics

@@ -186,8 +186,8 @@ extension MySQLSchema {
         let name = (migration.isAdditive ? "+" : "") + migration.name
         list += migration.tables.map { $0.sql(dialect.flavor) } + migration.statements
         return list.map(dialect.fill) + [
-            "INSERT INTO `\(ledger)` VALUES (\(number), '\(name)', "
-                + "floor(unix_timestamp(now(3)) * 1000))"
+            DeferredSchema.recording(
+                number, in: "`\(ledger)`", name: name, now: "floor(unix_timestamp(now(3)) * 1000)")
         ]
     }
 }

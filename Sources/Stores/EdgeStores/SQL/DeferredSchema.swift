@@ -1,24 +1,35 @@
 import EdgeLedger
 import EdgeReconciler
+import Foundation
 
 /// Keeps the numbers of later schemas from a store until all its nodes are upgraded.
 ///
-/// Releases 79132b5 and 2f162ea serve with a later schema, but back up only a store whose number is
-/// their own: 14 and 16. So a store that is found at one of these gets the new tables at once, under
-/// numbers that those releases overlook: 15 and 16 as negative numbers, and 17 as 0, because 2f162ea
-/// counts negative ones. The new tables stay empty until the cluster speaks their protocol.
+/// Releases 79132b5, 2f162ea and 2f24461 serve with a later schema, but back up only a store whose
+/// number is their own: 14, 16 and 17. So a store that is found at one of these gets the new tables at
+/// once, in ways that those releases overlook: 15 and 16 are recorded as negative numbers, 17 as 0, and
+/// 18 in the name of migration 1. The new tables stay empty until the cluster speaks their protocol.
 public enum DeferredSchema {
     /// The numbers that such a store shows meanwhile.
     public static let earlier = 14
     public static let previous = 16
     /// The version that is recorded as 0.
     public static let latest = 17
+    /// The version that has no row while it is deferred.
+    public static let current = 18
+
+    private static let currentMark = "tables; \(current) is deferred"
+    /// Nodes fill these at once. A backup needs neither.
+    private static let transientTables = ["sink_seats", "sink_partitions"]
 
     /// SQL for the version that a row of `schema_migrations` stands for.
-    static let version = "CASE number WHEN 0 THEN \(latest) ELSE abs(number) END"
+    static let version =
+        "CASE WHEN name = '\(currentMark)' THEN \(current) "
+        + "WHEN number = 0 THEN \(latest) ELSE abs(number) END"
 
     /// True if a store that shows this version may have later migrations.
-    package static func mayHide(behind shown: Int) -> Bool { shown == earlier || shown == previous }
+    package static func mayHide(behind shown: Int) -> Bool {
+        [earlier, previous, latest].contains(shown)
+    }
 
     /// The number to record for a migration of a store that showed version `found` when it was opened.
     static func recorded(_ number: Int, found: Int) -> Int {
@@ -26,26 +37,34 @@ public enum DeferredSchema {
         return number == latest ? 0 : -number
     }
 
+    /// The statement that records a migration under a result of `recorded`.
+    static func recording(_ number: Int, in ledger: String, name: String, now: String) -> String {
+        number == -current
+            ? "UPDATE \(ledger) SET name = '\(currentMark)' WHERE number = 1"
+            : "INSERT INTO \(ledger) VALUES (\(number), '\(name)', \(now))"
+    }
+
     /// Throws if the tables of the shown version no longer have everything. That is so for a moment,
     /// between the last node's upgrade and `publish`.
     package static func requireUnused(after shown: Int, _ connection: any DumpConnection) throws {
         guard mayHide(behind: shown) else { return }
         var tables = shown == earlier ? ["log_batches", "checkpoints", "purchases"] : []
-        if try !connection.texts("SELECT 1 FROM schema_migrations WHERE number = 0").isEmpty {
-            tables += StoreSchema.tables.filter { $0.schema == latest && $0.dialects == .all }
-                .map(\.name)
+        let applied = try connection.texts("SELECT \(version) FROM schema_migrations")
+        for number in [latest, current] where number > shown && applied.contains("\(number)") {
+            tables += StoreSchema.tables.filter { $0.schema == number && $0.dialects == .all }.map(
+                \.name
+            ).filter { !transientTables.contains($0) }
         }
         for table in tables where try !connection.texts("SELECT 1 FROM \(table) LIMIT 1").isEmpty {
             throw StoreError.behind("the nodes are completing an upgrade")
         }
     }
 
-    /// Gives the migrations up to `previous` or `latest` their real numbers. Blocks, and is safe to
-    /// repeat.
+    /// Gives the migrations up to `number` their real numbers. Blocks, and is safe to repeat.
     ///
     /// - Throws: `StoreError`; also if the migration has not been applied yet.
     public static func publish(_ number: Int, in store: StoreURL) throws {
-        precondition(number == previous || number == latest)
+        precondition([previous, latest, current].contains(number))
         let connection = try connect(store)
         let found = try connection.texts(
             "SELECT number FROM schema_migrations WHERE \(version) = \(number)")
@@ -53,9 +72,18 @@ public enum DeferredSchema {
         guard recorded != "\(number)" else { return }
         try connection.execute("BEGIN")
         try connection.execute("UPDATE schema_migrations SET number = -number WHERE number < 0")
-        if number == latest {
+        if number >= latest {
             try connection.execute(
                 "UPDATE schema_migrations SET number = \(latest) WHERE number = 0")
+        }
+        if number == current {
+            let names = StoreSchema.versions(.mysql).map(\.name)
+            try connection.execute(
+                "UPDATE schema_migrations SET name = '\(names[0])' WHERE number = 1")
+            let nowMs = Int64(Date().timeIntervalSince1970 * 1_000)
+            try connection.execute(
+                "REPLACE INTO schema_migrations VALUES (\(current), '+\(names[current - 1])', \(nowMs))"
+            )
         }
         if store.engine == .sqlite {
             // Another node may have published a later version meanwhile.

@@ -4,15 +4,6 @@ import EdgeMachine
 /// The tables that the modules above this one read and write. They are declared here, because the
 /// store migrates its whole schema at once.
 package enum FeatureTables {
-    package static let eventGroups = [
-        Projection.Table("event_groups", schema: 13, [("name", .id), ("created_at", .integer)]),
-        Projection.Table(
-            "event_positions", schema: 13, keyColumns: 2,
-            [("name", .id), ("shard", .integer), ("sequence", .integer)]),
-        Projection.Table(
-            "event_deliveries", schema: 13, keyColumns: 2,
-            [("name", .id), ("entry_id", .integer), ("due_at", .integer)]),
-    ]
 
     /// The erasures that are not finished, so that a second attempt uses the same pseudonym.
     package static let erasures = Projection.Table(

@@ -64,47 +64,62 @@ package struct LedgerReader {
         return slices
     }
 
-    /// Events of a shard after an entry, in order, at most `limit`.
-    package func events(of shard: ShardID, after sequence: UInt64, limit: Int) throws -> [EventRow]
-    {
-        var events: [EventRow] = []
-        try engine.read(
-            """
-            SELECT entry_id, type, subject, time, data FROM outbox
-            WHERE entry_id > ? AND entry_id <= ? ORDER BY entry_id LIMIT ?
-            """,
-            [
-                .integer(EntryID.of(shard: shard, sequence: sequence)),
-                .integer(EntryID.of(shard: shard, sequence: (1 << 48) - 1)),
-                .integer(Int64(limit)),
-            ]
-        ) { row in events.append(try LedgerTables.event(row)) }
+    /// For each entry, the next events of its shard, in order and at most `limit`. One round trip.
+    package func events(after entries: [Int64], limit: Int) throws -> [[EventRow]] {
+        var events = [[EventRow]](repeating: [], count: entries.count)
+        for (index, entry) in entries.enumerated() {
+            let end = EntryID.all(of: EntryID.shard(of: entry)).upperBound
+            try engine.queueRead(
+                """
+                SELECT entry_id, type, subject, time, data FROM outbox
+                WHERE entry_id > ? AND entry_id <= ? ORDER BY entry_id LIMIT ?
+                """, [.integer(entry), .integer(end), .integer(Int64(limit))]
+            ) { events[index].append(try LedgerTables.event($0)) }
+        }
+        try engine.flush()
         return events
     }
 
-    /// Deletes events after one entry and up to another, that are older than a time; at most
-    /// `limit`. Events that a sink has yet to send stay.
+    /// Deletes up to `limit` old events of each range. Events that a sink has yet to send stay.
     ///
-    /// - Returns: how many were deleted.
-    package func deleteEvents(
-        after first: Int64, upTo end: Int64, olderThanMs: UnixMs, limit: Int
-    ) throws -> Int {
-        let passed = try SinkTables.passedEntry(of: EntryID.shard(of: first), engine)
-        let end = min(end, passed ?? end)
-        var last: Int64?
-        try engine.read(
-            """
-            SELECT entry_id FROM outbox WHERE entry_id > ? AND entry_id <= ? AND time < ?
-            ORDER BY entry_id LIMIT ?
-            """,
-            [
-                .integer(first), .integer(end), .integer(olderThanMs), .integer(Int64(limit)),
-            ]
-        ) { row in last = row.integer(0) }
-        guard let last else { return 0 }
-        // An event that precedes an old one is old too, even if a wrong clock has stamped it.
-        return try engine.run(
-            "DELETE FROM outbox WHERE entry_id > ? AND entry_id <= ?",
-            [.integer(first), .integer(last)])
+    /// - Returns: how many old events were deleted.
+    package func deleteEvents(in ranges: [ClosedRange<Int64>], olderThanMs: UnixMs, limit: Int)
+        throws -> Int
+    {
+        var unsent: [ShardID: Int64] = [:]
+        for entry in try engine.integers(QueueTables.sinks.selectFirstUnread, []) {
+            unsent[EntryID.shard(of: entry)] = entry
+        }
+        var found: [(bounds: [SQLValue], count: Int)] = []
+        for range in ranges {
+            let first = SQLValue.integer(range.lowerBound)
+            let end = min(range.upperBound + 1, unsent[EntryID.shard(of: range.lowerBound)] ?? .max)
+            try engine.queueRead(
+                """
+                SELECT MAX(entry_id), COUNT(*) FROM (
+                    SELECT entry_id FROM outbox WHERE entry_id >= ? AND entry_id < ? AND time < ?
+                    ORDER BY entry_id LIMIT ?
+                ) e
+                """, [first, .integer(end), .integer(olderThanMs), .integer(Int64(limit))]
+            ) { row in
+                if !row.isNull(0) {
+                    found.append(([first, .integer(row.integer(0))], Int(row.integer(1))))
+                }
+            }
+        }
+        try engine.flush()
+        var deleted = 0
+        while !found.isEmpty {
+            let enough = deleted + limit
+            try engine.transaction(.write) {
+                while deleted < enough, !found.isEmpty {
+                    let (bounds, count) = found.removeFirst()
+                    // An event that precedes an old one is old too, even if a wrong clock has stamped it.
+                    try engine.queue("DELETE FROM outbox WHERE entry_id BETWEEN ? AND ?", bounds)
+                    deleted += count
+                }
+            }
+        }
+        return deleted
     }
 }

@@ -10,12 +10,13 @@ package enum ProjectedTables {
     /// Downpour's own tables of the same form. They have no view, and no records write to them.
     private static let bookkeeping =
         [StoredTimes.table, FeatureTables.erasures, FeatureTables.operatorActions]
-        + FeatureTables.eventGroups + SinkTables.declared
+        + QueueTables.declared
     private static let writers = declared.map {
         SQLTable(StoreTable($0), $0.isAdditive ? .add : .replace)
     }
 
-    static let tables = (declared + bookkeeping).map { StoreTable($0) }
+    static let tables =
+        (declared + bookkeeping).map { StoreTable($0) } + QueueTables.partitionTables
     static let views: [StoreView] = declared.map { table in
         StoreView("v1_\(table.name)", schemas: [table.schema]) { _, _ in select(table) }
     }

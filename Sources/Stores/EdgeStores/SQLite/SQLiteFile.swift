@@ -226,7 +226,7 @@ package enum SQLiteFile {
                 // Another connection that is making the file passes through the versions behind
                 // which migrations hide. What counts is the version that the file shows now.
                 let shown = try Int.fetchOne(database, sql: "PRAGMA user_version") ?? 0
-                mayHide = version > shown || (mayHide && DeferredSchema.mayHide(behind: shown))
+                mayHide = version > shown || (mayHide && shown == found)
                 try database.execute(
                     sql: script(migration, found: mayHide ? shown : 0, applicationID))
                 return .commit
@@ -240,6 +240,8 @@ package enum SQLiteFile {
     {
         let number = DeferredSchema.recorded(migration.number, found: found)
         let name = (migration.isAdditive ? "+" : "") + migration.name.replacing("'", with: "''")
+        let record = DeferredSchema.recording(
+            number, in: "schema_migrations", name: name, now: "unixepoch() * 1000")
         let sql = migration.sql.trimmingCharacters(in: CharacterSet(charactersIn: "; \n"))
         return """
             PRAGMA application_id = \(applicationID);
@@ -248,7 +250,7 @@ package enum SQLiteFile {
                 applied_at INTEGER NOT NULL
             ) STRICT;
             \(sql);
-            INSERT INTO schema_migrations VALUES (\(number), '\(name)', unixepoch() * 1000);
+            \(record);
 
             """ + (number > 0 ? "PRAGMA user_version = \(number);\n" : "")
     }

@@ -12,7 +12,7 @@ const LETTERS_MS = 15_000;
 
 const NAMES = new Map([["store", t("Store")], ["redis", "Redis"], ["kafka", "Kafka"]]);
 
-export const deadLetterCount = (status) => status.breakers.reduce((sum, row) => sum + (row.deadLetters ?? 0), 0);
+export const deadLetterCount = (status) => [...status.breakers, ...status.consumerGroups ?? []].reduce((sum, row) => sum + (row.deadLetters ?? 0), 0);
 
 export const noStore = () => empty(t("This node has no store"), rich("Set `DOWNPOUR_STORE_URL` to keep results and events in a database."));
 
@@ -25,10 +25,19 @@ function health({ state, error }) {
 const DESTINATION_COLUMNS = [
   [t("Destination"), (row) => [h("b", null, NAMES.get(row.target) ?? row.target), row.error && h("small.error", null, row.error)], ".name"],
   [t("State"), health],
-  [t("Sent by"), (row) => row.sender ?? "–", ".wide"],
+  [t("Sent by"), (row) => row.senders?.join(", ") || "–", ".wide"],
   [t("Retrying"), (row) => format.count(row.retrying), ".number.wide"],
   [t("Dead letters"), (row) => format.count(row.deadLetters), ".number.wide"],
   [t("Lag"), (row) => format.duration(row.lagMs / 1000), ".number"],
+];
+
+const GROUP_COLUMNS = [
+  [t("Consumer group"), (row) => h("b", null, row.name), ".name"],
+  [t("Unread"), (row) => format.count(row.waiting), ".number"],
+  [t("Being handled"), (row) => format.count(row.leased), ".number.wide"],
+  [t("Retrying"), (row) => format.count(row.retrying), ".number.wide"],
+  [t("Dead letters"), (row) => format.count(row.deadLetters), ".number.wide"],
+  [t("Oldest event"), (row) => format.duration(row.lagMs / 1000), ".number"],
 ];
 
 const LETTER_COLUMNS = [
@@ -37,17 +46,17 @@ const LETTER_COLUMNS = [
   [t("Reason"), (letter) => h("bdi", null, letter.reason || t("none given")), ".name"],
   [t("Deliveries"), (letter) => format.count(letter.deliveries), ".number.wide"],
   [t("Last failure"), (letter) => format.time(letter.time), ".wide.tight"],
-  buttons(({ group, id }) => /^(kafka$|webhook:)/.test(group) && ["sinks.replay", "sinks.discard"].map((name) => action(name, { group, id }))),
+  buttons(({ group, id, inStore }) => inStore && ["sinks.replay", "sinks.discard"].map((name) => action(name, { group, id }))),
 ];
 
-function lettersBody({ letters, problem, redisError }, status) {
+function lettersBody({ letters, storeError, problem = storeError, redisError }, status) {
   if (problem) return notice("bad", t("The dead letters cannot be read: {0}", problem));
   if (redisError) {
     const others = letters.length ? [lettersBody({ letters }, status)].flat() : [];
     return [notice("bad", t("The dead letters in Redis cannot be read: {0}", redisError)), ...others];
   }
   if (!letters.length) {
-    return status.breakers.length > 1
+    return status.breakers.length > 1 || status.consumerGroups?.length
       ? empty(t("No dead letters"), t("An event appears here when a consumer or sink has failed on it too often."))
       : empty(t("No dead letters"), rich("This node sends events to no sink. To add one, set `DOWNPOUR_REDIS_URL` or `DOWNPOUR_WEBHOOKS`, or configure Kafka."));
   }
@@ -74,6 +83,7 @@ export function events() {
       card(t("Delivery from {0}", status.name), null, status.store
         ? table(DESTINATION_COLUMNS, status.breakers)
         : noStore()),
+      status.consumerGroups?.length > 0 && card(t("Consumer groups"), null, table(GROUP_COLUMNS, status.consumerGroups)),
       retries.card(t("Events that are being retried"), null, LETTER_COLUMNS),
       card(t("Dead letters"), null, lettersBody(dead, status)),
     ],

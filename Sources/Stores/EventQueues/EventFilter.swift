@@ -1,5 +1,9 @@
-/// The types of events that a sink gets.
+/// The types of events that a consumer group or a sink gets.
 package struct EventFilter: Sendable {
+    package struct UnknownType: Error, CustomStringConvertible {
+        package let description: String
+    }
+
     private static let knownTypes = [
         "order.reserved", "order.paid", "order.expired", "order.cancelled", "order.refunded",
         "refund.due", "refund.settled", "rain.closed", "rain.claimed", "timer.fired", "room.opened",
@@ -19,21 +23,29 @@ package struct EventFilter: Sendable {
     /// Reads types and prefixes such as `order.*`, separated by commas.
     ///
     /// - Throws: if an item matches no type, because a misspelt one would silently skip events.
-    package init(_ text: String) throws(SinkOptions.Problem) {
-        patterns = text.split(separator: ",", omittingEmptySubsequences: false).map {
-            String($0.filter { !$0.isWhitespace })
-        }
+    package init(_ text: String) throws(UnknownType) {
+        self.init(unchecked: text)
         for (index, pattern) in patterns.enumerated()
         where !Self.knownTypes.contains(where: { Self.matches($0, pattern) }) {
-            throw SinkOptions.Problem(
-                "item \(index + 1) of the events matches no type; use a prefix such as order.*, or "
+            throw UnknownType(
+                description:
+                    "item \(index + 1) of the events matches no type; use a prefix such as order.*, or "
                     + Self.knownTypes.joined(separator: ", "))
         }
     }
 
-    func matches(_ type: String) -> Bool { patterns.contains { Self.matches(type, $0) } }
+    init(unchecked text: String) {
+        patterns = text.split(separator: ",", omittingEmptySubsequences: false).map {
+            String($0.filter { !$0.isWhitespace })
+        }
+    }
+
+    var text: String { Set(patterns).sorted().joined(separator: ",") }
+
+    package func matches(_ type: String) -> Bool { patterns.contains { Self.matches(type, $0) } }
 
     private static func matches(_ type: String, _ pattern: String) -> Bool {
-        pattern.hasSuffix("*") ? type.starts(with: pattern.dropLast()) : type == pattern
+        pattern.utf8.last == UInt8(ascii: "*")
+            ? type.utf8.starts(with: pattern.utf8.dropLast()) : type == pattern
     }
 }

@@ -1,0 +1,40 @@
+import EdgeTypes
+import EventQueues
+
+/// The consumer groups, as metrics and in `/v1/status`. Nil stands for a store that cannot be read.
+extension MetricsText {
+    static func addGroups(_ groups: [QueueStanding]?, _ page: inout Page) {
+        page.add(
+            "downpour_groups_measured", "gauge",
+            "0 while the consumer groups' figures cannot be read.",
+            "", groups == nil ? 0 : 1)
+        for group in groups ?? [] {
+            func gauge(_ name: String, _ help: String, _ value: Double) {
+                page.add(name, "gauge", help, "group=\"\(group.name)\"", value)
+            }
+            gauge("downpour_group_waiting", "Events that were not read.", Double(group.waiting))
+            gauge("downpour_group_leased", "Events in their first delivery.", Double(group.leased))
+            gauge(
+                "downpour_group_retrying", "Events that need another one.", Double(group.retrying))
+            gauge(
+                "downpour_group_dead_letters", "Dead letters that wait for a replay.",
+                Double(group.deadLetters))
+            gauge(
+                "downpour_group_lag_seconds", "Age of the oldest unacknowledged event.",
+                Double(group.lagMs) / 1_000)
+        }
+    }
+
+    static func field(groups: [QueueStanding]?) -> Value.Field {
+        let values = groups?.map { (group: QueueStanding) -> Value in
+            .map([
+                .init("name", .text(group.name)), .init("waiting", .integer(Int64(group.waiting))),
+                .init("leased", .integer(Int64(group.leased))),
+                .init("retrying", .integer(Int64(group.retrying))),
+                .init("dead_letters", .integer(Int64(group.deadLetters))),
+                .init("lag_ms", .integer(group.lagMs)),
+            ])
+        }
+        return Value.Field("consumer_groups", values.map { .array($0) } ?? .null)
+    }
+}

@@ -1,0 +1,100 @@
+import EdgeLedger
+import EdgeMachine
+
+/// The tables in which the readers of `outbox` keep their progress.
+///
+/// Consumer groups and sinks each have a set of the same shape, because a group may have a sink's name.
+package struct QueueTables: Sendable {
+    /// One row for each group or sink.
+    package let registry: String
+    /// For each shard, the last event that was taken from the outbox.
+    package let positions: SQLTable
+    /// Copies of events that have failed. A row without `due_at` is a dead letter.
+    package let retries: SQLTable
+    /// The rows that are locked to change the positions and retries of their shards.
+    package let partitions: SQLTable
+    /// The column in which a partition says who is working on its events.
+    package let leaseColumn: String
+    /// All tables that have rows under a reader's name, in the order in which they are locked.
+    package let names: [String]
+
+    package static let groups = Self(groupTables, groupPartitions)
+    package static let sinks = Self(sinkTables, sinkPartitions)
+    package static let groupOptions = SQLTable(StoreTable(groupTables[3]), .replace)
+    package static let unsplitLeases = SQLTable(StoreTable(groupTables[4]), .replace)
+
+    package static let declared = groupTables + sinkTables
+    static let partitionTables = [groupPartitions, sinkPartitions]
+
+    private static let groupPartitions = partitions("event_partitions", .init("leases", .longASCII))
+    private static let sinkPartitions = partitions("sink_partitions", .init("sender", .id))
+
+    private static let groupTables = [
+        Projection.Table("event_groups", schema: 13, [("name", .id), ("created_at", .integer)]),
+        positions("event_positions", schema: 13), retries("event_retries", schema: 18),
+        Projection.Table(
+            "event_options", schema: 18, [("name", .id), ("types", .text), ("attempts", .integer)]),
+        // The leases of a group that has no partitions yet, where older nodes look for them.
+        Projection.Table(
+            "event_deliveries", schema: 13, keyColumns: 2,
+            [("name", .id), ("entry_id", .integer), ("due_at", .integer)]),
+    ]
+
+    private static let sinkTables = [
+        // The row is also the sink's seat 0. `sender` is the node that holds the seat, or empty. It
+        // increments `beat` to keep it.
+        Projection.Table(
+            "sinks", schema: 14,
+            [
+                ("name", .id), ("sender", .id), ("beat", .integer), ("renewed_at", .integer),
+                ("failures", .integer), ("last_error", .text), ("lag_ms", .integer),
+                ("retrying", .integer), ("dead", .integer),
+            ]),
+        positions("sink_positions", schema: 14), retries("sink_retries", schema: 14),
+        Projection.Table(
+            "sink_seats", schema: 18, keyColumns: 2,
+            [
+                ("name", .id), ("seat", .integer), ("sender", .id), ("beat", .integer),
+                ("renewed_at", .integer), ("failures", .integer), ("last_error", .text),
+            ]),
+    ]
+
+    private init(_ tables: [Projection.Table], _ partitions: StoreTable) {
+        registry = tables[0].name
+        positions = SQLTable(StoreTable(tables[1]), .replace)
+        retries = SQLTable(StoreTable(tables[2]), .replace)
+        self.partitions = SQLTable(partitions, .replace)
+        leaseColumn = partitions.columns[2].name
+        names = [registry, partitions.name] + tables.dropFirst().map(\.name)
+    }
+
+    private static func partitions(_ name: String, _ lease: StoreTable.Column) -> StoreTable {
+        StoreTable(
+            name, schema: 18, keyColumns: 2, [.init("name", .id), .init("part", .integer), lease])
+    }
+
+    private static func positions(_ name: String, schema: Int) -> Projection.Table {
+        Projection.Table(
+            name, schema: schema, keyColumns: 2,
+            [("name", .id), ("shard", .integer), ("sequence", .integer)])
+    }
+
+    private static func retries(_ name: String, schema: Int) -> Projection.Table {
+        Projection.Table(
+            name, schema: schema, keyColumns: 2,
+            [
+                ("name", .id), ("entry_id", .integer), ("due_at", .integer), ("attempts", .integer),
+                ("rejections", .integer), ("failed_at", .integer), ("reason", .text),
+                ("type", .text), ("subject", .text), ("happened_at", .integer), ("body", .text),
+            ], indexes: [["name", "due_at"]])
+    }
+
+    /// A query for each shard's first entry that some reader has not passed. No rows without readers.
+    package var selectFirstUnread: String {
+        """
+        SELECT (w.shard << 48) + MIN(COALESCE(p.sequence, 0)) + 1
+        FROM watermarks w CROSS JOIN \(registry) r
+        LEFT JOIN \(positions.name) p ON p.name = r.name AND p.shard = w.shard GROUP BY w.shard
+        """
+    }
+}
