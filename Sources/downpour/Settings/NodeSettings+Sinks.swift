@@ -5,7 +5,7 @@ import Sinks
 
 extension NodeSettings {
     /// Settings of Redis Streams that apply to Kafka and webhooks too.
-    static let retryNames = ["dead-letter-limit", "event-deliveries", "event-backoff"]
+    static let retryNames = ["event-deliveries", "event-backoff"]
 
     func sinkOptions() throws -> SinkOptions {
         var sinks = SinkOptions()

@@ -24,7 +24,7 @@ struct NodeSettings {
     static let names = Set(Setting.all.filter { !$0.isSecret }.map(\.name)).subtracting(["config"])
     /// Of no use without a Redis.
     private static let redisNames: Set<String> = [
-        "cache-keys", "event-stream-limit", "dead-letter-limit", "event-deliveries",
+        "cache-keys", "event-stream-limit", "event-deliveries",
         "event-backoff", "invalidation-delay",
     ]
     /// Never by flag and never in a file: `DOWNPOUR_…`, or the path of a file in `DOWNPOUR_…_FILE`.

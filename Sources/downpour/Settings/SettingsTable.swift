@@ -426,7 +426,7 @@ enum EventSection: SettingSection {
             "The most entries in `downpour:events`, 1,000 to 100,000,000."),
         .value(
             "dead-letter-limit", "n", default: "100000",
-            "The most dead letters of Redis, and of each sink. Further events stay pending."),
+            "The most dead letters of Redis, each sink and each group. Others stay pending."),
         .value(
             "event-deliveries", "n", default: "3",
             "Deliveries before a dead letter, up to 16. Unless it is set, webhooks retry for days."),
