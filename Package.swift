@@ -221,7 +221,7 @@ var targets: [Target] = [
         swiftSettings: strict),
     .executableTarget(
         name: "downpour-events-bench", dependencies: ["Simulator", "EdgeMemory"],
-        path: "bench/Events", swiftSettings: strict),
+        path: "bench/LadderQueue", swiftSettings: strict),
     .executableTarget(
         name: "downpour-journal-bench",
         dependencies: ["EdgeJournal", "EdgeWire", "Simulator", "EdgeMemory", "EdgeTypes"],

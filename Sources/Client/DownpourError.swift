@@ -52,6 +52,12 @@ public struct DownpourError: Error, Hashable, Sendable, CustomStringConvertible 
         "\(code): \(message)" + (mayHaveApplied ? " (the command may have been applied)" : "")
     }
 
+    /// True if the same call may succeed later, without an operator's help.
+    var isTemporary: Bool {
+        [.tryAgain, .unknown, .throttled, .timedOut, .connectionLost, .circuitOpen, .overloaded]
+            .contains(code)
+    }
+
     static let cancellation = DownpourError(.cancelled, "the task was cancelled")
     static let clientClosed = DownpourError(.closed, "the client is closed")
 }

@@ -6,9 +6,6 @@
 public struct EventStream: AsyncSequence, Sendable {
     /// A read goes on waiting after its client has gone, and would lease events. So waits are short.
     private static let wait = Duration.seconds(2)
-    private static let temporaryErrors: Set<DownpourError.Code> = [
-        .tryAgain, .unknown, .throttled, .timedOut, .connectionLost, .circuitOpen, .overloaded,
-    ]
 
     fileprivate let client: DownpourClient
     fileprivate let group: String
@@ -36,7 +33,7 @@ public struct EventStream: AsyncSequence, Sendable {
             while position == page.count {
                 guard let error = await turnPage() else { continue }
                 if error.code == .cancelled || error.code == .closed { return nil }
-                guard EventStream.temporaryErrors.contains(error.code) else { throw error }
+                guard error.isTemporary else { throw error }
                 let jitter = Duration.milliseconds(Int.random(in: 100...300))
                 try? await Task.sleep(for: (error.retryAfter ?? .zero) + jitter)
             }

@@ -316,7 +316,24 @@ private final class Tour {
 
     func events() async throws {
         let first = try await run(.eventsRead("g", count: 1, wait: .seconds(30), start: .oldest))
+        #expect(try await run(.eventsExtend("g", ids: first.map(\.id), lease: .seconds(60))) == 1)
+        #expect(
+            try await run(
+                .eventsNack("g", ids: first.map(\.id), delay: .seconds(60), reason: "a test")) == 1)
         #expect(try await run(.eventsAck("g", ids: first.map(\.id))) == 1)
+        #expect(try await run(.eventsSet("paid", types: ["order.paid"], attempts: 5)))
+        var consumer = client.consumer(group: "paid")
+        (consumer.retryDelay, consumer.log) = (.milliseconds(1) ... .milliseconds(1), { _ in })
+        let types = Task { [consumer] in
+            var types: Set<String> = []
+            try await consumer.run { event in
+                types.insert(event.type)
+                guard event.deliveries == 3 else { throw DownpourError(.full, "not\nyet") }
+                withUnsafeCurrentTask { $0?.cancel() }
+            }
+            return types
+        }
+        #expect(try await types.value == ["order.paid"])
         #expect(try await run(.eventsDrop("g")))
 
         // A raw command removes nothing from the cache, so only its event can.

@@ -70,6 +70,11 @@ def test_typed_calls_and_events_over_tls(java, start_node, directory):
     run(*java, "WithNode", node.ready["resp"], cert)
 
 
+def test_a_failing_slow_or_stopping_consumer_holds_up_no_other_event(java, start_node):
+    node = start_node(env={"DOWNPOUR_RESP_USERS": "shop:s-secret:operator,ship:e-secret:events"})
+    run(*java, "Consumers", node.ready["resp"])
+
+
 def test_nothing_is_lost_or_doubled_when_a_node_is_killed(java, make_node, directory):
     cluster = Cluster(directory, make_node, cores=1, replicas=2, shards=8).start()
     victim = cluster.nodes["n1"]

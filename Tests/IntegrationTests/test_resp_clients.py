@@ -7,6 +7,8 @@ import threading
 import pytest
 import redis
 
+from resp import encode
+
 
 def cli(run_tool, node, *words, stdin=None, check=True):
     result = run_tool("redis-cli", "-h", "127.0.0.1", "-p", node.port("resp"), *words,
@@ -150,6 +152,24 @@ def test_hello_answers_all_seven_fields(shared):
     with shared.resp() as connection:
         connection.send(b"HELLO 4\r\n")
         assert connection.read().code == "NOPROTO"
+
+
+def test_the_role_events_only_consumes_events(start_node):
+    node = start_node(env={"DOWNPOUR_RESP_USERS": "ship:s:events,web:s:app,till:s:pay"})
+
+    def permitted(user):
+        with node.resp() as connection:
+            connection.call("AUTH", user, "s")
+            assert connection.call("PING") == "PONG" and connection.call("NODES")
+            names = [name for name in connection.call("COMMAND LIST") if "." in name]
+            # A complete grab takes a faster path than one that lacks its arguments.
+            connection.send(b"".join(encode(name, "r", 1) for name in names))
+            return {name for name in names if getattr(connection.read(), "code", "") != "NOPERM"}
+
+    events, app = permitted("ship"), permitted("web")
+    assert events == {f"events.{verb}" for verb in ("read", "ack", "nack", "extend", "set")}
+    assert "rain.grab" in app and not app & events
+    assert permitted("till") > app | events
 
 
 def test_roles_and_passwords(start_node):

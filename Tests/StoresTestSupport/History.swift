@@ -115,7 +115,8 @@ public struct History {
             emit(shard, .sliceOpened(definition, slice: UInt32(slice), control))
         }
         pools.append(pool)
-        for slice in 0..<shape.slices { lease(pools.count - 1, slice, definition.units / 8) }
+        let share = definition.units / Int64(max(8, shape.slices))
+        for slice in 0..<shape.slices { lease(pools.count - 1, slice, share) }
     }
 
     private mutating func lease(_ pool: Int, _ slice: Int, _ wanted: Int64) {

@@ -1,15 +1,27 @@
-/// Who may run a command. Each role may do what the ones before it may.
-public enum RESPRole: UInt8, Comparable, Sendable, CaseIterable {
+/// Who may run a command.
+public enum RESPRole: UInt8, Sendable, CaseIterable {
     /// Anybody, before authentication too.
     case anyone = 0
-    /// Grab, reserve, read.
+    /// Grabs, reserves and reads.
     case app
-    /// And payments.
+    /// Includes `app` and `events`, and moves money.
     case pay
-    /// And everything else.
+    /// Includes every role.
     case `operator`
+    /// Only consumes events.
+    case events
+    /// Any account. It is for the commands that clients send in order to connect.
+    case signedIn
 
-    public static func < (a: RESPRole, b: RESPRole) -> Bool { a.rawValue < b.rawValue }
+    /// True if this role may run the commands that need the other one.
+    @inlinable public func includes(_ needed: RESPRole) -> Bool {
+        switch needed {
+        case .anyone: true
+        case .signedIn: self != .anyone
+        case .app, .events, .pay: self == needed || self == .pay || self == .operator
+        case .operator: self == .operator
+        }
+    }
 }
 
 /// The commands that the RESP listener replies to by itself.
@@ -38,30 +50,30 @@ public enum RESPCommand: UInt8, Sendable, CaseIterable {
 
     private var describe: Info {
         switch self {
-        case .ping: Info("ping", -1, .app, "connection")
-        case .echo: Info("echo", 2, .app, "connection")
+        case .ping: Info("ping", -1, .signedIn, "connection")
+        case .echo: Info("echo", 2, .signedIn, "connection")
         case .hello: Info("hello", -1, .anyone, "connection")
         case .auth: Info("auth", -2, .anyone, "connection")
         case .quit: Info("quit", -1, .anyone, "connection")
         case .reset: Info("reset", 1, .anyone, "connection")
-        case .select: Info("select", 2, .app, "connection")
-        case .command: Info("command", -1, .app, "server")
-        case .config: Info("config", -2, .app, "server")
-        case .info: Info("info", -1, .app, "server")
-        case .client: Info("client", -2, .app, "connection")
-        case .nodes: Info("nodes", 1, .app, "cluster")
+        case .select: Info("select", 2, .signedIn, "connection")
+        case .command: Info("command", -1, .signedIn, "server")
+        case .config: Info("config", -2, .signedIn, "server")
+        case .info: Info("info", -1, .signedIn, "server")
+        case .client: Info("client", -2, .signedIn, "connection")
+        case .nodes: Info("nodes", 1, .signedIn, "cluster")
         case .shards: Info("shards", -1, .app, "cluster")
-        case .multi: Info("multi", 1, .app, "transactions")
-        case .exec: Info("exec", 1, .app, "transactions")
-        case .discard: Info("discard", 1, .app, "transactions")
-        case .watch: Info("watch", -2, .app, "transactions")
-        case .unwatch: Info("unwatch", 1, .app, "transactions")
-        case .role: Info("role", 1, .app, "server")
-        case .time: Info("time", 1, .app, "server")
-        case .dbsize: Info("dbsize", 1, .app, "server")
-        case .readonly: Info("readonly", 1, .app, "connection")
-        case .readwrite: Info("readwrite", 1, .app, "connection")
-        case .cluster: Info("cluster", -2, .app, "server")
+        case .multi: Info("multi", 1, .signedIn, "transactions")
+        case .exec: Info("exec", 1, .signedIn, "transactions")
+        case .discard: Info("discard", 1, .signedIn, "transactions")
+        case .watch: Info("watch", -2, .signedIn, "transactions")
+        case .unwatch: Info("unwatch", 1, .signedIn, "transactions")
+        case .role: Info("role", 1, .signedIn, "server")
+        case .time: Info("time", 1, .signedIn, "server")
+        case .dbsize: Info("dbsize", 1, .signedIn, "server")
+        case .readonly: Info("readonly", 1, .signedIn, "connection")
+        case .readwrite: Info("readwrite", 1, .signedIn, "connection")
+        case .cluster: Info("cluster", -2, .signedIn, "server")
         }
     }
 }

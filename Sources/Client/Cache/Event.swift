@@ -9,6 +9,8 @@ public struct Event: Decodable, Hashable, Sendable {
     /// In the format of RFC 3339.
     public let time: String?
     public let data: JSON?
+    /// How often its group has got it, counting this time. Nil unless the read asked for that.
+    public private(set) var deliveries: Int?
 
     public init(
         id: String = "", type: String, subject: String, time: String? = nil, data: JSON? = nil

@@ -19,13 +19,14 @@ extension Command<[Event]> {
     ///   - wait: how long to wait if there is no event, up to 30 s.
     ///   - lease: when the events are delivered again unless they are acknowledged; 30 s by default.
     ///     The events of a reply that was lost also come again after this time.
+    ///   - counted: sets `Event.deliveries`.
     public static func eventsRead(
         _ group: String, count: Int? = nil, wait: Duration? = nil, lease: Duration? = nil,
-        start: EventStart? = nil
+        start: EventStart? = nil, counted: Bool = false
     ) -> Self {
         let command = Request("EVENTS.READ", .idempotent).with(group).option("COUNT", count)
             .option("WAIT", wait?.wholeMs).option("LEASE", lease?.wholeMs)
-            .option("START", start?.rawValue).waiting(wait)
+            .option("START", start?.rawValue).option("COUNTED", counted ? "yes" : nil).waiting(wait)
         return Self(command) { reply in
             let decoder = JSONDecoder()
             return try reply.array().map {
@@ -42,9 +43,47 @@ extension Command<Int> {
             .with(ids.joined(separator: ","))
         return Self(command) { try $0.count() }
     }
+
+    /// `EVENTS.EXTEND`: starts a new lease for 1 to 1,000 events, and returns how many got one.
+    public static func eventsExtend(_ group: String, ids: [String], lease: Duration? = nil) -> Self
+    {
+        let command = Request("EVENTS.EXTEND", .idempotent).with(group)
+            .with(ids.joined(separator: ",")).option("LEASE", lease?.wholeMs)
+        return Self(command) { try $0.count() }
+    }
+
+    /// `EVENTS.NACK`: gives back 1 to 1,000 events, and returns how many a reader had.
+    ///
+    /// - Parameters:
+    ///   - delay: when they are delivered again, up to an hour.
+    ///   - reason: what operators see if they become dead letters.
+    ///   - untried: the reader has not begun them, so this delivery does not count.
+    public static func eventsNack(
+        _ group: String, ids: [String], delay: Duration? = nil, reason: String? = nil,
+        untried: Bool = false
+    ) -> Self {
+        let command = Request("EVENTS.NACK", .atMostOnce).with(group)
+            .with(ids.joined(separator: ",")).option("DELAY", delay?.wholeMs)
+            .option("REASON", reason).option("UNTRIED", untried ? "yes" : nil)
+        return Self(command) { try $0.count() }
+    }
 }
 
 extension Command<Bool> {
+    /// `EVENTS.SET`: creates or changes a group; a nil setting stays. Returns true if it is new.
+    ///
+    /// - Parameters:
+    ///   - types: such as `order.paid`, `refund.*` or `*`.
+    ///   - attempts: the deliveries after which an event is a dead letter, or 0 for never.
+    public static func eventsSet(
+        _ group: String, types: [String]? = nil, attempts: Int? = nil, start: EventStart? = nil
+    ) -> Self {
+        let command = Request("EVENTS.SET", .idempotent).with(group)
+            .option("TYPES", types?.joined(separator: ",")).option("ATTEMPTS", attempts)
+            .option("START", start?.rawValue)
+        return Self(command) { try $0.integer() != 0 }
+    }
+
     /// `EVENTS.DROP`: deletes a group. Returns false if there was none.
     public static func eventsDrop(_ group: String) -> Self {
         Self(Request("EVENTS.DROP", .atMostOnce).with(group)) { try $0.integer() != 0 }

@@ -89,9 +89,9 @@ struct Registry {
                 }
                 return false
             },
-            Loop(name: "reading the edge's events", pause: .zero) {
-                try await events.consumePage()
-                return true
+            Loop(name: "reading the edge's events", pause: .seconds(1)) {
+                try await events.run()
+                return false
             },
             Loop(name: "forgetting old events", pause: .seconds(600)) {
                 try await events.forgetOldEvents()

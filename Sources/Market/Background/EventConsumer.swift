@@ -16,32 +16,24 @@ struct EventConsumer: Sendable {
 
     private var group: String { "market-\(platform.databaseID)" }
 
-    /// Handles one page. An event that fails is not acknowledged, and comes again after its lease.
-    func consumePage() async throws {
-        let events = try await platform.edge.call(
-            .eventsRead(
-                group, count: 100, wait: .seconds(1), lease: .milliseconds(platform.leaseMs)))
-        for event in events { platform.edge.apply(event) }
-        var handled: [String] = []
-        for (type, batch) in Dictionary(grouping: events, by: \.type) {
-            // One event's failure must not hold back the others, so they are then tried one by one.
-            if batch.count > 1, (try? await handle(batch, of: type)) != nil {
-                handled += batch.map(\.id)
-                continue
-            }
-            for event in batch {
+    /// Runs until the task is cancelled. An event that fails is retried until it succeeds, since
+    /// orders and money depend on each.
+    func run() async throws {
+        var consumer = platform.edge.consumer(group: group)
+        consumer.lease = .milliseconds(platform.leaseMs)
+        consumer.retryDelay = .seconds(1)...consumer.lease
+        consumer.log = { platform.log.warning("\($0)") }
+        try await consumer.runInBatches { events in
+            // While the database is away, all other events would fail too.
+            let deadline = ContinuousClock.now + .milliseconds(platform.leaseMs)
+            while true {
                 do {
-                    try await handle([event], of: type)
-                    handled.append(event.id)
-                } catch {
-                    if error is Unavailable || Task.isCancelled { throw error }
-                    platform.log.error(
-                        "event failed and will come again",
-                        metadata: ["id": "\(event.id)", "type": "\(type)", "error": "\(error)"])
+                    return try await handle(events, of: events[0].type)
+                } catch is Unavailable where .now < deadline {
+                    try await Task.sleep(for: .milliseconds(500))
                 }
             }
         }
-        if !handled.isEmpty { try await platform.edge.call(.eventsAck(group, ids: handled)) }
     }
 
     /// Handles events of one type in one transaction.

@@ -33,11 +33,12 @@ public struct RESPUser: Sendable {
             let role: RESPRole
             switch entry[entry.index(after: last)...].lowercased() {
             case "app": role = .app
+            case "events": role = .events
             case "pay": role = .pay
             case "operator": role = .operator
             default:
                 throw FormatError(
-                    description: "user \(index + 1): the role must be app, pay or operator")
+                    description: "user \(index + 1): the role must be events, app, pay or operator")
             }
             guard let name = Text64(entry[..<first].utf8), PoolDraft.isName(name) else {
                 throw FormatError(

@@ -99,24 +99,31 @@ public struct LogCutter {
     private func deleteRows() throws -> Bool {
         let cuts = try LogCuts.read(engine)
         var left = budget.deletions
-        for shard in cuts.shards {
-            for table in LogRows.tables {
-                while try deleteSome(of: table, shard, upTo: cuts[shard].sequence) {
+        for table in LogRows.tables {
+            try engine.readPages(
+                "SELECT last_id FROM \(table)", key: "last_id", in: cuts.shards.map(cuts.entryIDs)
+            ) {
+                $0.integer(0)
+            } body: { pages in
+                let ids = pages.flatMap { $0 }
+                for start in stride(from: 0, to: ids.count, by: Self.rowsAtOnce).prefix(left) {
+                    try delete(Array(ids[start...].prefix(Self.rowsAtOnce)), from: table)
                     left -= 1
-                    if left == 0 { return false }
                 }
+                return left > 0
             }
+            if left == 0 { return false }
         }
         let served = try LogCuts.marks(in: LogTables.requests, engine)
             .filter { $0.value.sequence <= cuts[$0.key].sequence }.keys.sorted()
         guard !served.isEmpty else { return true }
         // A node may have stopped between publishing a checkpoint and deleting the previous one.
-        for shard in served + [StoredCheckpoint.transit] {
-            try StoredCheckpoint.of(shard, engine).map(writer.deletePieces)
-        }
+        let all = try StoredCheckpoint.all(engine)
+        let transit = try StoredCheckpoint.of(StoredCheckpoint.transit, engine)
+        try writer.deletePieces(beforeEach: (served.map { all[$0] } + [transit]).compactMap { $0 })
         try engine.transaction(.write) {
             for shard in served {
-                try engine.run(
+                try engine.queue(
                     "DELETE FROM checkpoint_requests WHERE shard = ? AND sequence <= ?",
                     [.integer(Int64(shard)), .integer(Int64(cuts[shard].sequence))])
             }
@@ -124,16 +131,10 @@ public struct LogCutter {
         return true
     }
 
-    /// - Returns: false if there was no row to delete.
-    private func deleteSome(of table: String, _ shard: ShardID, upTo cut: UInt64) throws -> Bool {
-        let ids = try engine.integers(
-            "SELECT last_id FROM \(table) WHERE last_id >= ? AND last_id <= ? "
-                + "ORDER BY last_id LIMIT \(Self.rowsAtOnce)",
-            [LogRows.id(shard, 0), LogRows.id(shard, cut)])
-        guard let last = ids.last else { return false }
+    private func delete(_ ids: [Int64], from table: String) throws {
         // By key, because MySQL would lock the gap after a range, where the reconciler inserts. The
         // list always has the same length, so that one statement is prepared.
-        let keys = ids + repeatElement(last, count: Self.rowsAtOnce - ids.count)
+        let keys = ids + repeatElement(ids[0], count: Self.rowsAtOnce - ids.count)
         let marks = keys.map { _ in "?" }.joined(separator: ",")
         let from = engine.byKey.isEmpty ? "FROM \(table)" : "\(table) FROM \(table)\(engine.byKey)"
         let began = ContinuousClock.now
@@ -144,6 +145,5 @@ public struct LogCutter {
         if ids.count == Self.rowsAtOnce {
             Thread.sleep(forTimeInterval: min(1, (ContinuousClock.now - began) / .seconds(1)))
         }
-        return true
     }
 }

@@ -8,9 +8,10 @@ extension AuditPass {
         let log = try StoredLog(borrowing: engine)
         // These findings explain a hole better.
         let isExplained = [FindingKind.claimMissing, .claimDiffers].contains { report[$0] != nil }
+        let checkpoints = try StoredCheckpoint.all(engine)
         for shard in marks.shards where log.mustBeComplete(shard) {
             let cut = log.start(of: shard)
-            let checkpoint = try StoredCheckpoint.of(shard, engine)
+            let checkpoint = checkpoints[shard]
             if try checkpoint?.header.sequence ?? 0 < cut || checkpoint?.isIntact(engine) == false {
                 report.add(
                     .logMissing, "shard \(shard)", "checkpoint", expected: "all its rows",

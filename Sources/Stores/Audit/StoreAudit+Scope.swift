@@ -93,12 +93,16 @@ extension AuditPass {
         if case .everything = beginning { return try engine.read(query, row) }
         // Once a shard's time was set back, old rows may follow young ones.
         let wasSetBack = try StoredTimes(engine)[.setBack] != nil
-        for shard in marks.shards {
-            var first = openedAt[shard]
-            if case .time(let timeMs) = beginning {
-                first = wasSetBack ? 0 : try firstNumber(of: series, on: shard, atMs: timeMs)
+        var parts = try numbers(of: series)
+        if case .time(let timeMs) = beginning {
+            if !wasSetBack { parts = try narrow(parts, of: series, fromMs: timeMs) }
+        } else {
+            parts = parts.map { shard, numbers in
+                (shard, numbers.clamped(to: Int64(clamping: openedAt[shard] ?? .max)..<Int64.max))
             }
-            guard let first, first <= series.lastNumber else { continue }
+        }
+        for (shard, numbers) in parts where !numbers.isEmpty {
+            let first = UInt64(numbers.lowerBound)
             query.from = ("\(key) >= ?", [series.value(shard, first)])
             query.condition = ("\(key) <= ?", [series.value(shard, series.lastNumber)])
             try engine.read(query, row)
@@ -120,33 +124,38 @@ extension AuditPass {
         }
     }
 
-    /// A number that all of a shard's rows since a time reach; nil if it has none. O(log² n).
-    private func firstNumber(of series: Series, on shard: ShardID, atMs timeMs: UnixMs) throws
-        -> UInt64?
+    private typealias ShardNumbers = (shard: ShardID, numbers: Range<Int64>)
+
+    /// The numbers up to the last row of each shard that has rows.
+    private func numbers(of series: Series) throws -> [ShardNumbers] {
+        let all: [ShardNumbers] = marks.shards.map { ($0, 0..<(Int64(series.lastNumber) + 1)) }
+        return try zip(all, find(series, in: all, "DESC")).compactMap { part, last in
+            last.map { (part.shard, 0..<($0.key + 1)) }
+        }
+    }
+
+    /// Leaves out the rows before a time. O(log n) round trips.
+    private func narrow(_ parts: [ShardNumbers], of series: Series, fromMs: UnixMs) throws
+        -> [ShardNumbers]
     {
-        func find(_ numbers: ClosedRange<UInt64>, _ order: String) throws -> (UInt64, UnixMs)? {
-            var found: (UInt64, UnixMs)?
-            try engine.read(
-                "SELECT \(series.key), \(series.time) FROM \(series.table)\(engine.byKey) "
-                    + "WHERE \(series.key) >= ? AND \(series.key) <= ? "
-                    + "ORDER BY \(series.key) \(order) LIMIT 1",
-                [series.value(shard, numbers.lowerBound), series.value(shard, numbers.upperBound)]
-            ) { row in found = series.number(row).map { ($0, row.integer(1)) } }
-            return found
+        let firsts = try Bisection.firstKeys(in: parts.map(\.numbers), atMs: fromMs) { probes in
+            try find(series, in: probes.map { (parts[$0.index].shard, $0.keys) }, "ASC")
         }
-        guard let (least, leastMs) = try find(0...series.lastNumber, "ASC") else { return nil }
-        guard leastMs < timeMs, let (last, _) = try find(0...series.lastNumber, "DESC") else {
-            return least
+        return zip(parts, firsts).map { ($0.shard, $1..<$0.numbers.upperBound) }
+    }
+
+    /// The first row of each part in this order. A malformed key counts as the highest number.
+    private func find(_ series: Series, in parts: [ShardNumbers], _ order: String) throws -> [(
+        key: Int64, timeMs: UnixMs
+    )?] {
+        let bounds = parts.map { shard, numbers in
+            [numbers.lowerBound, numbers.upperBound - 1].map { series.value(shard, UInt64($0)) }
         }
-        var (low, high) = (least + 1, last + 1)
-        while low < high {
-            let middle = low + (high - low) / 2
-            if let (number, ms) = try find(middle...(high - 1), "ASC"), ms < timeMs {
-                low = max(middle, number) + 1
-            } else {
-                high = middle
-            }
-        }
-        return low
+        return try engine.read(
+            "SELECT \(series.key), \(series.time) FROM \(series.table)\(engine.byKey) "
+                + "WHERE \(series.key) >= ? AND \(series.key) <= ? "
+                + "ORDER BY \(series.key) \(order) LIMIT 1", each: bounds
+        ) { (key: Int64(series.number($0) ?? series.lastNumber), timeMs: $0.integer(1)) }.map(
+            \.first)
     }
 }

@@ -59,6 +59,7 @@ extension StoreAudit {
 struct StoredTransit {
     /// A shard waits while its backlog exceeds the smallest by more than this.
     private static let lead = 256
+    private static let shardsAtOnce = 64
     private static let mostParts: UInt64 = 64
 
     let engine: any SQLEngine
@@ -140,9 +141,18 @@ struct StoredTransit {
         while let least = open.map({ summary.audit.backlog(of: $0) }).min() {
             guard count < mostEntries else { return .partial }
             var ended: Set<ShardID> = []
-            for shard in open where summary.audit.backlog(of: shard) <= least + Self.lead {
+            var pages: [ShardID: LogRows.Page] = [:]
+            func isDue(_ shard: ShardID) -> Bool {
+                summary.audit.backlog(of: shard) <= least + Self.lead
+            }
+            for (index, shard) in open.enumerated() where isDue(shard) {
+                if pages[shard] == nil {
+                    pages = try nextPages(
+                        of: open[index...].prefix(Self.shardsAtOnce).filter(isDue),
+                        after: summary.positions)
+                }
                 let position = summary.positions[shard] ?? 0
-                let entries = try entries(of: shard, after: position)
+                let entries = try pages[shard]!.entries()
                 for stored in entries where !summary.audit.enter(stored.header, stored.entry) {
                     throw StoreError.badRow(
                         "the log of shard \(shard), sequence \(stored.header.sequence)")
@@ -156,6 +166,15 @@ struct StoredTransit {
             open.removeAll { ended.contains($0) }
         }
         return .complete
+    }
+
+    private func nextPages(of shards: [ShardID], after positions: [ShardID: UInt64]) throws
+        -> [ShardID: LogRows.Page]
+    {
+        let pages = shards.map { LogRows.Page($0, after: positions[$0] ?? 0) }
+        for page in pages { try page.queueRead(upTo: marks[page.shard].sequence, in: engine) }
+        try engine.flush()
+        return Dictionary(uniqueKeysWithValues: zip(shards, pages))
     }
 
     private func entries(of shard: ShardID, after sequence: UInt64) throws -> [StoredEntry] {

@@ -88,6 +88,20 @@ public final class CheckpointWriter {
         return isPublished
     }
 
+    /// Deletes the earlier attempts of many shards. One round trip finds the few that have some.
+    package func deletePieces(beforeEach checkpoints: [StoredCheckpoint]) throws {
+        let earlier = checkpoints.map {
+            StoredCheckpoint.firstPiece($0.header.shard, attempt: 0)..<$0.pieceIDs.lowerBound
+        }
+        let found = try engine.read(
+            "SELECT id FROM checkpoint_pieces WHERE id >= ? AND id < ? LIMIT 1",
+            each: earlier.map(\.bounds)
+        ) { $0.integer(0) }
+        for (checkpoint, ids) in zip(checkpoints, found) where !ids.isEmpty {
+            try deletePieces(before: checkpoint)
+        }
+    }
+
     /// Deletes the shard's earlier attempts, except for the checkpoint that is in force.
     package func deletePieces(before later: StoredCheckpoint) throws {
         func unused() throws -> [Int64] {

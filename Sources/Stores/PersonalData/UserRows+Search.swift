@@ -43,10 +43,21 @@ extension UserRows {
             let some = SQLChoice("entry_id", entries[start...].prefix(256).map { .integer($0) })
             try body(rows(table, where: some.sql, some.values))
         }
-        for range in rest {
-            try scan(
-                table, filter, from: ("entry_id >= ?", [.integer(range.lowerBound)]),
-                to: ("entry_id <= ?", [.integer(range.upperBound)]), body)
+        let inRange = "WHERE entry_id >= ? AND entry_id < ?"
+        var open = rest
+        while !open.isEmpty {
+            let share = SQLValue.integer(Int64(max(1, windowRows / open.count)))
+            let ends = try engine.read(
+                "SELECT entry_id FROM \(table.name) \(inRange) ORDER BY entry_id LIMIT 1 OFFSET ?",
+                each: open.map { $0.bounds + [share] }
+            ) { $0.integer(0) }
+            let windows = zip(open, ends).map { $0.lowerBound..<($1.first ?? $0.upperBound) }
+            let found = try engine.read(
+                "\(ProjectedTables.select(table)) \(inRange) AND (\(filter.sql))",
+                each: windows.map { $0.bounds + filter.values }
+            ) { ProjectedTables.cells(of: $0, in: table) }
+            try body(found.flatMap { $0 })
+            open = zip(windows, open).map { $0.upperBound..<$1.upperBound }.filter { !$0.isEmpty }
         }
     }
 

@@ -70,18 +70,18 @@ struct UserRows {
     }
 
     func scan(
-        _ table: Projection.Table, _ filter: SQLCondition, from: SQLCondition = ("1 = 1", []),
-        to end: SQLCondition = ("1 = 1", []), _ body: ([Row]) throws -> Void
+        _ table: Projection.Table, _ filter: SQLCondition, _ body: ([Row]) throws -> Void
     ) throws {
         let key = table.columns.prefix(table.keyColumns).map(\.name)
-        var lower = from
+        let unbounded: SQLCondition = ("1 = 1", [])
+        var lower = unbounded
         while true {
             let last = try rows(
                 table,
-                where: "\(lower.sql) AND \(end.sql) ORDER BY \(quotedList(key)) "
-                    + "LIMIT 1 OFFSET \(windowRows - 1)", lower.values + end.values
+                where: "\(lower.sql) ORDER BY \(quotedList(key)) "
+                    + "LIMIT 1 OFFSET \(windowRows - 1)", lower.values
             ).first
-            let upper = last.map { bound(key, "<=", $0) } ?? end
+            let upper = last.map { bound(key, "<=", $0) } ?? unbounded
             try body(
                 rows(
                     table, where: "\(lower.sql) AND \(upper.sql) AND (\(filter.sql))",

@@ -96,9 +96,8 @@ package final class SQLRowsSource: RowsSource {
     package func slices(ofShards shards: [ShardID]) throws(StoreError) -> ShardSlices {
         try run {
             try engine.transaction(.snapshot) {
-                var found = ShardSlices(rows: [], watermarks: try reader.watermarks())
-                for shard in shards { found.rows += try reader.slices(of: shard) }
-                return found
+                ShardSlices(
+                    rows: try reader.slices(of: shards), watermarks: try reader.watermarks())
             }
         }
     }

@@ -30,37 +30,27 @@ extension StoreHistory {
             """, [.text(rain), .integer(Self.sampleShards)]
         ) { row in ShardID(truncatingIfNeeded: row.integer(0)) }
         let fromMs = (time.first ?? 0) - Self.marginMs
-        let untilMs = time.last.map { $0 + Self.marginMs } ?? UnixMs.max
-        var amounts: [Fen] = []
-        for shard in shards {
-            let first = try firstClaim(of: shard, at: fromMs)
-            let end = try firstClaim(of: shard, at: untilMs)
-            guard first < end else { continue }
-            amounts += try sample(
-                rain, in: first..<end, rows: Self.sampleRows / Int64(shards.count))
+        let untilMs = time.last.map { $0 + Self.marginMs }
+        let windows = try claimIDs(of: shards, fromMs: fromMs, untilMs: untilMs).flatMap {
+            Self.windows(in: $0, rows: Self.sampleRows / Int64(shards.count))
         }
-        return amounts
+        return try fetch(
+            """
+            SELECT c.amount FROM (
+                SELECT pool, amount FROM claims WHERE grant_id >= ? AND grant_id < ?
+                ORDER BY grant_id LIMIT ?
+            ) c WHERE c.pool = ?
+            """, each: windows.map { $0.ids.bounds + [.integer($0.rows), .text(rain)] }
+        ) { $0.integer(0) }
     }
 
-    /// Reads the whole range if it has at most `rows` ids, and evenly spaced windows otherwise.
-    private func sample(
-        _ rain: String, in ids: Range<Int64>, rows: Int64
-    ) throws(StoreError) -> [Fen] {
+    /// The whole range if it has at most `rows` ids, and evenly spaced windows otherwise.
+    private static func windows(in ids: Range<Int64>, rows: Int64) -> [(
+        ids: Range<Int64>, rows: Int64
+    )] {
         let length = ids.upperBound - ids.lowerBound
-        let windows = length <= rows ? 1 : Self.windowsPerShard
-        var amounts: [Fen] = []
-        for window in 0..<windows {
-            let start = ids.lowerBound + length * window / windows
-            let end = ids.lowerBound + length * (window + 1) / windows
-            amounts += try fetch(
-                """
-                SELECT c.amount FROM (
-                    SELECT pool, amount FROM claims WHERE grant_id >= ? AND grant_id < ?
-                    ORDER BY grant_id LIMIT ?
-                ) c WHERE c.pool = ?
-                """, [.integer(start), .integer(end), .integer(rows / windows), .text(rain)]
-            ) { row in row.integer(0) }
-        }
-        return amounts
+        let count = length <= rows ? 1 : windowsPerShard
+        func start(_ window: Int64) -> Int64 { ids.lowerBound + length * window / count }
+        return (0..<count).map { (start($0)..<start($0 + 1), rows / count) }
     }
 }

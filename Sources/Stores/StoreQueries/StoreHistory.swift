@@ -218,60 +218,63 @@ public final class StoreHistory {
             [.text(StoredTimes.Name.setBack.text)]
         ) { _ in true }
         if !setBacks.isEmpty { time = (nil, nil) }
-        let shards = try fetch(
+        var rest = try fetch(
             """
-            SELECT DISTINCT s.shard FROM pools p JOIN slices s ON s.pool_key = p.`key`
-            WHERE p.family = 'rain' AND p.name = ? ORDER BY s.shard
+            SELECT s.shard, CAST(sum(s.granted) AS SIGNED)
+            FROM pools p JOIN slices s ON s.pool_key = p.`key`
+            WHERE p.family = 'rain' AND p.name = ? GROUP BY s.shard ORDER BY s.shard
             """, [.text(pool)]
-        ) { row in ShardID(truncatingIfNeeded: row.integer(0)) }
+        ) { (shard: ShardID(truncatingIfNeeded: $0.integer(0)), granted: Int($0.integer(1))) }
+        .drop { $0.shard < EntryID.shard(of: grantID) }
         var found: [ClaimRow] = []
-        for shard in shards where shard >= EntryID.shard(of: grantID) && found.count < limit {
-            let first = try time.first.map { time throws(StoreError) in
-                try firstClaim(of: shard, at: time - Self.clockSkewMs)
+        let later = (min(grantID, Int64.max - 1) + 1)..<Int64.max
+        while !rest.isEmpty, found.count < limit {
+            // The shards that are expected to fill the page are read together.
+            var (shards, expected) = ([ShardID](), found.count)
+            while expected < limit, let next = rest.popFirst() {
+                shards.append(next.shard)
+                expected += next.granted
             }
-            let end = try time.last.map { time throws(StoreError) in
-                try firstClaim(of: shard, at: time + Self.clockSkewMs)
-            }
-            let beginning = first ?? EntryID.of(shard: shard, sequence: 0)
+            let ranges = try claimIDs(
+                of: shards, fromMs: time.first.map { $0 - Self.clockSkewMs },
+                untilMs: time.last.map { $0 + Self.clockSkewMs })
             found += try claims(
-                ofPool: pool, from: max(grantID + 1, beginning),
-                before: end ?? EntryID.of(shard: shard, sequence: Self.pastSequences),
-                limit: limit - found.count)
+                ofPool: pool, in: ranges.map { $0.clamped(to: later) }, limit: limit - found.count)
         }
-        return found
+        return Array(found.prefix(limit))
     }
 
     private static let clockSkewMs: Int64 = 86_400_000
-    private static let pastSequences: UInt64 = (1 << 48) - 1
 
-    /// Where the claims of a shard begin that were made at a time or later, if its times never fall.
-    func firstClaim(of shard: ShardID, at timeMs: UnixMs) throws(StoreError) -> Int64 {
-        var first = EntryID.of(shard: shard, sequence: 0)
-        let last = try fetch(
-            "SELECT sequence FROM watermarks WHERE shard = ?", [.integer(Int64(shard))]
-        ) { row in EntryID.of(shard: shard, sequence: UInt64(row.integer(0)) + 1) }
-        var end = last.first ?? first
-        while first < end {
-            let middle = first + (end - first) / 2
-            let next = try fetch(
-                """
-                SELECT grant_id, granted_at FROM claims WHERE grant_id >= ? AND grant_id < ?
-                ORDER BY grant_id LIMIT 1
-                """, [.integer(middle), .integer(end)]
-            ) { row in (id: row.integer(0), ms: row.integer(1)) }
-            if let next = next.first, next.ms < timeMs { first = next.id + 1 } else { end = middle }
+    /// The ids of each shard's claims between two times, if the shard's times never fall.
+    func claimIDs(of shards: [ShardID], fromMs: UnixMs?, untilMs: UnixMs? = nil) throws(StoreError)
+        -> [Range<Int64>]
+    {
+        try run {
+            var ranges = shards.map(try watermarks(of: shards).entryIDs)
+            func firsts(atMs timeMs: UnixMs) throws -> [Int64] {
+                try engine.firstKeys(
+                    of: "claims", key: "grant_id", time: "granted_at", in: ranges, atMs: timeMs)
+            }
+            if let fromMs {
+                ranges = try zip(ranges, firsts(atMs: fromMs)).map { $1..<$0.upperBound }
+            }
+            if let untilMs {
+                ranges = try zip(ranges, firsts(atMs: untilMs)).map { $0.lowerBound..<$1 }
+            }
+            return ranges
         }
-        return first
     }
 
-    private func claims(
-        ofPool pool: String, from first: Int64, before end: Int64, limit: Int
-    ) throws(StoreError) -> [ClaimRow] {
+    /// At most `limit` claims of each range.
+    private func claims(ofPool pool: String, in ranges: [Range<Int64>], limit: Int)
+        throws(StoreError) -> [ClaimRow]
+    {
         try fetch(
             """
             SELECT pool, user, packet, amount, granted_at, grant_id, user_text FROM claims
             WHERE grant_id >= ? AND grant_id < ? AND pool = ? ORDER BY grant_id LIMIT ?
-            """, [.integer(first), .integer(end), .text(pool), .integer(Int64(limit))]
+            """, each: ranges.map { $0.bounds + [.text(pool), .integer(Int64(limit))] }
         ) { row in
             guard let user = row.user(1) else { throw StoreError.corrupt("a claim without a user") }
             return ClaimRow(
@@ -451,6 +454,13 @@ public final class StoreHistory {
             try engine.read(sql, values) { found.append(try row($0)) }
             return found
         }
+    }
+
+    /// The rows of a query for each list of parameters, one after the other.
+    func fetch<T>(
+        _ sql: String, each parameters: [[SQLValue]], _ row: @escaping (any SQLRow) throws -> T
+    ) throws(StoreError) -> [T] {
+        try run { try engine.read(sql, each: parameters, row).flatMap { $0 } }
     }
 
     private func run<T>(_ body: () throws -> T) throws(StoreError) -> T {

@@ -23,6 +23,17 @@ public struct WinnerScan: Sendable {
         var isFromStart = false
     }
 
+    /// A shard with claims of the rain, during one call.
+    private struct Part {
+        let shard: ShardID
+        let granted: Int64
+        /// The id after the shard's last stored entry.
+        let end: Int64
+        /// How many ids its latest read covers.
+        var windowRows: Int64 = 0
+    }
+
+    private static let shardsAtOnce = 256
     private static let rowsPerCall: Int64 = 500_000
     /// Allows for the difference between the clocks of the rain's home and of its slices.
     private static let marginMs: Int64 = 2_000
@@ -60,60 +71,70 @@ public struct WinnerScan: Sendable {
         (wins, stored) = (nil, (slices.count, slices.reduce(0) { $0 + $1.granted }))
         let mayBeExported = try store.mayHaveExported(rain: rain, createdMs: createdMs)
         isExported = mayBeExported && slices.isEmpty
+        let byShard = Dictionary(grouping: slices.filter { $0.granted > 0 }, by: \.shard)
+        var open = byShard.map { shard, own in
+            Part(
+                shard: shard, granted: own.reduce(0) { $0 + $1.granted },
+                end: EntryID.of(shard: shard, sequence: UInt64(own[0].last)) + 1)
+        }
+        let new = open.map(\.shard).filter { positions[$0] == nil }
+        let starts = try store.claimIDs(of: new, fromMs: createdMs - Self.marginMs)
+        for (shard, ids) in zip(new, starts) { positions[shard] = Position(next: ids.lowerBound) }
         var rowsLeft = Self.rowsPerCall
-        for (shard, own) in Dictionary(grouping: slices, by: \.shard) {
-            let granted = own.reduce(0) { $0 + $1.granted }
-            guard granted > 0 else { continue }
-            let end = EntryID.of(shard: shard, sequence: UInt64(own[0].last)) + 1
-            var position =
-                try positions[shard]
-                ?? Position(next: store.firstClaim(of: shard, at: createdMs - Self.marginMs))
-            defer { positions[shard] = position }
-            var window = max(1_000, granted - position.seen)
-            while position.seen < granted {
-                guard rowsLeft > 0 else { return }
-                if position.next >= end {
+        while !open.isEmpty {
+            var round: [Part] = []
+            while round.count < Self.shardsAtOnce, var part = open.popLast() {
+                guard var position = positions[part.shard], position.seen < part.granted else {
+                    continue
+                }
+                if position.next >= part.end {
                     // Either a clock was wrong, or the retention has deleted the other claims.
                     if position.isFromStart {
                         isExported = mayBeExported
-                        break
+                        continue
                     }
                     position = Position(
-                        next: EntryID.of(shard: shard, sequence: 0), isFromStart: true)
+                        next: EntryID.of(shard: part.shard, sequence: 0), isFromStart: true)
+                    positions[part.shard] = position
                 }
-                window = min(window, rowsLeft)
-                try read(window, from: &position, before: end, store)
-                rowsLeft -= window
-                window *= 2
+                guard rowsLeft > 0 else { return try read(round, store) }
+                let wanted = max(1_000, part.granted - position.seen, 2 * part.windowRows)
+                part.windowRows = min(wanted, part.end - position.next, rowsLeft)
+                rowsLeft -= part.windowRows
+                round.append(part)
             }
+            try read(round, store)
+            open += round
         }
         wins = try describeBest(store)
     }
 
-    private mutating func read(
-        _ rows: Int64, from position: inout Position, before end: Int64, _ store: StoreHistory
-    ) throws {
+    /// Reads the next window of each part, in three round trips.
+    private mutating func read(_ parts: [Part], _ store: StoreHistory) throws {
         let ids = "FROM claims WHERE grant_id >= ? AND grant_id < ?"
-        let first =
-            try store.fetch(
-                "SELECT grant_id \(ids) ORDER BY grant_id LIMIT 1",
-                [.integer(position.next), .integer(end)]
-            ) { $0.integer(0) }.first ?? end
-        position.next = min(end, first + rows)
-        let values: [SQLValue] = [
-            .integer(first), .integer(position.next), .text(rain.description),
-        ]
-        let count =
-            try store.fetch("SELECT count(*) \(ids) AND pool = ?", values) { $0.integer(0) }.first
-            ?? 0
-        guard count > 0 else { return }
-        position.seen += count
+        let name = SQLValue.text(rain.description)
+        let firsts = try store.engine.read(
+            "SELECT grant_id \(ids) ORDER BY grant_id LIMIT 1",
+            each: parts.map { (positions[$0.shard]!.next..<$0.end).bounds }
+        ) { $0.integer(0) }
+        let windows = zip(parts, firsts).map { part, found in
+            let first = found.first ?? part.end
+            return first..<min(part.end, first + part.windowRows)
+        }
+        let counts = try store.fetch(
+            "SELECT count(*) \(ids) AND pool = ?", each: windows.map { $0.bounds + [name] }
+        ) { $0.integer(0) }
         let leastFen = best.count < limit ? 0 : best[limit - 1].fen
+        let others: [SQLValue] = [name, .integer(leastFen), .integer(Int64(limit))]
         let found = try store.fetch(
             "SELECT amount, granted_at, grant_id \(ids) AND pool = ? AND amount >= ? "
                 + "ORDER BY amount DESC, grant_id LIMIT ?",
-            values + [.integer(leastFen), .integer(Int64(limit))]
+            each: zip(windows, counts).filter { $1 > 0 }.map { $0.0.bounds + others }
         ) { (fen: $0.integer(0), timeMs: $0.integer(1), id: $0.integer(2)) }
+        for (index, part) in parts.enumerated() {
+            positions[part.shard]?.next = windows[index].upperBound
+            positions[part.shard]?.seen += counts[index]
+        }
         let known = Set(best.map(\.id))
         best += found.filter { !known.contains($0.id) }
         best.sort { ($1.fen, $0.timeMs, $0.id) < ($0.fen, $1.timeMs, $1.id) }

@@ -8,7 +8,6 @@ import EdgeTypes
 /// It is made in the background, of events that are old enough to stay.
 package enum EventUserIndex {
     package static let index = FeatureTables.eventUsers
-    private static let eventsAtOnce = 1_024
 
     /// Indexes the events that have reached an age, and forgets those that were deleted. It blocks.
     /// If another node adds the same rows first, it throws.
@@ -22,53 +21,44 @@ package enum EventUserIndex {
             writer = engine
             try engine.yieldingTransaction { try change(engine) }
         }
-        // An event that a wrong clock has stamped in the future must not hold up those after it.
-        let young = nowMs - ageMs...nowMs + ageMs
-        for shard in try LedgerReader(engine: reader).watermarks().shards {
-            let all = EntryID.all(of: shard)
-            while let last = try lastDeleted(in: all, reader) {
-                try write {
-                    try $0.run(
+        try reader.readPages(
+            "SELECT entry_id FROM event_users\(reader.byKey)", key: "entry_id",
+            in: deletedEntries(reader)
+        ) {
+            $0.integer(0)
+        } body: { pages in
+            try write { engine in
+                for ids in pages {
+                    try engine.queue(
                         "DELETE FROM event_users WHERE entry_id >= ? AND entry_id <= ?",
-                        [.integer(all.lowerBound), .integer(last)])
+                        [.integer(ids[0]), .integer(ids[ids.count - 1])])
                 }
             }
-            while case let new = try next(in: all, young: young, reader), !new.isEmpty {
-                try write { try index.add(new, $0) }
-            }
+            return true
+        }
+        // An event that a wrong clock has stamped in the future must not hold up those after it.
+        let young = nowMs - ageMs...nowMs + ageMs
+        try reader.readPages(
+            "SELECT entry_id, time, data FROM outbox\(reader.byKey)", key: "entry_id",
+            in: index.unindexed(reader)
+        ) { row -> UserIndex.Entry? in
+            guard !young.contains(row.integer(1)) else { return nil }
+            return (row.integer(0), Pseudonyms.users(inEvent: Array(row.bytes(2))))
+        } body: { pages in
+            try write { try index.add(pages, $0) }
+            return true
         }
     }
 
-    /// The end of a batch of rows that precede the shard's first event.
-    private static func lastDeleted(in all: ClosedRange<Int64>, _ engine: any SQLEngine) throws
-        -> Int64?
-    {
-        func entries(_ table: String, before end: Int64, limit: Int) throws -> [Int64] {
-            try engine.integers(
-                "SELECT entry_id FROM \(table)\(engine.byKey) WHERE entry_id >= ? AND entry_id < ? "
-                    + "ORDER BY entry_id LIMIT \(limit)", [.integer(all.lowerBound), .integer(end)])
+    /// The entries that precede each shard's first event.
+    private static func deletedEntries(_ engine: any SQLEngine) throws -> [Range<Int64>] {
+        let shards = try LedgerReader(engine: engine).watermarks().shards.map {
+            Range(EntryID.all(of: $0))
         }
-        let first = try entries("outbox", before: all.upperBound, limit: 1).first ?? all.upperBound
-        return try entries(index.table.name, before: first, limit: eventsAtOnce).last
-    }
-
-    /// The rows for a shard's next events, up to the first young one.
-    private static func next(
-        in all: ClosedRange<Int64>, young: ClosedRange<UnixMs>, _ engine: any SQLEngine
-    ) throws -> [UserIndex.Row] {
-        var (found, last, isOld) = ([UserIndex.Row](), Int64?.none, true)
-        try engine.read(
-            "SELECT entry_id, time, data FROM outbox\(engine.byKey) "
-                + "WHERE entry_id >= ? AND entry_id <= ? ORDER BY entry_id LIMIT \(eventsAtOnce)",
-            [.integer(try index.end(in: all, engine)), .integer(all.upperBound)]
-        ) { row in
-            isOld = isOld && !young.contains(row.integer(1))
-            guard isOld else { return }
-            last = row.integer(0)
-            for user in Set(Pseudonyms.users(inEvent: Array(row.bytes(2))).map(UserIndex.key)) {
-                found.append((row.integer(0), user))
-            }
-        }
-        return found + (last.map { [(entry: $0, key: Int64(0))] } ?? [])
+        let firsts = try engine.read(
+            "SELECT entry_id FROM outbox\(engine.byKey) WHERE entry_id >= ? AND entry_id < ? "
+                + "ORDER BY entry_id LIMIT 1", each: shards.map(\.bounds)
+        ) { $0.integer(0) }
+        return zip(shards, firsts).map { $0.lowerBound..<($1.first ?? $0.upperBound) }
     }
 }

@@ -71,7 +71,8 @@ struct ManualCommands: ParsableCommand {
                 spec.arguments.removeAll { $0.isOption || $0.form == .second }
                 suffix = " [options]"
             }
-            let role = spec.role == .anyone ? "none" : "\(spec.role)"
+            let role =
+                spec.role == .anyone ? "none" : spec.role == .signedIn ? "any" : "\(spec.role)"
             lines.append(row(["`\(spec.usage)\(suffix)`", role, spec.help, spec.replyHelp]))
         }
         return (lines + options + ["", end]).joined(separator: "\n")

@@ -101,8 +101,8 @@ enum SecretSection: SettingSection {
         .secret(
             "resp-users", for: "RESP",
             """
-            `name:password:role,…`, with the [roles](Roles.md#back-ends) `app`, `pay` and \
-            `operator`.
+            `name:password:role,…`, with the [roles](Roles.md#back-ends) `events`, `app`, \
+            `pay` and `operator`.
             """),
         .secret(
             "payment-secrets", for: "payment callbacks",

@@ -51,7 +51,7 @@ final class RESPConnection: ClientConnection, ChannelInboundHandler {
 
     func updateFastPath() {
         takesPlainGrabs =
-            role >= .app && !isRated && !isUserRated && order.running == .take
+            role.includes(.app) && !isRated && !isUserRated && order.running == .take
             && !transaction.isOpen && turn?.shedCause == nil
     }
 
@@ -346,7 +346,7 @@ final class RESPConnection: ClientConnection, ChannelInboundHandler {
 
     /// Sends the error if it is not.
     private func isPermitted(_ needed: RESPRole, _ name: @autoclosure () -> String) -> Bool {
-        if role >= needed { return true }
+        if role.includes(needed) { return true }
         refuse(
             role == .anyone
                 ? RESPRefusal("NOAUTH", "Authentication required.")
@@ -394,7 +394,7 @@ final class RESPConnection: ClientConnection, ChannelInboundHandler {
             loop.statistics.protocolErrors &+= 1
             return finish()
         }
-        guard role >= .app else {
+        guard role.includes(.signedIn) else {
             return refuse(RESPRefusal("NOAUTH", "Authentication required."))
         }
         var text = "unknown command '\(word(bytes, 0))', with args beginning with: "

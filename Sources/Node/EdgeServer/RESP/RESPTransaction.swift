@@ -59,7 +59,7 @@ extension RESPConnection {
             command?.spec ?? PoolCommand.named(bytes, loop.arguments)?.spec
             ?? RoomCommand.byName[bytes, loop.arguments.range(0)]?.declared
             ?? DomainCommands.byName[bytes, loop.arguments.range(0)]?.spec
-        guard let spec, role >= spec.role, isWellFormed(spec, bytes) else {
+        guard let spec, role.includes(spec.role), isWellFormed(spec, bytes) else {
             transaction.fail()
             return false
         }

@@ -54,13 +54,14 @@ package struct LedgerReader {
         return found
     }
 
-    /// Slices of a shard, those after `key`, at most `limit`.
-    package func slices(of shard: ShardID) throws -> [SliceRow] {
+    /// The slices of some shards, in the order of their pools within a shard.
+    package func slices(of shards: [ShardID]) throws -> [SliceRow] {
         var slices: [SliceRow] = []
-        try engine.read(
-            LedgerTables.selectSlices + " WHERE shard = ? ORDER BY pool_key, slice",
-            [.integer(Int64(shard))]
+        try engine.queueRead(
+            LedgerTables.selectSlices + " WHERE shard", in: shards.map { .integer(Int64($0)) },
+            " ORDER BY shard, pool_key, slice"
         ) { row in slices.append(try LedgerTables.slice(row)) }
+        try engine.flush()
         return slices
     }
 

@@ -86,31 +86,52 @@ package enum LogRows {
     package static func read(
         _ shard: ShardID, after sequence: UInt64, upTo end: UInt64, in engine: any SQLEngine
     ) throws -> [StoredEntry] {
-        guard sequence < end else { return [] }
-        var rows: [(id: Int64, table: String, frames: [UInt8]?)] = []
-        for table in tables {
-            try engine.read(
-                "SELECT last_id, entries FROM \(table) WHERE last_id > ? AND last_id <= ? "
-                    + "ORDER BY last_id LIMIT \(rowsAtOnce)", [id(shard, sequence), id(shard, end)]
-            ) { row in
+        let page = Page(shard, after: sequence)
+        try page.queueRead(upTo: end, in: engine)
+        try engine.flush()
+        return try page.entries()
+    }
+
+    /// A shard's next few rows. The pages of several shards can be read in one round trip.
+    package final class Page {
+        package let shard: ShardID
+        private let sequence: UInt64
+        private var rows: [(id: Int64, table: String, content: [UInt8])] = []
+
+        package init(_ shard: ShardID, after sequence: UInt64) {
+            (self.shard, self.sequence) = (shard, sequence)
+        }
+
+        package func queueRead(upTo end: UInt64, in engine: any SQLEngine) throws {
+            for table in tables where sequence < end {
+                try engine.queueRead(
+                    "SELECT last_id, entries FROM \(table) WHERE last_id > ? AND last_id <= ? "
+                        + "ORDER BY last_id LIMIT \(rowsAtOnce)",
+                    [id(shard, sequence), id(shard, end)]
+                ) { self.rows.append(($0.integer(0), table, Array($0.bytes(1)))) }
+            }
+        }
+
+        /// Call it after the engine's `flush`.
+        package func entries() throws -> [StoredEntry] {
+            var entries: [StoredEntry] = []
+            for row in rows.sorted(by: { $0.id < $1.id }).prefix(rowsAtOnce) {
+                let last = entries.last?.header.sequence ?? sequence
                 let frames =
-                    table == packed.name
-                    ? BlockCompressor.decompress(row.bytes(1), limit: mostRowBytes)
-                    : Data(base64Encoded: Data(row.bytes(1))).map { [UInt8]($0) }
-                rows.append((row.integer(0), table, frames))
+                    row.table == packed.name
+                    ? row.content.withUnsafeBytes {
+                        BlockCompressor.decompress($0, limit: mostRowBytes)
+                    }
+                    : Data(base64Encoded: Data(row.content)).map { [UInt8]($0) }
+                let isIntact = frames?.withUnsafeBytes {
+                    decode($0, of: shard, after: last, into: &entries)
+                }
+                guard isIntact == true else {
+                    throw StoreError.badRow("\(row.table), last_id \(row.id)")
+                }
             }
+            return entries
         }
-        var entries: [StoredEntry] = []
-        for row in rows.sorted(by: { $0.id < $1.id }).prefix(rowsAtOnce) {
-            let last = entries.last?.header.sequence ?? sequence
-            let isIntact = row.frames?.withUnsafeBytes {
-                decode($0, of: shard, after: last, into: &entries)
-            }
-            guard isIntact == true else {
-                throw StoreError.badRow("\(row.table), last_id \(row.id)")
-            }
-        }
-        return entries
     }
 
     private static func decode(

@@ -6,7 +6,8 @@ import EdgeTypes
 ///
 /// A shard's highest `entry_id` in it is how far it reaches; a row with the key 0 marks that place.
 package struct UserIndex: Sendable {
-    package typealias Row = (entry: Int64, key: Int64)
+    /// A row of the indexed table, with the ids of the users whom it names.
+    package typealias Entry = (id: Int64, users: [[UInt8]])
 
     package let table: StoreTable
     private let rows: SQLTable
@@ -25,7 +26,13 @@ package struct UserIndex: Sendable {
         return Int64(bitPattern: hash | 1)
     }
 
-    package func add(_ new: [Row], _ engine: any SQLEngine) throws {
+    /// Adds the next entries of some shards, each page in order.
+    package func add(_ pages: [[Entry]], _ engine: any SQLEngine) throws {
+        var new: [(entry: Int64, key: Int64)] = []
+        for page in pages {
+            for entry in page { new += Set(entry.users.map(Self.key)).map { (entry.id, $0) } }
+            if let last = page.last { new.append((last.id, 0)) }
+        }
         try engine.write(rows, rows: new.count) { index, sink in
             sink.put(new[index].entry)
             sink.put(new[index].key)
@@ -38,10 +45,7 @@ package struct UserIndex: Sendable {
         entries: [Int64], rest: [Range<Int64>]
     ) {
         // The ends are read first, so that rows that are added meanwhile leave no gap.
-        let rest = try LedgerReader(engine: engine).watermarks().shards.map { shard in
-            let all = EntryID.all(of: shard)
-            return try end(in: all, engine)..<all.upperBound
-        }
+        let rest = try unindexed(engine)
         let entries = try engine.integers(
             "SELECT entry_id FROM \(table.name) WHERE user_key = ?",
             [.integer(Self.key(user.idBytes))])
@@ -54,12 +58,17 @@ package struct UserIndex: Sendable {
             "DELETE FROM \(table.name) WHERE user_key = ?", [.integer(Self.key(user.idBytes))])
     }
 
-    /// The first entry of a shard that is not indexed.
-    package func end(in all: ClosedRange<Int64>, _ engine: any SQLEngine) throws -> Int64 {
-        let last = try engine.integers(
-            "SELECT entry_id FROM \(table.name)\(engine.byKey) WHERE entry_id >= ? AND entry_id <= ? "
-                + "ORDER BY entry_id DESC LIMIT 1",
-            [.integer(all.lowerBound), .integer(all.upperBound)])
-        return last.first.map { $0 + 1 } ?? all.lowerBound
+    /// The entries of each shard that the index does not reach.
+    package func unindexed(_ engine: any SQLEngine) throws -> [Range<Int64>] {
+        let shards = try LedgerReader(engine: engine).watermarks().shards.map {
+            Range(EntryID.all(of: $0))
+        }
+        let lasts = try engine.read(
+            "SELECT entry_id FROM \(table.name)\(engine.byKey) WHERE entry_id >= ? AND entry_id < ? "
+                + "ORDER BY entry_id DESC LIMIT 1", each: shards.map(\.bounds)
+        ) { $0.integer(0) }
+        return zip(shards, lasts).map { all, last in
+            last.first.map { ($0 + 1)..<all.upperBound } ?? all
+        }
     }
 }

@@ -29,7 +29,7 @@ package struct DayTotals: Sendable {
         /// A row is left out if this column has the id of a trade of these kinds. `Hour` counts it.
         let trade: (column: String, kinds: [Trade.Kind?])
         var sum = Sum()
-        /// By shard, the id up to which rows are counted.
+        /// By shard, the id before which rows are counted.
         var counted: [ShardID: Int64] = [:]
     }
 
@@ -39,6 +39,8 @@ package struct DayTotals: Sendable {
         let paid: Sum
         let refunded: Sum
     }
+
+    private static let shardsAtOnce = 256
 
     private let period: Range<UnixMs>
     private let pageRows: Int
@@ -142,54 +144,53 @@ package struct DayTotals: Sendable {
     private func count(_ rows: inout Rows, _ history: StoreHistory, _ isOver: () -> Bool) throws
         -> Bool
     {
-        let kinds = rows.trade.kinds
-        for shard in marks.shards where marks[shard].timeMs >= period.lowerBound {
-            let end = EntryID.of(shard: shard, sequence: marks[shard].sequence)
-            let isNew = rows.counted[shard] == nil
-            var last = try rows.counted[shard] ?? lastEarlierID(rows.table, upTo: end, history)
-            while last < end {
-                let page = try history.fetch(
-                    "SELECT id, at, fen, \(rows.condition), \(rows.trade.column) "
-                        + "FROM \(rows.table) WHERE id > ? AND id <= ? "
-                        + "ORDER BY id LIMIT \(pageRows)",
-                    [.integer(last), .integer(end)]
-                ) {
-                    (
-                        id: $0.integer(0), ms: $0.integer(1), fen: $0.integer(2),
-                        counts: $0.integer(3) == 1 && !kinds.contains(Trade.kind(ofID: $0.text(4)))
-                    )
-                }
-                for row in page where row.counts && period.contains(row.ms) {
-                    rows.sum.add(Sum(count: 1, fen: row.fen))
-                }
-                last = page.count < pageRows ? end : page[page.count - 1].id
-                if page.last?.ms ?? 0 >= period.upperBound { last = .max }
-                rows.counted[shard] = last
-                if last < end, isOver() { return false }
+        let shards = marks.shards.filter { marks[$0].timeMs >= period.lowerBound }
+        for start in stride(from: 0, to: shards.count, by: Self.shardsAtOnce) {
+            let some = shards[start...].prefix(Self.shardsAtOnce)
+            let new = some.filter { rows.counted[$0] == nil }
+            let firsts = try history.engine.firstKeys(
+                of: rows.table, key: "id", time: "at", in: new.map(marks.entryIDs),
+                atMs: period.lowerBound)
+            for (shard, first) in zip(new, firsts) { rows.counted[shard] = first }
+            var open = some.compactMap { uncounted(rows, on: $0) }
+            while !open.isEmpty {
+                try countPage(&rows, in: open, history)
+                open = some.compactMap { uncounted(rows, on: $0) }
+                if !open.isEmpty, isOver() { return false }
             }
-            rows.counted[shard] = last
-            if isNew, isOver() { return false }
+            if !new.isEmpty, isOver() { return false }
         }
         return true
     }
 
-    /// Bisects a shard's ids for the last one before the period. O(log² n).
-    private func lastEarlierID(_ table: String, upTo end: Int64, _ history: StoreHistory) throws
-        -> Int64
+    private func uncounted(_ rows: Rows, on shard: ShardID) -> Range<Int64>? {
+        let end = marks.entryIDs(of: shard).upperBound
+        return rows.counted[shard].flatMap { $0 < end ? $0..<end : nil }
+    }
+
+    /// The ranges share one page.
+    private func countPage(_ rows: inout Rows, in ranges: [Range<Int64>], _ history: StoreHistory)
+        throws
     {
-        var (low, high) = (EntryID.of(shard: EntryID.shard(of: end), sequence: 0), end)
-        while low < high {
-            let middle = low + (high - low + 1) / 2
-            let found = try history.fetch(
-                "SELECT id, at FROM \(table) WHERE id > ? AND id <= ? ORDER BY id DESC LIMIT 1",
-                [.integer(low), .integer(middle)]
-            ) { (id: $0.integer(0), ms: $0.integer(1)) }.first
-            if let found, found.ms >= period.lowerBound {
-                high = found.id - 1
-            } else {
-                low = middle
-            }
+        let (kinds, limit) = (rows.trade.kinds, max(1, pageRows / ranges.count))
+        let pages = try history.engine.read(
+            "SELECT id, at, fen, \(rows.condition), \(rows.trade.column) "
+                + "FROM \(rows.table) WHERE id >= ? AND id < ? ORDER BY id LIMIT ?",
+            each: ranges.map { $0.bounds + [.integer(Int64(limit))] }
+        ) {
+            (
+                id: $0.integer(0), ms: $0.integer(1), fen: $0.integer(2),
+                counts: $0.integer(3) == 1 && !kinds.contains(Trade.kind(ofID: $0.text(4)))
+            )
         }
-        return low
+        for (range, page) in zip(ranges, pages) {
+            for row in page where row.counts && period.contains(row.ms) {
+                rows.sum.add(Sum(count: 1, fen: row.fen))
+            }
+            let shard = EntryID.shard(of: range.lowerBound)
+            let next = page.count < limit ? range.upperBound : page[limit - 1].id + 1
+            let isPast = min(page.last?.ms ?? 0, marks[shard].timeMs) >= period.upperBound
+            rows.counted[shard] = isPast ? .max : next
+        }
     }
 }

@@ -97,6 +97,11 @@ public final class Downpour implements AutoCloseable {
         return jobs.stream().map(job -> job.result).toList();
     }
 
+    /** Prepares a consumer that retries a failed event, and goes on with the others meanwhile. */
+    public GroupConsumer.Builder consumer(String group) {
+        return new GroupConsumer.Builder(this, group);
+    }
+
     /**
      * Gives a consumer group's events to {@code handler} on this thread, at least once, and waits
      * out outages. It returns when the thread is interrupted or the client is closed.

@@ -36,6 +36,12 @@ public record Event(String id, String type, String subject, String time, Reply d
         return id;
     }
 
+    /** How often its group has got it, counting this time; 0 if the source does not count. */
+    public long deliveries() {
+        Reply count = new Reply(Json.parse(json)).get("deliveries");
+        return count.isNull() ? 0 : count.integer();
+    }
+
     private boolean has(String field) {
         return data.value() instanceof Map<?, ?> fields && fields.get(field) != null;
     }

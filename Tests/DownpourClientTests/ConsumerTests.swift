@@ -1,0 +1,101 @@
+import Synchronization
+import Testing
+
+@testable import DownpourClient
+
+@Suite(.timeLimit(.minutes(3))) struct ClientConsumerTests {
+    private struct Broken: Error {}
+
+    private static func event(_ id: String, type: String = "order.paid", deliveries: Int = 1)
+        -> LeasedPage.Delivery
+    {
+        (id, #"{"id":"\#(id)","type":"\#(type)","subject":"s","deliveries":\#(deliveries)}"#)
+    }
+
+    /// Delivers one page, and then leaves reads waiting.
+    private func node(_ page: LeasedPage.Delivery..., isOld: Bool = false) async throws -> FakeNode
+    {
+        let rows = page.map { "\r\n*2\r\n+\($0.id)\r\n$\($0.json.utf8.count)\r\n\($0.json)" }
+        let isRead = Mutex(false)
+        return try await FakeNode { words, _ in
+            if isOld, words.contains("COUNTED") || words[0] == "EVENTS.NACK" {
+                return .send("-ERR syntax error")
+            }
+            guard words[0] == "EVENTS.READ" else { return .send(":1") }
+            return isRead.withLock { exchange(&$0, with: true) }
+                ? .stayQuiet : .send("*\(rows.count)" + rows.joined())
+        }
+    }
+
+    private func consumer(of node: FakeNode, types: [String]? = nil) throws -> GroupConsumer {
+        var consumer = try node.client().consumer(group: "g", types: types)
+        consumer.log = { _ in }
+        return consumer
+    }
+
+    private func wait(for commands: String..., at node: FakeNode) async throws {
+        try await until {
+            let lines = node.received.map { $0.joined(separator: " ") }
+            return commands.allSatisfy { command in lines.contains { $0.hasPrefix(command) } }
+        }
+    }
+
+    @Test("a failed or unreadable event goes back alone, with a delay that doubles")
+    func failures() async throws {
+        let node = try await node(
+            Self.event("a", deliveries: 4), ("b", "{"), Self.event("c", deliveries: 900),
+            Self.event("d", type: "room.opened"), Self.event("e"))
+        let consumer = try consumer(of: node, types: ["order.*"])
+        let task = Task { try await consumer.run { if $0.id != "e" { throw Broken() } } }
+        try await wait(
+            for: "EVENTS.SET g TYPES order.*", "EVENTS.NACK g a DELAY 8000 REASON Broken()",
+            "EVENTS.NACK g b DELAY 300000", "EVENTS.NACK g c DELAY 300000", "EVENTS.ACK g d,e",
+            at: node)
+        task.cancel()
+        try await task.value
+    }
+
+    @Test("a slow event is extended, while those before it are acknowledged and the rest go back")
+    func slow() async throws {
+        let node = try await node(Self.event("a"), Self.event("b"), Self.event("c"))
+        var consumer = try consumer(of: node)
+        consumer.lease = .seconds(6)
+        let task = Task { [consumer] in
+            try await consumer.run { if $0.id != "a" { try await Task.sleep(for: .seconds(600)) } }
+        }
+        try await wait(
+            for: "EVENTS.EXTEND g b LEASE 6000", "EVENTS.ACK g a", "EVENTS.NACK g c UNTRIED",
+            at: node)
+        task.cancel()
+        try await task.value
+        #expect(node.received.last == ["EVENTS.NACK", "g", "b", "UNTRIED", "yes"])
+    }
+
+    @Test("a batch that throws is tried one by one", arguments: [false, true])
+    func batches(isOld: Bool) async throws {
+        let node = try await node(
+            Self.event("a"), Self.event("b", type: "x"), Self.event("c"), isOld: isOld)
+        let consumer = try consumer(of: node)
+        let task = Task {
+            var seen: [[String]] = []
+            try await consumer.runInBatches {
+                seen.append($0.map(\.id))
+                if $0[0].id == "a" { throw Broken() }
+            }
+            return seen
+        }
+        try await wait(for: "EVENTS.ACK g c,b", at: node)
+        task.cancel()
+        #expect(try await task.value == [["a", "c"], ["a"], ["c"], ["b"]])
+    }
+
+    @Test("a wrong role or setting ends the consumer")
+    func errors() async throws {
+        let node = try await FakeNode(.send("-NOPERM no"))
+        var consumer = try consumer(of: node)
+        #expect(await failure { try await consumer.run { _ in } }?.code == .noPermission)
+        consumer.lease = .zero
+        #expect(await failure { try await consumer.run { _ in } }?.code == .invalidConfiguration)
+        #expect(node.received.count == 1)
+    }
+}

@@ -1,0 +1,92 @@
+import static downpour.client.Commands.*;
+
+import downpour.client.Downpour;
+import downpour.client.Event;
+import java.time.Duration;
+import java.util.List;
+import java.util.concurrent.CopyOnWriteArrayList;
+import java.util.concurrent.CountDownLatch;
+import java.util.stream.IntStream;
+
+/** Consumers with the role `events`, on 50 paid orders of a real node. */
+public final class Consumers {
+    public static void main(String[] arguments) throws Exception {
+        try (Downpour shop = Downpour.builder(arguments).account("shop", "s-secret").build();
+                Downpour edge = Downpour.builder(arguments).account("ship", "e-secret").discover()
+                        .build()) {
+            shop.call(stockCreate("tea", 50));
+            List<String> orders = IntStream.range(0, 50)
+                    .mapToObj(user -> shop.call(stockReserve("tea", "u" + user, 1)).order())
+                    .sorted().toList();
+            orders.forEach(order -> shop.call(orderPay(order, "wx-" + order)));
+            oneThrows(edge, orders);
+            oneIsSlow(edge, orders);
+            oneStops(edge, orders);
+            Expect.thrown(IllegalArgumentException.class, () -> edge.consumer("g").types("a, b"));
+            Expect.thrown(IllegalArgumentException.class, () -> edge.consumer("g").attempts(-1));
+        }
+    }
+
+    private static void expectEachOnce(List<Event> events, List<String> orders) {
+        Expect.equal(events.stream().map(Event::subject).sorted().toList(), orders);
+        Expect.that(events.stream().allMatch(event -> event.deliveries() == 1), events);
+    }
+
+    private static void oneThrows(Downpour edge, List<String> orders) throws Exception {
+        List<Event> shipped = new CopyOnWriteArrayList<>();
+        List<Long> failures = new CopyOnWriteArrayList<>();
+        var builder = edge.consumer("throws").types("order.paid").attempts(3)
+                .lease(Duration.ofHours(1)).retryDelay(Duration.ofMillis(1), Duration.ofMillis(1));
+        try (var consumer = builder.start(event -> {
+            if (event.subject().equals(orders.get(0))) {
+                failures.add(event.deliveries());
+                Thread.currentThread().interrupt();
+                throw new AssertionError("no address\n" + "茶🍵".repeat(40_000));
+            }
+            shipped.add(event);
+        })) {
+            Expect.eventually("all orders", () -> shipped.size() >= 49 && failures.size() >= 3);
+            Expect.that(consumer.isHealthy(), "healthy");
+        }
+        expectEachOnce(shipped, orders.subList(1, 50));
+        Expect.equal(failures, List.of(1L, 2L, 3L));
+        Expect.equal(edge.call(eventsRead("throws")), List.of());
+        Expect.equal(edge.call(eventsAck("throws", shipped.stream().map(Event::id).toList())), 0L);
+    }
+
+    /** The third event outlasts its lease, and ends only once a second consumer has the others. */
+    private static void oneIsSlow(Downpour edge, List<String> orders) throws Exception {
+        List<Event> seen = new CopyOnWriteArrayList<>();
+        CountDownLatch release = new CountDownLatch(1);
+        var builder = edge.consumer("slow").types("order.paid").lease(Duration.ofSeconds(5));
+        try (var slow = builder.start(event -> {
+            seen.add(event);
+            if (seen.size() == 3) {
+                release.await();
+            }
+        })) {
+            Expect.eventually("the slow event", () -> seen.size() == 3);
+            try (var other = builder.start(seen::add)) {
+                Thread.sleep(6_000);
+                Expect.eventually("the other events", () -> seen.size() >= 50);
+                release.countDown();
+            }
+        }
+        expectEachOnce(seen, orders);
+    }
+
+    private static void oneStops(Downpour edge, List<String> orders) throws Exception {
+        List<Event> seen = new CopyOnWriteArrayList<>();
+        var builder = edge.consumer("stops").types("order.paid").lease(Duration.ofHours(1));
+        try (var first = builder.start(event -> {
+            seen.add(event);
+            Thread.sleep(50);
+        })) {
+            Expect.eventually("the second page", () -> seen.size() >= 2);
+        }
+        try (var second = builder.start(seen::add)) {
+            Expect.eventually("the rest", () -> seen.size() >= 50);
+        }
+        expectEachOnce(seen, orders);
+    }
+}
