@@ -115,7 +115,7 @@ public struct History {
             emit(shard, .sliceOpened(definition, slice: UInt32(slice), control))
         }
         pools.append(pool)
-        let share = definition.units / Int64(max(8, shape.slices))
+        let share = definition.units / Int64(shape.slices > 16 ? shape.slices : 8)
         for slice in 0..<shape.slices { lease(pools.count - 1, slice, share) }
     }
 

@@ -17,7 +17,7 @@ package enum EventCommand: CaseIterable, Sendable {
             switch self {
             case .read:
                 CommandSpec(
-                    "events.read", [group] + Self.readOptions, role: .pay,
+                    "events.read", [group] + Self.readOptions, role: .events,
                     reply: .value(
                         .list("events", of: .row("Delivery", [.text("id"), .text("json")]))),
                     route: .post("/v1/events/{group}/read"),
@@ -31,25 +31,25 @@ package enum EventCommand: CaseIterable, Sendable {
                         .init(
                             "id", .text, .oneOrMore,
                             help: "Up to \(Self.countLimit) events' ids, separated by commas."),
-                    ], role: .pay, reply: .value(.integer("acknowledged")),
+                    ], role: .events, reply: .value(.integer("acknowledged")),
                     route: .post("/v1/events/{group}/ack"),
                     help: "Acknowledges events, so that they are not delivered again.",
                     replyHelp: "The number of them that were not acknowledged yet.")
             case .extend:
                 CommandSpec(
-                    "events.extend", [group, ids, Self.lease], role: .pay,
+                    "events.extend", [group, ids, Self.lease], role: .events,
                     reply: .value(.integer("extended")), route: .post("/v1/events/{group}/extend"),
                     help: "Gives events that are taking long a new lease, counted from now.",
                     replyHelp: "The number of them that a reader had.")
             case .nack:
                 CommandSpec(
-                    "events.nack", [group, ids] + Self.nackOptions, role: .pay,
+                    "events.nack", [group, ids] + Self.nackOptions, role: .events,
                     reply: .value(.integer("returned")), route: .post("/v1/events/{group}/nack"),
                     help: "Gives events back, to be delivered again or to become dead letters.",
                     replyHelp: "The number of them that a reader had.")
             case .set:
                 CommandSpec(
-                    "events.set", [group] + Self.groupOptions, role: .pay,
+                    "events.set", [group] + Self.groupOptions, role: .events,
                     reply: .value(.flag("created")), route: .post("/v1/events/{group}/set"),
                     help: "Creates a group, or changes the options that are given.",
                     replyHelp: "1 if the group is new, and otherwise 0.")

@@ -54,6 +54,76 @@ public final class Commands {
     }
 
     /**
+     * EVENTS.EXTEND: Gives events that are taking long a new lease, counted from now. It needs
+     * the role pay.
+     *
+     * @param group The consumer group's name.
+     * @param ids Up to 1000 events' ids, separated by commas.
+     */
+    public static EventsExtendCall eventsExtend(String group, String ids) {
+        return new EventsExtendCall(new String[] {Check.id("EVENTS.EXTEND", "group", group),
+                Check.text("EVENTS.EXTEND", "ids", ids), null});
+    }
+
+    /** A call of EVENTS.EXTEND. */
+    public static final class EventsExtendCall extends Call<Long> {
+        private static final Signature<Long> SIGNATURE = new Signature<>("EVENTS.EXTEND",
+                Retry.SAFE, new String[] {null, null, "LEASE"}, -1, -1, reply -> reply.integer());
+
+        private EventsExtendCall(String[] values) {
+            super(SIGNATURE, values);
+        }
+
+        /** When the events are delivered again, unless they are acknowledged (30000). */
+        public EventsExtendCall lease(long lease) {
+            return new EventsExtendCall(with(2, Check.number("EVENTS.EXTEND", "lease", lease, 1,
+                    3600000L)));
+        }
+    }
+
+    /**
+     * EVENTS.NACK: Gives events back, to be delivered again or to become dead letters. It needs
+     * the role pay.
+     *
+     * @param group The consumer group's name.
+     * @param ids Up to 1000 events' ids, separated by commas.
+     */
+    public static EventsNackCall eventsNack(String group, String ids) {
+        return new EventsNackCall(new String[] {Check.id("EVENTS.NACK", "group", group),
+                Check.text("EVENTS.NACK", "ids", ids), null, null, null});
+    }
+
+    /** A call of EVENTS.NACK. */
+    public static final class EventsNackCall extends Call<Long> {
+        private static final Signature<Long> SIGNATURE = new Signature<>("EVENTS.NACK", Retry.SAFE,
+                new String[] {null, null, "DELAY", "REASON", "UNTRIED"}, -1, -1, reply ->
+                reply.integer());
+
+        private EventsNackCall(String[] values) {
+            super(SIGNATURE, values);
+        }
+
+        /** When the events are delivered again (0). */
+        public EventsNackCall delay(long delay) {
+            return new EventsNackCall(with(2, Check.number("EVENTS.NACK", "delay", delay, 0,
+                    3600000L)));
+        }
+
+        /** What went wrong, for operators. The first 200 bytes are kept. */
+        public EventsNackCall reason(String reason) {
+            return new EventsNackCall(with(3, Check.text("EVENTS.NACK", "reason", reason)));
+        }
+
+        /** The values of UNTRIED. */
+        public enum Untried { YES, NO }
+
+        /** Whether the reader never began them, so that this delivery does not count (no). */
+        public EventsNackCall untried(EventsNackCall.Untried untried) {
+            return new EventsNackCall(with(4, Check.choice("EVENTS.NACK", "untried", untried)));
+        }
+    }
+
+    /**
      * EVENTS.READ: Delivers events to a group, which its first read creates. It needs the role
      * pay.
      *
@@ -61,14 +131,14 @@ public final class Commands {
      */
     public static EventsReadCall eventsRead(String group) {
         return new EventsReadCall(new String[] {Check.id("EVENTS.READ", "group", group), null, null,
-                null, null});
+                null, null, null});
     }
 
     /** A call of EVENTS.READ. */
     public static final class EventsReadCall extends Call<List<Delivery>> {
         private static final Signature<List<Delivery>> SIGNATURE = new Signature<>("EVENTS.READ",
-                Retry.SAFE, new String[] {null, "COUNT", "WAIT", "LEASE", "START"}, -1, 2, reply ->
-                reply.list(r0 -> Delivery.of(r0)));
+                Retry.SAFE, new String[] {null, "COUNT", "WAIT", "LEASE", "START", "COUNTED"}, -1,
+                2, reply -> reply.list(r0 -> Delivery.of(r0)));
 
         private EventsReadCall(String[] values) {
             super(SIGNATURE, values);
@@ -98,6 +168,55 @@ public final class Commands {
         /** The event that a new group starts with (oldest). */
         public EventsReadCall start(EventsReadCall.Start start) {
             return new EventsReadCall(with(4, Check.choice("EVENTS.READ", "start", start)));
+        }
+
+        /** The values of COUNTED. */
+        public enum Counted { YES, NO }
+
+        /** Whether each event says in `deliveries` how often it was delivered (no). */
+        public EventsReadCall counted(EventsReadCall.Counted counted) {
+            return new EventsReadCall(with(5, Check.choice("EVENTS.READ", "counted", counted)));
+        }
+    }
+
+    /**
+     * EVENTS.SET: Creates a group, or changes the options that are given. It needs the role
+     * pay.
+     *
+     * @param group The consumer group's name.
+     */
+    public static EventsSetCall eventsSet(String group) {
+        return new EventsSetCall(new String[] {Check.id("EVENTS.SET", "group", group), null, null,
+                null});
+    }
+
+    /** A call of EVENTS.SET. */
+    public static final class EventsSetCall extends Call<Boolean> {
+        private static final Signature<Boolean> SIGNATURE = new Signature<>("EVENTS.SET",
+                Retry.SAFE, new String[] {null, "TYPES", "ATTEMPTS", "START"}, -1, -1, reply ->
+                reply.flag());
+
+        private EventsSetCall(String[] values) {
+            super(SIGNATURE, values);
+        }
+
+        /** The types that it gets, as in `order.paid,refund.*`. A new group gets `*`. */
+        public EventsSetCall types(String types) {
+            return new EventsSetCall(with(1, Check.text("EVENTS.SET", "types", types)));
+        }
+
+        /** The failed deliveries that make a dead letter. With 0, as at first, none do. */
+        public EventsSetCall attempts(long attempts) {
+            return new EventsSetCall(with(2, Check.number("EVENTS.SET", "attempts", attempts, 0,
+                    1000000L)));
+        }
+
+        /** The values of START. */
+        public enum Start { OLDEST, NEXT }
+
+        /** The event that a new group starts with (oldest). */
+        public EventsSetCall start(EventsSetCall.Start start) {
+            return new EventsSetCall(with(3, Check.choice("EVENTS.SET", "start", start)));
         }
     }
 
