@@ -154,6 +154,17 @@ struct WalletRepairTests {
         #expect(try core.ask(.cut(0)) == .text("tryAgain"))
     }
 
+    @Test("a repeated dismissal leaves a later loss alone", arguments: [false, true])
+    func repeatedDismissal(losesFirstRecord: Bool) throws {
+        try core.lose([1], after: funded)
+        let dismissal = RepairCall.resume(1, seen: ShardBooks(try core.ask(.cut(1))))
+        _ = try core.ask(dismissal)
+        #expect(core.node.suspendedShards.isEmpty)
+        try core.lose([1], after: losesFirstRecord ? funded : core.journal.count)
+        _ = try core.ask(dismissal)
+        #expect(core.node.suspendedShards == [1])
+    }
+
     @Test("a report stops debits once, however often it is sent")
     func reportCountsOnce() throws {
         let report = RepairCall.suspend(1, logEnd: core.node.sequence(of: 1), sinceMs: 0)

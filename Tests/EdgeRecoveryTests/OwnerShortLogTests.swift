@@ -55,7 +55,7 @@ struct OwnerShortLogTests {
         #expect(
             first.open(found, wasClean: true)
                 == ShardOpening(fenced: [0, 1], isClean: true, restored: [0], accepted: [0, 1]))
-        #expect(first.dismiss() == 0)
+        #expect(first.dismiss() == [])
 
         var blind = ShortLogState(first.file)
         #expect(blind.open(facts(logs: [5, 0], store: nil), wasClean: false).accepted.isEmpty)
@@ -67,7 +67,9 @@ struct OwnerShortLogTests {
         second.quarantined([0, 1])
         var third = ShortLogState(second.file)
         #expect(third.open(restored, wasClean: false).fenced.isEmpty)
-        #expect(third.dismiss() == 2)
+        let reports = third.file.reports
+        #expect(third.dismiss(shown: ShortShard.id(of: [reports[0]])) == nil)
+        #expect(third.dismiss(shown: ShortShard.id(of: reports))?.count == 2)
     }
 
     @Test("a cut journal is reported for the shards with pools, unless the store has replied")

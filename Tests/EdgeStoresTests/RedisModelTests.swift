@@ -42,7 +42,7 @@ struct RedisModelTests {
             case .mirror:
                 let pools = ["rain:a", "rain:b", "stock:a", "stock:b"].map { "downpour:" + $0 }
                 return [layout.marks, layout.pools] + pools.flatMap { [$0, layout.parts(of: $0)] }
-            case .publish: return [RedisKeys.events, layout.published]
+            case .publish: return [RedisKeys.events, layout.published, layout.groups]
             case .noteGroups: return [RedisKeys.events, layout.groups]
             case .trim: return [RedisKeys.events, layout.groups, layout.kept, layout.trimmed]
             case .bury: return [RedisKeys.events, layout.dead, layout.kept, RedisKeys.reasons]
@@ -138,6 +138,7 @@ struct RedisModelTests {
         // Without it nothing is trimmed.
         if seed > 1 { _ = try pair.command("HSET", RedisKeys.groups, "g0", "1") }
         for step in 0..<400 {
+            if step == 200, seed > 6 { _ = try pair.command("DEL", RedisKeys.events) }
             let answers = try act(&pair, &random)
             try #require(answers.real == answers.model, "seed \(seed), step \(step)")
             if step % 10 == 0 { try pair.compare(seed) }

@@ -5,7 +5,6 @@ import http.client
 import json
 import os
 import signal
-import sqlite3
 import subprocess
 import time
 from pathlib import Path
@@ -48,7 +47,6 @@ def clean_environment(extra=None):
 def eventually(check, timeout=20, what="the condition"):
     """Calls `check` until its result is true, and returns that. A timeout shows the last error.
 
-    SQLite's errors are retried too, because a new node creates its store in the background.
     A timeout only ends a hang, and must not judge the machine, so none is below a minute.
     """
     timeout = max(timeout, 60)
@@ -59,7 +57,7 @@ def eventually(check, timeout=20, what="the condition"):
             if answer:
                 return answer
             last = answer
-        except (OSError, AssertionError, ValueError, sqlite3.OperationalError) as problem:
+        except (OSError, AssertionError, ValueError) as problem:
             last = problem
         time.sleep(0.02)
     raise AssertionError(f"{what} did not come within {timeout} s; last: {last!r}")

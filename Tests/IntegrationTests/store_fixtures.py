@@ -63,4 +63,27 @@ class Relay:
                     if self.drops_tls and end is client and b"\x16\x03\x01" in data:
                         self.dropped += 1
                         return
+                    if end is client:
+                        self.observe(client, data)
                     (server if end is client else client).sendall(data)
+
+    def observe(self, client, data):
+        """Is given what a client sends."""
+
+
+class ReadSplitter(Relay):
+    """Lists the queries of tables that a proxy would send to a replica, and to the primary."""
+
+    def __init__(self, target):
+        self.pinned, self.replica, self.primary = set(), [], []
+        super().__init__(target)
+
+    def observe(self, client, data):
+        is_query = data[3:5] == b"\x00\x03"
+        sql = data[5:].decode(errors="replace").strip() if is_query else ""
+        if sql.startswith(("START TRANSACTION", "BEGIN")) and "READ ONLY" not in sql:
+            self.pinned.add(client)
+        elif sql in ("COMMIT", "ROLLBACK"):
+            self.pinned.discard(client)
+        elif sql.startswith("SELECT") and "FROM" in sql and ".collations" not in sql:
+            (self.primary if client in self.pinned else self.replica).append(sql)

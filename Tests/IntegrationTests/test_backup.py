@@ -227,8 +227,7 @@ def test_files_are_pinned_until_the_backup_ends(make_node):
     """It takes a minute until a segment is old enough to be compressed."""
     node = make_node(*SMALL_SEGMENTS).start()
     control = make_node(*SMALL_SEGMENTS, name="control").start()
-    # Until its store is open, a node that has just started replies 503.
-    eventually(lambda: step(node, "POST", "", {"id": "a1", "lease": 600}).status == 200)
+    assert step(node, "POST", "", {"id": "a1", "lease": 600}).status == 200
     for one in (node, control):
         backups.prepare(one)
         with Load([one]) as load:

@@ -52,8 +52,6 @@ def test_a_cluster_is_restored_with_a_dump_of_mariadb(maria, directory, make_nod
     cluster = Cluster(directory, make_node, replicas=2, shards=16, store=maria.url, env=ENV)
     nodes = start(cluster)
     backups.prepare(nodes[0])
-    # The nodes serve while the tables are still being made, and a dump of that moment is broken.
-    wait_for_lag(nodes)
     with Load(nodes) as load:
         dump = maria.dump()
         before = load.progress(300)

@@ -146,6 +146,8 @@ def test_a_full_etcd_is_reported_and_probes_do_not_fill_it(make_etcd, directory,
         for _ in range(100):
             etcd.control("put", "ballast", typed="x" * 500_000)
     assert "3 of 3 nodes are healthy" in wait_suspended(node, "full", "alarm disarm")
+    code, standing = shop.standing()
+    assert code == 1 and "space exceeded" in standing["error"]
     etcd.control("del", "ballast")
     etcd.control("compact", "--physical", max(one["header"]["revision"] for one in etcd.statuses()))
     etcd.control("defrag")
@@ -366,3 +368,10 @@ def test_a_running_cluster_moves_its_arbiter_to_etcd(make_etcd, maria, directory
         shutil.rmtree(stale.data)
         stale.binary = previous
         assert stale.launch().wait() != 0 and "schema 1000001" in stale.log()
+
+
+@pytest.mark.long
+def test_the_database_need_not_be_fit_to_decide(make_etcd, maria, directory, make_node):
+    maria.sql("SET GLOBAL innodb_flush_log_at_trx_commit = 2, GLOBAL sql_safe_updates = 1")
+    Shop(directory, make_node, make_etcd(), store=maria.url)
+    succeeds("store", "migrate", "--store", maria.url)

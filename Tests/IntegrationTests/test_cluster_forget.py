@@ -308,3 +308,45 @@ def test_an_empty_node_learns_the_protocol_and_the_bans_while_another_is_down(di
     assert (seen["protocol"], seen["protocolKnown"]) == (protocol, 1)
     wallets.retried(empty, [["WALLET.TRANSFER", user, "merchant:m", 200, "pay"] for user in USERS])
     assert wallets.retried(empty, [["RAIN.GRAB", "rain", 7]])[0][0] == "denied"
+
+
+@pytest.mark.long
+def test_a_forget_after_a_rolling_restart_spares_pools_that_never_opened(directory, make_node):
+    cluster = Cluster(directory, make_node, cores=1, replicas=2, shards=16).start()
+    node, second, third = cluster.nodes.values()
+    wallets.fund(node, 500, *USERS)
+    wallets.fund(node, 10_000, "merchant:m")
+    opens = ["SLICES", 16, "OPENS", int((time.time() + 20 * 3600) * 1000)]
+    assert wallets.retried(node, [
+        ["RAIN.CREATE", "gala", "AMOUNT", 10_000, "COUNT", 100, "FROM", "merchant:m", *opens],
+        ["STOCK.CREATE", "car", "UNITS", 100, "PRICE", 5, *opens]]) == ["OK", "OK"]
+    wallets.retried(node, [["RAIN.CREATE", "rain", "AMOUNT", 10_000, "COUNT", 1000, "SLICES", 16]])
+
+    def grab(through, first):
+        users = range(first, first + 50)
+        wallets.retried(through, [["RAIN.GRAB", "rain", user] for user in users])
+
+    for number, one in enumerate(cluster.nodes.values()):
+        assert one.stop() == 0
+        # The others get copies of its shards meanwhile, which they give up again.
+        other = "n2" if one is node else "n1"
+        cluster.wait_settled([other])
+        grab(cluster.nodes[other], 50 * number)
+        one.start()
+        cluster.wait_linked()
+        cluster.wait_settled()
+    eventually(lambda: sorted(copies(cluster).values()) == [10, 11, 11], 90, "the copies")
+    grab(node, 150)
+    eventually(lambda: admin(node, "audit").returncode == 0, 30, "a complete store")
+    second.kill()
+    third.kill()
+    forget(node, "n2", "n3")
+    assert admin(node, "loss", "dismiss").returncode == 0
+    for words in (["RAIN.ALTER", "gala"], ["STOCK.ALTER", "car"]):
+        assert wallets.retried(node, [[*words, "open", "OPENS", "now"]]) == ["OK"]
+    grabs = wallets.retried(node, [["RAIN.GRAB", "gala", user] for user in range(100)])
+    assert sum(reply[1] for reply in grabs) == 10_000
+    orders = wallets.retried(node, [["STOCK.RESERVE", "car", user, 1, "a"] for user in range(100)])
+    assert {reply[0] for reply in orders} <= {"reserved", "repeat"}
+    audit = admin(node, "audit")
+    assert audit.returncode == 0, audit.stdout + audit.stderr

@@ -5,20 +5,25 @@
 
 import json
 import os
+import re
 import shutil
 import signal
+import sqlite3
 import subprocess
 import tempfile
 import time
+from contextlib import closing
 from pathlib import Path
 
 import pytest
 
+import wallets
 from cluster import KEY, Cluster, free_ports
-from node import clean_environment, downpour, eventually
+from failover import status, wait_suspended, wait_works
+from node import ROOT, clean_environment, downpour, eventually
 from resp import Failure
-from servers import ORACLE, MariaDB
-from store_fixtures import Relay, make_certificates
+from servers import ORACLE, MariaDB, program
+from store_fixtures import ReadSplitter, Relay, make_certificates
 
 FORMER = os.environ.get("DOWNPOUR_FORMER_BINARY")
 WAITS = "waits for the arbiter"
@@ -305,3 +310,93 @@ def test_an_identity_pinned_by_the_release_still_matches(make_database):
     assert code == 0
     restart_elsewhere(server, second)
     assert standing(url_of(second)) == (0, name)
+
+
+def test_a_node_without_ddl_rights_starts_on_the_printed_sql(database, member):
+    database.restore(downpour("store", "migrate", "--print", "--store", database.url).stdout.encode())
+    database.sql("CREATE USER app@'127.0.0.1' IDENTIFIED BY 'x';"
+                 "GRANT SELECT, INSERT, UPDATE, DELETE ON dp.* TO app@'127.0.0.1';"
+                 "SET GLOBAL sql_safe_updates = 1")
+    url = url_of(database.port, account="app:x")
+    try:
+        grant(member(url).start(), database, 1)
+    finally:
+        database.sql("SET GLOBAL sql_safe_updates = 0")
+    assert arbiter(url, "status").returncode == 0
+    database.sql("REVOKE INSERT ON dp.* FROM app@'127.0.0.1'")
+    denied = arbiter(url, "status")
+    assert denied.returncode == 1 and "INSERT command denied" in denied.stdout, denied.stderr
+
+
+@pytest.mark.long
+def test_a_database_that_may_forget_is_no_arbiter(database, member):
+    database.sql("SET GLOBAL innodb_flush_log_at_trx_commit = 2")
+    try:
+        node = member(database.url).launch()
+        assert node.wait(60) == 78 and "innodb_flush_log_at_trx_commit" in node.log()
+    finally:
+        database.sql("SET GLOBAL innodb_flush_log_at_trx_commit = 1")
+
+
+@pytest.mark.long
+def test_status_notices_a_held_row_and_a_server_without_connections(database, member):
+    node = member(database.url).start()
+    wait_works(node)
+    held = [database.hold("BEGIN; UPDATE dp.arbiter_configurations SET epoch = 0 WHERE shard = 3")]
+    try:
+        wait_suspended(node, "locked", "")
+        held.pop().communicate()
+        wait_works(node)
+        held += [database.hold("DO 1") for _ in range(30)]
+        assert "warning" not in status(node).stdout
+        database.sql("SET GLOBAL max_connections = 30")
+        assert any("a node that restarts cannot connect" in status(node).stdout for _ in range(5))
+    finally:
+        for client in held:
+            client.communicate()
+        database.sql("SET GLOBAL max_connections = 151")
+
+
+@pytest.mark.long
+def test_a_proxy_may_send_no_query_to_a_replica(database, member):
+    with ReadSplitter(database.port) as proxy:
+        node = member(url_of(proxy.port, query="?pipeline=off"))
+        node.options += ["--closing-interval", "1s"]
+        grant(node.start(), database, 1)
+        wallets.fund(node, 500, "user:1")
+        eventually(lambda: re.search("postings=2 .*closed the books", node.log()), 120, "a closing")
+        assert any("FROM postings" in sql for sql in proxy.primary)
+        assert proxy.replica == []
+
+
+@pytest.mark.long
+def test_the_manuals_dump_can_be_loaded(database, member):
+    name = "mysqldump" if ORACLE else "mariadb-dump"
+    tool = Path(ORACLE).with_name(name) if ORACLE else program(name)
+    page = (ROOT / "Sources/Manual.docc/Backup.md").read_text()
+    options = re.search(f"^{name} (.*) downpour >", page, re.MULTILINE)[1].split()
+    node = member(database.url).start()
+    grant(node, database, 1)
+    node.kill()
+    claims = database.sql("SELECT * FROM dp.v1_claims")
+    dump = subprocess.run([tool, *database.client[1:], *options, "dp"], check=True,
+                          capture_output=True).stdout
+    database.sql("DROP DATABASE dp; CREATE DATABASE dp")
+    database.restore(dump)
+    assert database.sql("SELECT * FROM dp.v1_claims") == claims
+
+
+def test_a_new_node_has_its_tables_and_the_manuals_queries_use_an_index(database, start_node):
+    page = (ROOT / "Sources/Manual.docc/Store.md").read_text()
+    claims, postings = re.findall(r"^SELECT .*?;", page, re.MULTILINE | re.DOTALL)
+    with closing(sqlite3.connect(start_node().data / "store.sqlite")) as store:
+        assert "claims_by_pool" in str(store.execute(f"EXPLAIN QUERY PLAN {claims}").fetchall())
+    explain = "EXPLAIN FORMAT=TRADITIONAL"
+    node = start_node(name="other", env={"DOWNPOUR_STORE_URL": database.url})
+    assert "claims_by_pool" in database.sql(f"{explain} {claims}", "dp")[0]
+    wallets.fund(node, 5, *[f"user:{number}" for number in range(50)])
+    eventually(lambda: database.number_of("SELECT count(*) FROM postings") == 100)
+    [[first, end]] = database.sql("SELECT min(posted_at), max(posted_at) + 1 FROM dp.postings")
+    assert len(database.sql(f"SET @from_ms = {first}, @to_ms = {end}; {postings}", "dp")) == 100
+    plan = database.sql(f"SET @from_ms = 1, @to_ms = {first}; {explain} {postings}", "dp")
+    assert "range" in plan[0] and "postings_by_transfer" in plan[0]

@@ -162,3 +162,23 @@ def test_a_backlog_passes_through_a_redis_that_is_too_small_for_it(start_redis, 
     wait_for_total(server, 7_000)
     # Redis lets a script that has begun run to its end.
     assert max(used) < 4 << 20
+
+
+@pytest.mark.parametrize("consumer_is_first", [False, True])
+def test_a_deleted_stream_is_refilled(start_redis, start_node, consumer_is_first):
+    server, stream = start_redis(), "downpour:events"
+    client = server.client
+    for group in ("billing", "mail"):
+        client.xgroup_create(stream, group, "0", mkstream=True)
+    node = start_node(env={"DOWNPOUR_REDIS_URL": server.url})
+    reserve(node, range(20))
+    eventually(lambda: client.xlen(stream) == 20 and client.hlen("downpour:groups") == 2)
+    with client.pipeline() as together:
+        together.delete(stream)
+        if consumer_is_first:
+            together.xgroup_create(stream, "billing", "0", mkstream=True)
+        together.execute()
+    if consumer_is_first:
+        reserve(node, [20])
+    eventually(lambda: client.xlen(stream) == 20 + consumer_is_first, what="the events")
+    eventually(lambda: len(client.xinfo_groups(stream)) == 2, what="the groups")

@@ -76,8 +76,7 @@ def test_a_journal_is_for_operators_only(cluster):
         assert asked(f"/v1/journal/{name}").status == 404, name
     assert asked("/v1/journal/boot?from=-1").status == 400
     assert asked("/v1/journal/boot?from=999999").body == b""
-    # The audit opens the store first, and the nodes may still be creating it.
-    eventually(lambda: audit(cluster).returncode == 0, what="an audit with the right token")
+    assert audit(cluster).returncode == 0
     assert audit(cluster, token="read-secret").returncode == 77
     assert audit(cluster, store=False).returncode == 64
     assert audit(cluster, scheme="", end="").returncode == 0

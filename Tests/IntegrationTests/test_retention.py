@@ -125,6 +125,9 @@ def assert_verified(node, folder):
     assert downpour("ledger", "verify", folder / "absent").returncode == 65
     assert downpour("ledger", "verify", folder).returncode == 0
     assert downpour("ledger", "verify", folder, "--period", "1999").returncode == 65
+    for period, code in (("1999", 65), ("2", 0)):
+        words = ["--data", node.data, "--period", period]
+        assert downpour("ledger", "verify", folder, *words).returncode == code
 
 
 def assert_audited(node, *store):

@@ -160,7 +160,12 @@ class Single:
         assert connection.call("ORDER.REFUND", self.orders[0], "back", 5)[0] == "refunded"
         close_pools(connection)
         wait_stored(self.store, claims=PACKETS, refunds=1)
-        assert operate(self.node, "loss", "dismiss").returncode == 0
+        shown = operate(self.node, "loss", "show").stdout.split("--report ")[1].split("`")[0]
+        assert operate(self.node, "loss", "dismiss", "--report", "earlier").returncode == 1
+        stale = self.node.request("POST", "/v1/losses/dismiss?report=earlier", listener="admin")
+        assert stale.status == 409 and operate(self.node, "loss", "show").returncode == 1
+        for _ in range(2):
+            assert operate(self.node, "loss", "dismiss", "--report", shown).returncode == 0
         assert operate(self.node, "loss", "show").returncode == 0
         audit = self.audit()
         assert audit.returncode == 0, audit.stdout

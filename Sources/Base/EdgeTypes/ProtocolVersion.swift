@@ -98,6 +98,8 @@ public enum ProtocolVersion {
     public static let pricedOrders: UInt16 = 20
     /// Pools and groups with a `SliceLayout` (snapshot 15), and `Retirement.appendix`.
     public static let layouts: UInt16 = 21
+    /// A dismissal names the loss that it is for.
+    public static let namedDismissals: UInt16 = 21
     /// Healthy links are probed less often, and shard 0's node announces new revocations.
     public static let quietMesh: UInt16 = 21
     public static let newest: UInt16 = 21

@@ -52,6 +52,11 @@ public enum MySQLFlavor: Sendable {
         }
     }
 
+    /// The same without READ ONLY, which a proxy takes as leave to use a replica.
+    public var beginSnapshotOnPrimary: [String] {
+        isDistributed ? beginSnapshot : ["START TRANSACTION WITH CONSISTENT SNAPSHOT"]
+    }
+
     /// The end of a SELECT that keeps its rows from changing, and blocks as few readers as it can.
     public var sharedLock: String { isDistributed ? "FOR UPDATE" : "LOCK IN SHARE MODE" }
 

@@ -219,7 +219,7 @@ public enum WalletCommand: UInt8, CaseIterable, Sendable {
         case .paymentFind: TradeCommand.findSpec
         case .purchaseSeek: WalletMachine.seekSpec("purchase.seek", ProtocolVersion.liveShop)
         case .buyerSeek: WalletMachine.seekSpec("buyer.seek", ProtocolVersion.pricedOrders)
-        case .resume: Self.aboutLoss("wallet.resume", [])
+        case .resume: Self.aboutLoss("wallet.resume", [Self.dismissedLoss])
         // It commits only a flush that was due anyway, and must leave no machine on an unused shard.
         case .cut: Self.aboutLoss("wallet.cut", [], effect: .read)
         case .repair:
@@ -242,6 +242,12 @@ public enum WalletCommand: UInt8, CaseIterable, Sendable {
 
     private static func number(_ name: String) -> Argument {
         Argument(name, .number(0...((1 << 62) - 1)))
+    }
+
+    private static var dismissedLoss: Argument {
+        var argument = Argument("loss", .number(0...((1 << 62) - 1)), .optional)
+        argument.protocolVersion = ProtocolVersion.namedDismissals
+        return argument
     }
 
     private static func aboutLoss(

@@ -49,7 +49,8 @@ extension WalletMachine {
 
     /// Lets debits go on without a repair. A later repair still knows the period.
     mutating func resume(_ command: Command, _ step: inout ShardStep) {
-        if loss.isSuspended {
+        let named = command.arguments.number("loss")
+        if loss.isSuspended, named == nil || named == loss.fingerprint {
             var next = loss
             next.isSuspended = false
             commit(.lossChanged, next, &step)

@@ -57,6 +57,7 @@ final class MySQLSession: Connection, @unchecked Sendable {
             "SET sql_mode = 'STRICT_ALL_TABLES', innodb_lock_wait_timeout = \(Self.lockWaitSeconds)"
         )
         try execute("SET SESSION TRANSACTION ISOLATION LEVEL READ COMMITTED")
+        try execute("SET sql_safe_updates = 0")
         try execute(Self.idleLimit)
         let found = MySQLFlavor(
             version: try row("SELECT @@version AS version")?.text("version") ?? "")

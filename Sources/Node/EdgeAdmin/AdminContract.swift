@@ -96,7 +96,10 @@ enum AdminContract {
           /v1/losses/dismiss:
             post:
               summary: Removes this node's reports of possible losses, and lets debits go on.
-              responses: {"200": {$ref: "#/components/responses/done"}}
+              parameters: [{name: report, in: query, schema: {type: string}}]
+              responses:
+                "200": {$ref: "#/components/responses/done"}
+                "409": {$ref: "#/components/responses/problem"}
           /v1/cluster:
             get:
               summary: The nodes of the cluster as this one sees them.

@@ -46,12 +46,14 @@ enum AdminHealth {
                 body: .init(byteBuffer: ByteBuffer(string: text)))
         }
         guarded.get("v1/cluster") { request, _ in
+            let probes = request.uri.queryParameters["probe"] == "true"
+            if probes { await runner.reconciler?.countConnections(within: .seconds(1)) }
             guard let cluster = runner.cluster else {
                 throw AdminProblem(
                     status: .notFound, code: "no-cluster",
                     detail: "this node is not part of a cluster")
             }
-            if request.uri.queryParameters["probe"] == "true" {
+            if probes {
                 await cluster.replicas?.proveFailover(within: .seconds(2))
             }
             return AdminJSON.response(try await cluster.status())

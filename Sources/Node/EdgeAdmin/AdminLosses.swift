@@ -37,20 +37,27 @@ enum AdminLosses {
                     .init("node", .text(runner.options.name)),
                     .init("waiting", .array(file.waiting.map(value))),
                     .init("unrestorable", .array(unrestorable.map { .integer(Int64($0)) })),
+                    .init("report", .text(ShortShard.id(of: file.reports))),
                     .init("possible_losses", .array(file.reports.map(value))),
                     .init("debits_waiting", .array(suspended.map { .integer(Int64($0)) })),
                 ]))
         }
-        router.post("v1/losses/dismiss") { _, _ in
-            let reports = runner.losses.file.reports.filter { !$0.isPending }
-            let count = runner.losses.update { $0.dismiss() }
+        router.post("v1/losses/dismiss") { request, _ in
+            // In the query, because earlier releases ignore any body.
+            let shown = request.uri.queryParameters["report"].map(String.init)
+            guard let reports = runner.losses.update({ $0.dismiss(shown: shown) }) else {
+                throw AdminProblem(
+                    status: .conflict, code: "report-changed",
+                    detail: "the reports have changed since they were shown, and nothing was "
+                        + "dismissed; see `downpour loss show`")
+            }
             try await BackgroundThread.run { try runner.losses.save() }
-            // Shards that no node serves make it wait twice.
-            AdminDeadline.allow(waitMs: 15_000)
+            // Shards that no node serves make it wait up to three times.
+            AdminDeadline.allow(waitMs: 20_000)
             let resumed = try await BooksRepair(runner).resume(dismissed: reports)
             return AdminJSON.response(
                 .map([
-                    .init("dismissed", .integer(Int64(count))),
+                    .init("dismissed", .integer(Int64(reports.count))),
                     .init("resumed", .integer(Int64(resumed))),
                 ]))
         }

@@ -375,10 +375,18 @@ public final class NodeRunner: Sendable {
         shared.cluster = service.view
     }
 
+    /// True if the store may be new. A server that did not reply at the start is not awaited again.
+    private var mayLackTables: Bool {
+        if let marks = logFacts.marks { return marks.shards.isEmpty }
+        return (try? Self.storeURL(options))?.engine == .sqlite
+            && logFacts.ends.allSatisfy { $0.sequence == 0 }
+    }
+
     /// Binds the listeners.
     public func listen() async throws -> (http: SocketAddress?, resp: SocketAddress?) {
         try await join()
         try await followAccess()
+        if mayLackTables { await reconciler?.awaitStore(within: .seconds(10)) }
         let started = try await ClientListeners.start(
             group: group, loops: loops, resp: options.resp, http: options.http, tls: tls)
         listeners.withLock { $0 = started }

@@ -2,8 +2,8 @@ public import EdgeReconciler
 import EdgeStores
 
 extension MySQLArbiter {
-    /// The write is one statement on the row that every change locks. The server commits it without
-    /// waiting for this node, so a node that dies during a probe holds up no failover.
+    /// It needs the rights and the locks that a failover needs. The server commits each statement
+    /// without waiting for this node, so a node that dies during a probe holds up no failover.
     public func probe() throws(StoreError) {
         try use(attempts: 1) { session in
             let state = try session.ask {}
@@ -11,6 +11,12 @@ extension MySQLArbiter {
                 let awaited = try session.awaited(state)
                 guard awaited.isEmpty else { throw StoreError.arbiterAwaits(awaited) }
             }
+            // These two change no row.
+            try session.engine.run(
+                "INSERT INTO arbiter_configurations "
+                    + "(shard, epoch, primary_member, members, sealed, revision) "
+                    + "SELECT 0, 0, '', '', 0, 0 FROM DUAL WHERE 1 = 0", [])
+            try session.engine.run("UPDATE arbiter_configurations SET epoch = epoch", [])
             // No release reads `place`. It must change, or the server would write nothing.
             let mark = String(UInt32.random(in: 0 ... .max), radix: 16)
             try session.engine.run(

@@ -247,24 +247,25 @@ extension MySQLArbiter.Session {
         return { [engine] in
             try engine.flush()
             guard var state else { throw StoreError.badRow("arbiter_state has no row") }
-            try Self.identify(facts, at: engine.address, &state)
+            Self.identify(facts, &state)
+            let flush = facts.variables["innodb_flush_log_at_trx_commit"] ?? ""
+            guard flush == "1" else {
+                throw StoreError.arbiterNotDurable(engine.address, flush: flush)
+            }
+            guard state.current.identifiesServer else {
+                throw StoreError.arbiterUnidentified(engine.address)
+            }
             return state
         }
     }
 
-    /// - Throws: where the server may forget what it has committed, or cannot be identified.
-    private static func identify(
-        _ facts: ServerFacts, at address: MySQLAddress, _ state: inout ArbiterState
-    ) throws {
+    private static func identify(_ facts: ServerFacts, _ state: inout ArbiterState) {
         let found = facts.variables
-        let flush = found["innodb_flush_log_at_trx_commit"] ?? ""
-        guard flush == "1" else { throw StoreError.arbiterNotDurable(address, flush: flush) }
         state.place = "\(found["hostname"] ?? ""):\(found["port"] ?? "")"
         // MariaDB before 10.5.26 has no name of its own but its place.
         let name = found["server_uid"] ?? found["server_uuid"] ?? state.place
         let files = found["server_uuid"] == nil ? facts.nameOfFiles : ""
         state.current = ServerPin(generation: state.generation, server: name, files: files)
-        guard state.current.identifiesServer else { throw StoreError.arbiterUnidentified(address) }
         if state.pinned?.matches(state.current) ?? (name == state.accepted) {
             state.found = state.accepted
         } else {
@@ -305,7 +306,8 @@ extension MySQLArbiter.Session {
             var state = ArbiterState()
             let facts = try ServerFacts(queuedOn: engine)
             try engine.flush()
-            try Self.identify(facts, at: engine.address, &state)
+            // The server need not be fit to decide: with etcd, these tables only hold a fence.
+            Self.identify(facts, &state)
             try engine.queue(
                 """
                 INSERT INTO arbiter_state (id, identity, accepted, place, revision, generation)

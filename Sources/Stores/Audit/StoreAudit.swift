@@ -188,6 +188,7 @@ final class AuditPass {
         starts = try findStarts(progress)
         begunBefore = Set(starts.shards.filter { starts[$0].sequence > 0 })
         report.startsAtClosedPeriod = !begunBefore.isEmpty && !options.isFull
+        try skipFormerCopies()
         (report.closingMs, report.exportedBeforeMs) = (closing?.beforeMs, exportedBeforeMs)
         let parts = try orderParts()
         fold.startOrderPart(parts[0])
@@ -220,6 +221,22 @@ final class AuditPass {
         erasures.report(to: &report)
         report.merge(fold.checkEnd())
         return report
+    }
+
+    /// A shard that was rebuilt from the store may have its entries from before the loss only in a
+    /// snapshot. A former copy in the journals ends too early then, so the audit starts at the loss.
+    private func skipFormerCopies() throws {
+        let jumps = journals.sources.flatMap { ($0 as? ReplicatedJournals)?.jumps ?? [] }
+        guard !jumps.isEmpty else { return }
+        let log = try StoredLog(borrowing: engine)
+        for (shard, last, next) in jumps
+        where last < marks[shard].sequence && starts[shard].sequence < next {
+            guard try log.read(shard, after: last, limit: 1).first?.header.sequence != next else {
+                continue
+            }
+            starts[shard] = Watermark(epoch: 0, sequence: next - 1, timeMs: 0)
+            begunBefore.insert(shard)
+        }
     }
 
     /// Journals and store end where nodes are with a shard, or the rest is on its way.

@@ -108,6 +108,16 @@ public final class ReplicatedJournals: EntrySource {
     }
 
     public func backlog() -> UInt64 { 0 }
+
+    /// Where the offered sequences jump after a loss, in order for each shard. `last` is 0 if no
+    /// entry comes before.
+    package var jumps: [(shard: ShardID, last: UInt64, next: UInt64)] {
+        chosen.runs.flatMap { shard, runs in
+            zip([0] + runs.map(\.last), runs)
+                .filter { $0.1.first == EntryHeader.afterLoss(epoch: $0.1.epoch) }
+                .map { (shard: shard, last: $0.0, next: $0.1.first) }
+        }
+    }
 }
 
 /// Which sequences of which epoch the lanes hold, by shard.
@@ -140,7 +150,7 @@ struct EpochRuns {
 /// The entries that were committed, and how far they were offered.
 final class ChosenEntries {
     /// By shard, ascending: each sequence has one epoch.
-    private let runs: [ShardID: [EpochRuns.Run]]
+    let runs: [ShardID: [EpochRuns.Run]]
     private var offered: [ShardID: UInt64] = [:]
     /// Entries offered since the restart.
     private(set) var count: UInt64 = 0

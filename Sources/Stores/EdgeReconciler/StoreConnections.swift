@@ -26,5 +26,6 @@ public struct StoreConnections: Hashable, Sendable {
         }
         guard limit > 0, used >= limit - limit / 5 else { return nil }
         return "\(used) of the database's \(limit) connections are in use; raise max_connections"
+            + (used < limit ? "" : ", or a node that restarts cannot connect")
     }
 }

@@ -15,6 +15,10 @@ public final class Reconciler: Sendable {
         var status = ReconcilerStatus()
         var thread: Thread?
         var wantsRestart = false
+        /// True until the store's connections have been counted for `countConnections`.
+        var wantsCount = false
+        /// True until the store has opened, or has failed for another reason than a lock.
+        var isOpening = true
     }
 
     private let configuration: ReconcilerConfiguration
@@ -114,8 +118,8 @@ public final class Reconciler: Sendable {
         var countAtMs = 0
         var cycle = ReconcilerCycle(
             configuration: configuration, openSources: openSources,
-            openStore: { [openStore] in
-                let opened = try openStore()
+            openStore: { [self] in
+                let opened = try open()
                 store = opened as? SQLStore
                 countAtMs = 0
                 return opened
@@ -129,15 +133,19 @@ public final class Reconciler: Sendable {
             let before = shared.withLock { $0.status.appliedEntries }
             let turn = uncounted.counting { cycle.step(nowMs: self.nowMs) }
             reportChange(&reported)
+            let isCountDue = shared.withLock {
+                $0.status.consecutiveFailures == 0 && ($0.wantsCount || beganMs >= countAtMs)
+            }
+            if isCountDue, !signal.isStopping {
+                countAtMs = beganMs + Self.countConnectionsMs
+                // The next step reports a store that fails.
+                if let found = try? store?.connections() { publish { $0.connections = found } }
+                shared.withLock { $0.wantsCount = false }
+            }
             switch turn {
             case .more: continue
             case .idle:
                 if signal.isStopping { break running }
-                if beganMs >= countAtMs {
-                    countAtMs = beganMs + Self.countConnectionsMs
-                    // The next step reports a store that fails.
-                    if let found = try? store?.connections() { publish { $0.connections = found } }
-                }
                 signal.waitForWake(atMostMs: configuration.pollMs)
                 // While a batch was applied, the next one has gathered.
                 let busyMs = ReconcilerSignal.monotonicMs() - beganMs
@@ -156,6 +164,36 @@ public final class Reconciler: Sendable {
         }
         cycle.close()
         publish { $0.state = .stopped }
+    }
+
+    private func open() throws -> any LedgerStore {
+        var isLocked = false
+        defer { if !isLocked { shared.withLock { $0.isOpening = false } } }
+        do { return try openStore() } catch {
+            // Another node may be making the tables.
+            if case StoreError.locked = error { isLocked = true }
+            throw error
+        }
+    }
+
+    /// Waits until the store has its tables, or has failed.
+    public func awaitStore(within limit: Duration) async {
+        await wait(within: limit) { !$0.isOpening }
+    }
+
+    /// Brings `status.connections` up to date, if the store is a server that replies in time.
+    public func countConnections(within limit: Duration) async {
+        guard status.connections != nil else { return }
+        shared.withLock { $0.wantsCount = true }
+        signal.wake()
+        await wait(within: limit) { !$0.wantsCount || $0.status.consecutiveFailures > 0 }
+    }
+
+    private func wait(within limit: Duration, until isDone: (Shared) -> Bool) async {
+        let deadline = ContinuousClock.now + limit
+        while !shared.withLock({ isDone($0) }), ContinuousClock.now < deadline, !Task.isCancelled {
+            try? await Task.sleep(for: .milliseconds(5))
+        }
     }
 
     private static let countConnectionsMs = 60_000

@@ -8,7 +8,7 @@ import EdgeTypes
 /// (CloudEvents 1.0 JSON). The same script moves the shard's mark in `downpour:published`, so that
 /// what is sent again adds nothing. Where Redis has lost its tail, or everything, the mark went with
 /// it, and what the outbox holds after it is sent again under the same ids: consumers see an event at
-/// least once, and tell it by its id.
+/// least once, and tell it by its id. The same happens if only the stream is deleted.
 package struct EventPublisher {
     /// A run (from, to] of a shard's entries with the events that they have made.
     package struct Run {
@@ -75,6 +75,12 @@ package struct EventPublisher {
         return outcome
     }
 
+    /// Drops the marks and the list of groups if the stream was deleted. `publish` does so too.
+    func noticeDeletion() throws(RedisError) {
+        var outcome = Outcome()
+        try send(0, RedisCommand(), &outcome)
+    }
+
     /// One script takes so many events and no more.
     private func pieces(of run: Run) -> [Run] {
         guard run.events.count > eventsAtOnce else { return [run] }
@@ -95,7 +101,7 @@ package struct EventPublisher {
     ) throws(RedisError) {
         var all = RedisCommand("\(streamLimit)", "\(shards)")
         all.append(contentsOf: arguments)
-        let keys = [RedisKeys.events, connection.layout.published]
+        let keys = [RedisKeys.events, connection.layout.published, connection.layout.groups]
         let answer = try connection.run(.publish, keys: keys, all).array
         guard answer.count == 3 else { throw .malformed("an answer of \(answer.count) parts") }
         outcome.published += Int(answer[0].integer ?? 0)
@@ -105,8 +111,12 @@ package struct EventPublisher {
         }
     }
 
+    /// The field of `downpour:published` that is set once the stream has had an entry. A stream that
+    /// has never had one is then a new one, which a consumer may have made.
+    package static let filledField = "filled"
+
     static let script = """
-        local stream, published = KEYS[1], KEYS[2]
+        local stream, published, groups = KEYS[1], KEYS[2], KEYS[3]
         local position = 0
         local function take()
           position = position + 1
@@ -114,6 +124,16 @@ package struct EventPublisher {
         end
         local limit = tonumber(take())
         local length = redis.call('XLEN', stream)
+        local function isNew()
+          if redis.call('EXISTS', stream) == 0 then return true end
+          local facts = redis.call('XINFO', 'STREAM', stream)
+          for index = 1, #facts, 2 do
+            if facts[index] == 'last-generated-id' then return facts[index + 1] == '0-0' end
+          end
+        end
+        if length == 0 and redis.call('HEXISTS', published, '\(filledField)') == 1 and isNew() then
+          redis.call('DEL', published, groups)
+        end
         local added, full, lagging = 0, 0, {}
         for _ = 1, tonumber(take()) do
           local shard, from, to = take(), tonumber(take()), tonumber(take())
@@ -140,6 +160,7 @@ package struct EventPublisher {
             redis.call('HSET', published, shard, string.format('%.0f', reached))
           end
         end
+        if added > 0 then redis.call('HSET', published, '\(filledField)', '1') end
         return {added, full, lagging}
         """
 }

@@ -28,7 +28,7 @@ extension RedisCycle {
 
     /// Makes groups again that Redis has lost, from the first event on; forgets those that their
     /// operator has destroyed. Nothing is trimmed before: see `EventTrimmer`.
-    mutating func keepGroups(_ connection: any RedisLink) throws {
+    mutating func keepGroups(_ connection: any RedisLink, isStreamChecked: Bool = false) throws {
         let answers = try connection.send([
             RedisCommand("XINFO", "GROUPS", RedisKeys.events),
             RedisCommand("HGETALL", connection.layout.groups),
@@ -44,6 +44,11 @@ extension RedisCycle {
         let source = try opened()
         let kept = Set(try source.eventGroups())
         var present = Set(answers[0].array.compactMap { $0.pairs["name"]?.text })
+        // A group that went with a deleted stream was not destroyed.
+        if !isStreamChecked, !known.isSubset(of: present) {
+            try EventPublisher(connection, streamLimit: settings.streamLimit).noticeDeletion()
+            return try keepGroups(connection, isStreamChecked: true)
+        }
         let new = present.subtracting(kept).sorted()
         for name in kept.subtracting(present).sorted() {
             if hasStream, known.contains(name) {

@@ -49,6 +49,10 @@ extension RedisCycle {
         }
         seen = Seen(redis: redis, published: published, store: store)
         let (events, dead) = (answers[2].integer ?? 0, answers[3].integer ?? 0)
+        // The next look finds the marks gone.
+        if events == 0, answers[1].pairs[EventPublisher.filledField] != nil {
+            try EventPublisher(connection, streamLimit: settings.streamLimit).noticeDeletion()
+        }
         if events < Int64(settings.streamLimit) { streamIsFull = false }
         publish { status in
             status.ahead = ahead

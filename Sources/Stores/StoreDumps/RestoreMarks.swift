@@ -29,7 +29,7 @@ public struct RestoreMarks {
     /// Nil if the store was not restored from a backup of this node's cluster.
     public func mark(of node: String) throws -> Mark? {
         var mark: Mark?
-        try connection.query(
+        try connection.readPrimary(
             "SELECT segment, `offset` FROM cursors WHERE lane = \(Self.lane(node))"
         ) { mark = Mark(backup: $0.integer(0), hasStarted: $0.integer(1) != 0) }
         return mark

@@ -70,6 +70,8 @@ public struct SeparateStore {
             guard others.isEmpty else {
                 throw StoreError.notForThis("\(address) has other connections, so \(advice)")
             }
+            // Outside a transaction, a proxy may read the position from a replica.
+            try connection.run("START TRANSACTION")
             return connection
         }
     }

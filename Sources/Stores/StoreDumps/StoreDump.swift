@@ -101,7 +101,7 @@ public final class StoreDump: @unchecked Sendable {
         case .mysql:
             let connection = sources[0].connection
             let flavor = (connection as? MySQLConnection)?.server.flavor ?? .mysql
-            for sql in flavor.beginSnapshot { try connection.execute(sql) }
+            for sql in flavor.beginSnapshotOnPrimary { try connection.execute(sql) }
         case .sqlite:
             for source in sources {
                 try source.connection.execute("BEGIN DEFERRED")

@@ -24,7 +24,7 @@ public enum StoreMigration {
             try checkRights(connection)
             let dialect = try MySQLDialect(connection)
             var statements: [String] = []
-            for schema in try schemas(connection) {
+            for schema in try schemas(connection, address) {
                 for (migration, number) in try schema.pending(connection, address) {
                     statements += try schema.statements(
                         migration, as: number, dialect, connection)
@@ -74,7 +74,7 @@ public enum StoreMigration {
                     count += 1
                     report("applied migration \($0.number) (\($0.name))")
                 })
-            for schema in try schemas(MySQLConnection.open(address)) {
+            for schema in try schemas(MySQLConnection.open(address), address) {
                 try schema.prepare(address, waiting)
             }
             return count
@@ -98,10 +98,20 @@ public enum StoreMigration {
         }
     }
 
-    /// The arbiter's tables count only in a database that has them.
-    private static func schemas(_ connection: MySQLConnection) throws -> [MySQLSchema] {
+    /// A new database also gets the arbiter's tables, since its nodes may lack the right to make them.
+    /// They come first, so that a run which is interrupted still counts them the next time.
+    private static func schemas(_ connection: MySQLConnection, _ address: MySQLAddress) throws
+        -> [MySQLSchema]
+    {
         let arbiter = StorePart.arbiter.mysqlSchema
-        let hasArbiter = try !arbiter.columns(of: [arbiter.ledger], connection).isEmpty
-        return hasArbiter ? [.store, arbiter] : [.store]
+        let ledgers = try arbiter.columns(
+            of: [arbiter.ledger, MySQLSchema.store.ledger], connection)
+        guard ledgers.isEmpty || ledgers[arbiter.ledger] != nil else { return [.store] }
+        do {
+            _ = try arbiter.pending(connection, address)
+        } catch let error as StoreError where error.isArbiterMoved {
+            return [.store]
+        }
+        return [arbiter, .store]
     }
 }

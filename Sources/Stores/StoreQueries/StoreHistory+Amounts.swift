@@ -13,7 +13,7 @@ extension StoreHistory {
 
     /// The amounts of some of a rain's claims, spread over its shards and its lifetime.
     ///
-    /// Claims have no index by rain, so this reads windows of each shard's claims and keeps the
+    /// A rain may have many claims, so this reads windows of each shard's claims and keeps the
     /// rain's own. A small rain on shards that others keep busy may get few or no amounts.
     /// Reads at most 20,000 rows, after O(log n) lookups on each of at most 16 shards.
     ///

@@ -135,6 +135,9 @@ public final class StoreHistory {
         return ("\(table)user = ? AND user_text = ?", [.user(user), .text(text.description)])
     }
 
+    /// Keeps a query for one user from the index of pools, through which it would read a whole rain.
+    private static let ofPool = "(pool || '') = ?"
+
     /// A user's claims, the newest first, at most `limit`, of one pool where it is given.
     ///
     /// Uses an index; see `ClaimUserIndex` for its cost in SQLite.
@@ -147,7 +150,7 @@ public final class StoreHistory {
         return try fetch(
             """
             SELECT pool, packet, amount, granted_at, grant_id FROM claims
-            WHERE \(indexed.sql) AND \(own.condition)\(pool == nil ? "" : " AND pool = ?")
+            WHERE \(indexed.sql) AND \(own.condition)\(pool == nil ? "" : " AND \(Self.ofPool)")
             ORDER BY granted_at DESC, grant_id DESC LIMIT ?
             """,
             indexed.values + own.values + rest.compactMap { $0 }
@@ -187,7 +190,7 @@ public final class StoreHistory {
         return try fetch(
             """
             SELECT packet, amount, granted_at, request_hash FROM claims
-            WHERE \(own.condition) AND pool = ? AND grant_id >= ? AND grant_id <= ?
+            WHERE \(own.condition) AND \(Self.ofPool) AND grant_id >= ? AND grant_id <= ?
             ORDER BY grant_id
             """,
             own.values + [.text(pool.description), .integer(first), .integer(last)], claim)

@@ -5,7 +5,7 @@ import EdgeTypes
 
 /// Finds a rain's largest wins in the store, a bounded number of rows at a time.
 ///
-/// Claims have no index by rain. A scan reads each shard's claims from the rain's creation until it
+/// Claims have no index by amount. A scan reads each shard's claims from the rain's creation until it
 /// has seen all that the rain's slices have granted, and continues there the next time.
 public struct WinnerScan: Sendable {
     public struct Win: Sendable {

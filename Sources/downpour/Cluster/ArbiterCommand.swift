@@ -19,21 +19,29 @@ struct ArbiterCommand: AsyncParsableCommand {
         static let configuration = CommandConfiguration(
             abstract: "Show whether the database server or etcd is the accepted one.",
             discussion:
-                "Exit code 0: it is, and every node has reported to it; 1: failover is suspended.")
+                "Exit code 0: it is, has every node's report, and takes a write; 1: failover is suspended."
+        )
 
         @Flag(help: "Print one JSON document.") var json = false
 
         func run() async throws {
-            let standing = try ArbiterCommand.ask { try $0.standing() }
+            let (standing, failure) = try ArbiterCommand.ask {
+                arbiter -> (ArbiterStanding, String?) in
+                let standing = try arbiter.standing()
+                do { try arbiter.probe() } catch { return (standing, "\(error)") }
+                return (standing, nil)
+            }
             if json {
-                Console.say(try ArbiterCommand.json(standing))
+                Console.say(try ArbiterCommand.json(standing, failure))
             } else {
                 Console.say("accepted  \(standing.accepted)")
                 Console.say("answers   \(standing.found) at \(standing.place)")
                 Console.say("revision  \(standing.revision)")
                 ArbiterCommand.tell(awaited: standing.awaited)
+                if let failure { Console.say("failover is suspended: \(failure)") }
             }
-            guard standing.found == standing.accepted, standing.awaited.isEmpty else {
+            guard standing.found == standing.accepted, standing.awaited.isEmpty, failure == nil
+            else {
                 throw Exit.failed
             }
         }
@@ -77,10 +85,11 @@ struct ArbiterCommand: AsyncParsableCommand {
         Console.say("awaited   \(awaited.joined(separator: " "))")
     }
 
-    private static func json(_ standing: ArbiterStanding) throws -> String {
+    private static func json(_ standing: ArbiterStanding, _ failure: String?) throws -> String {
         let body: [String: Any] = [
             "accepted": standing.accepted, "answers": standing.found, "place": standing.place,
             "revision": standing.revision, "awaited": standing.awaited,
+            "error": failure ?? NSNull(),
         ]
         let data = try JSONSerialization.data(withJSONObject: body, options: [.sortedKeys])
         return String(decoding: data, as: UTF8.self)

@@ -35,10 +35,24 @@ struct LossCommand: AsyncParsableCommand {
                 up. Quarantined units stay quarantined: see `downpour pool resolve`.
                 """)
 
+        @Option(help: "Dismiss only the reports for which `loss show` has printed this value.")
+        var report: String?
+
         @OptionGroup var options: AdminOptions
 
         func run() async throws {
             let survey = try await LossSurvey(options.client)
+            if let shown = report?.split(separator: ",").map(String.init),
+                let node = survey.nodes.first(where: {
+                    !$0.reports.isEmpty && !shown.contains($0.report ?? "")
+                })
+            {
+                Console.note(
+                    "downpour: \(node.name) has a report that --report does not name, so nothing "
+                        + "was dismissed; see `downpour loss show`")
+                throw Exit.failed
+            }
+            if report == nil { for line in survey.reportedShards { Console.note(line) } }
             var count: Int64 = 0
             for node in survey.nodes where !node.reports.isEmpty || !node.suspended.isEmpty {
                 guard node.mayBeChanged else {
@@ -47,7 +61,8 @@ struct LossCommand: AsyncParsableCommand {
                             + "run this command with --admin \(node.client.base)")
                     throw Exit.failed
                 }
-                let answer = try await node.client.require("POST", "/v1/losses/dismiss")
+                let query = node.report.map { "?report=" + AdminClient.escaped($0) } ?? ""
+                let answer = try await node.client.require("POST", "/v1/losses/dismiss" + query)
                 count += answer.integer("dismissed") ?? 0
             }
             if survey.nodes.contains(where: { !$0.suspended.isEmpty }) {

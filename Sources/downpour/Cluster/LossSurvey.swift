@@ -10,6 +10,8 @@ struct LossSurvey {
         let mayBeChanged: Bool
         let waiting: [[String: Any]]
         let reports: [[String: Any]]
+        /// The id of those reports; nil if the node's release has none.
+        let report: String?
         /// Waiting shards of which the store has entries that it cannot give back.
         let unrestorable: [Int]
         /// Served shards whose wallets pay nothing until a repair or a dismissal.
@@ -18,6 +20,7 @@ struct LossSurvey {
         init(_ answer: AdminClient.Answer, _ client: AdminClient, mayBeChanged: Bool) {
             name = answer.string("node") ?? client.base
             self.client = client
+            report = answer.string("report")
             self.mayBeChanged = mayBeChanged
             waiting = answer["waiting"] as? [[String: Any]] ?? []
             unrestorable = (answer["unrestorable"] as? [NSNumber] ?? []).map(\.intValue)
@@ -58,6 +61,7 @@ struct LossSurvey {
             [
                 "name": node.name, "waiting": node.waiting, "possibleLosses": node.reports,
                 "unrestorable": node.unrestorable, "debitsWaiting": node.suspended,
+                "report": node.report ?? NSNull(),
             ]
         }
         let data = try JSONSerialization.data(
@@ -97,6 +101,7 @@ struct LossSurvey {
                 "  bring back the data directory of \(node.name) and restart it; if that is gone for "
                     + "good, restart it once with --accept-loss")
         }
+        let ids = nodes.filter { !$0.reports.isEmpty }.compactMap(\.report).joined(separator: ",")
         for node in nodes where !node.reports.isEmpty {
             lines.append(
                 "\(node.name): \(node.reports.count) shards may have lost acknowledged entries")
@@ -104,7 +109,7 @@ struct LossSurvey {
             lines.append(
                 "  compare these pools with your payment records, resolve quarantined units "
                     + "(`downpour pool resolve`), repair the wallets (`downpour loss repair`), "
-                    + "then run `downpour loss dismiss`")
+                    + "then run `downpour loss dismiss\(ids.isEmpty ? "" : " --report " + ids)`")
         }
         let suspended = nodes.flatMap(\.suspended).count
         if suspended > 0 {
@@ -113,6 +118,11 @@ struct LossSurvey {
                     + "`downpour loss dismiss`; if you use wallets, repair first")
         }
         return lines
+    }
+
+    /// The reports of all nodes, without advice.
+    var reportedShards: [String] {
+        Self.lines(nodes.flatMap(\.reports), verb: "possibly lost since")
     }
 
     /// One line for each shard that is known to have had entries, and one for all the others.

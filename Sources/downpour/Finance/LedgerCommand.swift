@@ -56,6 +56,12 @@ struct LedgerCommand: ParsableCommand {
                             + "name the store with --store to see which should be there")
                     throw Exit.badInput
                 }
+                guard period.isEmpty || result.periods > 0 else {
+                    Console.note(
+                        "downpour ledger verify: no exported period begins with \(period); "
+                            + "leave out --period to check all")
+                    throw Exit.badInput
+                }
                 Console.say(json ? Self.json(result, hasStore) : Self.text(result, hasStore))
                 if !result.isIntact { throw Exit.failed }
             }

@@ -6,6 +6,10 @@ extension RedisKeyspace {
     /// Each event after the shard's mark is added, in order, and moves it.
     mutating func publish(_ arguments: inout ScriptArguments, _ nowMs: Int64) -> RedisValue {
         let limit = arguments.count()
+        if events.lastID == .least, field(RedisKeys.published, EventPublisher.filledField) != nil {
+            delete(RedisKeys.published)
+            delete(RedisKeys.groups)
+        }
         var (added, isFull) = (0, false)
         var lagging: [String] = []
         for _ in 0..<arguments.count() {
@@ -31,6 +35,7 @@ extension RedisKeyspace {
                 set(RedisKeys.published, shard, String(reached))
             }
         }
+        if added > 0 { set(RedisKeys.published, EventPublisher.filledField, "1") }
         return .array([
             .integer(Int64(added)), .integer(isFull ? 1 : 0), .array(lagging.map { .text($0) }),
         ])

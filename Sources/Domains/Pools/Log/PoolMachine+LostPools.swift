@@ -50,6 +50,19 @@ extension PoolMachine {
         return remade
     }
 
+    /// True if a slice whose log has lost its end cannot have granted anything there, because its
+    /// pool opens later. The lost entries may have moved the opening, so the latest terms that this
+    /// node knows from the pool's home must be the slice's.
+    func isYetToOpen(_ pool: Int, _ control: PoolControl, _ log: borrowing ShardLog) -> Bool {
+        // The lost node's clock may have been ahead.
+        let marginMs: Int64 = 60_000
+        guard control.terms.opensMs > log.now.wallMs + marginMs,
+            pools[pool].control.version <= control.version
+        else { return false }
+        let home = pools[pool].treasury
+        return home >= 0 ? treasuries[home].control == control : pools[pool].isAnnounced
+    }
+
     /// The entries that open the slices and branches of a pool that a shard lacks. O(slices) for each.
     private func lostEntries(
         of definition: PoolDefinition, _ key: PoolKey, on shard: ShardID

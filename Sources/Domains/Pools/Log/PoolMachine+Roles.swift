@@ -153,6 +153,7 @@ extension PoolMachine {
             guard missing == .everything || pools[pool].isMemory || pools[pool].isReplicated
             else { continue }
             if missing == .memory, !pools[pool].isMemory { continue }
+            if missing == .everything, isYetToOpen(pool, slices[slot].control, log) { continue }
             quarantineRain(slot, &log, into: &effects)
         }
         guard missing != .memory else { return }
@@ -160,6 +161,11 @@ extension PoolMachine {
         where (missing == .everything || books[local].durability(slot: slot) == .replicated)
             && !books[local].isQuarantined(slot: slot) && !books[local].isSealed(slot: slot)
         {
+            if missing == .everything, let pool = pools.find(stock: slot, local, books),
+                isYetToOpen(pool, books[local].control(slot: slot), log)
+            {
+                continue
+            }
             let entry = Entry.sliceQuarantined(
                 books[local].poolKey(slot: slot), slice: books[local].sliceNumber(slot: slot))
             let header = log.append(entry, to: log.shards[local].id, into: &effects)

@@ -1,4 +1,5 @@
 import EdgeMachine
+import EdgeMemory
 import EdgeTypes
 
 /// What a shard's wallets know about losses of their log. A record replaces all of it.
@@ -11,6 +12,12 @@ struct LossState: Equatable, Sendable {
     var reportedBelow: Int64 = 0
     /// The sequence of the last loss or correction. A plan holds only while it stays the same.
     var version: Int64 = 0
+
+    /// Differs after each loss. `version` alone does not: a log that lost its end may reuse a sequence.
+    var fingerprint: UInt64 {
+        Hash64.keyed(UInt64(bitPattern: version), salt: UInt64(bitPattern: period?.upperBound ?? 0))
+            >> 2
+    }
 }
 
 extension LossState: RecordBody {

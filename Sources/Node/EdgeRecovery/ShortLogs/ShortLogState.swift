@@ -181,11 +181,13 @@ package struct ShortLogState: Sendable {
 
     /// Removes the reports, apart from pending ones.
     ///
-    /// - Returns: how many were removed.
-    package mutating func dismiss() -> Int {
-        let before = reports.count
+    /// - Parameter shown: the `ShortShard.id` of the reports that the operator has seen; nil for any.
+    /// - Returns: the removed reports; nil if they are not the shown ones, and so all stay.
+    package mutating func dismiss(shown: String? = nil) -> [ShortShard]? {
+        let all = reports.values.sorted { $0.shard < $1.shard }
+        guard shown == nil || shown == ShortShard.id(of: all) else { return nil }
         reports = reports.filter(\.value.isPending)
         needsSaving = true
-        return before - reports.count
+        return all.filter { !$0.isPending }
     }
 }

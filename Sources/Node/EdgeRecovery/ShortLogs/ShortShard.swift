@@ -1,3 +1,4 @@
+import EdgeMemory
 import EdgeTypes
 
 /// A shard whose log is short, or was short when it was opened.
@@ -36,6 +37,14 @@ package struct ShortShard: Codable, Hashable, Sendable {
 
     package mutating func add(pools names: [String]) {
         pools = Array(Set(pools + names).sorted().prefix(Self.mostPools))
+    }
+
+    /// An id of a node's reports that changes with each further loss, but not as their details arrive.
+    package static func id(of reports: [ShortShard]) -> String {
+        let facts = reports.sorted { $0.shard < $1.shard }.flatMap {
+            [UInt64($0.shard), UInt64($0.epoch), $0.entries, $0.stored]
+        }
+        return String(facts.reduce(1) { Hash64.keyed($1, salt: $0) }, radix: 16)
     }
 
     /// The reason, for people.

@@ -4,8 +4,7 @@ import Synchronization
 
 /// Has the event loops reject new work while the process is above `--max-memory`.
 ///
-/// It also returns freed memory whenever the process has grown by an eighth. Otherwise each of the
-/// allocator's arenas keeps the most that it has ever held.
+/// It also returns freed memory to the system, as `TrimSchedule` says.
 struct MemoryGuard: Sendable {
     let budgetBytes: Int
     let shared: ServerShared
@@ -14,24 +13,21 @@ struct MemoryGuard: Sendable {
     /// It looks again before the process can have reached the limit, so an idle node rarely wakes.
     private static let intervalMs = 100...2_000
     private static let fastestBytesPerMs = 2 << 20
-    /// Trimming locks the allocator, so it is rare.
-    private static let trimInterval = Duration.seconds(5)
 
     /// Until the task is cancelled.
     func run() async {
         var isFull = false
-        var nextTrim = ContinuousClock.now
-        var trimmedBytes = 0
+        var trims = TrimSchedule()
         var pauseMs = 0
         ProcessMemory.limitSpareMemory()
         repeat {
             // The gap keeps a node at its limit from changing its mind with every request.
             let limit = isFull ? budgetBytes / 20 * 19 : budgetBytes
             var used = ProcessMemory.usedBytes
-            if used >= min(limit, trimmedBytes / 8 * 9), ContinuousClock.now >= nextTrim {
+            if trims.isDue(usedBytes: used, limitBytes: limit, now: .now) {
                 ProcessMemory.trim()
-                (used, nextTrim) = (ProcessMemory.usedBytes, .now + Self.trimInterval)
-                trimmedBytes = used
+                used = ProcessMemory.usedBytes
+                trims.trimmed(toBytes: used, now: .now)
             }
             pauseMs = (limit - used) / Self.fastestBytesPerMs
             pauseMs = min(max(pauseMs, Self.intervalMs.lowerBound), Self.intervalMs.upperBound)

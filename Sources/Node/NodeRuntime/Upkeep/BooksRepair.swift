@@ -69,7 +69,17 @@ package struct BooksRepair: Sendable {
         // First, so that a copy of that command which is still on its way does nothing.
         _ = await ask(reports.map(\.suspension))
         let shards = Set(own + reports.map(\.shard)).sorted()
-        _ = await ask(shards.map(RepairCall.resume))
+        let canName = runner.shared.spoken(runner.options) >= ProtocolVersion.namedDismissals
+        let cuts = await ask(shards.map(RepairCall.cut))
+        // These reports are pending, or have come since.
+        let reported = Set(runner.losses.file.reports.map(\.shard))
+        let calls = zip(shards, cuts).compactMap { shard, cut -> RepairCall? in
+            guard !reported.contains(shard), let books = try? ShardBooks(cut.get()) else {
+                return nil
+            }
+            return .resume(shard, seen: canName ? books : nil)
+        }
+        _ = await ask(calls)
         return Set(own).subtracting(try await suspendedShards()).count
     }
 

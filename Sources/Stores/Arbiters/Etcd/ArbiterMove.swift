@@ -97,7 +97,8 @@ public struct ArbiterMove: Sendable {
     ///
     /// - Returns: false if it is not.
     func finish() throws -> Bool {
-        guard let identity = try StoreArbiterFence(store).successor() else { return false }
+        let fence = try StoreArbiterFence(store)
+        guard let identity = try fence.committedSuccessor() else { return false }
         try etcd.activate(identity)
         return true
     }

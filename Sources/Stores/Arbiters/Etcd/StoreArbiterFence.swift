@@ -49,7 +49,16 @@ struct StoreArbiterFence {
 
     /// The identity of the arbiter in etcd that has replaced this one, if any.
     func successor() throws -> String? {
-        try connection.texts("SELECT name FROM \(ledger) WHERE number = \(Self.migration)").first
+        try connection.texts(selectSuccessor).first
+    }
+
+    /// The same outside `locked`.
+    func committedSuccessor() throws -> String? {
+        try connection.primaryTexts(selectSuccessor).first
+    }
+
+    private var selectSuccessor: String {
+        "SELECT name FROM \(ledger) WHERE number = \(Self.migration)"
     }
 
     /// The value for `EtcdKey.cluster`; nil if no node has registered.

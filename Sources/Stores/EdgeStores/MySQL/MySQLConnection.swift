@@ -173,7 +173,7 @@ package final class MySQLConnection {
             """
             SET SESSION sql_mode = 'STRICT_ALL_TABLES,NO_ENGINE_SUBSTITUTION,\
             ERROR_FOR_DIVISION_BY_ZERO,PIPES_AS_CONCAT',
-                time_zone = '+00:00', autocommit = 1,
+                time_zone = '+00:00', autocommit = 1, sql_safe_updates = 0,
                 net_write_timeout = \(options.needsWriting ? 6 * options.idleSeconds : 600),
                 innodb_lock_wait_timeout = \(options.lockWaitSeconds)
             """)
@@ -287,6 +287,35 @@ package final class MySQLConnection {
                 skipResults()
                 throw error
             }
+        }
+    }
+
+    /// Runs queries in a transaction of their own, since a proxy may send others to a replica that
+    /// lags. The connection must not be in a transaction.
+    func readPrimary(_ queries: MySQLPipeline) throws {
+        let enclosed = MySQLPipeline()
+        enclosed.add("START TRANSACTION")
+        for (index, step) in queries.steps.enumerated() {
+            enclosed.add(queries.statement(index), step)
+        }
+        enclosed.add("ROLLBACK")
+        defer { queries.accepted = max(0, enclosed.accepted - 1) }
+        do { try run(enclosed) } catch {
+            if !isLost, (try? run("ROLLBACK")) == nil { isLost = true }
+            throw error
+        }
+    }
+
+    package func readPrimary(_ sql: String, _ row: (any SQLRow) throws -> Void) throws {
+        var sql = sql
+        try sql.withUTF8 { try readPrimary(UnsafeRawBufferPointer($0), row) }
+    }
+
+    func readPrimary(_ sql: UnsafeRawBufferPointer, _ row: (any SQLRow) throws -> Void) throws {
+        try withoutActuallyEscaping(row) { row in
+            let query = MySQLPipeline()
+            query.add(sql, .query(row))
+            try readPrimary(query)
         }
     }
 

@@ -161,6 +161,7 @@ package final class MySQLEngine: SQLEngine {
         let connection = try usable()
         let failures = connection.failures
         do {
+            guard isInTransaction else { return try connection.readPrimary(text.bytes, row) }
             try connection.query(text.bytes, row)
         } catch {
             // What `row` throws is not the server's.
@@ -201,11 +202,11 @@ package final class MySQLEngine: SQLEngine {
             let first = try usable(pings: !isRepeatable)
             defer { hasBegun = isInTransaction }
             do {
-                try first.run(pipeline)
+                try send(on: first)
             } catch StoreError.unreachable
                 where isRepeatable && first.isLost && pipeline.accepted == 0
             {
-                try usable().run(pipeline)
+                try send(on: usable())
             }
             lastUse = .now
         } catch {
@@ -213,6 +214,11 @@ package final class MySQLEngine: SQLEngine {
             _ = noted(error)
             throw error
         }
+    }
+
+    /// Outside a transaction, only queries are queued.
+    private func send(on connection: MySQLConnection) throws {
+        try isInTransaction ? connection.run(pipeline) : connection.readPrimary(pipeline)
     }
 
     // MARK: Writing
@@ -332,7 +338,9 @@ package final class MySQLEngine: SQLEngine {
         do {
             switch kind {
             case .write: pipeline.add("START TRANSACTION")
-            case .snapshot: for sql in flavor.beginSnapshot { pipeline.add(sql) }
+            case .snapshot:
+                let begin = address.pipelines ? flavor.beginSnapshot : flavor.beginSnapshotOnPrimary
+                for sql in begin { pipeline.add(sql) }
             }
             if !pipelines { try flush() }
             let value = try body()

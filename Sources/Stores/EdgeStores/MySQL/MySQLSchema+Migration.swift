@@ -45,7 +45,7 @@ extension MySQLSchema {
         let done = try reached(connection, address)
         var shown = done
         if done > DeferredSchema.earlier, done < migrations.count {
-            try connection.query("SELECT max(number) FROM `\(ledger)`") {
+            try connection.readPrimary("SELECT max(number) FROM `\(ledger)`") {
                 shown = Int($0.integer(0))
             }
         }
@@ -174,7 +174,7 @@ extension MySQLSchema {
         // A copy of a table, on which an administrator has tried the SQL, has the same indexes.
         var existing: Set<[String]> = []
         if !migration.indexes.isEmpty {
-            try connection.query(
+            try connection.readPrimary(
                 "SELECT table_name, index_name FROM information_schema.statistics "
                     + "WHERE table_schema = database()"
             ) { existing.insert([$0.text(0), $0.text(1)]) }

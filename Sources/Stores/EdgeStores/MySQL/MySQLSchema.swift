@@ -157,7 +157,7 @@ package struct MySQLSchema: Sendable {
         ) { row in
             found[row.text(0), default: []].insert(row.text(1))
         }
-        try connection.run(pipeline)
+        try connection.readPrimary(pipeline)
         return found
     }
 

@@ -47,7 +47,7 @@ public enum DeferredSchema {
     public static func publish(_ number: Int, in store: StoreURL) throws {
         precondition(number == previous || number == latest)
         let connection = try connect(store)
-        let found = try connection.texts(
+        let found = try connection.primaryTexts(
             "SELECT number FROM schema_migrations WHERE \(version) = \(number)")
         guard let recorded = found.first else { throw StoreError.behind("it is not migrated yet") }
         guard recorded != "\(number)" else { return }
@@ -67,7 +67,7 @@ public enum DeferredSchema {
 
     /// True once every node that writes to the store knows the `latest` schema.
     public static func isPublished(in store: StoreURL) throws -> Bool {
-        try !connect(store).texts("SELECT 1 FROM schema_migrations WHERE number = \(latest)")
+        try !connect(store).primaryTexts("SELECT 1 FROM schema_migrations WHERE number = \(latest)")
             .isEmpty
     }
 

@@ -18,14 +18,27 @@ extension StoreURL {
 /// A connection that does not check the schema's version, and is never replaced by another.
 package protocol DumpConnection: AnyObject {
     func query(_ sql: String, _ row: (any SQLRow) throws -> Void) throws
+    /// As `query`, outside a transaction, and never from a replica behind a proxy.
+    func readPrimary(_ sql: String, _ row: (any SQLRow) throws -> Void) throws
     func execute(_ sql: String) throws
 }
 
 extension DumpConnection {
+    package func readPrimary(_ sql: String, _ row: (any SQLRow) throws -> Void) throws {
+        try query(sql, row)
+    }
+
     /// The first column of each row.
     package func texts(_ sql: String) throws -> [String] {
         var found: [String] = []
         try query(sql) { found.append($0.text(0)) }
+        return found
+    }
+
+    /// The same through `readPrimary`.
+    package func primaryTexts(_ sql: String) throws -> [String] {
+        var found: [String] = []
+        try readPrimary(sql) { found.append($0.text(0)) }
         return found
     }
 }

@@ -38,7 +38,7 @@ package enum StoreSchema {
         let tables = tables.filter { $0.dialects.contains(dialect) }
         let numbers =
             tables.flatMap { table in table.columns.map { $0.schema ?? table.schema } }
-            + views.flatMap(\.schemas)
+            + views.flatMap(\.schemas) + tables.flatMap(\.indexes).compactMap(\.schema)
         let names = names(dialect)
         return (1...(numbers.max() ?? 1)).map { number in
             let new = tables.filter { $0.schema == number }

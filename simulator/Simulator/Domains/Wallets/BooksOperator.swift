@@ -18,8 +18,8 @@ final class BooksOperator {
     private var reports: [ShortShard] = []
     /// By shard: the process that has reported it, until the operator lets its debits go on.
     private var reporters: [ShardID: (node: Int, boot: Int)] = [:]
-    /// By shard: the dismissals that are still being repeated. Each also dismisses a later loss.
-    private var dismissals: [ShardID: Int] = [:]
+    /// By shard: the dismissals that are being repeated and name no loss, as during an upgrade.
+    private var unnamedDismissals: [ShardID: Int] = [:]
     private var hasClosed = false
 
     init(_ driver: DomainDriver) { self.driver = driver }
@@ -40,7 +40,7 @@ final class BooksOperator {
     /// A client was told that a wallet has just paid.
     func paid(by wallet: String) {
         guard let shard = WalletName(wallet)?.shard(of: world.scenario.shards),
-            dismissals[shard, default: 0] == 0,
+            unnamedDismissals[shard, default: 0] == 0,
             let reporter = reporters[shard], let node = world.alive(reporter.node, reporter.boot),
             node.servedShards.contains(where: { $0.shard == shard })
         else { return }
@@ -71,11 +71,25 @@ final class BooksOperator {
                 for _ in 0...driver.below(2) { repair(isLast: false) }
                 return
             }
-            for report in taken { dismissals[report.shard, default: 0] += 1 }
-            insist(taken.map { RepairCall.resume($0.shard) }) { [unowned self] _ in
-                for report in taken {
-                    dismissals[report.shard, default: 0] -= 1
-                    reporters[report.shard] = nil
+            dismiss(taken.map(\.shard))
+        }
+    }
+
+    private func dismiss(_ shards: [ShardID]) {
+        insist(shards.map(RepairCall.cut)) { [unowned self] cuts in
+            let canName = world.nodes.allSatisfy {
+                $0.newestVersion >= ProtocolVersion.namedDismissals
+            }
+            let unnamed = canName ? [] : shards
+            for shard in shards { reporters[shard] = nil }
+            for shard in unnamed { unnamedDismissals[shard, default: 0] += 1 }
+            let calls = zip(shards, cuts).map {
+                RepairCall.resume($0, seen: canName ? ShardBooks($1) : nil)
+            }
+            insist(calls) { [unowned self] _ in
+                for shard in unnamed {
+                    unnamedDismissals[shard, default: 0] -= 1
+                    reporters[shard] = nil
                 }
                 later(ms: driver.below(4_000)) { [unowned self] in repair(isLast: false) }
             }

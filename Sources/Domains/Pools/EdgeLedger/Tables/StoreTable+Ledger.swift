@@ -70,6 +70,7 @@ extension StoreTable {
     /// Keys ascend within each shard, so an insert touches few pages. An index of users is written
     /// at random places. In SQLite it would cost five times as much as the claim, so SQLite has
     /// `archivedClaims` instead. In MySQL it has no other column, because InnoDB adds the key.
+    /// The index of pools ends in the key too, so it grows at one place for each rain and shard.
     ///
     /// `request_hash` is the keyed hash of the request's id, if it had one. A text user has
     /// `user_text`, and `UserText.storedNumber` as `user`.
@@ -81,7 +82,11 @@ extension StoreTable {
             .computed("shard", .smallInteger, as: "grant_id >> 48"),
             .computed("sequence", .integer, as: "grant_id & 281474976710655"),
             .optional("request_hash", schema: 3), .optional("user_text", .userText, schema: 7),
-        ], indexes: [Index("claims_by_user", ["user"], in: .mysql)])
+        ],
+        indexes: [
+            Index("claims_by_user", ["user"], in: .mysql),
+            Index("claims_by_pool", ["pool"], schema: 18),
+        ])
 
     /// `request_hash` and `user_text` are as in `claims`.
     public static let orders = StoreTable(

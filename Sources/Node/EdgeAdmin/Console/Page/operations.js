@@ -42,7 +42,8 @@ function lossesCard(losses) {
   const keys = ["waiting", "unrestorable", "possibleLosses", "debitsWaiting"].filter((key) => losses[key]?.length);
   const tools = [
     action("audit"), keys.length > 0 && [
-      h("button", { onclick: showRepair, disabled: !may("losses.repair") }, t("Plan a repair")), action("losses.dismiss"),
+      h("button", { onclick: showRepair, disabled: !may("losses.repair") }, t("Plan a repair")),
+      action("losses.dismiss", { report: losses.report }, { without: ["report"] }),
     ],
   ];
   return card(t("Audit and losses"), tools,

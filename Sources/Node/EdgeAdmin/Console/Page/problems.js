@@ -100,6 +100,7 @@ const COMPLETE = {
   "awaiting-approval": "正在等待审批，资金尚未变动。",
   "no-cluster": "该节点不属于任何集群。",
   "too-large": "提交的内容太大。",
+  "report-changed": "报告已经变化，未作任何忽略。请查看最新报告。",
   "plan-changed": "调账方案已经变化，请重新生成。",
 };
 
